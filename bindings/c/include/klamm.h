@@ -523,6 +523,17 @@ KLAMM_API int32_t klamm_consumer_group_metadata(klamm_consumer_t* consumer, klam
                                                 klamm_error_t** error);
 KLAMM_API void klamm_group_metadata_free(klamm_group_metadata_t* group);
 
+/* For a consume-transform-produce loop. While `holds` is not 0, a poll returns no records as long as the member rejoins
+ * its group. It also returns none of a partition whose position a reset has moved, and may end early for such a reset.
+ * Get these positions after each poll, commit them in a transaction, and release them. None of the calls blocks. */
+KLAMM_API int32_t klamm_consumer_hold_for_transactions(klamm_consumer_t* consumer, int32_t holds,
+                                                       klamm_error_t** error);
+/* Gets the positions that wait for their commit, or none while the member rejoins. */
+KLAMM_API int32_t klamm_consumer_held_resets(klamm_consumer_t* consumer, klamm_partitions_t** offsets,
+                                             klamm_error_t** error);
+KLAMM_API int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, const klamm_partitions_t* committed,
+                                                klamm_error_t** error);
+
 #ifdef __cplusplus
 }
 #endif

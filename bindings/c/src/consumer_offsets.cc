@@ -127,6 +127,23 @@ int32_t klamm_consumer_positions(klamm_consumer_t* consumer, klamm_partitions_t*
                                 [&](auto& result) { return consumer->backend->positions(result); });
 }
 
+int32_t klamm_consumer_hold_for_transactions(klamm_consumer_t* consumer, int32_t holds, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] { return consumer->backend->holdForTransactions(holds != 0); });
+}
+
+int32_t klamm_consumer_held_resets(klamm_consumer_t* consumer, klamm_partitions_t** offsets, klamm_error_t** error) {
+  return c::giveList<OffsetMap>(consumer, offsets, error,
+                                [&](auto& result) { return consumer->backend->heldResets(result); });
+}
+
+int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, const klamm_partitions_t* committed,
+                                      klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] {
+    if (!c::isA(committed)) return c::illegalArgument("the list is NULL");
+    return consumer->backend->releaseResets(c::offsetsIn(*committed));
+  });
+}
+
 int32_t klamm_consumer_current_lag(klamm_consumer_t* consumer, const char* topic, int32_t partition, int64_t* lag,
                                    klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {

@@ -2,16 +2,18 @@
 import contextlib
 import inspect
 import itertools
-import math
-from collections.abc import Awaitable, Callable
+import time
+from collections.abc import Awaitable, Callable, Collection
 
-from . import _arguments, errors
+from . import _arguments, _library, errors
 from ._consumer import Consumer, ConsumerCore
 from ._driver import log, run
 from ._native import Record
 from ._producer import Producer, ProducerCore
+from ._types import OffsetAndMetadata, TopicPartition
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
+_POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
 
 
 class TransformLoop:
@@ -24,28 +26,76 @@ class TransformLoop:
         self._consumer, self._producer = consumer, producer
         self._transform = _arguments.function("transform", transform, may_be_async=not consumer.blocks)
         self._max_attempts = _arguments.integer("max_attempts", max_attempts, least=1)
+        self._failures = 0
+        self._refused_since: float | None = None
 
     async def run(self) -> None:
-        failures = 0
-        with contextlib.suppress(errors.WakeupError):
-            while True:
-                try:
-                    await self._transact()
-                    failures = 0
-                except errors.KafkaError as error:
-                    failures += 1
-                    if not error.abortable or failures >= self._max_attempts:
-                        raise
-                    log.warning("aborted a transaction, and will try again: %s", error)
-                    await self._consumer.pause_for(_BACKOFF * failures)
+        consumer = self._consumer
+        consumer.rewind()  # the library's positions must not be past unread records
+        _library.call("klamm_consumer_hold_for_transactions", consumer.handle, 1)
+        try:
+            with contextlib.suppress(errors.WakeupError):
+                while True:
+                    await self._step()
+            with contextlib.suppress(errors.WakeupError):
+                await self._commit_resets([])
+        finally:
+            with contextlib.suppress(errors.KafkaError):  # the consumer may be closed
+                _library.call("klamm_consumer_hold_for_transactions", consumer.handle, 0)
 
-    async def _transact(self) -> None:
+    async def _step(self) -> None:
+        consumer = self._consumer
+        try:
+            records = await consumer.poll(_POLL_TIMEOUT, None)
+            read = {(record.topic, record.partition) for record in records}
+            offsets = {partition: at for partition, at in consumer.positions().items() if partition in read}
+            await self._commit_resets(read)  # first, because the function may raise
+            if records and not await self._attempt(records, offsets):
+                self._put_back()
+            consumer.progress.finish()
+        except BaseException:
+            self._put_back()
+            raise
+
+    def _put_back(self) -> None:
+        self._consumer.on_exception()
+        if not self._consumer.is_closing:
+            self._consumer.rewind()
+
+    async def _commit_resets(self, read: Collection[tuple[str, int]]) -> None:
+        """Leaves out the partitions in `read`. They were read before their reset, so those offsets must come first."""
+        held = _library.offsets_in(_library.rows("klamm_consumer_held_resets", self._consumer.handle))
+        resets = {partition: at for partition, at in held.items() if partition not in read}
+        if resets and await self._attempt([], resets):
+            _library.call("klamm_consumer_release_resets", self._consumer.handle, _library.partition_list(resets))
+
+    async def _attempt(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> bool:
+        """Runs one transaction. Returns False if it was aborted and can be repeated."""
+        begun = time.monotonic()
+        try:
+            await self._transact(records, offsets)
+        except errors.KafkaError as error:
+            self._failures += not self._may_be_rebalance(error, begun)
+            if not error.abortable or self._failures >= self._max_attempts:
+                raise
+            log.warning("aborted a transaction, and will try again: %s", error)
+            await self._consumer.pause_for(_BACKOFF * max(self._failures, 1))
+            return False
+        self._failures, self._refused_since = 0, None
+        return True
+
+    def _may_be_rebalance(self, error: errors.KafkaError, begun: float) -> bool:
+        """Returns whether the group has refused the offsets, but not for longer than a rebalance may take."""
+        if not isinstance(error, errors.CommitFailedError):
+            return False
+        if self._refused_since is None:
+            self._refused_since = begun
+        return time.monotonic() - self._refused_since < self._consumer.seconds_of("max.poll.interval.ms", 300)
+
+    async def _transact(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
         consumer, producer = self._consumer, self._producer
         is_committing = False
         try:
-            records = await consumer.poll(math.inf, None)
-            read = {(record.topic, record.partition) for record in records}
-            offsets = {partition: at for partition, at in consumer.positions().items() if partition in read}
             producer.begin_transaction()
             for record in records:
                 if inspect.isawaitable(result := self._transform(record)):
@@ -55,14 +105,11 @@ class TransformLoop:
             await self._repeat(lambda: producer.send_offsets_to_transaction(offsets, consumer.group_metadata()))
             is_committing = True  # a commit that times out may still succeed, so it must not be aborted
             await self._repeat(producer.commit_transaction)
-            consumer.progress.finish()
         except BaseException as error:
-            consumer.on_exception()
             is_abortable = getattr(error, "abortable", False)
             if is_committing and not is_abortable:  # the outcome is unknown, so only the group's offsets are right
+                consumer.on_exception()
                 await consumer.leave(error)
-            elif not consumer.is_closing:
-                consumer.rewind()
             if is_abortable:
                 await self._repeat(producer.abort_transaction)
             else:
@@ -84,8 +131,11 @@ def consume_transform_produce(
     """Calls `transform` with each record, and commits what it sends together with the offsets, exactly once.
 
     Each poll is one transaction. A failed one is aborted and repeated up to `max_attempts` times, so `transform` may
-    see a record again. Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the
-    exception on. If the outcome of a commit is unknown, it closes the consumer; a new one resumes at the right offset.
+    see a record again. Failures because of a rebalance count only after max.poll.interval.ms. The offset that a reset
+    chooses is committed before its partition is read.
+
+    Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on. If
+    the outcome of a commit is unknown, it closes the consumer; a new one resumes at the right offset.
     """
     _arguments.instance("consumer", consumer, Consumer)
     _arguments.instance("producer", producer, Producer)

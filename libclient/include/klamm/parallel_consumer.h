@@ -31,6 +31,9 @@ namespace [[gnu::visibility("default")]] klamm {
 /// has acknowledged it. Each partition's lowest unfinished offset is committed. After a crash, a stop or a rebalance,
 /// the records from that offset on are handled again in order, including those that had finished.
 ///
+/// When a reset chooses a partition's position, that offset is committed before the partition is read. No handler
+/// starts while the member's session may have expired, because another member may then have its partitions.
+///
 /// The configuration needs group.id. Offsets are committed every auto.commit.interval.ms, which defaults to 1 s here.
 /// A slow handler does not count towards max.poll.interval.ms. Producer keys apply to retries and dead letters.
 ///
@@ -45,8 +48,8 @@ class ParallelConsumer {
   explicit ParallelConsumer(const Config& config) : ParallelConsumer(config, {}) {}
   ParallelConsumer(const Config& config, ParallelOptions<K, V> options);
 
-  /// Creates any missing retry and dead-letter topics, joins the group and handles records. Blocks until stop() is
-  /// called or `stop` is requested, and the consumer has left its group. Call it only once.
+  /// Joins the group and handles records. Creates any missing retry and dead-letter topics once their source exists.
+  /// Blocks until stop() is called or `stop` is requested, and the consumer has left its group. Call it only once.
   ///
   /// `handler` takes `const Record&`, and optionally `Attempt&`. Several threads call it at once. It returns to finish
   /// the record, and throws to have it retried. A record from a retry topic has its original topic, partition, offset
@@ -69,7 +72,8 @@ class ParallelConsumer {
 
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
   /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
-  /// memory), retry-topic-records-total, dead-letters-total and records-abandoned-total.
+  /// memory), retry-topic-records-total, dead-letters-total, records-abandoned-total and discarded-bytes-total (of
+  /// stuck partitions, which fetch them again).
   [[nodiscard]] Metrics metrics() const { return backend_->metrics(); }
 
  private:
@@ -104,7 +108,8 @@ ParallelConsumer<K, V>::ParallelConsumer(const Config& config, ParallelOptions<K
                                            .springHeaders = options.springHeaders,
                                            .delay = options.delay,
                                            .topicDelays = std::move(options.topicDelays),
-                                           .drainTimeout = options.drainTimeout};
+                                           .drainTimeout = options.drainTimeout,
+                                           .sessionTimeout = options.sessionTimeout};
   Error error;
   backend_ = detail::Owned(detail::makeParallelBackend(config, std::move(untyped), error));
   throwIfError(std::move(error));

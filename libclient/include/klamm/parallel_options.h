@@ -40,7 +40,7 @@ struct ParallelOptions {
   int threads = 0;
 
   /// Maximum memory for unfinished records, including about 300 bytes of bookkeeping for each. The partitions get equal
-  /// shares, and each may always hold one record.
+  /// shares, and each may always hold one record. Fetched batches that wait for a share use what is left.
   std::int64_t maxBufferedBytes = std::int64_t{64} << 20;
   /// How many records of a partition may be read past its committed offset. A crash repeats at most that many.
   std::int64_t maxUncommittedRecords = 100'000;
@@ -64,6 +64,11 @@ struct ParallelOptions {
   /// How long a stop or a rebalance waits for running handlers before it abandons them. A rebalance waits for at most
   /// half of max.poll.interval.ms.
   Millis drainTimeout = std::chrono::seconds(10);
+
+  /// With group.protocol=consumer, the group's consumer.session.timeout.ms, which the broker does not tell its clients.
+  /// No handler starts if the coordinator has confirmed no heartbeat for this long. Classic groups use
+  /// session.timeout.ms instead.
+  Millis sessionTimeout = std::chrono::seconds(45);
 
   /// A built-in type or one with a Codec needs no deserializer. These are called from all handler threads at once.
   std::shared_ptr<Deserializer<K>> keyDeserializer = {};

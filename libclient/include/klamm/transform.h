@@ -6,11 +6,14 @@
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
+#include <chrono>
 #include <concepts>
 #include <condition_variable>
 #include <cstddef>
 #include <functional>
 #include <mutex>
+#include <optional>
 #include <stop_token>
 #include <type_traits>
 #include <utility>
@@ -22,13 +25,14 @@ struct TransformOptions {
   /// Ends the loop after the current transaction.
   std::stop_token stop = {};
   /// How often to try a failing transaction, a call that times out or an unavailable schema registry before throwing.
+  /// Transactions that fail because of a rebalance count only after they have failed for max.poll.interval.ms.
   int maxAttempts = 10;
   /// The pause after the first failure. It grows by the same amount with each further one.
   Millis retryBackoff = Millis(200);
   /// Handles a record that cannot be deserialized, inside a transaction that also moves the group past the record.
   /// Forward the record to a dead-letter topic, or do nothing to skip it. If this is not set, the loop throws.
   std::function<void(const RecordDeserializationException&)> onBadRecord = {};
-  /// Runs after each commit, with the number of input records that it covered.
+  /// Runs after each commit that has moved past some input, with the number of records that it covered.
   std::function<void(std::size_t)> onCommit = {};
   /// Runs after a failed transaction was aborted.
   std::function<void(const Error&)> onAbort = {};
@@ -43,6 +47,9 @@ struct TransformOptions {
 ///     klamm::consumeTransformProduce(consumer, producer, [&](const auto& record) {
 ///       producer.send({.topic = "invoices", .value = invoiceFor(*record.value), .headers = record.headers}, nullptr);
 ///     });
+///
+/// When a reset chooses a partition's position, as auto.offset.reset does for a new group, the loop commits that offset
+/// in a transaction of its own before it reads the partition. No transaction begins while the member rejoins its group.
 ///
 /// Throws ConfigException unless the consumer has enable.auto.commit=false and isolation.level=read_committed.
 ///
@@ -62,23 +69,31 @@ namespace detail {
 /// Threading: one thread.
 class TransformLoop {
  public:
-  explicit TransformLoop(const TransformOptions& options) noexcept : options_(options) {}
-
-  template <class Consumer, class Producer, class Transform>
-  void run(Consumer& consumer, Producer& producer, Transform& transform) {
-    if (!consumer.backend_->suitsTransactions()) {
+  template <class Consumer>
+  TransformLoop(Consumer& consumer, const TransformOptions& options) : backend_(*consumer.backend_), options_(options) {
+    if (!backend_.suitsTransactions()) {
       throwError({ErrorCode::InvalidClientConfig,
                   "consumeTransformProduce() needs enable.auto.commit=false and isolation.level=read_committed"});
     }
-    while (!options_.stop.stop_requested()) {
+    throwIfError(backend_.holdForTransactions(true));
+  }
+  ~TransformLoop() { static_cast<void>(backend_.holdForTransactions(false)); }
+  TransformLoop(const TransformLoop&) = delete;
+  TransformLoop& operator=(const TransformLoop&) = delete;
+
+  template <class Consumer, class Producer, class Transform>
+  void run(Consumer& consumer, Producer& producer, Transform& transform) {
+    for (bool isWoken = false; !isWoken && !options_.stop.stop_requested();) {
       decltype(consumer.poll(options_.stop)) records;
       try {
-        records = consumer.poll(options_.stop);
+        records = consumer.poll(kPollTimeout, options_.stop);
       } catch (const WakeupException&) {
-        return;
+        isWoken = true;
       } catch (const RecordDeserializationException& bad) {
+        commitResets(consumer, producer, {});
         if (!options_.onBadRecord) throw;
         passBadRecord(consumer, producer, bad);
+        continue;
       } catch (const RegistryUnavailableException&) {
         if (++failures_ >= options_.maxAttempts) throw;
         backOff();
@@ -88,6 +103,10 @@ class TransformLoop {
   }
 
  private:
+  using Clock = std::chrono::steady_clock;
+  /// A reset that could not be committed is tried again after a poll.
+  static constexpr Millis kPollTimeout{100};
+
   template <class Consumer, class Producer, class Records, class Transform>
   void process(Consumer& consumer, Producer& producer, const Records& records, Transform& transform) {
     const auto work = [&] {
@@ -98,9 +117,25 @@ class TransformLoop {
         if (one.next.offset > one.from) consumer.seek(*one.partition, one.from);
       }
     };
+    try {
+      commitResets(consumer, producer, records.data_);  // first, because `transform` may throw
+    } catch (...) {
+      rewind();
+      throw;
+    }
     if (records.data_.partitions.empty()) return;
     if (transact(consumer, producer, [&] { return records.nextOffsets(); }, work, rewind) && options_.onCommit)
       options_.onCommit(records.count());
+  }
+
+  /// Leaves out partitions with `polled` records. Those were read before the reset, so their offsets must come first.
+  template <class Consumer, class Producer>
+  void commitResets(Consumer& consumer, Producer& producer, const FetchedRecords& polled) {
+    OffsetMap resets;
+    if (backend_.heldResets(resets)) return;  // the next poll reports the error
+    for (const PartitionRun& one : polled.partitions) resets.erase(*one.partition);
+    if (!resets.empty() && transact(consumer, producer, [&] { return resets; }, [] {}, [] {}))
+      throwIfError(backend_.releaseResets(resets));
   }
 
   template <class Consumer, class Producer>
@@ -116,6 +151,7 @@ class TransformLoop {
   template <class Consumer, class Producer, class Offsets, class Work, class Rewind>
   bool transact(Consumer& consumer, Producer& producer, Offsets offsets, Work work, Rewind rewind) {
     const auto abort = [&] { repeatOnTimeout([&] { producer.abortTransaction(); }); };
+    const Clock::time_point begun = Clock::now();
     bool isOpen = false;
     try {
       producer.beginTransaction();
@@ -125,6 +161,7 @@ class TransformLoop {
       isOpen = false;  // a commit that times out may still succeed, so it must not be aborted
       repeatOnTimeout([&] { producer.commitTransaction(); });
       failures_ = 0;
+      refusedSince_.reset();
       return true;
     } catch (const KafkaException& thrown) {
       rewind();
@@ -132,7 +169,7 @@ class TransformLoop {
       if (error.abortable() || (isOpen && !error.fatal())) abort();
       if (!error.abortable() && error.code() != ErrorCode::RegistryUnavailable) throw;
       if (options_.onAbort) options_.onAbort(error);
-      if (++failures_ >= options_.maxAttempts) throw;
+      if (!mayBeRebalance(error, begun) && ++failures_ >= options_.maxAttempts) throw;
     } catch (...) {
       rewind();
       if (isOpen) abort();
@@ -140,6 +177,14 @@ class TransformLoop {
     }
     backOff();
     return false;
+  }
+
+  /// Returns true if the group has refused the offsets, but not for longer than a rebalance may take. A transaction
+  /// that takes so long has itself caused the member's eviction.
+  [[nodiscard]] bool mayBeRebalance(const Error& error, Clock::time_point begun) {
+    if (error.code() != ErrorCode::CommitFailed) return false;
+    if (!refusedSince_) refusedSince_ = begun;
+    return Clock::now() - *refusedSince_ < backend_.maxPollInterval();
   }
 
   template <class Call>
@@ -156,12 +201,14 @@ class TransformLoop {
   void backOff() const {
     std::mutex mutex;
     std::unique_lock lock(mutex);
-    std::condition_variable_any().wait_for(lock, options_.stop, options_.retryBackoff * failures_,
+    std::condition_variable_any().wait_for(lock, options_.stop, options_.retryBackoff * std::max(failures_, 1),
                                            [] { return false; });
   }
 
+  ConsumerBackend& backend_;
   const TransformOptions& options_;
   int failures_ = 0;  ///< transactions that have failed in a row
+  std::optional<Clock::time_point> refusedSince_;
 };
 
 }  // namespace detail
@@ -172,7 +219,7 @@ void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey
                              Transform transform, const TransformOptions& options) {
   static_assert(std::is_void_v<std::invoke_result_t<Transform&, const ConsumerRecord<InKey, InValue>&>>,
                 "the function must send its output with the producer, and return nothing");
-  detail::TransformLoop(options).run(consumer, producer, transform);
+  detail::TransformLoop(consumer, options).run(consumer, producer, transform);
 }
 
 }  // namespace klamm

@@ -146,6 +146,7 @@ class Engine {
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;
   bool coordinatorWasKnown_ = false;
+  TimePoint sessionRenewedAt_ = TimePoint::min();
   std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 
   TimePoint wakeAt_ = TimePoint::max();

@@ -28,6 +28,12 @@ std::string describe(const GroupEvent& event, const SubscriptionState& subscript
          std::to_string(event.assignment->member.generationId) + ":" + listed(event.assignment->share.partitions);
 }
 
+template <class Response>
+bool renewsSession(const Response& response) {
+  return response.errorCode == ErrorCode::None || (std::is_same_v<Response, protocol::HeartbeatResponse> &&
+                                                   response.errorCode == ErrorCode::RebalanceInProgress);
+}
+
 }  // namespace
 
 void Engine::runMembership(TimePoint now) {
@@ -61,6 +67,7 @@ void Engine::report(std::vector<GroupEvent> events) {
     const MutexLock lock(shared_.mutex);
     shared_.groupMetadata = membership_->metadata();
     shared_.isRebalancing = membership_->rebalancing();
+    shared_.sessionRenewedAt = sessionRenewedAt_;
     const bool awaited = std::exchange(shared_.memberAwaitsPoll, membership_->awaitsPoll());
     if (shared_.memberAwaitsPoll && !awaited) shared_.notify();
     if (departures_ != shared_.departures) return;  // the events belong to a subscription that has ended
@@ -87,10 +94,12 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
   if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
     options.minVersion = kFirstStableHeartbeat;
   options.mayBeHeld = parks;
+  const TimePoint sentAt = parts_.clock.now();
   parts_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, ticket = std::move(ticket)](Result<typename Request::Response> response) {
+      lifetime_.guard([this, ticket = std::move(ticket), sentAt](Result<typename Request::Response> response) {
         if (parks) --parked_;
+        if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
         const TimePoint now = parts_.clock.now();
         if (response)
           membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);

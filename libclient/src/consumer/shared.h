@@ -58,6 +58,9 @@ struct ConsumerShared {
   bool fetcherHeld KLAMM_GUARDED_BY(mutex) = false;    ///< the fetcher is waiting for the application to take records
   bool memberAwaitsPoll KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::awaitsPoll()
   bool autoCommitFailed KLAMM_GUARDED_BY(mutex) = false;  ///< set after a transient failure
+  /// When the last request was sent that the coordinator accepted as a sign of life.
+  TimePoint sessionRenewedAt KLAMM_GUARDED_BY(mutex) = TimePoint::min();
+  bool holdsForTransactions KLAMM_GUARDED_BY(mutex) = false;  ///< see ConsumerBackend::holdForTransactions()
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
   std::uint64_t departures KLAMM_GUARDED_BY(mutex) = 0;  ///< number of subscriptions that the application has ended
   FetchMetrics metrics KLAMM_GUARDED_BY(mutex);
@@ -88,6 +91,10 @@ struct ConsumerShared {
   [[nodiscard]] bool lossIsUnreported() const KLAMM_REQUIRES(mutex) {
     return std::any_of(groupEvents.begin(), groupEvents.end(),
                        [](const GroupEvent& event) { return event.kind == GroupEvent::Kind::Lose; });
+  }
+  /// Returns true if a transaction should not begin, because the group may refuse the application's generation.
+  [[nodiscard]] bool holdsForRejoin() const KLAMM_REQUIRES(mutex) {
+    return holdsForTransactions && (isRebalancing || !groupEvents.empty());
   }
   /// Records a change. Returns true if the application is waiting; the caller must then call wake.signal(). Prefer to
   /// signal after unlocking, because the woken thread takes the lock immediately.

@@ -14,6 +14,8 @@ namespace {
 
 /// One retry in this time is logged as a warning. An outage fails every record.
 constexpr Duration kWarningInterval = std::chrono::seconds(10);
+/// How far Clock::coarseNow() may lag.
+constexpr Duration kCoarseLag = Millis(10);
 
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
 std::string describeFailure(const Work& work, const Outcome& outcome) {
@@ -52,8 +54,12 @@ void Dispatcher::wakePoller() noexcept {
   if (!isClosed_ && !std::exchange(isPollerWoken_, true)) wakePoller_();
 }
 
+bool Dispatcher::mayStart() const noexcept {
+  return scheduler_.canStart() && !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_;
+}
+
 void Dispatcher::wakeThreads() noexcept {
-  if (idleWorkers_ > 0 && !isWakingWorker_ && scheduler_.canStart() && !isStopping()) {
+  if (idleWorkers_ > 0 && !isWakingWorker_ && mayStart()) {
     isWakingWorker_ = true;
     hasWork_.notifyOne();
   }
@@ -66,6 +72,12 @@ void Dispatcher::rearm() {
   isPollerWoken_ = false;
 }
 
+void Dispatcher::startUntil(TimePoint limit) {
+  const MutexLock lock(mutex_);
+  startLimit_ = limit;
+  wakeThreads();
+}
+
 Counts Dispatcher::counts() const {
   const MutexLock lock(mutex_);
   return scheduler_.counts();
@@ -75,7 +87,7 @@ Work* Dispatcher::nextWork(Work* succeeded) {
   const MutexLock lock(mutex_);
   if (succeeded != nullptr) scheduler_.succeed(*succeeded);
   while (!isClosed_) {
-    Work* work = scheduler_.canStart() && !isStopping() ? &scheduler_.start() : nullptr;
+    Work* work = mayStart() ? &scheduler_.start() : nullptr;
     wakeThreads();
     if (work != nullptr) return work;
     ++idleWorkers_;

@@ -28,6 +28,8 @@ class Dispatcher {
   auto with(Call call) KLAMM_EXCLUDES(mutex_);
   /// The polling thread is woken only once, until it calls this and looks at the scheduler again.
   void rearm() KLAMM_EXCLUDES(mutex_);
+  /// Lets handlers start until this time. The workers check it, because the whole process may have been suspended.
+  void startUntil(TimePoint limit) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] Counts counts() const KLAMM_EXCLUDES(mutex_);
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
@@ -52,6 +54,7 @@ class Dispatcher {
   std::exception_ptr close() noexcept KLAMM_EXCLUDES(mutex_);
 
  private:
+  [[nodiscard]] bool mayStart() const noexcept KLAMM_REQUIRES(mutex_);
   void wakeThreads() noexcept KLAMM_REQUIRES(mutex_);
   void wakePoller() noexcept KLAMM_REQUIRES(mutex_);
   void abortLocked(std::exception_ptr failure) noexcept KLAMM_REQUIRES(mutex_);
@@ -66,6 +69,7 @@ class Dispatcher {
   CondVar hasWork_;
   CondVar hasForward_;
   Scheduler scheduler_ KLAMM_GUARDED_BY(mutex_);
+  TimePoint startLimit_ KLAMM_GUARDED_BY(mutex_) = TimePoint::min();
   int idleWorkers_ KLAMM_GUARDED_BY(mutex_) = 0;
   bool isWakingWorker_ KLAMM_GUARDED_BY(mutex_) = false;  ///< one at a time, and that one wakes the next
   bool isPollerWoken_ KLAMM_GUARDED_BY(mutex_) = false;

@@ -15,8 +15,10 @@ namespace {
 
 /// The time for the last commit of released partitions, and for leaving the group.
 constexpr Duration kFinalCommitTimeout = std::chrono::seconds(5);
-/// Each paused partition would keep a few fetch responses in memory. The others fetch their records again.
-constexpr std::size_t kMaxPausedWithData = 1;
+/// How often to check what wakes no poll: a session that is renewed, or room that becomes free.
+constexpr Duration kCheckInterval = Millis(50);
+/// So many responses may wait in memory even if maxBufferedBytes is used up.
+constexpr std::int64_t kMinFetchedResponses = 4;
 
 Millis millisUntil(TimePoint deadline, TimePoint now) noexcept {
   return std::chrono::ceil<Millis>(std::clamp<Duration>(deadline - now, {}, std::chrono::hours(1)));
@@ -72,10 +74,8 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   Result<Stages> stages = settings_.stagesOf(topics);
   if (!stages) return stages.error();
   stages_ = std::move(*stages);
-  std::vector<std::string> names;
-  for (const auto& [name, stage] : stages_) names.push_back(name);
-  if (Error error = consumer_->subscribe(names, {std::shared_ptr<void>(), static_cast<RebalanceListener*>(this)}))
-    return error;
+  if (Error error = subscribe({})) return error;
+  consumer_->holdResets();
   for (const auto& [name, stage] : stages_) {
     if (stage->isRetry()) consumer_->alwaysResetToEarliest(name);
   }
@@ -83,8 +83,6 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   consumer_->reportOutOfRange(/*toEarliest=*/!settings_.consumer.has(config::autoOffsetReset.name));
   threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
   if (producer_) {
-    if (Status status = createMissingTopics(settings_, stages_, *dispatcher_, wake_, log_); !status)
-      return status.error();
     threads_.push_back(startThread(
         [this] { dispatcher_->guarded([&] { runForwarder(*dispatcher_, *producer_, settings_, clock_); }); }));
   }
@@ -94,24 +92,63 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
   return {};
 }
 
+Error Processor::subscribe(const std::set<std::string>& assignedTopics) {
+  if (producer_) {
+    auto missing = createMissingTopics(settings_, stages_, assignedTopics, *dispatcher_, wake_, log_);
+    if (!missing) return dispatcher_->isStopping() ? Error() : missing.error();
+    missingTopics_ = std::move(*missing);
+  }
+  std::vector<std::string> names;
+  for (const auto& [name, stage] : stages_) {
+    // Subscribing could make the broker create it, with the default settings.
+    if (!stage->isRetry() || !missingTopics_.contains(name)) names.push_back(name);
+  }
+  return consumer_->subscribe(names, {std::shared_ptr<void>(), static_cast<RebalanceListener*>(this)});
+}
+
 // ---- reading and committing -----------------------------------------------------------------------------------------
 
 Error Processor::step() {
   dispatcher_->rearm();
   if (dispatcher_->isStopping()) return {};
   const TimePoint now = clock_.now();
+  // A held partition waits for its commit, which in turn may wait for records from before the reset.
+  const OffsetMap resets = consumer_->heldResets();
   TopicPartitions resumed;
   const TimePoint nextDue = dispatcher_->with([&](Scheduler& scheduler) {
     resumed = scheduler.takeResumed();
-    if (scheduler.wantsCommit() && mayCommitEarly_) nextCommit_ = now;
+    if (mayCommitEarly_ && (scheduler.wantsCommit() || scheduler.isAnySafe(resets))) nextCommit_ = now;
     return scheduler.advance(now);
   });
-  for (const TopicPartition& partition : resumed) std::erase(pausedWithData_, partition);
   if (Error error = consumer_->resume(resumed)) return error;
   if (now >= nextCommit_) {
     if (Error error = commitAsync(now)) return error;
   }
-  return poll(std::min(nextDue, nextCommit_));
+  const TimePoint nextCheck = resets.empty() ? TimePoint::max() : now + kCheckInterval;
+  return poll(std::min({nextDue, nextCommit_, nextCheck, followSession(now), grantFetch(now)}));
+}
+
+TimePoint Processor::followSession(TimePoint now) {
+  // The member also leaves its group if this thread stands still for max.poll.interval.ms.
+  const TimePoint end =
+      std::min(consumer_->sessionRenewedAt() + settings_.sessionTimeout, now + settings_.maxPollInterval);
+  dispatcher_->startUntil(end);
+  if (std::exchange(hasSession_, now < end) && !hasSession_ && !assigned().empty())
+    log_.warn("no handler starts until the group's coordinator confirms that the session has not expired");
+  return now + (hasSession_ ? std::max((end - now) / 2, kCheckInterval) : kCheckInterval);
+}
+
+TimePoint Processor::grantFetch(TimePoint now) {
+  const FetchedBytes fetched = consumer_->fetchedBytes();
+  const FetchGrant grant = dispatcher_->with([&](Scheduler& scheduler) {
+    return scheduler.grantFetch(fetched, std::max<std::int64_t>(kMinFetchedResponses * settings_.fetchMaxBytes, 1),
+                                now);
+  });
+  consumer_->grantRoom(grant.partitionBytes);
+  if (!grant.discard) return grant.partitionBytes > 0 ? TimePoint::max() : now + kCheckInterval;
+  consumer_->discardFetched(*grant.discard);
+  discardedBytes_ += fetched.at(*grant.discard);
+  return now;
 }
 
 Error Processor::poll(TimePoint until) {
@@ -125,37 +162,36 @@ Error Processor::poll(TimePoint until) {
 }
 
 Error Processor::pause(const TopicPartition& partition) {
-  pausedWithData_.push_back(partition);
-  if (pausedWithData_.size() > kMaxPausedWithData) {
-    consumer_->discardFetched(pausedWithData_.front());
-    pausedWithData_.pop_front();
-  }
   const Error error = consumer_->pause({partition});
   return error.code() == ErrorCode::IllegalState ? Error() : error;  // the same poll() may have revoked it
 }
 
 Error Processor::commitAsync(TimePoint now) {
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });  // also when no records arrive
+  const OffsetMap resets = consumer_->heldResets();
   const OffsetMap positions = consumer_->positions();
-  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions); });
+  Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions, resets); });
   mayCommitEarly_ = commit.offsets.empty();
   if (commit.offsets.empty()) {
     nextCommit_ = now + std::max<Duration>(settings_.commitInterval, Millis(10));
     return {};
   }
   nextCommit_ = TimePoint::max();
-  return consumer_->commitAsync(
-      std::move(commit.offsets),
-      [this, marks = std::move(commit.marks)](const OffsetMap&, const Error& error) { onCommit(marks, error); });
+  return consumer_->commitAsync(std::move(commit.offsets),
+                                [this, marks = std::move(commit.marks)](const OffsetMap& offsets, const Error& error) {
+                                  onCommit(offsets, marks, error);
+                                });
 }
 
-void Processor::onCommit(const std::vector<Commit::Mark>& marks, const Error& error) {
-  if (!error)
+void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Mark>& marks, const Error& error) {
+  if (!error) {
     dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(marks); });
-  else if (error.retriable())
+    static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
+  } else if (error.retriable()) {
     log_.warn("a commit failed and will be repeated: {}", error.message());
-  else if (!isCausedByRebalance(error))
+  } else if (!isCausedByRebalance(error)) {
     dispatcher_->abort(exceptionOf(error));
+  }
   mayCommitEarly_ = !error;
   nextCommit_ = clock_.now() + (error ? settings_.retryBackoff : settings_.commitInterval);
   consumer_->wakeup();  // poll() needs a new timeout
@@ -169,6 +205,12 @@ TopicPartitions Processor::assigned() {
 
 void Processor::onPartitionsAssigned(const TopicPartitions& partitions) {
   if (leaveBy_ != TimePoint::max()) return;
+  std::set<std::string> appeared;
+  for (const TopicPartition& partition : partitions) {
+    if (missingTopics_.contains(partition.topic)) appeared.insert(partition.topic);
+  }
+  if (const Error error = appeared.empty() ? Error() : subscribe(appeared)) dispatcher_->abort(exceptionOf(error));
+  followSession(clock_.now());
   dispatcher_->with([&](Scheduler& scheduler) {
     for (const TopicPartition& partition : partitions) {
       if (const auto stage = stages_.find(partition.topic); stage != stages_.end())
@@ -203,6 +245,7 @@ void Processor::release(const TopicPartitions& partitions, TimePoint deadline) {
         [&](Scheduler& scheduler) { return std::pair(scheduler.advance(now), scheduler.isDrained()); });
     if (!consumer_->keepMembership(now)) return onPartitionsLost(assigned());
     if (isDrained || now >= until) break;
+    followSession(now);
     wake_.waitUntil(std::min({until, nextDue, now + Millis(100)}));
   }
   OffsetMap all = consumer_->positions();
@@ -219,7 +262,6 @@ void Processor::abandon(const TopicPartitions& partitions) {
     return scheduler.abandon();
   });
   for (std::stop_source& stop : stops) stop.request_stop();
-  for (const TopicPartition& partition : partitions) std::erase(pausedWithData_, partition);
   if (const std::int64_t count = dispatcher_->counts().abandoned - before; count > 0)
     log_.warn("abandoned the running work on {} record(s), which will be handled again", count);
 }
@@ -258,7 +300,8 @@ Metrics Processor::metrics() const {
                                                          {"retries-total", counts.retries},
                                                          {"retry-topic-records-total", counts.retryTopicRecords},
                                                          {"dead-letters-total", counts.deadLetters},
-                                                         {"records-abandoned-total", counts.abandoned}};
+                                                         {"records-abandoned-total", counts.abandoned},
+                                                         {"discarded-bytes-total", discardedBytes_}};
   Metrics metrics;
   for (const auto& [name, value] : values)
     metrics.push_back({"parallel-consumer-metrics", name, {{"group-id", settings_.group}}, static_cast<double>(value)});

@@ -5,10 +5,10 @@
 #include <klamm/detail/producer_backend.h>
 
 #include <atomic>
-#include <deque>
 #include <exception>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -33,11 +33,16 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
  private:
   void wake() noexcept;
   [[nodiscard]] Error start(const std::vector<std::string>& topics, const Handler& handler);
+  /// Creates the topics for failed records whose source exists, and subscribes.
+  [[nodiscard]] Error subscribe(const std::set<std::string>& assignedTopics);
   [[nodiscard]] Error step();
+  /// These two return when to call them again.
+  TimePoint followSession(TimePoint now);
+  [[nodiscard]] TimePoint grantFetch(TimePoint now);
   [[nodiscard]] Error poll(TimePoint until);
   [[nodiscard]] Error pause(const TopicPartition& partition);
   [[nodiscard]] Error commitAsync(TimePoint now);
-  void onCommit(const std::vector<Commit::Mark>& marks, const Error& error);
+  void onCommit(const OffsetMap& offsets, const std::vector<Commit::Mark>& marks, const Error& error);
 
   void onPartitionsAssigned(const TopicPartitions& partitions) override;
   void onPartitionsRevoked(const TopicPartitions& partitions) override;
@@ -57,11 +62,13 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   const std::shared_ptr<Dispatcher> dispatcher_;
   net::Wakeup wake_;  ///< for the waits outside poll()
   std::atomic<bool> hasRun_ = false;
+  std::atomic<std::int64_t> discardedBytes_ = 0;
   Stages stages_;
+  std::set<std::string> missingTopics_;  ///< sources that did not exist, and the topics that wait for them
   std::vector<Thread> threads_;
 
-  std::deque<TopicPartition> pausedWithData_;  ///< paused partitions that keep their fetched records, oldest first
-  TimePoint nextCommit_ = {};                  ///< TimePoint::max() while a commit is under way
+  bool hasSession_ = false;
+  TimePoint nextCommit_ = {};  ///< TimePoint::max() while a commit is under way
   bool mayCommitEarly_ = true;
   OffsetMap finalOffsets_;                ///< of released partitions that this member still owns
   TimePoint leaveBy_ = TimePoint::max();  ///< set when all partitions are released for a stop

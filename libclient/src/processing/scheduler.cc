@@ -11,11 +11,18 @@ namespace {
 
 constexpr Duration kPostponement = Millis(1000);
 
+/// A partition that has finished no record for this long is stuck.
+constexpr Duration kStuckTime = Millis(1000);
+constexpr std::int64_t kMinFetchBytes = 16 * 1024;
+
 /// These bound the memory for error messages, and for the producer's copies with their error headers.
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
 
 bool isDueLater(const Work* a, const Work* b) noexcept { return a->due > b->due; }
+
+/// The last eighth is for fetches in flight, and for partitions that arrive while the others hold larger shares.
+std::int64_t sumOfShares(const Options& options) noexcept { return options.maxBufferedBytes / 8 * 7; }
 
 std::int64_t firstUnfinished(const Assignment& assignment) noexcept {
   return assignment.unfinished.empty() ? assignment.nextSequence : assignment.unfinished.front().sequence;
@@ -100,8 +107,7 @@ std::vector<std::stop_source> Scheduler::abandon() {
 Room Scheduler::room(const TopicPartition& partition) const {
   const Assignment* assignment = find(partition);
   if (assignment == nullptr) return {};
-  // The last eighth is for partitions that arrive while the others still hold their earlier, larger shares.
-  const std::int64_t share = options_.maxBufferedBytes / 8 * 7 / std::ssize(current_);
+  const std::int64_t share = sumOfShares(options_) / std::ssize(current_);
   return {.records = options_.maxUncommittedRecords - uncommitted(*assignment),
           .ownBytes = share - assignment->bytes,
           .totalBytes = options_.maxBufferedBytes - counts_.bytes,
@@ -118,8 +124,6 @@ std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from
     assignment->rewoundTo = isRewound ? std::min(assignment->rewoundTo, from) : from;
     assignment->rewoundAt = assignment->nextSequence;
   }
-  // Without a committed offset, the next owner would apply auto.offset.reset and might skip these records.
-  if (assignment->nextOffset < 0) wantsCommit_ = true;
   while (!records.empty()) {
     Work& work = records.front();
     work.self = records.begin();
@@ -143,6 +147,28 @@ bool Scheduler::pauseIfFull(const TopicPartition& partition, std::int64_t bytes)
   if (!left.hasBytes(bytes)) assignment->paused->bytes = assignment->bytes / 2;
   if (left.records <= 0) assignment->paused->uncommitted = options_.maxUncommittedRecords / 2;
   return true;
+}
+
+FetchGrant Scheduler::grantFetch(const FetchedBytes& fetched, std::int64_t minimum, TimePoint now) {
+  std::int64_t total = 0;
+  for (const auto& [partition, bytes] : fetched) total += bytes;
+  if (total < std::max(minimum, sumOfShares(options_) - counts_.bytes)) {
+    // Each full partition may be left with two fetches. Unless their batches are large, those take an eighth.
+    const std::int64_t bytes = options_.maxBufferedBytes / 8 / (2 * (counts_.paused + 1));
+    return {.partitionBytes = static_cast<std::int32_t>(std::clamp<std::int64_t>(bytes, kMinFetchBytes, INT32_MAX))};
+  }
+  // Fetching a batch again is the price for not letting stuck partitions stop all the others.
+  const bool isIdle = turns_.empty() && counts_.running < options_.concurrency;
+  FetchGrant grant;
+  for (const auto& [partition, bytes] : fetched) {
+    Assignment* assignment = find(partition);
+    if (assignment == nullptr || !assignment->paused) continue;
+    const std::int64_t finished = assignment->nextSequence - std::ssize(assignment->unfinished);
+    if (std::exchange(assignment->finished, finished) != finished) assignment->progressAt = now;
+    const bool isLargest = !grant.discard || bytes > fetched.at(*grant.discard);
+    if (isIdle && now - assignment->progressAt >= kStuckTime && isLargest) grant.discard = partition;
+  }
+  return grant;
 }
 
 void Scheduler::maybeResume(Assignment& assignment) {
@@ -330,7 +356,14 @@ Scheduler::Next Scheduler::forwarded(Work& work, bool isDeadLetter, bool isStore
 
 // ---- commits --------------------------------------------------------------------------------------------------------
 
-Commit Scheduler::startCommit(const OffsetMap& positions) {
+bool Scheduler::isAnySafe(const OffsetMap& positions) const {
+  return std::any_of(positions.begin(), positions.end(), [this](const auto& one) {
+    const Assignment* assignment = find(one.first);
+    return assignment != nullptr && safeOffset(*assignment, one.second).offset == one.second.offset;
+  });
+}
+
+Commit Scheduler::startCommit(const OffsetMap& positions, const OffsetMap& resets) {
   wantsCommit_ = false;
   Commit commit;
   for (const auto& [partition, position] : positions) {
@@ -339,7 +372,8 @@ Commit Scheduler::startCommit(const OffsetMap& positions) {
     reviewPause(*assignment);
     OffsetAndMetadata offset = safeOffset(*assignment, position);
     const std::int64_t sequence = assignment->sentSequence = firstUnfinished(*assignment);
-    if (offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
+    const bool isReset = offset.offset == position.offset && resets.contains(partition);
+    if (!isReset && offset.offset == assignment->committedOffset && sequence == assignment->committedSequence) continue;
     commit.marks.push_back({assignment->number, sequence, offset.offset});
     commit.offsets.emplace(partition, std::move(offset));
   }

@@ -46,6 +46,10 @@ struct Assignment {
   };
   std::optional<LowWater> paused = {};
 
+  /// How many records had finished at `progressAt`, when grantFetch() last saw that number change.
+  std::int64_t finished = -1;
+  TimePoint progressAt = {};
+
   std::int64_t nextOffset = -1;
   std::int64_t nextSequence = 0;
   std::int64_t sentSequence = 0;  ///< of the last commit that was started
@@ -68,6 +72,15 @@ struct Room {
   }
   [[nodiscard]] bool fits(std::int64_t bytes) const noexcept { return records > 0 && hasBytes(bytes); }
   void take(std::int64_t bytes) noexcept { *this = {records - 1, ownBytes - bytes, totalBytes - bytes, false}; }
+};
+
+/// The memory of the fetched batches that each partition has not admitted yet.
+using FetchedBytes = std::map<TopicPartition, std::int64_t>;
+
+/// What the consumer may fetch next. Threading: value type.
+struct FetchGrant {
+  std::int32_t partitionBytes = 0;             ///< 0 stops fetching
+  std::optional<TopicPartition> discard = {};  ///< a stuck partition whose batches must make room for the others
 };
 
 /// Offsets to commit, and what to note when that has succeeded. Threading: value type.
@@ -127,6 +140,9 @@ class Scheduler {
   /// Returns true if a record of this size does not fit. The partition is then paused until half of it is free.
   [[nodiscard]] bool pauseIfFull(const TopicPartition& partition, std::int64_t bytes);
   [[nodiscard]] TopicPartitions takeResumed() { return std::exchange(resumed_, {}); }
+  /// Grants room for fetches while `fetched` and the admitted records fit in the buffer, or `fetched` is below
+  /// `minimum`. A full partition thus keeps its batches, and the partitions take turns if not all of theirs fit.
+  [[nodiscard]] FetchGrant grantFetch(const FetchedBytes& fetched, std::int64_t minimum, TimePoint now);
   /// Returns the records that have ended, for the thread that allocated them to free. Other threads would contend with
   /// it for malloc's lock.
   [[nodiscard]] std::list<Work> takeRemoved() noexcept { return std::exchange(removed_, {}); }
@@ -150,9 +166,12 @@ class Scheduler {
   // Commits.
   /// Returns true if a commit should not wait for the interval.
   [[nodiscard]] bool wantsCommit() const noexcept { return wantsCommit_; }
+  /// Returns true if one of these positions has no unfinished record before it.
+  [[nodiscard]] bool isAnySafe(const OffsetMap& positions) const;
   /// Returns the safe offsets of the partitions in `positions`, unless they are committed already. Every record before
   /// a position must have been admitted. Also resumes those for which other partitions have made room.
-  [[nodiscard]] Commit startCommit(const OffsetMap& positions);
+  /// An offset in `resets` is returned even if it was committed before, because its topic may be a new one.
+  [[nodiscard]] Commit startCommit(const OffsetMap& positions, const OffsetMap& resets = {});
   void committed(const std::vector<Commit::Mark>& marks);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.

@@ -1,6 +1,7 @@
 #include "processing/settings.h"
 
 #include <fmt/format.h>
+#include <strings.h>
 
 #include <algorithm>
 #include <set>
@@ -35,6 +36,8 @@ Status checkDurations(Options& options) {
   KLAMM_TRY(limitDuration(options.retry.maxBackoff, "retry.maxBackoff"));
   KLAMM_TRY(limitDuration(options.delay, "delay"));
   KLAMM_TRY(limitDuration(options.drainTimeout, "drainTimeout"));
+  KLAMM_TRY(require(options.sessionTimeout > Millis(0), "sessionTimeout must be 1 ms or more"));
+  options.sessionTimeout = withinLimit(options.sessionTimeout);
   for (Millis& delay : options.retryTopics) KLAMM_TRY(limitDuration(delay, "a delay in retryTopics"));
   for (auto& [topic, delay] : options.topicDelays) KLAMM_TRY(limitDuration(delay, "a delay in topicDelays"));
   return require(
@@ -60,7 +63,7 @@ Status checkOptions(const Options& options) {
   return requireTopicName(options.deadLetterTopic, "deadLetterTopic");
 }
 
-/// Small fetches, because their buffers come on top of maxBufferedBytes. Large polls, because each wakes the workers.
+/// Small fetches, because those in flight come on top of maxBufferedBytes. Large polls, because each wakes the workers.
 Config consumerConfig(const Config& given) {
   return Config{{"enable.auto.commit", false},
                 {"auto.commit.interval.ms", 1000},
@@ -94,6 +97,9 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   settings.commitInterval = get(config::autoCommitIntervalMs);
   settings.retryBackoff = get(config::retryBackoffMs);
   settings.maxPollInterval = get(config::maxPollIntervalMs);
+  const bool isClassic = ::strcasecmp(get(config::groupProtocol).c_str(), "classic") == 0;
+  settings.sessionTimeout = isClassic ? get(config::sessionTimeoutMs) : settings.options.sessionTimeout;
+  settings.fetchMaxBytes = get(config::fetchMaxBytes);
   KLAMM_TRY(require(!settings.group.empty(), "a ParallelConsumer needs a group.id"));
   KLAMM_TRY(require(!get(config::enableAutoCommit),
                     "enable.auto.commit=true would commit unfinished records: remove it from a ParallelConsumer"));

@@ -35,6 +35,8 @@ struct Settings {
   Duration commitInterval = {};
   Duration retryBackoff = {};
   Duration maxPollInterval = {};
+  Duration sessionTimeout = {};
+  std::int64_t fetchMaxBytes = 0;
   Config consumer = {};
   Config producer = {};  ///< also for the admin client
 

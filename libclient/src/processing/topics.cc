@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <charconv>
 #include <chrono>
 #include <map>
 #include <memory>
@@ -17,6 +18,12 @@ namespace klamm::processing {
 namespace {
 
 using Descriptions = detail::Outcomes<std::string, TopicDescription>;
+using Configs = detail::Outcomes<ConfigResource, std::vector<ConfigEntry>>;
+using Names = std::set<std::string>;
+
+constexpr const char* kMinIsr = "min.insync.replicas";
+/// How long to wait for a broker to describe a topic that the group has assigned. It may have been deleted since.
+constexpr Duration kMetadataLag = std::chrono::seconds(10);
 
 /// A partition that is being reassigned has extra replicas. -1 selects the broker's default.
 std::int16_t replicasOf(const TopicDescription& topic) {
@@ -26,23 +33,41 @@ std::int16_t replicasOf(const TopicDescription& topic) {
   return static_cast<std::int16_t>(fewest);
 }
 
-Result<std::vector<NewTopic>> missingTopics(const Settings& settings, const Stages& stages, const Descriptions& found) {
-  for (const auto& [name, outcome] : found) {
-    if (outcome.error && outcome.error.code() != ErrorCode::UnknownTopicOrPartition)
-      return fail(client::errorAbout(outcome.error, "cannot describe topic '" + name + "'"));
+/// Sets the highest min.insync.replicas of the sources, unless they all follow the brokers' default.
+void copyMinIsr(const Configs& configs, const Names& sources, NewTopic& topic) {
+  int highest = 0;
+  bool isOverridden = false;
+  for (const auto& [resource, outcome] : configs) {
+    if (!sources.contains(resource.name)) continue;
+    for (const ConfigEntry& entry : outcome.value) {
+      if (entry.name != kMinIsr || !entry.value) continue;
+      int value = 0;
+      std::from_chars(entry.value->data(), entry.value->data() + entry.value->size(), value);
+      highest = std::max(highest, value);
+      isOverridden = isOverridden || entry.source == ConfigSource::DynamicTopicConfig;
+    }
   }
+  if (isOverridden) topic.configs[kMinIsr] = std::to_string(highest);
+}
+
+/// Returns the missing topics for the failed records of `sources`.
+std::vector<NewTopic> missingTopics(const Settings& settings, const Stages& stages, const Names& sources,
+                                    const Descriptions& found, const Configs& configs) {
   std::vector<NewTopic> topics;
   NewTopic deadLetters{.name = settings.options.deadLetterTopic};
   for (const auto& [name, stage] : stages) {
+    if (!sources.contains(stage->source)) continue;
     const TopicDescription& source = found.at(stage->source).value;
+    deadLetters.replicationFactor = std::max(deadLetters.replicationFactor, replicasOf(source));
+    if (!stage->isRetry()) continue;
     const std::int32_t partitions =
         source.partitions.empty() ? -1 : static_cast<std::int32_t>(source.partitions.size());
     const Millis retention = stage->delay + std::chrono::days(7);
-    if (stage->isRetry())
-      topics.push_back({name, partitions, replicasOf(source), {{"retention.ms", std::to_string(retention.count())}}});
-    deadLetters.replicationFactor = std::max(deadLetters.replicationFactor, replicasOf(source));
+    topics.push_back({name, partitions, replicasOf(source), {{"retention.ms", std::to_string(retention.count())}}});
+    copyMinIsr(configs, {stage->source}, topics.back());
   }
-  if (!deadLetters.name.empty()) topics.push_back(std::move(deadLetters));
+  copyMinIsr(configs, sources, deadLetters);
+  if (!deadLetters.name.empty() && !sources.empty()) topics.push_back(std::move(deadLetters));
   std::erase_if(topics, [&](const NewTopic& one) { return !found.at(one.name).error; });
   for (NewTopic& topic : topics) topic.configs["cleanup.policy"] = "delete";
   return topics;
@@ -52,10 +77,12 @@ Result<std::vector<NewTopic>> missingTopics(const Settings& settings, const Stag
 struct TopicCreation {
   const Settings& settings;
   const Stages& stages;
+  const Names& assigned;
   const Dispatcher& dispatcher;
   net::Wakeup& wake;
   const Log& log;
   detail::AdminBackend& admin;
+  const TimePoint begun = systemClock().now();
 
   /// Calls `start(callback)` and waits for the result, or until the dispatcher stops.
   template <class T, class Start>
@@ -94,33 +121,71 @@ struct TopicCreation {
     return {};
   }
 
-  Status run() {
+  Result<Descriptions> describe() {
     std::vector<std::string> names;
     for (const auto& [name, stage] : stages) names.push_back(name);
     if (!settings.options.deadLetterTopic.empty()) names.push_back(settings.options.deadLetterTopic);
-    KLAMM_TRY_ASSIGN(const auto found, await<Descriptions>([&](auto done) { admin.describeTopics(names, {}, done); }));
-    KLAMM_TRY_ASSIGN(const auto missing, missingTopics(settings, stages, found));
-    std::vector<NewTopic> roomy = missing;
-    for (NewTopic& topic : roomy) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
-    Status status = create(roomy);
-    if (!status && !status.error().retriable() && !dispatcher.isStopping())
-      status = create(missing);  // a policy may limit the size
-    return status ? warnAboutOldRetryTopics() : status;
+    KLAMM_TRY_ASSIGN(auto found, await<Descriptions>([&](auto done) { admin.describeTopics(names, {}, done); }));
+    for (const auto& [name, outcome] : found) {
+      const bool mayLag = assigned.contains(name) && systemClock().now() < begun + kMetadataLag;
+      if (outcome.error && (outcome.error.code() != ErrorCode::UnknownTopicOrPartition || mayLag))
+        return fail(client::errorAbout(outcome.error, "cannot describe topic '" + name + "'"));
+    }
+    return found;
+  }
+
+  Result<Configs> describeConfigs(const Names& sources, const Descriptions& found) {
+    std::vector<ConfigResource> topics;
+    for (const std::string& name : sources) {
+      if (!found.at(name).error) topics.push_back({ConfigResource::Type::Topic, name});
+    }
+    if (topics.empty()) return Configs();
+    KLAMM_TRY_ASSIGN(auto configs, await<Configs>([&](auto done) { admin.describeConfigs(topics, {}, done); }));
+    for (const auto& [topic, outcome] : configs) {
+      if (!outcome.error) continue;
+      const Error error = client::errorAbout(outcome.error, "cannot read min.insync.replicas of '" + topic.name + "'");
+      if (error.retriable()) return fail(error);
+      log.warn("the topics for failed records get the brokers' default: {}", error.message());
+    }
+    return configs;
+  }
+
+  Result<Names> run() {
+    KLAMM_TRY_ASSIGN(const auto found, describe());
+    Names sources, postponed;
+    for (const auto& [name, stage] : stages) {
+      if (!found.at(stage->source).error || assigned.contains(stage->source))
+        sources.insert(stage->source);
+      else if (found.at(name).error)
+        postponed.insert(name);
+    }
+    if (!missingTopics(settings, stages, sources, found, {}).empty()) {
+      KLAMM_TRY_ASSIGN(const auto configs, describeConfigs(sources, found));
+      const std::vector<NewTopic> missing = missingTopics(settings, stages, sources, found, configs);
+      std::vector<NewTopic> roomy = missing;
+      for (NewTopic& topic : roomy) topic.configs["max.message.bytes"] = std::to_string(kMaxForwardedBytes);
+      Status status = create(roomy);
+      if (!status && !status.error().retriable() && !dispatcher.isStopping())
+        status = create(missing);  // a policy may limit the size
+      KLAMM_TRY(status);
+    }
+    KLAMM_TRY(warnAboutOldRetryTopics());
+    return postponed;
   }
 };
 
 }  // namespace
 
-Status createMissingTopics(const Settings& settings, const Stages& stages, const Dispatcher& dispatcher,
-                           net::Wakeup& wake, const Log& log) {
+Result<Names> createMissingTopics(const Settings& settings, const Stages& stages, const Names& assigned,
+                                  const Dispatcher& dispatcher, net::Wakeup& wake, const Log& log) {
   Error error;
   const auto admin = detail::makeAdminBackend(settings.producer, error);
   if (error) return fail(std::move(error));
+  TopicCreation creation{settings, stages, assigned, dispatcher, wake, log, *admin};
   for (;;) {
-    const Status status = TopicCreation{settings, stages, dispatcher, wake, log, *admin}.run();
-    if (dispatcher.isStopping()) return {};
-    if (status || !status.error().retriable()) return status;
-    log.warn("still preparing the topics for failed records: {}", status.error().message());
+    Result<Names> postponed = creation.run();
+    if (postponed || !postponed.error().retriable() || dispatcher.isStopping()) return postponed;
+    log.warn("still preparing the topics for failed records: {}", postponed.error().message());
     wake.waitUntil(systemClock().now() + settings.retryBackoff);
   }
 }

@@ -1,6 +1,9 @@
 #pragma once
 // Creates the retry and dead-letter topics.
 
+#include <set>
+#include <string>
+
 #include "base/logging.h"
 #include "base/result.h"
 #include "net/wakeup.h"
@@ -8,9 +11,14 @@
 
 namespace klamm::processing {
 
-/// Creates the topics that are missing, with as many replicas as their source. A retry topic also gets as many
-/// partitions. Retries transient failures until the dispatcher stops, which must signal `wake`.
-[[nodiscard]] Status createMissingTopics(const Settings& settings, const Stages& stages, const Dispatcher& dispatcher,
-                                         net::Wakeup& wake, const Log& log);
+/// Creates the topics that are missing, with the replicas and min.insync.replicas of their source. A retry topic also
+/// gets as many partitions. Returns the sources that do not exist, and the topics that were left out for that reason.
+/// The group has assigned the topics in `assigned`, so those never count as missing.
+///
+/// Retries transient failures. Fails when the dispatcher stops, which must signal `wake`.
+[[nodiscard]] Result<std::set<std::string>> createMissingTopics(const Settings& settings, const Stages& stages,
+                                                                const std::set<std::string>& assigned,
+                                                                const Dispatcher& dispatcher, net::Wakeup& wake,
+                                                                const Log& log);
 
 }  // namespace klamm::processing

@@ -115,7 +115,7 @@ TEST_F(Transform, GivesUpAfterMaxAttemptsAndEndsAtAWakeup) {
   consumer.wakeup();
   consumeTransformProduce(consumer, producer, tooLarge);
   EXPECT_EQ(attempts, 3);
-  EXPECT_TRUE(consumer.committed({{input, 0}}).empty());
+  EXPECT_EQ(consumer.committed({{input, 0}}).at({input, 0}).offset, 0);  // where the reset has put it
 
   TextConsumer automatic(config({{"group.id", "g"}, {"isolation.level", "read_committed"}}));
   EXPECT_THROW(consumeTransformProduce(automatic, producer, [](const auto&) {}), ConfigException);

@@ -6,7 +6,10 @@
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
+#include <atomic>
 #include <latch>
+#include <thread>
 
 #include "base/clock.h"
 
@@ -154,6 +157,94 @@ TEST_F(ParallelRun, ACreatedTopicHoldsALargeRecordForLongerThanItsDelay) {
   const ConfigResource topic{ConfigResource::Type::Topic, "jobs.g.retry-8035200000"};
   EXPECT_THAT(admin.describeConfigs({topic}).values.at(topic).get(),
               testing::Contains(testing::Field(&ConfigEntry::value, testing::Eq(std::string("8640000000")))));
+}
+
+TEST_F(ParallelRun, ANewGroupCommitsWhereItStartsAlsoInAQuietPartition) {
+  Parallel consumer(config.set("group.id", "new").set("auto.commit.interval.ms", 3'600'000));
+  const std::jthread runner([&](std::stop_token stop) { consumer.run({"jobs"}, [](const auto&) {}, stop); });
+  EXPECT_EQ(cluster.awaitCommitted("new", "jobs", 0, 1), 1);
+}
+
+TEST_F(ParallelRun, NoHandlerStartsWhileTheSessionMayHaveExpired) {
+  auto quick = broker::Embedded::start(
+      {.config = {{"group.consumer.min.heartbeat.interval.ms", "50"}, {"group.consumer.heartbeat.interval.ms", "50"}}});
+  quick.produce("jobs", {"first", "second"}, {.key = "k"});
+  Parallel consumer(
+      quick.clientConfig().set("group.id", "g").set("group.protocol", "consumer").set("auto.offset.reset", "earliest"),
+      {.sessionTimeout = 500ms});
+  std::latch expired(1);
+  std::atomic<bool> isHealed = false;
+  const std::jthread healer([&] {
+    expired.wait();
+    std::this_thread::sleep_for(200ms);
+    isHealed = true;
+    quick.heal();
+  });
+  consumer.run({"jobs"}, [&](const auto& record) {
+    if (record.value == "second") {
+      EXPECT_TRUE(isHealed);
+      return consumer.stop();
+    }
+    quick.holdRequests("ConsumerGroupHeartbeat");
+    quick.awaitHeld("ConsumerGroupHeartbeat");
+    std::this_thread::sleep_for(500ms);
+    expired.count_down();
+  });
+}
+
+TEST_F(ParallelRun, ABacklogOfLargeBatchesIsFetchedOnce) {
+  constexpr int kPartitions = 12, kRecords = 100, kSize = 1000;
+  cluster.createTopic("backlog", {.partitions = kPartitions});
+  for (int partition = 0; partition < kPartitions; ++partition)
+    cluster.produce("backlog", broker::Values(kRecords, std::string(kSize, 'x')), {.partition = partition});
+  config.set("auto.offset.reset", "earliest").set("fetch.max.bytes", 110'000);
+  Parallel consumer(config, {.maxBufferedBytes = 150'000});
+  std::atomic<int> handled = 0;
+  consumer.run({"backlog"}, [&](const auto&) {
+    std::this_thread::sleep_for(1ms);
+    if (++handled == kPartitions * kRecords) consumer.stop();
+  });
+  EXPECT_EQ(metric(consumer, "discarded-bytes-total"), 0);
+}
+
+TEST_F(ParallelRun, StuckPartitionsDoNotKeepTheOthersFromFetching) {
+  constexpr int kPartitions = 3;
+  cluster.createTopic("stuck", {.partitions = kPartitions});
+  for (int partition = 0; partition < kPartitions; ++partition)
+    cluster.produce("stuck", broker::Values(100, std::string(1000, 'x')), {.partition = partition});
+  config.set("auto.offset.reset", "earliest").set("fetch.max.bytes", 1);
+  Parallel consumer(config, {.ordering = Ordering::Partition, .maxBufferedBytes = 1000});
+  std::atomic<int> started = 0;
+  consumer.run({"stuck"}, [&](const auto&, Attempt& attempt) {
+    if (++started == kPartitions) consumer.stop(0ms);
+    awaitAbandonment(attempt);
+  });
+  EXPECT_GT(metric(consumer, "discarded-bytes-total"), 0);
+}
+
+TEST_F(ParallelRun, TheTopicsForFailedRecordsWaitForTheirSourceAndCopyItsSettings) {
+  config.set("auto.offset.reset", "earliest").set("allow.auto.create.topics", false).set("metadata.max.age.ms", 100);
+  Parallel consumer(
+      config, {.ordering = Ordering::None, .retry = {.attempts = 1}, .retryTopics = {1ms}, .deadLetterTopic = "dead"});
+  cluster.holdRequests("JoinGroup");
+  const std::jthread creator([&] {
+    cluster.awaitHeld("JoinGroup");
+    cluster.createTopic("late", {.partitions = 3, .configs = {{"min.insync.replicas", "2"}}});
+    cluster.produce("late", {"job"});
+    cluster.heal();
+  });
+  consumer.run({"late"}, [&](const auto&, Attempt& attempt) {
+    if (attempt.number() == 1) throw std::runtime_error("down");
+    consumer.stop();
+  });
+  EXPECT_EQ(reader.partitionsFor("late.g.retry-1").size(), 3U);
+  for (const char* name : {"late.g.retry-1", "dead"}) {
+    const ConfigResource topic{ConfigResource::Type::Topic, name};
+    const auto entries = admin.describeConfigs({topic}).values.at(topic).get();
+    const auto minIsr = std::ranges::find(entries, "min.insync.replicas", &ConfigEntry::name);
+    ASSERT_NE(minIsr, entries.end());
+    EXPECT_EQ(minIsr->value, "2");
+  }
 }
 
 TEST_F(ParallelRun, UnsafeSettingsAreRefused) {

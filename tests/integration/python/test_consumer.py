@@ -155,15 +155,16 @@ def test_the_exactly_once_loop_repeats_what_has_failed(kafka, member):
         if record.offset == 9:
             consumer.wakeup()
 
-    kafka.fail_requests("TxnOffsetCommit", "ILLEGAL_GENERATION", count=1)
     member |= {"enable.auto.commit": False, "isolation.level": "read_committed", "max.poll.records": 4}
     with klamm.Consumer(member, ["t"]) as consumer:
         with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
             producer.init_transactions()
             with pytest.raises(TypeError, match="yield"):
                 klamm.consume_transform_produce(consumer, producer, lambda record: (yield record))
+            assert kafka.await_committed("g", "t", 0, 0) == 0  # the offset that the reset chose
+            kafka.fail_requests("TxnOffsetCommit", "ILLEGAL_GENERATION", count=2)
             with pytest.raises(KeyError):
-                klamm.consume_transform_produce(consumer, producer, transform)
+                klamm.consume_transform_produce(consumer, producer, transform, max_attempts=1)
             klamm.consume_transform_produce(consumer, producer, transform)
     assert kafka.values("out") == kafka.values("t")
     assert kafka.await_committed("g", "t", 0, 10) == 10

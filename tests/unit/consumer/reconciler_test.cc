@@ -99,6 +99,20 @@ TEST(CooperativeRebalance, ReportsOnlyThePartitionsThatMoveAndRejoinsToHandThemO
   EXPECT_FALSE(member.network.find<JoinGroupRequest>());
 }
 
+TEST(CooperativeRebalance, ATransactionalLoopGetsNoRecordsUntilItHasTheNewGeneration) {
+  CooperativeMember member;
+  ASSERT_FALSE(member.backend->holdForTransactions(true));
+  ASSERT_FALSE(member.backend->releaseResets(member.backend->heldResets()));
+  EXPECT_EQ(member.beginRebalance(), Offsets{});
+  member.answerJoin();
+  member.expireFetches();
+  EXPECT_EQ(member.poll(), Offsets{});
+  member.answerSync(kBoth);
+  Offsets offsets = member.poll();
+  member.expireFetches();
+  EXPECT_EQ(offsets.size() + member.poll().size(), 4U);
+}
+
 TEST(CooperativeRebalance, GivesUpAnUnsubscribedTopicBeforeItJoins) {
   CooperativeMember member;
   ASSERT_FALSE(member.backend->subscribe({"u"}, member.listener));

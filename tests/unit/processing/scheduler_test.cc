@@ -158,6 +158,33 @@ TEST_F(Scheduling, OffsetsOfADeletedTopicAreNotCommittedForItsSuccessor) {
   EXPECT_EQ(commit(), 0);
 }
 
+TEST_F(Scheduling, AResetIsCommittedOnlyAfterTheRecordsBeforeIt) {
+  Scheduler& scheduler = make({});
+  add(first, 2, "a");
+  const OffsetMap reset{{first, {.offset = 9}}};
+  EXPECT_FALSE(scheduler.isAnySafe(reset));
+  EXPECT_EQ(scheduler.startCommit(reset, reset).offsets.at(first).offset, 2);
+  runAll();
+  EXPECT_TRUE(scheduler.isAnySafe(reset));
+  scheduler.committed(scheduler.startCommit(reset, reset).marks);
+  EXPECT_TRUE(scheduler.startCommit(reset).offsets.empty());
+  EXPECT_EQ(scheduler.startCommit(reset, reset).offsets, reset) << "a second reset may be in a new topic";
+}
+
+TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesThem) {
+  Scheduler& scheduler = make({.maxBufferedBytes = 900});
+  add(first, 0, "aaaa");
+  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
+  EXPECT_GT(scheduler.grantFetch({{first, 383}}, 1, now).partitionBytes, 0);
+  const auto grant = [&](Duration after) { return scheduler.grantFetch({{first, 700}}, 1, now + after); };
+  EXPECT_EQ(grant(0s).partitionBytes, 0);
+  EXPECT_FALSE(grant(5s).discard) << "a record is ready";
+  scheduler.succeed(scheduler.start());
+  static_cast<void>(scheduler.start());
+  EXPECT_FALSE(grant(6s).discard) << "a record has finished";
+  EXPECT_EQ(grant(7s).discard, first);
+}
+
 TEST_F(Scheduling, ATimestampFarAheadWaitsNoLongerThanTheDelay) {
   EXPECT_EQ(timeUntilDue(INT64_MAX, 5000, 30s), 30s);
   EXPECT_EQ(timeUntilDue(6000, 5000, 30s), 1s);

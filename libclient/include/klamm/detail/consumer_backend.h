@@ -151,8 +151,18 @@ class ConsumerBackend {
   virtual Error groupMetadata(ConsumerGroupMetadata& out) { return notImplemented("groupMetadata"); }
   virtual Error enforceRebalance(std::string reason) { return notImplemented("enforceRebalance"); }
   virtual Error metrics(Metrics& out) { return notImplemented("metrics"); }
+
+  // For consumeTransformProduce().
   /// Returns true if the consumer reads only committed records, and leaves all commits to the application.
   [[nodiscard]] virtual bool suitsTransactions() const noexcept { return false; }
+  [[nodiscard]] virtual Millis maxPollInterval() const noexcept { return std::chrono::minutes(5); }
+  /// While this is on, poll() returns no records as long as the member rejoins its group. It also returns none of a
+  /// partition whose position a reset has moved, until releaseResets(). Such a reset ends a waiting poll().
+  virtual Error holdForTransactions(bool holds) { return {}; }
+  /// Gets the positions of the partitions that wait for releaseResets(), or none while the member rejoins.
+  virtual Error heldResets(OffsetMap& out) { return {}; }
+  /// Lets the partitions continue whose positions these are.
+  virtual Error releaseResets(const OffsetMap& committed) { return {}; }
 
   /// Safe to call from any thread or a signal handler.
   virtual void wakeup() noexcept {}

@@ -252,33 +252,4 @@ Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback call
   return {};
 }
 
-// ---- for the parallel consumer --------------------------------------------------------------------------------------
-
-OffsetMap NetworkConsumer::positions() const {
-  const MutexLock lock(shared_->mutex);
-  return shared_->subscriptions.allConsumed();
-}
-
-void NetworkConsumer::discardFetched(const TopicPartition& partition) {
-  {
-    const MutexLock lock(shared_->mutex);
-    PartitionState* state = shared_->subscriptions.find(partition);
-    if (state == nullptr || !state->hasPosition()) return;
-    SubscriptionState::refetch(*state);
-    std::erase_if(shared_->fetched, [&](const auto& one) { return *one->source().partition == partition; });
-  }
-  link_.postRun();
-}
-
-void NetworkConsumer::alwaysResetToEarliest(const std::string& topic) {
-  const MutexLock lock(shared_->mutex);
-  shared_->subscriptions.alwaysResetToEarliest(topic);
-}
-
-bool NetworkConsumer::keepMembership(TimePoint now) {
-  notePoll(now);
-  const MutexLock lock(shared_->mutex);
-  return !shared_->lossIsUnreported();
-}
-
 }  // namespace klamm::consumer

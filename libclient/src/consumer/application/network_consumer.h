@@ -74,6 +74,10 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] bool suitsTransactions() const noexcept override {
     return !settings_.autoCommit && settings_.fetch.readCommitted;
   }
+  [[nodiscard]] Millis maxPollInterval() const noexcept override;
+  Error holdForTransactions(bool holds) override;
+  Error heldResets(OffsetMap& out) override;
+  Error releaseResets(const OffsetMap& committed) override;
   void wakeup() noexcept override;
   using ConsumerBackend::close;
   Error close(const CloseOptions& options) override;
@@ -96,6 +100,15 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   // For the parallel consumer, which calls them on its polling thread.
   /// Returns the positions that are known.
   [[nodiscard]] OffsetMap positions() const;
+  /// Holds partitions after a reset as holdForTransactions() does, but keeps reading while the member rejoins.
+  void holdResets();
+  [[nodiscard]] OffsetMap heldResets() const;
+  /// Returns a time at which the session was surely renewed, or TimePoint::min() if the partitions are lost.
+  [[nodiscard]] TimePoint sessionRenewedAt() const;
+  /// Returns the memory of each partition's buffered records.
+  [[nodiscard]] std::map<TopicPartition, std::int64_t> fetchedBytes() const;
+  /// See SubscriptionState::grantRoom().
+  void grantRoom(std::int32_t partitionBytes);
   /// Frees a partition's buffered records, which will be fetched again. Unlike a seek, it remembers the topic's id.
   void discardFetched(const TopicPartition& partition);
   /// Overrides auto.offset.reset for one topic.

@@ -60,7 +60,7 @@ NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
     wantBy(closing_.dueAt(*shared_));
     return work;
   }
-  work.readsRecords = !reconciler_.holdsRecords();
+  work.readsRecords = !reconciler_.holdsRecords() && !shared_->holdsForRejoin();
   const bool raisesDemand = work.readsRecords && shared_->subscriptions.awaitsPoll();
   const bool hasResults = !shared_->commitsDone.empty() || !shared_->errors.empty();
   const TimePoint eventsDue = raisesDemand || hasResults ? kNow : reconciler_.dueAt(*shared_);
@@ -124,8 +124,12 @@ Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uin
     const MutexLock lock(shared->mutex);
     shared->notify();
   });
+  const auto hasNewHold = [this] {
+    const MutexLock lock(shared_->mutex);
+    return shared_->subscriptions.takeNewHold();
+  };
   // A listener's own poll() may have begun a silence check, which the next poll() continues.
-  while (now < deadline && !closing_.endsPoll() && !silenceCheck_ && !options.stop.stop_requested()) {
+  while (now < deadline && !closing_.endsPoll() && !silenceCheck_ && !options.stop.stop_requested() && !hasNewHold()) {
     if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
     now = clock_.now();
     if (Error error = perform(beginPass(now, changes), out, options); error || !out.partitions.empty()) return error;

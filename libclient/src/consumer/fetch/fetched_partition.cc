@@ -49,7 +49,8 @@ void FetchedPartition::inspect(const Buffer& records) {
         break;
       }
     }
-    sound += (*batch)->sizeInBytes();
+    lastBatchBytes_ = (*batch)->sizeInBytes();
+    sound += lastBatchBytes_;
     nextFetch_ = std::max(nextFetch_, header.nextOffset());
   }
   if (sound == 0 && !error_ && !records.empty()) {
@@ -57,6 +58,10 @@ void FetchedPartition::inspect(const Buffer& records) {
   }
   sizeInBytes_ = sound;
   batches_ = record::BatchReader(records.slice(0, sound));
+}
+
+std::size_t FetchedPartition::memoryInBytes() const noexcept {
+  return sizeInBytes_ + (inBatch_ && header_.isCompressed() ? records_.bytes().size() : 0);
 }
 
 Status FetchedPartition::damage() const {

@@ -48,6 +48,9 @@ class FetchedPartition {
   [[nodiscard]] const FetchedSource& source() const noexcept { return source_; }
   /// Returns the number of bytes that this object keeps in memory.
   [[nodiscard]] std::size_t sizeInBytes() const noexcept { return sizeInBytes_; }
+  /// Like sizeInBytes(), plus the decompressed records of the open batch.
+  [[nodiscard]] std::size_t memoryInBytes() const noexcept;
+  [[nodiscard]] std::size_t lastBatchBytes() const noexcept { return lastBatchBytes_; }
   /// Returns the offset after the last complete, valid batch. The next Fetch starts there.
   [[nodiscard]] std::int64_t nextFetch() const noexcept { return nextFetch_; }
   /// Returns false if fetching must stop until the application has handled arrivalError().
@@ -82,6 +85,7 @@ class FetchedPartition {
 
   FetchedSource source_;
   std::size_t sizeInBytes_ = 0;
+  std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;

@@ -21,9 +21,18 @@ bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMet
 
 }  // namespace
 
+std::int32_t Fetcher::limitOf(const PartitionState& state) const noexcept {
+  const std::int32_t limit = std::max(state.grownLimit, settings_.partitionMaxBytes);
+  if (!room_) return limit;
+  // The broker cuts off the batch at the limit, and sends it again in the next response. So ask for whole batches.
+  const std::int64_t batch = std::max(state.batchBytes, 1);
+  const std::int64_t batches = std::max<std::int64_t>(std::min(*room_, limit) / batch, 1);
+  return static_cast<std::int32_t>(std::min<std::int64_t>(batches * batch + batch / 8, limit));
+}
+
 void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
                             std::map<client::NodeId, NodePlan>& plans) {
-  if (!state.fetchable()) return;
+  if (!state.fetchable() || room_ == 0) return;
   if (state.retryAt > now) {
     atLatest(state.retryAt);
     return;
@@ -100,6 +109,7 @@ std::int64_t Fetcher::promised(client::NodeId node, const PartitionState& state)
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                             TimePoint now) {
   ++plans_;
+  room_ = subscriptions.room();
   held_ = false;
   metadataMissing_ = false;
   leavesOutPartitions_ = false;
@@ -147,7 +157,7 @@ Fetcher::Request Fetcher::makeRequest(client::NodeId node, const FetchTargets& t
 }
 
 Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requested,
-                                                  protocol::FetchResponse::PartitionData& data) const {
+                                                  protocol::FetchResponse::PartitionData& data, bool copies) const {
   PartitionResult result;
   result.name = requested.name;
   result.incarnation = requested.incarnation;
@@ -164,6 +174,7 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
   FetchedSource source{requested.name,      requested.incarnation,   requested.offset,
                        settings_.checkCrcs, settings_.readCommitted, {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
+  if (copies) records = Buffer::copyOf(records.view());
   result.records = FetchedPartition::arrive(std::move(source), std::move(records));
   return result;
 }
@@ -229,6 +240,8 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
         client::reactionTo(protocol::ApiKey::Fetch, response->errorCode) == client::Reaction::RefreshMetadata;
     return result;
   }
+  // Records that wait for room must not keep the other partitions' part of the response in memory.
+  const bool copies = room_ && requested->partitions.size() > 1;
   std::size_t place = 0;
   for (auto& topic : response->responses) {
     for (auto& data : topic.partitions) {
@@ -246,7 +259,7 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
                                 data.currentLeader.leaderEpoch, topic.topicId});
       }
       if (data.records) result.bytes += data.records->size();
-      result.partitions.push_back(digestPartition(*of, data));
+      result.partitions.push_back(digestPartition(*of, data, copies));
     }
   }
   result.firstReads = std::move(requested->firstReads);
@@ -314,6 +327,7 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
   }
   state.nextFetch = result.records->nextFetch();
   state.bufferedBytes += result.records->sizeInBytes();
+  state.batchBytes = static_cast<std::int32_t>(result.records->lastBatchBytes());
   state.blocked = !result.records->sound();
   buffer.push_back(std::move(result.records));
 }

@@ -159,16 +159,14 @@ class Fetcher {
   [[nodiscard]] Request makeRequest(client::NodeId node, const FetchTargets& targets);
   [[nodiscard]] std::int64_t promised(client::NodeId node, const PartitionState& state) const;
   [[nodiscard]] std::optional<InFlight> takeOldest(client::NodeId node);
-  [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept {
-    return std::max(state.grownLimit, settings_.partitionMaxBytes);
-  }
+  [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] FetchTiming measure(client::NodeId node, const InFlight& request, TimePoint now);
   [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
   void adaptLimits(const Samples& samples, SubscriptionState& subscriptions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
   [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,
-                                                protocol::FetchResponse::PartitionData& data) const;
+                                                protocol::FetchResponse::PartitionData& data, bool copies) const;
   [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,
                                 TimePoint now) const;
   void queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
@@ -181,7 +179,8 @@ class Fetcher {
   std::map<client::NodeId, InFlight> arriving_;  ///< partially received; these precede inFlight_
   std::map<client::NodeId, TimePoint> nodeRetryAt_;
   std::map<client::NodeId, RoundTripEstimate> roundTrips_;
-  std::uint64_t plans_ = 0;  ///< number of calls of plan()
+  std::uint64_t plans_ = 0;           ///< number of calls of plan()
+  std::optional<std::int32_t> room_;  ///< SubscriptionState::room() at the last plan()
   bool held_ = false;
   bool metadataMissing_ = false;
   bool leavesOutPartitions_ = false;

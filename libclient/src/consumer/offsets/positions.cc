@@ -223,6 +223,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
     subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
+    subscriptions.noteReset(*state);
     if (!state->readFrom.isZero()) state->readFrom = state->topicId;
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});

@@ -278,6 +278,40 @@ void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::
   if (epoch) state.position.offsetEpoch = epoch;
 }
 
+void SubscriptionState::holdResets(bool holds) {
+  holdsResets_ = holds;
+  hasNewHold_ = false;
+  for (auto& [partition, state] : partitions_) {
+    if (!state.wasReset) continue;
+    if (holds && state.phase == Phase::Fetching) refetch(state);
+    if (!holds && state.isHeld) suspend(state);
+    state.isHeld = holds;
+  }
+}
+
+void SubscriptionState::noteReset(PartitionState& state) noexcept {
+  state.wasReset = true;
+  state.isHeld = hasNewHold_ = holdsResets_;
+}
+
+OffsetMap SubscriptionState::heldResets() const {
+  OffsetMap result;
+  for (const auto& [partition, state] : partitions_) {
+    if (state.isHeld && state.hasPosition())
+      result.emplace(partition, OffsetAndMetadata{state.position.offset, state.position.offsetEpoch});
+  }
+  return result;
+}
+
+void SubscriptionState::releaseResets(const OffsetMap& committed) noexcept {
+  for (const auto& [partition, offset] : committed) {
+    PartitionState* state = find(partition);
+    if (state == nullptr || !state->isHeld || state->position.offset != offset.offset) continue;
+    state->wasReset = state->isHeld = false;
+    suspend(*state);  // so that the next poll starts its fetch
+  }
+}
+
 OffsetMap SubscriptionState::allConsumed() const {
   OffsetMap result;
   for (const auto& [partition, state] : partitions_) {

@@ -78,6 +78,7 @@ struct PartitionState {
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
   std::uint64_t incarnation = 0;
   std::size_t bufferedBytes = 0;
+  std::int32_t batchBytes = 0;  ///< the size of the last batch that was fetched
   std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
   TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
   ResetPolicy resetTo = {};
@@ -87,6 +88,8 @@ struct PartitionState {
   bool looksUp = false;    ///< an offset or epoch lookup is pending
   bool leaves = false;     ///< its topic was unsubscribed, so the group is about to revoke it
   bool isRevoked = false;  ///< the application is giving it up, and must get no more of its records
+  bool wasReset = false;   ///< a reset has moved the position, and no loop has committed it since
+  bool isHeld = false;     ///< nothing is fetched until a loop has committed that position
   std::int64_t highWatermark = -1;
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
@@ -98,7 +101,8 @@ struct PartitionState {
     return phase == Phase::Fetching || phase == Phase::AwaitValidation;
   }
   [[nodiscard]] bool fetchable() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked;
+    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
+           !isHeld;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
@@ -179,6 +183,24 @@ class SubscriptionState {
   /// Records that the application has consumed everything before `next`.
   static void consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
 
+  // For consumeTransformProduce() and ParallelConsumer. They commit what a reset chose before they read on, because the
+  // next owner would otherwise reset again, and might skip records.
+  void holdResets(bool holds);
+  /// Notes that a reset has just set the position.
+  void noteReset(PartitionState& state) noexcept;
+  /// Returns true once after a partition has become held.
+  [[nodiscard]] bool takeNewHold() noexcept { return std::exchange(hasNewHold_, false); }
+  /// Returns the positions of the held partitions.
+  [[nodiscard]] OffsetMap heldResets() const;
+  /// Lets the held partitions continue if these are still their positions.
+  void releaseResets(const OffsetMap& committed) noexcept;
+
+  /// Limits the bytes of each partition in the next fetches, or to one batch if that is larger. 0 stops fetching.
+  /// Returns true if fetching starts again.
+  bool grantRoom(std::int32_t bytes) noexcept { return std::exchange(room_, bytes) == 0 && bytes > 0; }
+  /// Returns nothing unless the application grants room.
+  [[nodiscard]] std::optional<std::int32_t> room() const noexcept { return room_; }
+
   /// Returns the positions to commit.
   [[nodiscard]] OffsetMap allConsumed() const;
   /// Returns the partitions whose committed offset has to be looked up.
@@ -201,6 +223,9 @@ class SubscriptionState {
   std::map<TopicPartition, PartitionState> revoked_;
   ResetPolicy defaultReset_;
   std::set<std::string> resetToEarliest_;
+  std::optional<std::int32_t> room_;
+  bool holdsResets_ = false;
+  bool hasNewHold_ = false;
   bool isNew_ = false;
   bool awaitsPoll_ = false;
   std::uint64_t nextIncarnation_ = 1;

@@ -105,6 +105,8 @@ void Broker::dispatch(const RequestPtr& request) {
       return onDeleteTopics(request);
     case ApiKey::CreatePartitions:
       return onCreatePartitions(request);
+    case ApiKey::DescribeConfigs:
+      return onDescribeConfigs(request);
     default:
       return onGroupRequest(request);
   }

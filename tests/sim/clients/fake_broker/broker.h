@@ -85,6 +85,7 @@ class Broker final : public Server {
 
   // topic_requests.cc
   void onCreateTopics(const RequestPtr& request);
+  void onDescribeConfigs(const RequestPtr& request);
   void onDeleteTopics(const RequestPtr& request);
   void onCreatePartitions(const RequestPtr& request);
 

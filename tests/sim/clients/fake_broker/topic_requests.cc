@@ -2,6 +2,7 @@
 
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "protocol/32_describe_configs.h"
 #include "protocol/37_create_partitions.h"
 #include "sim/clients/fake_broker/cluster.h"
 
@@ -40,6 +41,16 @@ void Broker::onDeleteTopics(const RequestPtr& request) {
     else
       cluster_.deleteTopic(*topic.name);
   }
+  respond(request, std::move(response));
+}
+
+/// The simulated topics have no settings.
+void Broker::onDescribeConfigs(const RequestPtr& request) {
+  const auto body = request->body<protocol::DescribeConfigsRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  protocol::DescribeConfigsResponse response;
+  for (const auto& resource : body->resources)
+    response.results.push_back({.resourceType = resource.resourceType, .resourceName = resource.resourceName});
   respond(request, std::move(response));
 }
 

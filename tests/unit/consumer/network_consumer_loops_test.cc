@@ -1,0 +1,88 @@
+// What the consumer does for consumeTransformProduce() and ParallelConsumer.
+
+#include "consumer_fixture.h"
+
+namespace klamm::consumer {
+namespace {
+
+using namespace std::chrono_literals;
+using Offsets = std::vector<std::int64_t>;
+
+const TopicPartition kT1{"t", 1};
+
+OffsetMap heldResets(ConsumerFixture& fixture) {
+  OffsetMap resets;
+  EXPECT_FALSE(fixture.backend->heldResets(resets));
+  return resets;
+}
+
+TEST(HeldResets, APartitionWaitsForTheCommitOfEachResetWhileOthersAreRead) {
+  ConsumerFixture fixture;
+  fixture.broker.append(kT0, 2);
+  fixture.broker.append(kT1, 1);
+  fixture.broker.committed[kT1] = {.offset = 0};
+  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  EXPECT_EQ(fixture.poll(), Offsets{0});
+  fixture.broker.append(kT0, 1);
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), Offsets{});
+  const OffsetMap first{{kT0, {.offset = 2}}};
+  EXPECT_EQ(heldResets(fixture), first);
+  ASSERT_FALSE(fixture.backend->releaseResets(first));
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  EXPECT_EQ(fixture.poll(), Offsets{});
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), Offsets{2});
+
+  fixture.broker.append(kT0, 4);
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
+  fixture.run();
+  EXPECT_EQ(fixture.poll(), Offsets{});
+  ASSERT_FALSE(fixture.backend->releaseResets(first));  // a late result for the first reset
+  EXPECT_EQ(heldResets(fixture), (OffsetMap{{kT0, {.offset = 7}}}));
+}
+
+TEST(HeldResets, AResetFromBeforeTheLoopIsHeldUntilTheLoopEnds) {
+  ConsumerFixture fixture(earliest());
+  fixture.broker.append(kT0, 1);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.prefetch();
+  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  EXPECT_EQ(fixture.poll(), Offsets{});
+  EXPECT_EQ(heldResets(fixture), (OffsetMap{{kT0, {.offset = 0}}}));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(false));
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), Offsets{0});
+}
+
+TEST(HeldResets, AResetEndsAWaitingPoll) {
+  ConsumerFixture fixture;
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+  fixture.clock.perLook = 1s;
+  const TimePoint begun = fixture.clock.now();
+  detail::FetchedRecords out;
+  EXPECT_FALSE(fixture.backend->poll(100s, out));
+  EXPECT_LT(fixture.clock.now() - begun, 100s);
+  EXPECT_EQ(heldResets(fixture).size(), 1U);
+}
+
+TEST(Session, CountsFromWhenTheLastAcceptedHeartbeatWasSent) {
+  ConsumerFixture fixture;
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
+  fixture.poll();
+  const TimePoint joined = fixture.clock.now();
+  fixture.broker.heartbeat = ErrorCode::CoordinatorLoadInProgress;
+  fixture.advance(3s);
+  EXPECT_EQ(fixture.backend->sessionRenewedAt(), joined);
+  fixture.broker.silent = true;
+  fixture.advance(3s);
+  fixture.broker.silent = false;
+  fixture.clock.advance(1s);
+  fixture.broker.pump(fixture.network);
+  EXPECT_EQ(fixture.backend->sessionRenewedAt(), joined + 6s);
+}
+
+}  // namespace
+}  // namespace klamm::consumer
