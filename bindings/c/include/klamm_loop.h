@@ -35,16 +35,17 @@ KLAMM_API size_t klamm_queue_run(klamm_queue_t* queue);
 KLAMM_API int32_t klamm_producer_ready_descriptor(klamm_producer_t* producer, int32_t* descriptor,
                                                   klamm_error_t** error);
 /* Like klamm_producer_send_batch(), but rejects a record with KLAMM_WOULD_BLOCK if it would have to wait for metadata,
- * memory or klamm_producer_send_or_queue(). */
+ * memory or its topic's queued records. */
 KLAMM_API int32_t klamm_producer_try_send(klamm_producer_t* producer, const klamm_producer_record_t* records,
                                           size_t count, size_t* sent, klamm_error_t** error);
 /* Reports when it is time to repeat this thread's last send that gave KLAMM_WOULD_BLOCK. It may be rejected again.
  * After max.block.ms, reports why the record cannot be sent. */
 KLAMM_API int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error);
-/* Like klamm_producer_send_batch(), but copies a record that has to wait, for up to max.block.ms. Such records are sent
- * in call order. Flushing, committing and closing wait for them. The copies count towards delivery_queue_limit, but not
- * towards buffer.memory. */
+/* Like klamm_producer_send_batch(), but a record that has to wait for metadata goes into its topic's queue, for up to
+ * max.block.ms. No later record for its partition overtakes it. Flushing, committing and closing wait for it. Queued
+ * records count towards delivery_queue_limit and buffer.memory. They take at most a quarter of buffer.memory, or what a
+ * single record needs. A record that does not fit is rejected with KLAMM_WOULD_BLOCK. */
 KLAMM_API int32_t klamm_producer_send_or_queue(klamm_producer_t* producer, const klamm_producer_record_t* records,
                                                size_t count, size_t* sent, klamm_error_t** error);
 

@@ -35,9 +35,10 @@ inline namespace with_boost_asio {
 inline namespace with_asio {
 #endif
 
-/// Sends a record and completes with its RecordMetadata. Records that have to wait keep the order in which their
-/// operations started; see Producer::sendOrQueue(). Views in the record must stay valid until the operation starts.
-/// Cancelling ends the wait, but the record is still sent.
+/// Sends a record and completes with its RecordMetadata. Works like Producer::sendOrQueue(), but if there is no room,
+/// the operation keeps the record and waits for up to max.block.ms. A partition's records keep the order in which their
+/// operations started. Views in the record must stay valid until the operation starts. Cancelling ends the wait, but
+/// the record is still sent.
 ///
 /// With GCC 12, declare the record as a variable. That compiler destroys braced temporaries in a co_await twice.
 #if defined(__GNUC__) && !defined(__clang__) && __GNUC__ < 13
@@ -46,7 +47,9 @@ template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Reco
 template <class K, class V, class Token, std::same_as<ProducerRecord<K, V>> Record = ProducerRecord<K, V>>
 #endif
 auto asyncSend(Producer<K, V>& producer, Record record, Token&& token) {
-  auto start = [&producer, record = std::move(record)](auto done) { producer.sendOrQueue(record, std::move(done)); };
+  auto start = [&producer, record = std::move(record)](auto done) {
+    detail::SendAccess::sendWhenRoom(producer, record, std::move(done));
+  };
   return detail::adapt<RecordMetadata>(std::move(start), std::forward<Token>(token));
 }
 

@@ -153,17 +153,20 @@ class Producer {
   // record, the callback runs exactly once: on the I/O thread, or inside the call if the result is known at once.
   // A serializer may still block; see SchemaSerializer::prepare().
 
-  /// Like send(), but returns WouldBlock if the record would have to wait for metadata, memory or sendOrQueue(). The
-  /// record is then not sent, and `callback` is destroyed. Interceptors see the attempt as a record that failed.
+  /// Like send(), but returns WouldBlock if the record would have to wait for metadata, memory or its topic's queue.
+  /// The record is then not sent, and `callback` is destroyed. Interceptors see the attempt as a record that failed.
   [[nodiscard]] Error trySend(const Record& record, SendCallback callback);
 
-  /// Calls `callback` when it is time to repeat this thread's last refused trySend(), which may be refused again. After
-  /// max.block.ms, passes the error that send() would have reported.
+  /// Calls `callback` when it is time to repeat this thread's last refused trySend() or sendOrQueue(), which may be
+  /// refused again. After max.block.ms, passes the error that send() would have reported.
   void whenWritable(DoneCallback callback);
 
-  /// Like send(), but copies a record that has to wait, for up to max.block.ms. Such records are sent in call order,
-  /// though send() may overtake them. Flushes, commits and close() wait for them. The copies do not count towards
-  /// buffer.memory, so limit how many callbacks you have outstanding.
+  /// Like send(), but a record that has to wait for metadata goes into its topic's queue, for up to max.block.ms. No
+  /// later record for its partition overtakes it, and other topics do not wait for it. It belongs to the open
+  /// transaction. Flushes, commits and close() wait for it.
+  ///
+  /// Queued records count towards buffer.memory, and take at most a quarter of it, or what a single record needs.
+  /// Throws WouldBlockException if there is no room. The record is then not sent, as with trySend().
   void sendOrQueue(const Record& record, SendCallback callback);
 
   /// These work like the calls without "Async", but pass the result to `callback`.
@@ -179,6 +182,7 @@ class Producer {
   void closeAsync(DoneCallback callback, Millis timeout = Millis::max());
 
  private:
+  friend struct detail::SendAccess;
   using Mode = detail::SendMode;
 
   /// True if keys and values can be sent without a Codec.

@@ -7,6 +7,8 @@
 #include <iterator>
 #include <new>
 
+#include "base/check.h"
+
 namespace klamm::producer {
 namespace {
 
@@ -21,6 +23,40 @@ constexpr std::ptrdiff_t kMaxChunksSearched = 64;
 constexpr std::int64_t kSpareBytes = std::int64_t{2} << 20;
 
 }  // namespace
+
+/// Each chunk that was lent keeps the pool alive, so all bytes are back now.
+MemoryPool::~MemoryPool() {
+  std::size_t kept = 0;
+  for (const std::vector<Chunk>& similar : chunks_) {
+    for (const Chunk& chunk : similar) kept += chunk.capacity;
+  }
+  KLAMM_CHECK(kept == unused_);
+  KLAMM_CHECK(available_ == static_cast<std::int64_t>(capacity_));
+  KLAMM_CHECK(waiters_.empty());
+}
+
+MemoryPool::Claim::Claim(MemoryPool& pool, std::size_t bytes) : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
+  KLAMM_CHECK(bytes <= pool_.capacity_);
+  const MutexLock lock(pool_.mutex_);
+  pool_.waiters_.push_back(&waiter_);
+  pool_.grantInOrder();
+}
+
+MemoryPool::Claim::~Claim() {
+  const MutexLock lock(pool_.mutex_);
+  if (!waiter_.granted) {
+    pool_.withdraw(waiter_);
+    return;
+  }
+  pool_.available_ += waiter_.bytes;
+  pool_.grantInOrder();
+}
+
+bool MemoryPool::Claim::isGranted() {
+  const MutexLock lock(pool_.mutex_);
+  pool_.grantInOrder();
+  return waiter_.granted;
+}
 
 Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
   Chunk chunk;
@@ -54,18 +90,24 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
     return {};
   }
   if (deadline == kNoWait) return fail(ErrorCode::BufferExhausted, "buffer.memory is full");
+  CondVar wake;
+  self.wake = &wake;
   waiters_.push_back(&self);
   const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || closed_; };
   for (TimePoint now = systemClock().now(); !ended() && now < deadline; now = systemClock().now()) {
-    if (!self.wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
+    if (!wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
   }
   if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
   if (self.granted) return {};
-  waiters_.erase(std::find(waiters_.begin(), waiters_.end(), &self));
-  grantInOrder();  // the next waiter may need less
+  withdraw(self);
   if (closed_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
   return fail(ErrorCode::BufferExhausted,
               fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes));
+}
+
+void MemoryPool::withdraw(const Waiter& waiter) {
+  waiters_.erase(std::find(waiters_.begin(), waiters_.end(), &waiter));
+  grantInOrder();  // the next waiter may need less
 }
 
 MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
@@ -78,6 +120,7 @@ MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
   }
   Chunk chunk = std::move(*last);
   similar.erase(std::next(last).base());
+  KLAMM_CHECK(chunk.capacity <= unused_);
   unused_ -= chunk.capacity;
   available_ -= static_cast<std::int64_t>(chunk.capacity - bytes);
   return chunk;
@@ -99,7 +142,9 @@ record::BatchMemory MemoryPool::lend(Chunk chunk) {
 void MemoryPool::close() {
   const MutexLock lock(mutex_);
   closed_ = true;
-  for (Waiter* waiter : waiters_) waiter->wake.notifyAll();
+  for (Waiter* waiter : waiters_) {
+    if (waiter->wake != nullptr) waiter->wake->notifyAll();
+  }
 }
 
 std::int64_t MemoryPool::available() const {
@@ -121,6 +166,7 @@ void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   Chunk chunk{std::unique_ptr<std::byte[]>(bytes), capacity};
   const MutexLock lock(mutex_);
   available_ += static_cast<std::int64_t>(capacity);
+  KLAMM_CHECK(available_ <= static_cast<std::int64_t>(capacity_));
   // Used and cached memory together must not exceed buffer.memory.
   const bool keeps = bytes != nullptr && !closed_ && static_cast<std::int64_t>(unused_ + capacity) <= available_;
   if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
@@ -147,7 +193,7 @@ void MemoryPool::grantInOrder() {
     waiters_.pop_front();
     available_ -= first->bytes;
     first->granted = true;
-    first->wake.notifyAll();
+    if (first->wake != nullptr) first->wake->notifyAll();
   }
 }
 

@@ -23,15 +23,40 @@ namespace klamm::producer {
 /// A batch's memory counts as used until it has a response and the socket has released its bytes.
 /// Threading: any thread.
 class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
+  struct Waiter {
+    std::int64_t bytes;
+    bool granted = false;
+    CondVar* wake = nullptr;  ///< null for a Claim
+  };
+
  public:
   explicit MemoryPool(std::size_t capacity) : capacity_(capacity), available_(static_cast<std::int64_t>(capacity)) {}
+  ~MemoryPool();
+
+  /// A place in the line of waiters that blocks no thread. Once it is granted, its bytes count as used until it is
+  /// destroyed. It must not outlive the pool.
+  class Claim {
+   public:
+    Claim(MemoryPool& pool, std::size_t bytes);
+    ~Claim();
+    Claim(const Claim&) = delete;
+    Claim& operator=(const Claim&) = delete;
+
+    [[nodiscard]] bool isGranted();
+    [[nodiscard]] std::size_t bytes() const noexcept { return static_cast<std::size_t>(waiter_.bytes); }
+
+   private:
+    MemoryPool& pool_;
+    Waiter waiter_;
+  };
 
   static constexpr TimePoint kNoWait = TimePoint::min();
   /// Returns at least `bytes` of memory, which counts as used until its last owner releases it. Reuses the most
   /// recently freed chunk first. Waits until `deadline` if necessary; kNoWait or a past deadline does not wait. Fails
   /// with BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, and Closed after close().
   [[nodiscard]] Result<record::BatchMemory> take(std::size_t bytes, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
-  /// Like take(), but exceeds the capacity instead of waiting. For a copy of a batch whose memory is about to be freed.
+  /// Like take(), but exceeds the capacity instead of waiting. Use it only to replace memory that is about to be
+  /// freed: a batch's or a Claim's.
   [[nodiscard]] record::BatchMemory overdraw(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
   /// Fails all current and future waits.
   void close() KLAMM_EXCLUDES(mutex_);
@@ -42,11 +67,6 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   [[nodiscard]] std::size_t waiting() const KLAMM_EXCLUDES(mutex_);
 
  private:
-  struct Waiter {
-    std::int64_t bytes;
-    bool granted = false;
-    CondVar wake = {};
-  };
   /// A free block of memory.
   struct Chunk {
     std::unique_ptr<std::byte[]> bytes = {};
@@ -62,6 +82,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   /// capacity.
   void makeRoom(std::size_t bytes) noexcept KLAMM_REQUIRES(mutex_);
   void grantInOrder() KLAMM_REQUIRES(mutex_);
+  /// Takes a waiter out of the line.
+  void withdraw(const Waiter& waiter) KLAMM_REQUIRES(mutex_);
 
   const std::size_t capacity_;
   mutable Mutex mutex_;

@@ -73,8 +73,13 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
       sender_(
           accumulator_, client_->network(), client_->metadata(), clock, random, client_->log(),
           [this](TimePoint when) { alarm_.ringAt(when); }, transactions_.get()),
+      queuedAlarm_(client_->loop(), [this] { appendQueued(); }),
       waits_(client_->loop()) {
-  sender_.onDriven([this] { waits_.recheck(); });
+  sender_.onDriven([this] {
+    waits_.recheck();
+    wakeQueued();
+  });
+  accumulator_.queued().onPush([this] { queuedAlarm_.ringAt(clock_.now()); });
   accumulator_.onExhausted([this] { driveOrDefer(); });
   listener_ =
       client_->metadata().addListener([this](const client::Snapshot& snapshot) { sender_.onMetadata(*snapshot); });
@@ -107,7 +112,7 @@ NetworkProducer::~NetworkProducer() {
 [[gnu::flatten]] Error NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
   const RecordAccumulator::Appended appended = appendToOpen(record, callback);
   if (appended.queue == nullptr) [[unlikely]]
-    return sendSlowPath(record, callback);
+    return sendSlowPath(record, callback, SendMode::Block);
   if (appended.readyNow) [[unlikely]]
     afterAppend(appended);
   return {};
@@ -116,7 +121,7 @@ NetworkProducer::~NetworkProducer() {
 /// Only the slow path tells the future its batch, so that records with a callback do not pay for that.
 Error NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCallback&& callback) {
   record.future->setProducer(futures_);
-  return sendSlowPath(record, callback);
+  return sendSlowPath(record, callback, SendMode::Block);
 }
 
 RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
@@ -135,10 +140,11 @@ RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRec
   return accumulator_.appendToOpen(*topic, partition, record, callback);
 }
 
-[[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback) {
+[[gnu::noinline]] Error NetworkProducer::sendSlowPath(const detail::BytesRecord& record, SendCallback& callback,
+                                                      SendMode mode) {
   const unsigned pauses = accumulator_.pauseCount();
   if (Error error = checkSend(record)) return error;
-  return admit(record, callback, pauses, /*mayBlock=*/true);
+  return admit(record, callback, pauses, mode);
 }
 
 Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
@@ -152,7 +158,8 @@ Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
 }
 
 Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
-                             bool mayBlock) {
+                             SendMode mode) {
+  const bool mayBlock = mode == SendMode::Block;
   const Result<RecordAccumulator::Appended> appended = append(record, callback, pauses, mayBlock);
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
@@ -160,9 +167,10 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
     if (isFilling && sendsOnCaller_ && mayBlock) applyBackpressure(*appended->queue);
     return {};
   }
-  if (appended.error().code() == ErrorCode::WouldBlock && accumulator_.pauseCount() == pauses) return appended.error();
+  Error refusal = enqueue(record, callback, pauses, mode, appended.error());
+  if (!refusal || (refusal.code() == ErrorCode::WouldBlock && accumulator_.pauseCount() == pauses)) return refusal;
   Error error = failure();
-  if (!error) error = appended.error();
+  if (!error) error = std::move(refusal);
   if (transactions_ != nullptr) {
     const bool paused = accumulator_.pauseCount() != pauses;
     if (!paused && transactions_->onRecordFailed(error, false)) error = error.asFatal();
@@ -171,6 +179,19 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
   }
   reportFailure(record, callback, error);
   return {};
+}
+
+Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
+                               SendMode mode, const Error& refusal) {
+  const ErrorCode noRoom = mode == SendMode::Block ? ErrorCode::BufferExhausted : ErrorCode::WouldBlock;
+  if (mode == SendMode::Refuse || refusal.code() != noRoom) return refusal;
+  Topic& topic = accumulator_.topics().findOrAdd(record.topic);
+  // Only the I/O thread empties the queues, so a send() in a callback cannot wait for its turn.
+  if (mode == SendMode::Block && !(client_->loop().runsHere() && topic.isHeld(topic.partitionCount()))) return refusal;
+  Status queued = checkSize(record);
+  if (queued) queued = accumulator_.enqueue(topic, record, callback, pauses, mode == SendMode::WaitForRoom);
+  if (queued) return {};
+  return mode == SendMode::Block && queued.error().code() == ErrorCode::WouldBlock ? refusal : queued.error();
 }
 
 void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
@@ -189,7 +210,8 @@ Error NetworkProducer::checkUsable(std::string_view call) const {
 }
 
 Result<RecordAccumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
-                                                            unsigned pauses, bool mayBlock) {
+                                                            unsigned pauses, bool mayBlock,
+                                                            const QueuedRecord* queued) {
   if (record.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the record has no topic");
   TimePoint deadline = RecordAccumulator::kNoDeadlineYet;   // read the clock only if we have to wait
   if (client_->loop().runsHere()) deadline = clock_.now();  // only this thread frees memory, so it must not wait
@@ -197,7 +219,7 @@ Result<RecordAccumulator::Appended> NetworkProducer::append(const detail::BytesR
   KLAMM_TRY_ASSIGN(Topic * topic, usableTopic(record, deadline));
   KLAMM_TRY(checkSize(record));
   KLAMM_TRY_ASSIGN(const std::int32_t partition, choosePartition(*topic, record));
-  return accumulator_.append(*topic, partition, record, callback, deadline, pauses);
+  return accumulator_.append(*topic, partition, record, callback, deadline, pauses, queued);
 }
 
 Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, TimePoint& deadline) {
@@ -207,7 +229,7 @@ Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, T
     if (table != nullptr && (!record.partition || static_cast<std::size_t>(*record.partition) < table->queues.size()))
       return topic;
   }
-  if (deadline != RecordAccumulator::kNeverWait) deadline = clock_.now() + settings_.maxBlock;
+  if (deadline == RecordAccumulator::kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
   return awaitTopic(record.topic, record.partition.value_or(-1), deadline);
 }
 
@@ -362,7 +384,6 @@ Error NetworkProducer::flush(Millis timeout) {
   if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const RecordAccumulator::LingerSuspension hurry(accumulator_);
-  if (!backlog_.await(deadline)) return flushTimedOut(timeout);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();
   if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();
@@ -391,7 +412,6 @@ Error NetworkProducer::transact(TransactionCall call, std::shared_ptr<const Grou
   if (Error error = checkTransactional(call)) return error;
   if (client_->loop().runsHere() && call != TransactionCall::Begin)
     return {ErrorCode::IllegalState, fmt::format("cannot call {} from a callback", nameOf(call))};
-  if (call == TransactionCall::Commit) backlog_.await(TimePoint::max());  // each record there has its own deadline
   return transactions_->call(call, std::move(offsets));
 }
 
@@ -421,7 +441,6 @@ Error NetworkProducer::close(Millis timeout) {
   }
   accumulator_.suspendLinger();
   const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
-  backlog_.await(deadline);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
@@ -439,17 +458,18 @@ void NetworkProducer::onClientFailure(const Error& error) {
   if (transactions_ != nullptr) transactions_->failPermanently(error);
   accumulator_.close();
   sender_.failRemaining(error);
-  failBacklog(error);
+  dropQueued(error);
   accumulator_.outstanding().abandon();
   callbacks_.failAll(error);
 }
 
 void NetworkProducer::abortRecords() {
-  if (!accumulator_.outstanding().empty() || !backlog_.empty())
+  if (!accumulator_.outstanding().empty())
     client_->log().warn("closing the producer with unacknowledged records, which will fail");
   const Error error(ErrorCode::Closed, "the producer was closed before the record was acknowledged");
   sender_.abort(error);
-  failBacklog(error);
+  dropQueued(error);
+  waits_.recheck();
 }
 
 void NetworkProducer::end() {

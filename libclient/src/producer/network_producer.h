@@ -7,6 +7,7 @@
 #include <map>
 #include <memory>
 #include <new>
+#include <optional>
 #include <string>
 #include <thread>
 
@@ -16,7 +17,6 @@
 #include "client/client.h"
 #include "client/pending_callbacks.h"
 #include "producer/alarm.h"
-#include "producer/backlog.h"
 #include "producer/loop_waits.h"
 #include "producer/record_accumulator.h"
 #include "producer/send_future.h"
@@ -50,6 +50,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Error whenWritable(DoneCallback callback) override;
   [[nodiscard]] Error sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Error sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Error flushAsync(Millis timeout, DoneCallback callback) override;
   [[nodiscard]] Error initTransactionsAsync(DoneCallback callback) override;
   [[nodiscard]] Error sendOffsetsToTransactionAsync(const OffsetMap& offsets, const ConsumerGroupMetadata& group,
@@ -59,6 +60,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error closeAsync(Millis timeout, DoneCallback callback) override;
 
  private:
+  using SendMode = detail::SendMode;
+
   /// What a refused record needs before it can be appended.
   struct Need {
     std::string topic = {};
@@ -69,12 +72,15 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
   /// null queue.
   [[nodiscard]] RecordAccumulator::Appended appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
-  [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback);
+  [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   /// Returns why a send is invalid.
   [[nodiscard]] Error checkSend(const detail::BytesRecord& record) const;
-  /// Appends a record or calls its callback with an error. If it does neither, returns WouldBlock or why the record's
+  /// Appends or queues a record, or calls its callback with an error. Otherwise returns WouldBlock or why the record's
   /// transaction has ended. `pauses` is RecordAccumulator::pauseCount() from before checkSend().
-  [[nodiscard]] Error admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, bool mayBlock);
+  [[nodiscard]] Error admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode);
+  /// Queues a record that append() has refused with `refusal`, if the mode allows that. Otherwise returns why not.
+  [[nodiscard]] Error enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode,
+                              const Error& refusal);
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
   /// Returns null if the snapshot lacks the topic or partition, and requests an update.
   [[nodiscard]] Result<Topic*> findTopic(std::string_view name, std::int32_t partition,
@@ -87,7 +93,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
   [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
   [[nodiscard]] Result<RecordAccumulator::Appended> append(const detail::BytesRecord& record, SendCallback& callback,
-                                                           unsigned pauses, bool mayBlock);
+                                                           unsigned pauses, bool mayBlock,
+                                                           const QueuedRecord* queued = nullptr);
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
   void afterAppend(const RecordAccumulator::Appended& appended) noexcept;
   /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
@@ -113,19 +120,28 @@ class NetworkProducer final : public detail::ProducerBackend {
   void abortRecords();
 
   // The calls that never block: network_producer_async.cc. Their continuations run on the I/O thread.
-  [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses);
+  [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   [[nodiscard]] Need needOf(const detail::BytesRecord& record) const;
-  /// Waits for the topic's metadata, and then for memory. Call it on the I/O thread.
+  /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
   void whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then);
-  void whenMemoryIsFree(std::size_t bytes, TimePoint deadline, const DoneCallback& then);
-  /// Appends records from the backlog until one has to wait. `waited` is the result of the first record's wait.
-  void drainBacklog(Error waited);
-  /// Appends or fails a record from the backlog. Returns false if it has to wait.
-  [[nodiscard]] bool admitQueued(Backlog::Entry& entry, const Error& waited);
-  void failQueued(Backlog::Entry& entry, const Error& error) noexcept;
-  void failBacklog(const Error& error);
-  /// Waits for the records that are in the backlog now.
-  void afterBacklog(TimePoint deadline, std::function<void(bool isMet)> then);
+  void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
+  /// Schedules appendQueued(), unless no record is queued.
+  void wakeQueued();
+  /// Appends or fails all queued records that need not wait any longer.
+  void appendQueued();
+  /// These return false if a record waits for memory.
+  [[nodiscard]] bool appendQueued(Topic& topic);
+  [[nodiscard]] bool appendQueued(QueuedRecord& queued);
+  /// Waits for the metadata that `first` lacks, until its deadline.
+  void lookUp(Topic& topic, const QueuedRecord& first);
+  /// Fails the queued records that lack metadata. After a timeout, spares those with a deadline after `now`.
+  void failLookup(Topic& topic, const Error& error, TimePoint now);
+  /// Fails a queued record and its transaction.
+  void failQueued(QueuedRecord& queued, const Error& error);
+  /// Fails all queued records, once their transaction or the producer has ended.
+  void dropQueued(const Error& error);
+  void dropQueued(Topic& topic, const Error& error);
+  void reportQueued(QueuedRecord& queued, const Error& error) noexcept;
   /// Sends all records now, and waits for their callbacks.
   void afterRecords(TimePoint deadline, std::function<void(bool isMet)> then);
   [[nodiscard]] Error transactAsync(TransactionCall call, DoneCallback callback,
@@ -144,9 +160,9 @@ class NetworkProducer final : public detail::ProducerBackend {
   Alarm alarm_;                                            ///< for the sender's tick()
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
-  Backlog backlog_;
-  /// RecordAccumulator::pauseCount() of the transaction whose commitTransactionAsync() waits for the backlog, or -1.
-  std::atomic<std::int64_t> committing_ = -1;
+  Alarm queuedAlarm_;  ///< for appendQueued()
+  /// Set while a queued record waits for memory. I/O thread only.
+  std::optional<RecordAccumulator::LingerSuspension> queuedHurry_;
   LoopWaits waits_;
   client::PendingCallbacks callbacks_;
   Mutex refusedMutex_;

@@ -10,25 +10,40 @@
 #include "producer/network_producer.h"
 
 namespace klamm::producer {
+namespace {
+
+using Step = QueuedRecords::Step;
+
+/// How often a queued record checks for memory, because the socket may release a batch's memory after its response.
+constexpr Millis kMemoryPollInterval{2};
+
+Error noMemoryFor(std::size_t bytes) {
+  return {ErrorCode::BufferExhausted,
+          fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes)};
+}
+
+}  // namespace
 
 // ---- records --------------------------------------------------------------------------------------------------------
 
-Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses) {
-  if (committing_ == pauses) return {ErrorCode::IllegalState, "cannot call send(): the transaction is being committed"};
-  if (!backlog_.empty()) {
-    if (Error error = checkSend(record)) return error;
-    return ErrorCode::WouldBlock;
-  }
+Error NetworkProducer::trySend(const detail::BytesRecord& record, SendCallback&& callback) {
+  return sendWithoutBlocking(record, callback, SendMode::Refuse);
+}
+
+Error NetworkProducer::sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) {
+  return sendWithoutBlocking(record, callback, SendMode::Queue);
+}
+
+Error NetworkProducer::sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) {
+  return sendWithoutBlocking(record, callback, SendMode::WaitForRoom);
+}
+
+Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode) {
   if (const RecordAccumulator::Appended appended = appendToOpen(record, callback); appended.queue != nullptr) {
     if (appended.readyNow) afterAppend(appended);
     return {};
   }
-  if (Error error = checkSend(record)) return error;
-  return admit(record, callback, pauses, /*mayBlock=*/false);
-}
-
-Error NetworkProducer::trySend(const detail::BytesRecord& record, SendCallback&& callback) {
-  Error error = sendWithoutBlocking(record, callback, accumulator_.pauseCount());
+  Error error = sendSlowPath(record, callback, mode);
   if (error.code() == ErrorCode::WouldBlock) {
     const MutexLock lock(refusedMutex_);
     refused_[std::this_thread::get_id()] = needOf(record);
@@ -45,19 +60,9 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
   }
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
-    afterBacklog(deadline, [=, this](bool) { need.topic.empty() ? done({}) : whenSatisfied(need, deadline, done); });
+    const auto start = [=, this](bool) { need.topic.empty() ? done({}) : whenSatisfied(need, deadline, done); };
+    waits_.add({[] { return true; }, deadline, start});  // moves to the I/O thread
   });
-}
-
-Error NetworkProducer::sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) {
-  const unsigned pauses = accumulator_.pauseCount();
-  if (Error error = sendWithoutBlocking(record, callback, pauses); error.code() != ErrorCode::WouldBlock) return error;
-  // Start the lookup now, because the records in front may use up this one's time.
-  if (!record.topic.empty() && accumulator_.topics().find(record.topic) == nullptr)
-    client_->metadata().touch(record.topic);
-  const auto start = [this] { client_->loop().post([this] { drainBacklog({}); }); };
-  if (backlog_.push(record, callback, clock_.now() + settings_.maxBlock, pauses, start)) return {};
-  return checkUsable("send()");
 }
 
 NetworkProducer::Need NetworkProducer::needOf(const detail::BytesRecord& record) const {
@@ -68,7 +73,7 @@ void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const 
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot);
   if (!topic) return then(topic.error());
-  if (*topic != nullptr) return whenMemoryIsFree(need.bytes, deadline, then);
+  if (*topic != nullptr) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
     if (next) return whenSatisfied(need, deadline, then);
     if (next.error().code() != ErrorCode::RequestTimedOut) return then(next.error());
@@ -76,89 +81,147 @@ void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const 
   });
 }
 
-void NetworkProducer::whenMemoryIsFree(std::size_t bytes, TimePoint deadline, const DoneCallback& then) {
-  const auto isFree = [&pool = accumulator_.pool(), bytes] {
+void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline,
+                                       const DoneCallback& then) {
+  const auto hasMemory = [&pool = accumulator_.pool(), bytes] {
     return pool.waiting() == 0 && pool.available() >= static_cast<std::int64_t>(bytes);
   };
+  const auto isFree = [hasMemory, &topic] { return hasMemory() && !topic.isHeld(topic.partitionCount()); };
   const auto hurry = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  const auto report = [then, bytes](bool isMet) {
-    if (isMet) return then({});
-    then({ErrorCode::BufferExhausted,
-          fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes)});
-  };
+  const auto report = [then, bytes](bool isMet) { then(isMet ? Error() : noMemoryFor(bytes)); };
   // Polled, because the socket may release a batch's memory after its response.
   waits_.add({[isFree, hurry] { return isFree(); }, deadline, report, /*isPolled=*/true});
   if (hurry) sender_.drive();
 }
 
-void NetworkProducer::drainBacklog(Error waited) {
-  for (Backlog::Entry* entry = backlog_.front(); entry != nullptr;
-       entry = backlog_.pop() ? backlog_.front() : nullptr) {
-    if (admitQueued(*entry, std::exchange(waited, {}))) continue;
-    // Wait in slices, so that a record whose transaction has ended does not hold up the next transaction.
-    constexpr Millis kSlice{100};
-    const TimePoint until =
-        transactions_ != nullptr ? std::min(entry->deadline, clock_.now() + kSlice) : entry->deadline;
-    whenSatisfied(needOf(entry->record), until, [this, hasTime = until < entry->deadline](const Error& result) {
-      const bool timedOut = result.code() == ErrorCode::RequestTimedOut || result.code() == ErrorCode::BufferExhausted;
-      drainBacklog(timedOut && hasTime ? Error() : result);
-    });
-    break;
-  }
-  waits_.recheck();
+// ---- queued records -------------------------------------------------------------------------------------------------
+
+void NetworkProducer::wakeQueued() {
+  if (!accumulator_.queued().empty()) queuedAlarm_.ringAt(clock_.now());
 }
 
-bool NetworkProducer::admitQueued(Backlog::Entry& entry, const Error& waited) {
-  Error error = waited;
-  if (!error) {
+void NetworkProducer::appendQueued() {
+  QueuedRecords& queued = accumulator_.queued();
+  const std::uint64_t removed = queued.removed();
+  bool needsMemory = false;
+  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic))
+    needsMemory |= !appendQueued(*topic);
+  const bool beginsToWait = needsMemory && !queuedHurry_;
+  if (beginsToWait) queuedHurry_.emplace(accumulator_);
+  if (needsMemory)
+    queuedAlarm_.ringAt(clock_.now() + kMemoryPollInterval);
+  else
+    queuedHurry_.reset();
+  if (beginsToWait || queued.removed() != removed) sender_.drive();  // a flush or a transaction may be done
+}
+
+bool NetworkProducer::appendQueued(Topic& topic) {
+  // The topic has records, so their transaction cannot end before the visit.
+  if (const Error dropped = transactions_ != nullptr ? transactions_->dropError() : Error()) {
+    dropQueued(topic, dropped);
+    return true;
+  }
+  const std::size_t partitions = topic.partitionCount();
+  if (topic.awaitsMetadata && !topic.isHeld(partitions)) return true;
+  const QueuedRecord* lacksMetadata = nullptr;
+  bool hasMemory = true;
+  accumulator_.queued().visit(topic, [&](QueuedRecord& queued) {
+    if (queued.partitionsNeeded() > partitions) {
+      if (lacksMetadata == nullptr) lacksMetadata = &queued;
+      return partitions == 0 ? Step::Stop : Step::Skip;
+    }
+    hasMemory = appendQueued(queued);
+    return hasMemory ? Step::Remove : Step::Stop;
+  });
+  if (lacksMetadata != nullptr && !topic.awaitsMetadata) lookUp(topic, *lacksMetadata);
+  return hasMemory;
+}
+
+bool NetworkProducer::appendQueued(QueuedRecord& queued) {
+  if (!queued.claim || queued.claim->isGranted()) {
+    Error error;
     try {
-      const auto appended = append(entry.record, entry.callback, entry.pauses, /*mayBlock=*/false);
+      const auto appended = append(queued.record, queued.callback, 0, /*mayBlock=*/false, &queued);
       if (appended && (appended->newBatch || appended->readyNow)) afterAppend(*appended);
       if (appended) return true;
       error = appended.error();
     } catch (...) {  // from the partitioner, or for lack of memory: send() would have thrown it to its caller
       error = detail::currentExceptionAsError();
     }
+    if (error.code() != ErrorCode::WouldBlock || queued.claim) {
+      failQueued(queued, error);
+      return true;
+    }
+    // Wait in the same line as blocked threads and other topics, so that none of them starves.
+    if (queued.claim.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record)).isGranted())
+      return appendQueued(queued);
   }
-  if (accumulator_.pauseCount() != entry.pauses) {
-    error = Error(kDroppedRecord, "the transaction ended while the record waited");
-  } else if (error.code() == ErrorCode::WouldBlock) {
-    return false;
-  } else if (transactions_ != nullptr && transactions_->onRecordFailed(error, false)) {
-    error = error.asFatal();
-  }
-  failQueued(entry, error);
-  if (transactions_ != nullptr) driveOrDefer();  // a commit may have counted the batch that was refused
+  if (clock_.now() < queued.deadline) return false;
+  failQueued(queued, noMemoryFor(queued.claim->bytes()));
   return true;
 }
 
-void NetworkProducer::failQueued(Backlog::Entry& entry, const Error& error) noexcept {
-  try {
-    reportFailure(entry.record, entry.callback, error);
-  } catch (...) {
-    client_->log().error("topic '{}': a send callback threw", entry.topic);
-  }
+void NetworkProducer::lookUp(Topic& topic, const QueuedRecord& first) {
+  const client::Snapshot snapshot = client_->metadata().snapshot();
+  const Result<Topic*> found = findTopic(topic.name, first.record.partition.value_or(-1), *snapshot);
+  if (!found) return failLookup(topic, found.error(), TimePoint::max());
+  if (*found != nullptr) return wakeQueued();
+  topic.awaitsMetadata = true;
+  const auto done = [this, &topic, deadline = first.deadline](const Result<client::Snapshot>& next) {
+    topic.awaitsMetadata = false;
+    next ? wakeQueued() : failLookup(topic, next.error(), std::max(deadline, clock_.now()));
+  };
+  client_->metadata().await(snapshot->version, first.deadline, done);
 }
 
-void NetworkProducer::failBacklog(const Error& error) {
-  backlog_.close();
-  for (; Backlog::Entry* entry = backlog_.front(); backlog_.pop()) failQueued(*entry, error);
+void NetworkProducer::failLookup(Topic& topic, const Error& error, TimePoint now) {
+  const bool timedOut = error.code() == ErrorCode::RequestTimedOut;
+  const std::uint64_t removed = accumulator_.queued().removed();
+  accumulator_.queued().visit(topic, [&](QueuedRecord& queued) {
+    if (timedOut && queued.deadline > now) return Step::Stop;
+    if (queued.partitionsNeeded() <= topic.partitionCount()) return Step::Skip;
+    const std::int32_t partition = queued.record.partition.value_or(-1);
+    failQueued(queued, timedOut ? Error(error.code(), describeMissingTopic(topic.name, partition, error)) : error);
+    return Step::Remove;
+  });
+  accumulator_.queued().removed() != removed ? driveOrDefer() : wakeQueued();
+}
+
+void NetworkProducer::failQueued(QueuedRecord& queued, const Error& error) {
+  const bool isFatal = transactions_ != nullptr && transactions_->onRecordFailed(error, false);
+  reportQueued(queued, isFatal ? error.asFatal() : error);
+}
+
+void NetworkProducer::dropQueued(const Error& error) {
+  QueuedRecords& queued = accumulator_.queued();
+  for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic))
+    dropQueued(*topic, error);
+}
+
+void NetworkProducer::dropQueued(Topic& topic, const Error& error) {
+  // Two captures fit into a std::function, so this allocates nothing.
+  accumulator_.queued().visit(topic, [this, &error](QueuedRecord& queued) {
+    reportQueued(queued, error);
+    return Step::Remove;
+  });
+}
+
+void NetworkProducer::reportQueued(QueuedRecord& queued, const Error& error) noexcept {
+  accumulator_.queued().releaseRoom(queued);  // the callback may send again
+  try {
+    reportFailure(queued.record, queued.callback, error);
+  } catch (...) {
+    client_->log().error("topic '{}': a send callback threw", queued.record.topic);
+  }
 }
 
 // ---- flush and close ------------------------------------------------------------------------------------------------
 
-void NetworkProducer::afterBacklog(TimePoint deadline, std::function<void(bool)> then) {
-  waits_.add({[this, mark = backlog_.mark()] { return backlog_.hasPassed(mark); }, deadline, std::move(then)});
-}
-
 void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)> then) {
   const auto hurry = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  const auto awaitBatches = [this, deadline, hurry, then = std::move(then)](bool isMet) {
-    if (!isMet) return then(false);
-    Outstanding& batches = accumulator_.outstanding();
-    waits_.add({[&batches, hurry, next = batches.cut()] { return batches.hasFinished(next); }, deadline, then});
-  };
-  backlog_.empty() ? awaitBatches(true) : afterBacklog(deadline, awaitBatches);
+  Outstanding& records = accumulator_.outstanding();
+  waits_.add(
+      {[&records, hurry, next = records.cut()] { return records.hasFinished(next); }, deadline, std::move(then)});
   driveOrDefer();
 }
 
@@ -222,22 +285,8 @@ Error NetworkProducer::abortTransactionAsync(DoneCallback callback) {
 Error NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback,
                                      const std::shared_ptr<const GroupOffsets>& offsets) {
   if (Error error = checkTransactional(call)) return error;
-  return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
-    const unsigned pauses = accumulator_.pauseCount();
-    if (call != TransactionCall::Commit || backlog_.empty() || !accumulator_.acceptsRecords())
-      return startTransactionCall(call, offsets, done);
-    committing_ = pauses;  // the commit would not wait for later records
-    const DoneCallback finish = [=, this](const Error& result) {
-      std::int64_t own = pauses;
-      committing_.compare_exchange_strong(own, -1);  // a refused commit leaves the transaction open
-      done(result);
-    };
-    afterBacklog(TimePoint::max(), [=, this](bool) {  // each record there has its own deadline
-      if (accumulator_.pauseCount() == pauses || !accumulator_.acceptsRecords())
-        return startTransactionCall(call, {}, finish);
-      finish({ErrorCode::IllegalState, "cannot commit: another transaction began during the call"});
-    });
-  });
+  return callbacks_.track(std::move(callback), client_->log(),
+                          [&](const DoneCallback& done) { startTransactionCall(call, offsets, done); });
 }
 
 void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,

@@ -1,5 +1,9 @@
 #include "producer/outstanding.h"
 
+#include <utility>
+
+#include "base/check.h"
+
 namespace klamm::producer {
 
 std::uint64_t Outstanding::begin() {
@@ -16,10 +20,17 @@ void Outstanding::addParts(std::uint64_t generation, std::size_t more) {
 void Outstanding::end(std::uint64_t generation) {
   const MutexLock lock(mutex_);
   const auto at = counts_.find(generation);
+  KLAMM_CHECK(at != counts_.end() && at->second != 0);
   if (at == counts_.end() || --at->second != 0) return;
   // Keep the current generation's entry, which will soon be needed again.
   if (generation != current_) counts_.erase(at);
   if (waiting_ != 0) changed_.notifyAll();
+}
+
+void Outstanding::backdate(std::uint64_t& generation, std::uint64_t older) {
+  if (generation <= older) return;
+  addParts(older, 1);
+  end(std::exchange(generation, older));
 }
 
 std::uint64_t Outstanding::cut() {

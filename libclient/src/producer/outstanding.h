@@ -1,5 +1,5 @@
 #pragma once
-// Counts batches whose callbacks have not run yet. flush() and close() wait on it.
+// Counts the batches and queued records whose callbacks have not run yet. flush(), close() and transactions wait on it.
 
 #include <cstddef>
 #include <cstdint>
@@ -21,6 +21,8 @@ class Outstanding {
   void addParts(std::uint64_t generation, std::size_t more) KLAMM_EXCLUDES(mutex_);
   /// Marks a batch as done after its callbacks have run.
   void end(std::uint64_t generation) KLAMM_EXCLUDES(mutex_);
+  /// Moves a batch to an older generation that is still outstanding, because it now holds one of its records.
+  void backdate(std::uint64_t& generation, std::uint64_t older) KLAMM_EXCLUDES(mutex_);
   /// Begins the next generation and returns it.
   [[nodiscard]] std::uint64_t cut() KLAMM_EXCLUDES(mutex_);
   /// Waits for all batches of earlier generations. Returns false on timeout.

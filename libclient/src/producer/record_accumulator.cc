@@ -1,9 +1,12 @@
 #include "producer/record_accumulator.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <bit>
 #include <string>
 
+#include "base/check.h"
 #include "producer/send_future.h"
 
 namespace klamm::producer {
@@ -41,7 +44,8 @@ RecordAccumulator::RecordAccumulator(const ProducerSettings& settings, const Clo
       clock_(clock),
       random_(random),
       isCompressing_(settings.compression.type != compress::CompressionType::None),
-      pool_(std::make_shared<MemoryPool>(settings.bufferMemory)) {}
+      pool_(std::make_shared<MemoryPool>(settings.bufferMemory)),
+      queued_(*pool_, outstanding_, settings.bufferMemory) {}
 
 OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
   // The topic may have been recreated with fewer partitions since this one was chosen.
@@ -66,8 +70,9 @@ OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table
   const Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
     return {};
-  OpenBatches* const chosen = choose(topic, *topic.table.load(std::memory_order_acquire), partition);
-  if (chosen == nullptr) [[unlikely]]
+  const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
+  OpenBatches* const chosen = choose(topic, table, partition);
+  if (chosen == nullptr || topic.isHeld(table.queues.size())) [[unlikely]]
     return {};
   OpenBatches& queue = *chosen;
   const SpinGuard guard(queue.lock);
@@ -83,9 +88,11 @@ OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table
 
 Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std::int32_t partition,
                                                               const detail::BytesRecord& record, SendCallback& callback,
-                                                              TimePoint& deadline, std::optional<unsigned> pauses) {
+                                                              TimePoint& deadline, std::optional<unsigned> pauses,
+                                                              const QueuedRecord* queued) {
   Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
+  if (queued == nullptr && topic.isHeld(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
   record::BatchMemory spare;
   for (;;) {
     const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
@@ -98,7 +105,7 @@ Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std:
     std::size_t wanted = 0;
     {
       const SpinGuard guard(queue.lock);
-      if (!admits(pauses)) [[unlikely]]
+      if (!admits(pauses, queued)) [[unlikely]]
         return fail(refusal());
       if (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition) continue;
       Batch* batch = openBatchOf(queue);
@@ -110,18 +117,40 @@ Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std:
         if (memory == Memory::Extended) batch->builder.extend(std::move(spare));
         if (memory == Memory::NewBatch) {
           if (!record.timestamp) size.timestamp = clock_.wallMillis();
-          batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses);
+          batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses, queued);
           if (batch == nullptr) return fail(refusal());
         }
         if (!write(queue, *batch, record, size, callback))
           return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
         if (record.future != nullptr) record.future->setBatch(queue, batch->order);
+        if (queued != nullptr) outstanding_.backdate(batch->generation, queued->generation);
         return appended(queue, *batch, partition < 0, size.record, memory);
       }
-      wanted = std::max(needed, chunkSize(queue, batch));
+      wanted = std::max(needed, besideQueued(chunkSize(queue, batch)));
     }
-    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline));
+    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline, queued));
   }
+}
+
+Status RecordAccumulator::awaitTurn(const Topic& topic, TimePoint& deadline) {
+  if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "earlier records of the topic are still queued");
+  if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
+  if (deadline > clock_.now() && queued_.awaitTurn(topic, deadline)) return {};
+  return fail(ErrorCode::BufferExhausted, "earlier records of the topic got no memory within max.block.ms");
+}
+
+Status RecordAccumulator::enqueue(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,
+                                  unsigned pauses, bool waitsForRoom) {
+  const std::size_t needed = record::BatchHeader::kSize + upperSize(record);
+  if (needed > settings_.bufferMemory) {
+    return fail(ErrorCode::MessageTooLarge,
+                fmt::format("The record needs {} bytes; buffer.memory is {}.", needed, settings_.bufferMemory));
+  }
+  // This error has no text, so the gate cannot throw. The caller knows the reason.
+  const auto gate = [this, pauses] {
+    return admits(pauses) ? Error() : Error(closed() ? ErrorCode::Closed : ErrorCode::IllegalState);
+  };
+  return queued_.push(topic, record, callback, {needed, clock_.now() + settings_.maxBlock, waitsForRoom, gate});
 }
 
 /// Estimates the batch's size on the wire.
@@ -175,9 +204,10 @@ bool RecordAccumulator::write(OpenBatches& queue, Batch& batch, const detail::By
 }
 
 Batch* RecordAccumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
-                                   std::optional<unsigned> pauses) {
+                                   std::optional<unsigned> pauses, const QueuedRecord* queued) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
+    KLAMM_CHECK(full.order < queue.nextOrder);
     queue.lastPending = full.pending.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
@@ -192,7 +222,7 @@ Batch* RecordAccumulator::addBatch(OpenBatches& queue, record::BatchMemory memor
   }
   // Check again now that the batch is counted as outstanding. Either a concurrent commit waits for this batch, or we
   // see that the commit has paused appends.
-  if (!admits(pauses)) {
+  if (!admits(pauses, queued)) {
     outstanding_.end(batch->generation);
     queue.batches.pop_back();
     return nullptr;
@@ -291,13 +321,20 @@ std::size_t RecordAccumulator::chunkSize(const OpenBatches& queue, const Batch* 
 }
 
 std::size_t RecordAccumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
-  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), settings_.batchSize),
+  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), besideQueued(settings_.batchSize)),
                   settings_.bufferMemory);
 }
 
-Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, TimePoint& deadline) {
+std::size_t RecordAccumulator::besideQueued(std::size_t chunk) const noexcept {
+  const std::size_t taken = std::min(queued_.bytes(), settings_.bufferMemory);
+  return taken == 0 ? chunk : std::min(chunk, settings_.bufferMemory - taken);
+}
+
+Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, TimePoint& deadline,
+                                                          const QueuedRecord* queued) {
   Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
   if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
+  if (queued != nullptr && queued->claim) return pool_->overdraw(std::min(bytes, queued->claim->bytes()));
   if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "buffer.memory is full");
   if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
   const LingerSuspension hurry(*this);
@@ -305,8 +342,14 @@ Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, Tim
   return pool_->take(bytes, deadline);
 }
 
+void RecordAccumulator::resumeLinger() noexcept {
+  const int suspensions = lingerSuspensions_.fetch_sub(1, std::memory_order_acq_rel);
+  KLAMM_CHECK(suspensions > 0);
+}
+
 void RecordAccumulator::list(OpenBatches& queue) noexcept {
   const MutexLock lock(inboxMutex_);
+  KLAMM_CHECK(inboxLast_ != &queue);
   (inboxLast_ != nullptr ? inboxLast_->nextListed : inboxFirst_) = &queue;
   inboxLast_ = &queue;
   queue.nextListed = nullptr;
@@ -317,7 +360,9 @@ void RecordAccumulator::list(OpenBatches& queue) noexcept {
 void RecordAccumulator::takeInbox(std::vector<OpenBatches*>& into) {
   const MutexLock lock(inboxMutex_);
   makeRoom(into, inboxSize_);
+  const std::size_t expected = into.size() + inboxSize_;
   for (OpenBatches* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
+  KLAMM_CHECK(into.size() == expected);
   inboxFirst_ = inboxLast_ = nullptr;
   inboxSize_ = 0;
 }
@@ -329,6 +374,7 @@ Error RecordAccumulator::refusal() const {
 void RecordAccumulator::setPaused(bool paused) noexcept {
   // Every append reads this cache line, so write only when the bit changes.
   if (((gate_.load() & kPaused) != 0) == paused) return;
+  KLAMM_CHECK(paused || queued_.empty());  // no record may slip into the next transaction
   if (paused)
     gate_.fetch_add(kPaused + kOnePause);
   else

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "producer/memory_pool.h"
 #include "producer/outstanding.h"
+#include "producer/queued_records.h"
 #include "producer/settings.h"
 #include "producer/topic.h"
 
@@ -27,6 +28,8 @@ namespace klamm::producer {
 ///
 /// A batch is ready at batch.size. If that key is not set, the batch stays open until the sender takes it or it reaches
 /// its topic's BatchLimit. A batch takes its memory in chunks, so growing moves no record.
+///
+/// A record that cannot enter a batch yet, and whose thread must not wait, goes into its topic's queue in queued().
 ///
 /// Threading: any thread.
 class RecordAccumulator {
@@ -43,9 +46,15 @@ class RecordAccumulator {
   /// Waits for memory until `deadline`. If that is kNoDeadlineYet, sets it to max.block.ms after the wait starts.
   /// Errors: BufferExhausted, MessageTooLarge, Closed, and UnknownTopicOrPartition if the topic was recreated with
   /// fewer partitions. Fails with IllegalState if `pauses` is set and no longer equals pauseCount().
+  ///
+  /// First waits for the topic's queued records, unless `queued` is set. That record has already passed the gate, so a
+  /// pause does not stop it. Its claim, if any, must have been granted.
   [[nodiscard]] Result<Appended> append(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                         SendCallback& callback, TimePoint& deadline,
-                                        std::optional<unsigned> pauses = {});
+                                        std::optional<unsigned> pauses = {}, const QueuedRecord* queued = nullptr);
+  /// Adds a record to its topic's queue, for up to max.block.ms. Passes the same gate as append(). See QueuedRecords.
+  [[nodiscard]] Status enqueue(Topic& topic, const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
+                               bool waitsForRoom);
   static constexpr TimePoint kNoDeadlineYet = TimePoint::min();
   /// With this deadline, append() fails with WouldBlock instead of waiting.
   static constexpr TimePoint kNeverWait = kNoDeadlineYet + Duration(1);
@@ -70,7 +79,7 @@ class RecordAccumulator {
   /// Returns true while a thread is flushing, closing or waiting for memory. Batches do not linger then.
   [[nodiscard]] bool skipsLinger() const noexcept { return lingerSuspensions_.load(std::memory_order_acquire) > 0; }
   void suspendLinger() noexcept { lingerSuspensions_.fetch_add(1, std::memory_order_acq_rel); }
-  void resumeLinger() noexcept { lingerSuspensions_.fetch_sub(1, std::memory_order_acq_rel); }
+  void resumeLinger() noexcept;
   /// Disables lingering for a scope, and restores it even if the scope throws. Threading: one thread.
   class LingerSuspension {
    public:
@@ -89,8 +98,8 @@ class RecordAccumulator {
   /// that nothing more will be added to that queue.
   void close();
   [[nodiscard]] bool closed() const noexcept { return (gate_.load(std::memory_order_acquire) & kClosed) != 0; }
-  /// While paused, append() fails with IllegalState. Once outstanding() is empty after a pause, no record can be added.
-  /// Only one thread at a time may call this.
+  /// While paused, append() and enqueue() fail with IllegalState. Once outstanding() is empty after a pause, no record
+  /// can be added. Only one thread at a time may call this.
   void setPaused(bool paused) noexcept;
   [[nodiscard]] bool acceptsRecords() const noexcept { return gate_.load(std::memory_order_acquire) % kOnePause == 0; }
   /// Changes with each pause, so that a blocked send() can tell that its transaction has ended.
@@ -98,9 +107,10 @@ class RecordAccumulator {
 
   [[nodiscard]] TopicTable& topics() noexcept { return topics_; }
   [[nodiscard]] Outstanding& outstanding() noexcept { return outstanding_; }
+  [[nodiscard]] QueuedRecords& queued() noexcept { return queued_; }
   [[nodiscard]] MemoryPool& pool() const noexcept { return *pool_; }
   [[nodiscard]] const ProducerSettings& settings() const noexcept { return settings_; }
-  /// Adds the queue to the sender's inbox. Requires listed == false.
+  /// Adds the queue to the sender's inbox. It must not be there yet.
   void list(OpenBatches& queue) noexcept KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
 
  private:
@@ -118,15 +128,21 @@ class RecordAccumulator {
   [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
   /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
   [[nodiscard]] Batch* addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
-                                std::optional<unsigned> pauses) KLAMM_REQUIRES(queue.lock);
+                                std::optional<unsigned> pauses, const QueuedRecord* queued) KLAMM_REQUIRES(queue.lock);
   enum class Memory : std::uint8_t { Same, Extended, NewBatch };
   [[nodiscard]] Appended appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
       KLAMM_REQUIRES(queue.lock);
   void noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
   /// Returns how much memory to take for `batch`, or for a new batch if that is null.
   [[nodiscard]] std::size_t chunkSize(const OpenBatches& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);
-  [[nodiscard]] Result<record::BatchMemory> takeMemory(std::size_t bytes, TimePoint& deadline);
-  [[nodiscard]] bool admits(std::optional<unsigned> pauses) const noexcept {
+  /// Limits a chunk to what the queued records leave of buffer.memory, so that no batch has to wait for their topics.
+  [[nodiscard]] std::size_t besideQueued(std::size_t chunk) const noexcept;
+  [[nodiscard]] Result<record::BatchMemory> takeMemory(std::size_t bytes, TimePoint& deadline,
+                                                       const QueuedRecord* queued);
+  /// Waits until the records that are in the topic's queue have left it.
+  [[nodiscard]] Status awaitTurn(const Topic& topic, TimePoint& deadline);
+  [[nodiscard]] bool admits(std::optional<unsigned> pauses, const QueuedRecord* queued = nullptr) const noexcept {
+    if (queued != nullptr) return !closed();
     return acceptsRecords() && (!pauses || *pauses == pauseCount());
   }
   [[nodiscard]] Error refusal() const;
@@ -141,6 +157,7 @@ class RecordAccumulator {
   TopicTable topics_;
   Outstanding outstanding_;
   std::shared_ptr<MemoryPool> pool_;
+  QueuedRecords queued_;
   std::function<void()> onExhausted_;
   std::atomic<int> lingerSuspensions_ = 0;
   static constexpr unsigned kClosed = 1, kPaused = 2, kOnePause = 4;

@@ -66,15 +66,20 @@ struct NameKey {
 struct Topic {
   explicit Topic(std::string_view named) : name(named), key(name) {}
 
+  static constexpr std::size_t kNotHeld = SIZE_MAX;
+
   const std::string name;
   const NameKey key;
   Topic* older = nullptr;  ///< the topic that was added before this one; constant once it is in the table
   std::atomic<const PartitionTable*> table = nullptr;  ///< null until metadata arrives
-  std::atomic<std::int32_t> sticky = -1;               ///< the current partition for records without a key
-  std::atomic<float> ratio = 1.0F;                     ///< how well the records compress
-  std::atomic<bool> resetRatio = false;                ///< a batch was too large in spite of its estimate
-  std::atomic<std::int64_t> touchedAt = 0;             ///< wall clock milliseconds of the last Metadata::touch
+  /// Once the topic has this many partitions, a queued record is next in line. QueuedRecords sets it.
+  std::atomic<std::size_t> heldFrom = kNotHeld;
+  std::atomic<std::int32_t> sticky = -1;    ///< the current partition for records without a key
+  std::atomic<float> ratio = 1.0F;          ///< how well the records compress
+  std::atomic<bool> resetRatio = false;     ///< a batch was too large in spite of its estimate
+  std::atomic<std::int64_t> touchedAt = 0;  ///< wall clock milliseconds of the last Metadata::touch
   BatchLimit limit;
+  bool awaitsMetadata = false;  ///< a lookup for its queued records is pending; I/O thread only
 
   Uuid id = {};
   std::uint64_t metadataVersion = 0;
@@ -84,6 +89,15 @@ struct Topic {
   /// Old tables are kept because other threads may still be reading them.
   std::vector<std::unique_ptr<const PartitionTable>> tables = {};
 
+  /// Returns 0 until metadata arrives. Any thread may call it.
+  [[nodiscard]] std::size_t partitionCount() const noexcept {
+    const PartitionTable* current = table.load(std::memory_order_acquire);
+    return current != nullptr ? current->queues.size() : 0;
+  }
+  /// Returns true if a new record must not enter a batch before the queued ones. Any thread may call it.
+  [[nodiscard]] bool isHeld(std::size_t partitions) const noexcept {
+    return partitions >= heldFrom.load(std::memory_order_acquire);
+  }
   /// Estimates how many bytes of records compress to `batchSize`. Any thread may call it.
   [[nodiscard]] std::size_t ungrownSize(std::size_t batchSize) const noexcept;
   /// Updates partitions and leaders. Requires the sender's lock. `nearNodes` are the brokers in the producer's rack.

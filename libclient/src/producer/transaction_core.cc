@@ -134,9 +134,13 @@ bool TransactionCore::inTransaction() const noexcept {
          state_ == State::Abortable;
 }
 
+Error TransactionCore::dropError() const {
+  if (state_ == State::Fatal || state_ == State::Abortable) return error_;
+  return state_ == State::Aborting ? Error(kDroppedRecord, "the transaction was aborted") : Error();
+}
+
 SendPermit TransactionCore::permit(TimePoint now) {
-  if (state_ == State::Fatal || state_ == State::Abortable) return {.dropWith = error_};
-  if (state_ == State::Aborting) return {.dropWith = {kDroppedRecord, "the transaction was aborted"}};
+  if (Error error = dropError()) return {.dropWith = std::move(error)};
   if (needsFeatures_ || needsEpoch_) return {};
   if (now < pause_.endsAt()) {
     permitRetryAt_ = pause_.endsAt();

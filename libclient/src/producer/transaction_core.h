@@ -124,6 +124,8 @@ class TransactionCore {
   /// Returns why the current request to the coordinator is being retried, if it is.
   [[nodiscard]] const Error& lastFailure() const noexcept { return attempt_.lastFailure; }
 
+  /// Returns the error for records that will never be sent, if the transaction cannot commit.
+  [[nodiscard]] Error dropError() const;
   /// Call this only while batches are queued.
   [[nodiscard]] SendPermit permit(TimePoint now);
   /// Returns when to ask again if permit() has made batches wait for a MarkerPause since the last call. Otherwise

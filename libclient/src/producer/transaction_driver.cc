@@ -146,6 +146,11 @@ Error TransactionDriver::sendError() const {
   return core_.sendError();
 }
 
+Error TransactionDriver::dropError() const {
+  const MutexLock lock(mutex_);
+  return core_.dropError();
+}
+
 Error TransactionDriver::lastFailure() const {
   const MutexLock lock(mutex_);
   return core_.lastFailure();

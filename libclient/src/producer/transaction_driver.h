@@ -43,6 +43,7 @@ class TransactionDriver {
 
   // See TransactionCore.
   [[nodiscard]] Error sendError() const;
+  [[nodiscard]] Error dropError() const;
   [[nodiscard]] Error lastFailure() const;
   [[nodiscard]] SendPermit permit();
   void onProduced(TimePoint sentAt);

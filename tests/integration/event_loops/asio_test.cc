@@ -5,6 +5,7 @@
 #include <klamm/broker/embedded.h>
 
 #include <cstdio>
+#include <future>
 #include <thread>
 
 #ifdef KLAMM_USE_BOOST_ASIO
@@ -202,6 +203,24 @@ TEST_F(OnAsio, ACommitThatWaitsForQueuedRecordsRefusesLaterOnes) {
   asyncSend(transactional, recordOf("next"), noting());
   run();
   EXPECT_EQ(outcomes, (Values{"ILLEGAL_STATE", "ok", "ok", "ok"}));
+}
+
+TEST_F(OnAsio, ABlockingCommitClosesTheGateAtOnceAndWaitsForQueuedRecords) {
+  transactional.initTransactions();
+  cluster.holdRequests("Metadata", {.count = broker::kAllRequests});
+  transactional.beginTransaction();
+  asyncSend(transactional, recordOf("0"), noting());
+  auto committed = std::async(std::launch::async, [&] { transactional.commitTransaction(); });
+  std::size_t accepted = 1;
+  const auto sendUntilRefused = [&] {
+    for (; accepted < 10'000; ++accepted, std::this_thread::sleep_for(1ms))
+      transactional.sendOrQueue(recordOf(std::to_string(accepted)), nullptr);
+  };
+  EXPECT_THROW(sendUntilRefused(), IllegalStateException);
+  cluster.heal();
+  committed.get();
+  run(read(accepted));
+  EXPECT_EQ(values.size(), accepted);
 }
 
 TEST_F(OnAsio, AListenerAwaitsItsCommitBeforePartitionsMove) {

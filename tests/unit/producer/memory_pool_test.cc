@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include <optional>
 #include <thread>
 
 namespace klamm::producer {
@@ -28,6 +29,19 @@ TEST(MemoryPool, MemoryCountsUntilItsLastOwnerReleasesIt) {
     EXPECT_EQ(pool->available(), -30);
   }
   EXPECT_EQ(pool->available(), 100);
+}
+
+TEST(MemoryPool, AClaimWaitsInLineAndCountsUntilItIsDestroyed) {
+  const auto pool = std::make_shared<MemoryPool>(100);
+  std::optional<MemoryPool::Claim> first(std::in_place, *pool, 60), second(std::in_place, *pool, 50);
+  MemoryPool::Claim third(*pool, 10);
+  EXPECT_TRUE(first->isGranted());
+  EXPECT_FALSE(second->isGranted() || third.isGranted() || pool->take(1, MemoryPool::kNoWait));
+  second.reset();
+  EXPECT_TRUE(third.isGranted());
+  EXPECT_EQ(pool->available(), 30);
+  first.reset();
+  EXPECT_EQ(pool->available(), 90);
 }
 
 TEST(MemoryPool, DistinguishesExhaustedMemoryFromOversizedRecord) {

@@ -44,7 +44,7 @@ class ProducerOnALoop : public ::testing::Test {
   }
   void startPendingCalls() {
     producer->whenWritable(fulfilling(writable));
-    for (int i = 0; i < 100; ++i) producer->sendOrQueue(record, noting(sent++));
+    for (int i = 0; i < 100; ++i) detail::SendAccess::sendWhenRoom(*producer, record, noting(sent++));
     producer->flushAsync(fulfilling(flushed));
   }
 
@@ -91,20 +91,24 @@ TEST_F(ProducerOnALoop, EveryWaitEndsIfTheBrokerNeverResponds) {
   producer->flushAsync(fulfilling(flushed), 1ms);
   EXPECT_EQ(flushed.get(), ErrorCode::RequestTimedOut);
   std::future<ErrorCode> expired;
-  producer->sendOrQueue(record, [done = fulfilling(expired)](const auto&, const Error& error) { done(error); });
+  detail::SendAccess::sendWhenRoom(*producer, record,
+                                   [done = fulfilling(expired)](const auto&, const Error& error) { done(error); });
   EXPECT_EQ(expired.get(), ErrorCode::BufferExhausted);
   producer->closeAsync(fulfilling(closed), 1ms);
   EXPECT_EQ(closed.get(), ErrorCode::None);
   EXPECT_EQ(std::ssize(reported), sent);
 }
 
-TEST_F(ProducerOnALoop, AQueuedRecordsTopicIsLookedUpBeforeItsTurn) {
+TEST_F(ProducerOnALoop, SendOrQueueRefusesWhatDoesNotFitButLooksUpItsTopic) {
   startFull();
-  producer->sendOrQueue(record, noting(sent++));
-  producer->sendOrQueue({.topic = "other"}, noting(sent++));
-  producer->closeAsync(fulfilling(closed), 0ms);
-  closed.get();
+  EXPECT_THROW(producer->sendOrQueue({.topic = "other", .value = record.value}, noting(-1)), WouldBlockException);
+  EXPECT_THROW(producer->sendOrQueue(record, noting(-1)), WouldBlockException);
+  producer->whenWritable(fulfilling(writable));
+  EXPECT_EQ(writable.wait_for(20ms), std::future_status::timeout);
+  client->network().respondToHeld();
+  EXPECT_EQ(writable.get(), ErrorCode::None);
   producer->close();
+  EXPECT_EQ(std::ssize(reported), sent);
   EXPECT_THAT(client->metadata().touched, ::testing::Contains("other"));
 }
 

@@ -109,6 +109,11 @@ class ProducerBackend {
   [[nodiscard]] virtual Error sendOrQueue(const BytesRecord& record, SendCallback&& callback) {
     return notImplemented("sendOrQueue");
   }
+  /// For asyncSend(). Like sendOrQueue(), but a record that does not fit keeps its place in its topic's queue and waits
+  /// for room. Until then its bytes belong to the operation, and do not count towards buffer.memory.
+  [[nodiscard]] virtual Error sendWhenRoom(const BytesRecord& record, SendCallback&& callback) {
+    return notImplemented("sendWhenRoom");
+  }
   [[nodiscard]] virtual Error flushAsync(Millis timeout, DoneCallback callback) { return notImplemented("flushAsync"); }
   [[nodiscard]] virtual Error initTransactionsAsync(DoneCallback callback) {
     return notImplemented("initTransactionsAsync");
@@ -131,17 +136,28 @@ class ProducerBackend {
 
 /// What a send does with a record that has to wait for metadata or memory.
 enum class SendMode : std::uint8_t {
-  Block,   ///< send()
-  Refuse,  ///< trySend()
-  Queue,   ///< sendOrQueue()
+  Block,        ///< send()
+  Refuse,       ///< trySend()
+  Queue,        ///< sendOrQueue()
+  WaitForRoom,  ///< asyncSend()
 };
 
 [[nodiscard]] [[gnu::always_inline]] inline Error sendAs(SendMode mode, ProducerBackend& backend,
                                                          const BytesRecord& record, SendCallback&& callback) {
   if (mode == SendMode::Block) return backend.send(record, std::move(callback));
   if (mode == SendMode::Refuse) return backend.trySend(record, std::move(callback));
-  return backend.sendOrQueue(record, std::move(callback));
+  if (mode == SendMode::Queue) return backend.sendOrQueue(record, std::move(callback));
+  return backend.sendWhenRoom(record, std::move(callback));
 }
+
+/// The private part of a Producer that asyncSend() needs.
+struct SendAccess {
+  template <class TypedProducer>
+  static void sendWhenRoom(TypedProducer& producer, const typename TypedProducer::Record& record,
+                           SendCallback callback) {
+    producer.submit(SendMode::WaitForRoom, record, std::move(callback));
+  }
+};
 
 /// Validates the configuration and starts the I/O thread. Sets `backend` on success.
 [[nodiscard]] Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,

@@ -24,8 +24,10 @@ std::size_t bytesBetween(const PartitionLog& log, std::int64_t from, std::int64_
 SendBudget::SendBudget(Context& context, const App& app)
     : context_(context), app_(app), limit_(app.compresses() ? SIZE_MAX : app.bytes("buffer.memory")) {}
 
-void SendBudget::hold(Sent& sent) {
+void SendBudget::hold(Sent& sent, bool mayLackRoom) {
   sent.isHeld = true;
+  if (mayLackRoom) return;
+  counted_.insert(&sent);
   *held_ += sent.value.size();
   if (*held_ <= limit_) return;
   // The producer frees a batch just before it calls the callbacks.
@@ -36,7 +38,7 @@ void SendBudget::hold(Sent& sent) {
 }
 
 void SendBudget::release(const Sent& sent) noexcept {
-  if (sent.isHeld) *held_ -= sent.value.size();
+  if (counted_.erase(&sent) != 0) *held_ -= sent.value.size();
 }
 
 /// The producer can only estimate the size of a compressed batch.

@@ -1,6 +1,8 @@
 #pragma once
 // Checks the clients' memory limits through their public API.
 
+#include <set>
+
 #include "sim/clients/workload/context.h"
 
 namespace klamm::sim {
@@ -9,14 +11,15 @@ namespace klamm::sim {
 class SendBudget {
  public:
   SendBudget(Context& context, const App& app);
-  /// Called when send() returns before the record has a result.
-  void hold(Sent& sent);
+  /// Called when send() returns before the record has a result. One that may still wait for room is not counted.
+  void hold(Sent& sent, bool mayLackRoom);
   void release(const Sent& sent) noexcept;
 
  private:
   Context& context_;
   const App& app_;
   const std::size_t limit_;
+  std::set<const Sent*> counted_;
   std::shared_ptr<std::size_t> held_ = std::make_shared<std::size_t>(0);  ///< bytes
 };
 

@@ -2,7 +2,10 @@
 
 #include <cstring>
 #include <new>
+#include <optional>
 #include <utility>
+
+#include "base/mutex.h"
 
 namespace klamm::sim {
 namespace {
@@ -17,6 +20,26 @@ constexpr int kCalmer = 5;
 constexpr Millis kFloodsUntil{800};
 constexpr int kMaxRandomFloods = 2;
 constexpr std::uint64_t kMaxPadding = 3000;
+
+using detail::SendMode;
+
+/// Starts a call that does not block, and waits for its result.
+Error resultOf(const std::function<void(DoneCallback)>& start) {
+  struct Shared {
+    Mutex mutex;
+    CondVar done;
+    std::optional<Error> result;
+  };
+  const auto shared = std::make_shared<Shared>();
+  start([shared](const Error& error) {
+    const MutexLock lock(shared->mutex);
+    shared->result = error;
+    shared->done.notifyAll();
+  });
+  const MutexLock lock(shared->mutex);
+  shared->done.wait(shared->mutex, [&] { return shared->result.has_value(); });
+  return *shared->result;
+}
 
 }  // namespace
 
@@ -84,26 +107,63 @@ void SendingThread::send(std::int32_t partition, const std::string& padding) {
   SimProducer::Record record{.topic = Context::kTopic, .value = sent.value};
   if (partition >= 0) record.partition = partition;
   if (partition < 0 && random_->below(2) == 0) record.key = std::to_string(random_->below(10));
+  constexpr SendMode kNonBlocking[] = {SendMode::Refuse, SendMode::Queue, SendMode::WaitForRoom};
+  const SendMode mode = avoidsBlocking() ? kNonBlocking[calls_->below(std::size(kNonBlocking))] : SendMode::Block;
+  while (!offer(mode, record, sent)) {
+    Error error;
+    context_.within(maxBlock_, name_, "whenWritable()",
+                    [&] { error = resultOf([&](DoneCallback done) { producer_.whenWritable(std::move(done)); }); });
+    if (error || context_.isOver()) return onRejected(sent, error, partition);
+    sent.at = context_.world.now();
+  }
+  if (sent.results == 0) budget_.hold(sent, /*mayLackRoom=*/mode == SendMode::WaitForRoom);
+}
+
+bool SendingThread::offer(SendMode mode, const SimProducer::Record& record, Sent& sent) {
   SendCallback callback = [this, &sent](const RecordMetadata& where, const Error& error) {
     onResult(sent, where, error);
   };
-  context_.within(maxBlock_, name_, "send()", [&] {
+  bool isRefused = false;
+  context_.within(mode == SendMode::Block ? maxBlock_ : Millis(0), name_, "send()", [&] {
     if (context_.isShortOfMemory && random_->below(4) == 0)
       Memory::failAfter(random_->below(1 + random_->below(kAllocations)));
     try {
-      producer_.send(record, std::move(callback));
-      Memory::calm();
+      if (mode == SendMode::Block)
+        producer_.send(record, std::move(callback));
+      else if (mode == SendMode::Refuse)
+        isRefused = static_cast<bool>(producer_.trySend(record, std::move(callback)));
+      else if (mode == SendMode::Queue)
+        producer_.sendOrQueue(record, std::move(callback));
+      else
+        detail::SendAccess::sendWhenRoom(producer_, record, std::move(callback));
+    } catch (const WouldBlockException&) {
+      isRefused = true;
     } catch (const std::bad_alloc&) {
       Memory::calm();
-      onRejected(sent, Error(ErrorCode::BufferExhausted, "an allocation failed"));
+      onRejected(sent, Error(ErrorCode::BufferExhausted, "an allocation failed"), -1);
     }
+    Memory::calm();
   });
-  if (sent.results == 0) budget_.hold(sent);
+  return !isRefused;
+}
+
+void SendingThread::close() {
+  context_.within(limitWithQueued(deliveryTimeout_), name_, "close()", [&] {
+    if (!avoidsBlocking()) return producer_.close();
+    throwIfError(resultOf([&](DoneCallback done) { producer_.closeAsync(std::move(done)); }));
+  });
+}
+
+Millis SendingThread::limitWithQueued(Millis limit) const {
+  return calls_ != nullptr && limit >= deliveryTimeout_ ? limit + maxBlock_ : limit;
 }
 
 void SendingThread::flush(Millis limit) {
   const int last = count_;
-  context_.within(limit, name_, "flush()", [&] { producer_.flush(); });
+  context_.within(limitWithQueued(limit), name_, "flush()", [&] {
+    if (!avoidsBlocking()) return producer_.flush();
+    throwIfError(resultOf([&](DoneCallback done) { producer_.flushAsync(std::move(done)); }));
+  });
   if (!open_.empty() && *open_.begin() <= last)
     context_.reportViolation("flush() returns before a record has its result",
                              fmt::format("{}:{}", name_, *open_.begin()));
@@ -111,9 +171,9 @@ void SendingThread::flush(Millis limit) {
 
 // ---- results --------------------------------------------------------------------------------------------------------
 
-void SendingThread::onRejected(Sent& sent, const Error& error) {
+void SendingThread::onRejected(Sent& sent, const Error& error, std::int32_t partition) {
   sent.isRejected = true;
-  onResult(sent, {}, error);
+  onResult(sent, {.partition = partition}, error);
 }
 
 void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Error& error) {

@@ -15,7 +15,8 @@ namespace klamm::sim {
 
 using SimProducer = Producer<std::string, std::string>;
 
-/// Several may share a producer. Threading: one simulated thread.
+/// Several may share a producer. In some applications, they mix the blocking calls with those for event loops.
+/// Threading: one simulated thread.
 class SendingThread {
  public:
   /// Without faults or lingering, a record completes within this time.
@@ -29,6 +30,7 @@ class SendingThread {
         budget_(budget),
         name_(std::move(name)),
         random_(seededRandom(seed)),
+        calls_(app.seed % 7 < 3 ? seededRandom(~seed) : nullptr),
         linger_(app.time("linger.ms")),
         maxBlock_(app.time("max.block.ms")),
         deliveryTimeout_(app.time("delivery.timeout.ms")) {}
@@ -39,6 +41,7 @@ class SendingThread {
   void sendOne(std::int32_t partition);
   /// Flushes. Every record that this thread has sent must then have a result.
   void flush(Millis limit);
+  void close();
   [[nodiscard]] std::size_t open() const noexcept { return open_.size(); }
   [[nodiscard]] int failures() const noexcept { return failures_; }
 
@@ -48,8 +51,13 @@ class SendingThread {
   /// Sends enough to one partition for its batches to grow.
   void sendFlood();
   void send(std::int32_t partition, const std::string& padding);
+  /// Makes one call. Returns false if the producer refuses the record with WouldBlock.
+  [[nodiscard]] bool offer(detail::SendMode mode, const SimProducer::Record& record, Sent& sent);
+  [[nodiscard]] bool avoidsBlocking() { return calls_ != nullptr && calls_->below(2) == 0; }
+  /// Extends a limit of delivery.timeout.ms, because that starts only when a queued record enters its batch.
+  [[nodiscard]] Millis limitWithQueued(Millis limit) const;
   [[nodiscard]] Sent& nextRecord(std::int32_t partition, const std::string& padding);
-  void onRejected(Sent& sent, const Error& error);
+  void onRejected(Sent& sent, const Error& error, std::int32_t partition);
   void onResult(Sent& sent, const RecordMetadata& where, const Error& error);
   [[nodiscard]] bool lacksMetadata(const Sent& sent) const;
   void checkResult(const Sent& sent);
@@ -60,6 +68,7 @@ class SendingThread {
   SendBudget& budget_;
   const std::string name_;
   std::unique_ptr<Random> random_;
+  std::unique_ptr<Random> calls_;  ///< chooses the form of each call; null if all block
   const Millis linger_;
   const Millis maxBlock_;
   const Millis deliveryTimeout_;

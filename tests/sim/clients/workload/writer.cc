@@ -13,7 +13,7 @@ void Writer::run() {
   const bool leavesRecords = app_.seed % 5 < 2 && !context_.plan.mayStrandRecordsOf(app_);
   if (leavesRecords) sendToAll(self);
   const int failures = self.failures();
-  context_.within(app_.time("delivery.timeout.ms"), app_.name, "close()", [&] { producer.close(); });
+  self.close();
   if (self.open() != 0) context_.reportViolation("a record has no result after close()", app_.name);
   if (leavesRecords && self.failures() != failures)
     context_.reportViolation("close() does not send what is left", app_.name);
