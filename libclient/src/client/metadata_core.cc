@@ -55,8 +55,7 @@ bool MetadataCore::touch(std::string_view topic, TimePoint now) {
   }
   touched_.emplace(topic, now + maxIdle_);
   if (topics_.contains(topic) || allTopics_) return false;
-  ++wants_;
-  notBefore_ = {};
+  wantAtOnce();
   return true;
 }
 
@@ -68,24 +67,25 @@ void MetadataCore::setTopics(std::vector<std::string> topics) {
   });
   topics_ = std::move(wanted);
   if (!hasNewTopic || allTopics_) return;
-  ++wants_;
-  notBefore_ = {};
+  wantAtOnce();
 }
 
 void MetadataCore::setTopicIds(std::vector<Uuid> ids) {
   topicIds_ = std::move(ids);
   const auto isKnown = [this](const Uuid& id) { return snapshot_->topic(id) != nullptr; };
   if (std::all_of(topicIds_.begin(), topicIds_.end(), isKnown)) return;
-  ++wants_;
-  notBefore_ = {};
+  wantAtOnce();
 }
 
 void MetadataCore::setAllTopics(bool all) {
-  if (all && !allTopics_) {
-    ++wants_;
-    notBefore_ = {};
-  }
+  if (all && !allTopics_) wantAtOnce();
   allTopics_ = all;
+}
+
+void MetadataCore::wantAtOnce() {
+  ++wants_;
+  notBefore_ = {};
+  hasNewInterest_ = true;
 }
 
 // ---- Requests -------------------------------------------------------------------------------------------------------
@@ -103,6 +103,7 @@ TimePoint MetadataCore::nextAttempt() const {
 protocol::MetadataRequest MetadataCore::request() {
   inFlight_ = true;
   sentWants_ = wants_;
+  hasNewInterest_ = false;
   sentAllTopics_ = allTopics_;
   protocol::MetadataRequest request;
   request.allowAutoTopicCreation = allowAutoTopicCreation_;
@@ -161,8 +162,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   failingSince_.reset();
   failures_ = again ? failures_ + 1 : 0;
   if (again && wants_ == servedWants_) ++wants_;
-  const bool newInterest = wants_ > servedWants_ && notBefore_ == TimePoint();
-  if (again || !newInterest) notBefore_ = now + backoff_.after(failures_, random);
+  if (again || !hasNewInterest_) notBefore_ = now + backoff_.after(failures_, random);
   return Outcome::Updated;
 }
 

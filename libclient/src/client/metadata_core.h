@@ -58,6 +58,8 @@ class MetadataCore {
   [[nodiscard]] const Snapshot& snapshot() const noexcept { return snapshot_; }
 
  private:
+  /// Requests an update without a back-off, for a topic that no request has named yet.
+  void wantAtOnce();
   [[nodiscard]] bool isWanted(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
   [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
       const protocol::MetadataResponse::MetadataResponseTopic& topic) const;
@@ -79,7 +81,8 @@ class MetadataCore {
   std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
   bool sentAllTopics_ = false;     ///< value of allTopics_ when the request in flight was sent
   bool inFlight_ = false;
-  TimePoint notBefore_ = {};  ///< back-off
+  TimePoint notBefore_ = {};     ///< back-off
+  bool hasNewInterest_ = false;  ///< wantAtOnce() was called after the last request
   TimePoint staleAt_ = TimePoint::max();
   std::uint32_t failures_ = 0;
   std::optional<TimePoint> failingSince_;
