@@ -21,6 +21,7 @@
 #include <klamm/detail/asio_operations.h>
 #include <klamm/producer.h>
 
+#include <algorithm>
 #include <chrono>
 #include <concepts>
 #include <memory>
@@ -119,7 +120,8 @@ auto asyncPoll(Consumer<K, V>& consumer, Millis timeout, Token&& token) {
     const Clock::time_point now = Clock::now();
     if (begun == Clock::time_point::min()) begun = now;
     const Millis left = timeout - std::chrono::duration_cast<Millis>(now - begun);
-    records = detail::LoopAccess::poll(consumer, left > Millis(0) ? left : Millis::max());
+    // After a timeout the descriptor stays readable, so that any other pending poll sets its own time again.
+    records = detail::LoopAccess::poll(consumer, std::max(left, Millis(0)));
     return left <= Millis(0) || detail::LoopAccess::hasAdvanced(records);
   };
   return detail::repeatWhenReady<Records>(consumer, step, std::forward<Token>(token), detail::OnCancel::Abort);

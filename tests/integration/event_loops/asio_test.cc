@@ -300,6 +300,17 @@ TEST_F(OnAsio, DestroyingAContextDestroysTheHandlersThatWaitForClients) {
   EXPECT_EQ(values, Values{"still sent"});
 }
 
+TEST_F(OnAsio, DestroyingAContextDestroysAPollThatWaitsOnAnOldStyleStrand) {
+  const auto alive = std::make_shared<int>();
+  {
+    asio::io_context stopped;
+    asyncPoll(*consumer,
+              asio::bind_executor(asio::io_context::strand(stopped), [alive](const auto&...) { ADD_FAILURE(); }));
+    stopped.poll();
+  }
+  EXPECT_EQ(alive.use_count(), 1);
+}
+
 TEST_F(OnAsio, AStoppedLoopCommitsNoRecordsThatItMayNotHaveHandled) {
   const Config committing = reading().set("enable.auto.commit", true);
   producer.send(recordOf("unfinished")).get();

@@ -267,6 +267,28 @@ TEST(UnfinishedRecords, AResultThatNobodySawIsNotCommittedAndComesAgain) {
   EXPECT_EQ(pollUnread(), 0U) << "the application's own position stands";
 }
 
+TEST(UnfinishedRecords, ThePositionDoesNotPassAResultThatNobodySaw) {
+  LoopMember member;
+  member.produce(2);
+  ASSERT_EQ(member.pollAsync(/*reads=*/false), 2U);
+  std::int64_t position = -1;
+  ASSERT_FALSE(member.backend->position(kT0, 0ms, position));
+  EXPECT_EQ(position, 0);
+}
+
+TEST(UnfinishedRecords, AResultThatIsDroppedAfterACommitComesAgain) {
+  LoopMember member;
+  member.produce(2);
+  detail::FetchedRecords held;
+  ASSERT_FALSE(member.backend->poll(0ms, held, {.isAsync = true}));
+  ASSERT_EQ(held.count, 2U);
+  ASSERT_FALSE(member.backend->commitSync({}, {}));
+  held = {};
+  std::size_t count = 0;
+  for (int turn = 0; turn < 5 && count == 0; ++turn, member.expireFetches()) count = member.pollAsync();
+  EXPECT_EQ(count, 2U);
+}
+
 TEST(StateCharts, ReconcilerAndCloseSequenceMatchTheirTables) {
   const std::string folder = "libclient/src/consumer/application/";
   EXPECT_TRUE(klamm::test::chartMatches(Reconciler::kStates, folder + "reconciler.h"));

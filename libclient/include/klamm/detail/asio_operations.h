@@ -273,6 +273,8 @@ class ReadyLoop {
   void watch(const Executor& executor) {
     if constexpr (std::is_constructible_v<io::any_io_executor, Executor>)
       watch_ = std::make_unique<io::posix::stream_descriptor>(io::any_io_executor(executor));
+    else if constexpr (requires { io::any_io_executor(executor.context().get_executor()); })  // io_context::strand
+      watch_ = std::make_unique<io::posix::stream_descriptor>(io::any_io_executor(executor.context().get_executor()));
     else  // as with use_future
       watch_ = std::make_unique<io::posix::stream_descriptor>(io::system_executor());
     const int copy = ::fcntl(descriptor_, F_DUPFD_CLOEXEC, 0);

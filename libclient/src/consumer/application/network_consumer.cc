@@ -140,7 +140,7 @@ Error NetworkConsumer::unsubscribe() {
   FirstException thrown;
   // The listener can still commit.
   thrown.keep([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
-  unfinished_.finishAll();  // their positions are dropped, so nothing can commit them
+  unfinished_.forget();  // their positions are dropped, so nothing can commit them
   if (!closing_.isClosed()) {
     silenceCheck_.reset();
     reconciler_.leave("the consumer unsubscribed from all topics");
@@ -247,7 +247,8 @@ Error NetworkConsumer::closeAsync(const CloseOptions& options, DoneCallback call
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
   if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/false)) return error;
-  finishRecords();
+  putBackDropped();
+  unfinished_.finishAll();
   if (callback) closing_.whenClosed(std::move(callback));
   return {};
 }

@@ -157,8 +157,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
                                   FetchedPartition*& fetched);
   void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
-  /// Finishes the records of the last asyncPoll(), or only those before `upTo`. Puts back a result that nobody saw.
-  void finishRecords(const OffsetMap* upTo = nullptr);
+  /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
+  void putBackDropped() noexcept;
   [[nodiscard]] NextFetched nextFetched(FetchBuffer::iterator from) const KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] bool settle(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);

@@ -33,8 +33,9 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
     return Error(ErrorCode::CommitFailed,
                  "offsets were not committed, because the consumer is closing with records that may be unprocessed");
   }
+  putBackDropped();
   if (!offsets) {
-    finishRecords();
+    unfinished_.finishAll();
     const MutexLock lock(shared_->mutex);
     offsets = shared_->subscriptions.allConsumed();
   }
@@ -42,7 +43,7 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
     if (offset.offset < 0)
       return Error(ErrorCode::IllegalArgument, "invalid negative offset for " + partition.toString());
   }
-  finishRecords(&*offsets);
+  unfinished_.finishUpTo(*offsets);
   return {};
 }
 
@@ -135,6 +136,7 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
+  putBackDropped();  // the application may commit the result
   for (;;) {
     std::uint64_t seen = 0;
     {

@@ -94,7 +94,8 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();  // a failed consumer can close
   if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
-  finishRecords();
+  putBackDropped();
+  unfinished_.forget();
   const TimePoint begun = ready_ ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
   if (ready_) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
   if (closing_.needsPoll()) {
@@ -231,10 +232,8 @@ void NetworkConsumer::putBack(const std::vector<detail::PartitionRun>& unseen,
   link_.postRun();
 }
 
-void NetworkConsumer::finishRecords(const OffsetMap* upTo) {
-  if (unfinished_.empty()) return;
+void NetworkConsumer::putBackDropped() noexcept {
   if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
-  upTo == nullptr ? unfinished_.finishAll() : unfinished_.finishUpTo(*upTo);
 }
 
 Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,

@@ -1,11 +1,16 @@
 #include "consumer/application/unfinished_records.h"
 
+#include <algorithm>
 #include <cstdint>
 #include <utility>
 
 namespace klamm::consumer {
 
 using detail::Receipt;
+
+bool UnfinishedRecords::empty() const noexcept {
+  return std::all_of(runs_.begin(), runs_.end(), [](const detail::PartitionRun& run) { return run.count == 0; });
+}
 
 void UnfinishedRecords::track(detail::FetchedRecords& records) {
   if (records.count == 0) return;
@@ -21,7 +26,7 @@ void UnfinishedRecords::track(detail::FetchedRecords& records) {
 }
 
 std::vector<detail::PartitionRun> UnfinishedRecords::takeDropped() noexcept {
-  if (empty() || *receipt_ != Receipt::Dropped) return {};
+  if (runs_.empty() || *receipt_ != Receipt::Dropped) return {};
   return std::exchange(runs_, {});
 }
 
@@ -31,11 +36,15 @@ void UnfinishedRecords::noteSeek(const TopicPartition& partition) noexcept {
   }
 }
 
+void UnfinishedRecords::finishAll() noexcept {
+  for (detail::PartitionRun& run : runs_) run.count = 0;
+}
+
 void UnfinishedRecords::finishUpTo(const OffsetMap& offsets) {
-  std::erase_if(runs_, [&](const detail::PartitionRun& run) {
+  for (detail::PartitionRun& run : runs_) {
     const auto committed = offsets.find(*run.partition);
-    return committed != offsets.end() && committed->second.offset >= run.next.offset;
-  });
+    if (committed != offsets.end() && committed->second.offset >= run.next.offset) run.count = 0;
+  }
 }
 
 }  // namespace klamm::consumer

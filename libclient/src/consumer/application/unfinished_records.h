@@ -15,19 +15,22 @@ namespace klamm::consumer {
 /// Threading: the application's thread. Any thread may read or destroy the result.
 class UnfinishedRecords {
  public:
-  [[nodiscard]] bool empty() const noexcept { return runs_.empty(); }
+  /// Returns true if all records are finished.
+  [[nodiscard]] bool empty() const noexcept;
   /// Remembers the result of a poll, and gives it a receipt.
   void track(detail::FetchedRecords& records);
   /// Returns the partitions that must be read again, because the result was destroyed unread. Forgets them.
   [[nodiscard]] std::vector<detail::PartitionRun> takeDropped() noexcept;
   /// The application has chosen a position, which takeDropped() must not undo.
   void noteSeek(const TopicPartition& partition) noexcept;
-  void finishAll() noexcept { runs_.clear(); }
+  /// takeDropped() still returns finished records, because a commit may come while Asio holds the result.
+  void finishAll() noexcept;
   /// Finishes the partitions whose records all precede these offsets.
   void finishUpTo(const OffsetMap& offsets);
+  void forget() noexcept { runs_.clear(); }
 
  private:
-  std::vector<detail::PartitionRun> runs_;
+  std::vector<detail::PartitionRun> runs_;                 ///< a finished one has a count of 0
   std::shared_ptr<std::atomic<detail::Receipt>> receipt_;  ///< of the result that runs_ belongs to
 };
 
