@@ -120,7 +120,11 @@ std::size_t Sender::allowedSize(const Topic& topic, const Node& node) const noex
 bool Sender::needsCut(const Batch& first, const Node& node) const noexcept {
   if (!first.isGrown) return false;
   if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
-  const TimePoint since = std::max(first.drainedAt, stateOf(first.queue).disturbedAt + Duration(1));
+  const PartitionSendState& state = stateOf(first.queue);
+  // A batch may expire in flight. The timeout of that request then comes later, but is not the result of another try.
+  const bool predatesGap = state.sequences.unresolved && first.drainedAt < state.disturbedAt;
+  const TimePoint since =
+      std::max(first.drainedAt, state.disturbedAt + (predatesGap ? settings_.requestTimeout : Duration(1)));
   return node.limit.hadSetbackSince(since) && first.size > std::max(node.limit.allowed(), settings_.batchSize);
 }
 

@@ -26,6 +26,13 @@ bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
          later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1 + earlier.shift);
 }
 
+/// Returns true if the broker may lack an abandoned batch. It has that batch once it has accepted a later one.
+bool hasOpenGap(const PartitionSequences& partition) noexcept {
+  return partition.unresolved &&
+         (partition.lastAcked < 0 ||
+          !comesAfter(record::incrementSequence(partition.lastAcked, 1), *partition.unresolved));
+}
+
 }  // namespace
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
@@ -157,14 +164,14 @@ void IdempotentState::onNewTopic(PartitionSequences& partition) {
 }
 
 bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
-  if (!part.wholeEnd || partition.unresolved || partition.isRecreated || part.identity != partition.identity)
+  if (!part.wholeEnd || hasOpenGap(partition) || partition.isRecreated || part.identity != partition.identity)
     return false;
   return partition.isNext(part.baseSequence) ||
          (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
 }
 
 bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
-  return part.wholeEnd && (partition.unresolved || partition.isRecreated);
+  return part.wholeEnd && (hasOpenGap(partition) || partition.isRecreated);
 }
 
 void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {

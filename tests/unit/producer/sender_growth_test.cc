@@ -86,6 +86,14 @@ class Growth : public SenderHarness {
     lookup.respond(response);
   }
 
+  /// Sends a batch of 17 records, and one of 40 after `pause`. Both are in flight.
+  std::pair<Taken, Taken> sendTwoApart(Duration pause) {
+    open();
+    succeed(sendAll(60));
+    Taken old = sendAll(17);
+    advance(pause);
+    return {std::move(old), sendAll(40)};
+  }
   /// A batch of 40 records times out, and its first part is sent.
   Taken timeOutAndSplit() {
     Taken whole = sendAll(40);
@@ -278,11 +286,7 @@ TEST_F(Growth, ALeaderWhoseHighWatermarkNeverMovesIsAskedToStoreTheBatchAgain) {
 }
 
 TEST_F(Growth, PartsThatMayBeStoredBehindAnExpiredBatchAreNotWrittenAgain) {
-  open();
-  succeed(sendAll(60));
-  Taken old = sendAll(17);
-  advance(5s);
-  Taken grown = sendAll(40);
+  auto [old, grown] = sendTwoApart(5s);
   advance(116s);
   old.fail(ErrorCode::NetworkException);
   grown.fail(ErrorCode::NetworkException);
@@ -431,11 +435,7 @@ TEST_F(Growth, ANewLeaderGetsTheWholeBatchAfterATimeout) {
 }
 
 TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) {
-  open();
-  succeed(sendAll(60));
-  Taken old = sendAll(17);
-  advance(100s);
-  Taken grown = sendAll(40);
+  auto [old, grown] = sendTwoApart(100s);
   advance(19950ms);
   old.fail(ErrorCode::RequestTimedOut);
   grown.fail(ErrorCode::NetworkException);
@@ -445,6 +445,37 @@ TEST_F(Growth, ABatchAfterAnExpiredOneIsRetriedWholeSoThatItCanGetANewSequence) 
   advance(1s);
   serve();
   EXPECT_EQ(stored, sent);
+}
+
+TEST_F(Growth, ABatchIsRetriedWholeIfAnEarlierOneExpiredBeforeItsRequestTimedOut) {
+  auto [old, grown] = sendTwoApart(100s);
+  advance(21s);
+  old.fail(ErrorCode::RequestTimedOut);
+  grown.fail(ErrorCode::RequestTimedOut);
+  advance(200ms);
+  EXPECT_EQ(next().values.size(), 40U) << "parts would fail, whether the broker has both batches or neither";
+}
+
+TEST_F(Growth, AStoredBatchSucceedsOnceAnAcknowledgementHasClosedTheGapBeforeIt) {
+  open();
+  succeed(sendAll(60), 1);
+  Taken old = sendAll(17);
+  advance(100s);
+  send("small");
+  advance(10ms);
+  Taken small = take();
+  Taken grown = sendAll(40);
+  advance(21s);
+  for (Taken* lost : {&old, &small, &grown}) lost->fail(ErrorCode::RequestTimedOut);
+  advance(31s);
+  take().fail(ErrorCode::RequestTimedOut);
+  advance(1s);
+  succeed(take(), 78);
+  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  ASSERT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 0);
+  answerLookup(-2, 119);
+  answerLookup(-1, 119);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
 TEST_F(Growth, AnInvalidRecordFailsNoMoreRecordsThanBatchSizeHolds) {
