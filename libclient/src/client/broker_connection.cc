@@ -157,7 +157,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   const bool expectsResponse = call.options().expectsResponse;
   auto kept = std::move(submission.call);
-  if (expectsResponse) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept)});
+  if (expectsResponse) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept), submission.anyNode});
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   auto sent = socket_->send(*std::move(frame));
   if (!expectsResponse) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
@@ -441,6 +441,8 @@ void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front
 void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffer& frame) {
   const Call::Outcome outcome = request.call->decode(frame, request.version);
   hasResponded_ = true;
+  if (request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal))
+    owner_.requestRefused(node_);
   Endings endings;
   {
     MutexLock lock(mutex_);
@@ -548,6 +550,20 @@ void BrokerConnection::giveUpWaiting(const Error& why, Endings& endings) {
     unsent = std::exchange(waiting_, {});
   }
   endWaiting(std::move(unsent), why, endings, elsewhere);
+  for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
+}
+
+void BrokerConnection::releaseAnyNodeCalls(const Error& why) {
+  Endings endings;
+  std::vector<Submission> elsewhere;
+  {
+    MutexLock lock(mutex_);
+    for (auto& call : inFlight_.abandonAnyNodeCalls()) endings.push_back({std::move(call), why});
+    std::deque<Submission> unsent;
+    for (Submission& one : std::exchange(waiting_, {})) (one.anyNode ? unsent : waiting_).push_back(std::move(one));
+    endWaiting(std::move(unsent), why, endings, elsewhere);
+  }
+  finish(std::move(endings));
   for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
 }
 

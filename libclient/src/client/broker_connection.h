@@ -55,6 +55,8 @@ class ConnectionOwner {
   virtual void rebootstrap() = 0;
   /// Called when a connection fails or is lost, before submitElsewhere() reroutes its unsent requests.
   virtual void connectionLost(NodeId node, const Error& reason) = 0;
+  /// Called for a retriable error that another node might not give, before the call completes.
+  virtual void requestRefused(NodeId node) = 0;
   /// Reroutes an unsent kAnyNode call because this node is unreachable.
   virtual void submitElsewhere(Submission submission) = 0;
 };
@@ -78,6 +80,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void submit(Submission submission);
   void connect();
   void disconnect(Error reason);
+  /// Reroutes the unsent kAnyNode calls, and fails those in flight. The other calls stay. Loop thread only.
+  void releaseAnyNodeCalls(const Error& why);
   /// Fails all current and future calls with `reason`. Loop thread only.
   void shutDown(const Error& reason);
   [[nodiscard]] ConnectionStatus status() const;

@@ -40,6 +40,33 @@ struct CallOptions {
 
 using ClientId = std::optional<std::string>;
 
+/// Returns the first retriable error in a response or in a part of it, or None.
+template <class Part>
+[[nodiscard]] ErrorCode firstRetriableError(const Part& part) noexcept {
+  if constexpr (requires { isRetriable(part.errorCode); }) {
+    if (part.errorCode != ErrorCode::None && isRetriable(part.errorCode)) return part.errorCode;
+  }
+  if constexpr (requires { part.begin(); }) {
+    for (const auto& element : part) {
+      if (const ErrorCode code = firstRetriableError(element); code != ErrorCode::None) return code;
+    }
+  }
+  if constexpr (requires { part.responses; })
+    return firstRetriableError(part.responses);
+  else if constexpr (requires { part.results; })
+    return firstRetriableError(part.results);
+  else if constexpr (requires { part.coordinators; })
+    return firstRetriableError(part.coordinators);
+  else if constexpr (requires { part.topics; })
+    return firstRetriableError(part.topics);
+  else if constexpr (requires { part.partitions; })
+    return firstRetriableError(part.partitions);
+  else if constexpr (requires { part.partitionResponses; })
+    return firstRetriableError(part.partitionResponses);
+  else
+    return ErrorCode::None;
+}
+
 /// A request, its options and its callback. Either complete() or fail() is called, exactly once.
 /// Threading: moves between threads, but only one uses it at a time.
 class Call {
@@ -66,8 +93,9 @@ class Call {
   virtual void begun(BytesView /*front*/, std::int16_t /*version*/) {}
   /// The result of decoding, as far as it affects the connection.
   struct Outcome {
-    Error broken = {};            ///< set if decoding failed, which makes the connection unusable
-    std::int32_t throttleMs = 0;  ///< the pause that the broker requested
+    Error broken = {};                    ///< set if decoding failed, which makes the connection unusable
+    std::int32_t throttleMs = 0;          ///< the pause that the broker requested
+    ErrorCode refusal = ErrorCode::None;  ///< the first retriable error in the response
   };
   /// Decodes the response frame (with its header, without its length). Does not call back yet.
   [[nodiscard]] virtual Outcome decode(const Buffer& frame, std::int16_t version) = 0;
@@ -113,8 +141,9 @@ class TypedCall : public Call {
       result_ = klamm::fail(ErrorCode::NetworkException);
     }
     if (!result_) return {result_.error(), 0};
-    if constexpr (requires(Response r) { r.throttleTimeMs; }) return {{}, result_->throttleTimeMs};
-    return {};
+    Outcome outcome{.refusal = firstRetriableError(*result_)};
+    if constexpr (requires(Response r) { r.throttleTimeMs; }) outcome.throttleMs = result_->throttleTimeMs;
+    return outcome;
   }
   void complete() final { callback_(std::move(result_)); }
   void fail(Error error) final { callback_(klamm::fail(std::move(error))); }

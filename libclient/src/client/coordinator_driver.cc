@@ -95,8 +95,10 @@ void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoord
 }
 
 void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
-  if (!network_.node(node.id)) network_.learn({node});  // keep an existing entry, which may include the rack
-  if (!network_.node(node.id)) {                        // learn() ignores invalid addresses
+  const std::optional<Node> before = network_.node(node.id);
+  // Keep an entry that is still right, because it may include the rack.
+  if (!before || before->host != node.host || before->port != node.port) network_.learn({node});
+  if (!network_.node(node.id)) {  // learn() ignores invalid addresses
     return onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
                                fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
   }

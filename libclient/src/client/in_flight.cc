@@ -20,6 +20,11 @@ class AbandonedCall final : public Call {
   void fail(Error) override {}
 };
 
+std::unique_ptr<Call> abandon(InFlightRequests::Request& request) {
+  request.anyNode = false;
+  return std::exchange(request.call, makeDerived<Call, AbandonedCall>(*request.call));
+}
+
 }  // namespace
 
 Result<InFlightRequests::Request> InFlightRequests::takeMatching(std::int32_t correlationId) {
@@ -66,10 +71,18 @@ TimePoint InFlightRequests::heldUntil() const noexcept {
 std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint now) {
   std::vector<std::unique_ptr<Call>> expired;
   for (Request& one : requests_) {
-    if (one.call->options().deadline <= now)
-      expired.push_back(std::exchange(one.call, makeDerived<Call, AbandonedCall>(*one.call)));
+    if (one.call->options().deadline <= now) expired.push_back(abandon(one));
   }
   return expired;
+}
+
+std::vector<std::unique_ptr<Call>> InFlightRequests::abandonAnyNodeCalls() {
+  std::vector<std::unique_ptr<Call>> calls;
+  calls.reserve(requests_.size());
+  for (Request& one : requests_) {
+    if (one.anyNode) calls.push_back(abandon(one));
+  }
+  return calls;
 }
 
 void InFlightRequests::extendTimeouts(Duration time) noexcept {

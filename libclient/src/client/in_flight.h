@@ -20,6 +20,7 @@ class InFlightRequests {
     std::int16_t version = 0;
     TimePoint stalledAt = {};  ///< when the connection counts as stalled if there is no response
     std::unique_ptr<Call> call = {};
+    bool anyNode = false;  ///< any broker could have served it
   };
 
   void push(Request request) { requests_.push_back(std::move(request)); }
@@ -33,6 +34,8 @@ class InFlightRequests {
   [[nodiscard]] TimePoint nextExpiry() const noexcept;
   /// Returns the calls whose deadline has passed. Their requests stay in flight, and the responses are discarded.
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
+  /// Like abandonExpired(), for the calls that any broker can serve.
+  [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonAnyNodeCalls();
   /// Returns the time until which the broker may hold a request (CallOptions::mayBeHeld). It may be in the past.
   [[nodiscard]] TimePoint heldUntil() const noexcept;
   /// Adds a throttle time, during which the broker does not read, to the timeout of every request.

@@ -10,6 +10,9 @@ namespace {
 
 using Response = protocol::MetadataResponse;
 
+/// How soon a consumer asks again about a topic that was denied. Nothing else tells it when it gets the permission.
+constexpr Duration kDeniedMaxAge = std::chrono::seconds(5);
+
 PartitionMetadata partitionOf(const Response::MetadataResponsePartition& from) {
   PartitionMetadata partition;
   partition.partition = from.partitionIndex;
@@ -146,10 +149,13 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
     next->nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
   }
   bool again = false;
+  Duration maxAge = maxAge_;
   for (const auto& from : response.topics) {
     if (!from.name) continue;
     auto topic = merged(from);
     again = again || isRetriableFailure(*topic);
+    if (topic->error == ErrorCode::TopicAuthorizationFailed && topics_.contains(topic->name))
+      maxAge = std::min(maxAge, kDeniedMaxAge);
     if (!topic->id.isZero()) next->namesById.emplace(topic->id, topic->name);
     next->topics.emplace(*from.name, std::move(topic));
   }
@@ -158,7 +164,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   snapshot_ = std::move(next);
   inFlight_ = false;
   servedWants_ = sentWants_;
-  staleAt_ = now + maxAge_;
+  staleAt_ = now + maxAge;
   failingSince_.reset();
   failures_ = again ? failures_ + 1 : 0;
   if (again && wants_ == servedWants_) ++wants_;

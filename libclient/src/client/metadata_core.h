@@ -22,7 +22,7 @@ namespace klamm::client {
 ///
 ///     a new topic (touch, setTopics, ...)                 --> wanted, at once
 ///     requestUpdate, a response with transient errors     --> wanted, after the back-off
-///     metadata.max.age.ms since the last response         --> wanted
+///     metadata.max.age.ms since the last response         --> wanted; sooner if a topic of setTopics() was denied
 ///     wanted and nothing in flight --poll--> request() --> onResponse() | onFailure()
 ///
 /// Each request covers all topics in use, so each response replaces the snapshot. Leaders with an older epoch are

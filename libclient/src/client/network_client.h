@@ -20,7 +20,8 @@ namespace klamm::client {
 
 /// A broker's id. Bootstrap addresses get negative ids, because their real ids are not known yet.
 using NodeId = std::int32_t;
-/// Selects the least loaded reachable broker. The call waits if none is reachable.
+/// Selects the least loaded reachable broker. The call waits if none is reachable. It avoids a broker that has recently
+/// timed out on any of its connections, or has refused a request with a retriable error.
 inline constexpr NodeId kAnyNode = std::numeric_limits<NodeId>::min();
 
 /// Selects one of up to three connections per broker, each opened on demand. A broker handles a connection's requests
@@ -57,7 +58,7 @@ class NetworkClient {
   /// Sends the call, connecting first if necessary. If the connection is ready and idle, the calling thread writes it.
   virtual void submit(NodeId node, Channel channel, std::unique_ptr<Call> call) = 0;
 
-  /// Records node addresses from Metadata or FindCoordinator. A changed address applies from the next connection.
+  /// Records node addresses from Metadata or FindCoordinator. A changed address closes the node's connections.
   virtual void learn(const std::vector<Node>& nodes) = 0;
   /// Forgets all other nodes, including bootstrap nodes, and closes their idle connections. Ignores an empty list.
   virtual void retain(const std::vector<Node>& nodes) = 0;

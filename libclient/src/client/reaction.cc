@@ -152,8 +152,8 @@ Stored storedAfter(ErrorCode code) noexcept {
 
 Reaction reactionTo(ApiKey api, ErrorCode code) noexcept {
   if (code == ErrorCode::None) return Accept;
-  // As in Java, accepted records wait for a login to succeed again, until delivery.timeout.ms.
-  if (api == ApiKey::Produce && isLoginFailure(code)) return RefreshMetadata;
+  // As in Java, accepted records wait for a handshake or login to succeed again, until delivery.timeout.ms.
+  if (api == ApiKey::Produce && isAuthenticationFailure(code)) return RefreshMetadata;
   for (const Row& row : kReactions) {
     if (row.api == api && row.code == code) return row.reaction;
   }

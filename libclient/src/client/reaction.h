@@ -43,6 +43,19 @@ enum class Reaction : std::uint8_t {
          code == ErrorCode::IllegalSaslState;
 }
 
+/// Returns true if one side has refused the other, in the TLS handshake or in the login. The request was not sent.
+[[nodiscard]] inline bool isAuthenticationFailure(const Error& failure) noexcept {
+  return failure.code() == ErrorCode::TlsFailed || isLoginFailure(failure.code());
+}
+
+/// Returns true if a leader or coordinator that gives this error may be cut off from its cluster. A broker that names
+/// itself as the wrong one is not suspect: it may have newer metadata than the others.
+[[nodiscard]] constexpr bool suggestsIsolation(ErrorCode code) noexcept {
+  return code == ErrorCode::RequestTimedOut || code == ErrorCode::NotEnoughReplicas ||
+         code == ErrorCode::NotEnoughReplicasAfterAppend || code == ErrorCode::UnknownLeaderEpoch ||
+         code == ErrorCode::CoordinatorNotAvailable;
+}
+
 /// Whether a batch is in the log, as far as an idempotent producer can tell from a Produce response.
 enum class Stored : std::uint8_t {
   Maybe,        ///< this attempt or an earlier one may be in the log

@@ -16,7 +16,48 @@ bool isReachable(const Node& node) noexcept { return !node.host.empty() && node.
 /// Negative ids are reserved for bootstrap addresses.
 bool canBeBroker(const Node& node) noexcept { return node.id >= 0 && isReachable(node); }
 
+/// How long a timeout or refusal counts against a node. Trouble that lasts keeps renewing it.
+constexpr std::chrono::minutes kTroubleCounts{1};
+
+/// The order in which nodes get the calls that any node can serve.
+enum class Standing : std::uint8_t {
+  Ready,        ///< the fewest requests first
+  Refusing,     ///< ready, but it has refused a request; the oldest refusal first
+  Connecting,   ///< the fewest requests first
+  Unconnected,  ///< in random order
+  Failing,      ///< it has timed out or cannot be reached; these nodes take turns
+};
+
+void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
+            const std::array<std::shared_ptr<BrokerConnection>, kChannels>& connections) {
+  std::copy_if(connections.begin(), connections.end(), std::back_inserter(list),
+               [](const auto& connection) { return connection != nullptr; });
+}
+
 }  // namespace
+
+/// A node that may get a kAnyNode call.
+struct SocketNetworkClient::Candidate {
+  NodeId id;
+  std::shared_ptr<BrokerConnection> general;  ///< may be null
+  Health health;
+
+  [[nodiscard]] bool isUnreachable() const { return general && general->failing(); }
+  /// Returns the standing, and the place among the nodes that share it.
+  [[nodiscard]] std::pair<Standing, std::int64_t> rank(TimePoint now) const {
+    const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kTroubleCounts; };
+    const ConnectionStatus status = general ? general->status() : ConnectionStatus();
+    const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
+    if (counts(health.timedOutAt))
+      return {Standing::Failing, std::max(*health.timedOutAt, status.retryAt).time_since_epoch().count()};
+    if (status.ready && counts(health.refusedAt))
+      return {Standing::Refusing, health.refusedAt->time_since_epoch().count()};
+    if (status.ready) return {Standing::Ready, load};
+    if (status.retryAt > now || isUnreachable()) return {Standing::Failing, status.retryAt.time_since_epoch().count()};
+    if (general && general->state() != ConnectionState::State::Disconnected) return {Standing::Connecting, load};
+    return {Standing::Unconnected, 0};
+  }
+};
 
 SocketNetworkClient::SocketNetworkClient(const ClientSettings& settings, net::Transport& transport, Random& random,
                                          Log log)
@@ -44,11 +85,21 @@ void SocketNetworkClient::addBootstrapLocked() {
 // ---- Addresses -----------------------------------------------------------------------------------------------------
 
 void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
-  MutexLock lock(mutex_);
-  for (const Node& node : nodes) {
-    // An invalid address must not replace a working one.
-    if (canBeBroker(node) || isDirect(node.id)) brokers_[node.id].address = node;
+  std::vector<std::shared_ptr<BrokerConnection>> outdated;
+  {
+    MutexLock lock(mutex_);
+    for (const Node& node : nodes) {
+      if (!canBeBroker(node) && !isDirect(node.id)) continue;  // an invalid address must not replace a working one
+      Broker& broker = brokers_[node.id];
+      if (broker.address.host != node.host || broker.address.port != node.port) {
+        append(outdated, broker.connections);  // another broker may have taken over the old address
+        broker.health = {};
+      }
+      broker.address = node;
+    }
   }
+  for (const auto& connection : outdated)
+    connection->disconnect(Error(ErrorCode::Cancelled, "the broker has a new address"));
 }
 
 void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
@@ -99,8 +150,7 @@ void SocketNetworkClient::rebootstrap() {
     for (auto& [id, broker] : brokers_) {
       if (id < 0) continue;
       broker.isAddressSuspect = true;
-      std::copy_if(broker.connections.begin(), broker.connections.end(), std::back_inserter(suspects),
-                   [](const auto& connection) { return connection != nullptr; });
+      append(suspects, broker.connections);
     }
   }
   for (const auto& connection : suspects)
@@ -121,6 +171,7 @@ std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
 
 void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
   if (isDirect(node)) return;
+  if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
   if (node >= 0) {
     if (onLost_ && reason.code() != ErrorCode::Cancelled) onLost_(node);
     return;
@@ -132,11 +183,34 @@ void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
     names_.resolved();
 }
 
+/// The node's other connections still look ready, and each would take another timeout to fail.
+void SocketNetworkClient::onTimeout(NodeId node) {
+  const TimePoint now = loop().now();
+  {
+    MutexLock lock(mutex_);
+    const auto at = brokers_.find(node);
+    if (at == brokers_.end()) return;
+    at->second.health.timedOutAt = now;
+    if (brokers_.size() == 1) return;
+  }
+  if (const auto general = existing(node, Channel::General))
+    general->releaseAnyNodeCalls(Error(ErrorCode::NetworkException, "another request to the broker timed out"));
+}
+
+void SocketNetworkClient::requestRefused(NodeId node) {
+  const TimePoint now = loop().now();
+  MutexLock lock(mutex_);
+  if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.health.refusedAt = now;
+}
+
 void SocketNetworkClient::versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) {
   MutexLock lock(mutex_);
   lastFailure_ = Error();
   names_.resolved();
-  if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.versions = std::move(versions);
+  const auto at = brokers_.find(node);
+  if (at == brokers_.end()) return;
+  at->second.versions = std::move(versions);
+  at->second.health.timedOutAt.reset();
 }
 
 std::optional<Result<std::int16_t>> SocketNetworkClient::version(NodeId node, protocol::ApiKey key) const {
@@ -231,27 +305,22 @@ ConnectionStatus SocketNetworkClient::status(NodeId node, Channel channel) const
   return connection ? connection->status() : ConnectionStatus();
 }
 
-SocketNetworkClient::Candidates SocketNetworkClient::candidates() const {
-  Candidates found;
+std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() const {
+  std::vector<Candidate> found;
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
     if (!broker.isAddressSuspect && !isDirect(id))
-      found.emplace_back(id, broker.connections[static_cast<std::size_t>(Channel::General)]);
+      found.push_back({id, broker.connections[static_cast<std::size_t>(Channel::General)], broker.health});
   }
   return found;
 }
 
-/// Picks a broker in this order of preference, breaking ties at random:
-/// - the ready connection with the fewest requests;
-/// - a connection being set up to a broker that has not failed;
-/// - any other broker that has not failed;
-/// - the broker whose backoff ends first, so that failing brokers take turns.
-/// If all known brokers fail, the bootstrap addresses become candidates again (metadata.recovery.strategy=rebootstrap).
+/// Picks the broker with the best Standing, breaking ties at random. If no known broker can be reached, the bootstrap
+/// addresses become candidates again (metadata.recovery.strategy=rebootstrap).
 NodeId SocketNetworkClient::leastLoaded() {
-  Candidates known = candidates();
-  const bool allFail =
-      !known.empty() && known.front().first >= 0 &&
-      std::all_of(known.begin(), known.end(), [](const auto& one) { return one.second && one.second->failing(); });
+  std::vector<Candidate> known = candidates();
+  const bool allFail = !known.empty() && known.front().id >= 0 &&
+                       std::all_of(known.begin(), known.end(), [](const auto& one) { return one.isUnreachable(); });
   if (settings_.rebootstrap && (allFail || known.empty())) {
     log_.info("bootstrapping again: no known broker can be reached");
     {
@@ -260,28 +329,20 @@ NodeId SocketNetworkClient::leastLoaded() {
     }
     known = candidates();
   }
-  using Rank = std::tuple<int, std::int64_t, std::uint64_t>;
+  using Rank = std::tuple<Standing, std::int64_t, std::uint64_t, NodeId>;
   const TimePoint now = loop().now();
-  NodeId best = kAnyNode;
-  std::optional<Rank> bestRank;
-  for (const auto& [id, connection] : known) {
-    Rank rank{2, 0, random_.next()};
-    if (connection) {
-      const ConnectionStatus status = connection->status();
-      const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
-      if (status.ready)
-        rank = {0, load, random_.next()};
-      else if (status.retryAt > now || connection->failing())
-        rank = {3, status.retryAt.time_since_epoch().count(), 0};
-      else if (connection->state() != ConnectionState::State::Disconnected)
-        rank = {1, load, random_.next()};
-    }
-    if (!bestRank || rank < *bestRank) {
-      bestRank = rank;
-      best = id;
-    }
+  std::optional<Rank> best;
+  std::optional<Rank> spare;
+  for (const Candidate& candidate : known) {
+    const auto [standing, place] = candidate.rank(now);
+    const Rank rank{standing, place, random_.next(), candidate.id};
+    best = std::min(best.value_or(rank), rank);
+    if (standing >= Standing::Unconnected) spare = std::min(spare.value_or(rank), rank);
   }
-  return best;
+  if (!best) return kAnyNode;
+  // A node that refuses is at least alive. Leave it only once another has answered, since that one may be frozen.
+  if (std::get<Standing>(*best) == Standing::Refusing && spare) connect(std::get<NodeId>(*spare), Channel::General);
+  return std::get<NodeId>(*best);
 }
 
 void SocketNetworkClient::shutDown(const Error& reason) {

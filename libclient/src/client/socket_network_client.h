@@ -56,20 +56,28 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
   void connectionLost(NodeId node, const Error& reason) override;
   void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) override;
+  void requestRefused(NodeId node) override;
   void submitElsewhere(Submission submission) override;
 
  private:
+  /// A node's recent trouble, on any of its connections.
+  struct Health {
+    std::optional<TimePoint> timedOutAt = {};  ///< cleared when the node negotiates a new connection
+    std::optional<TimePoint> refusedAt = {};
+  };
   struct Broker {
     Node address = {};
     std::shared_ptr<const NodeVersions> versions = {};
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
+    Health health = {};
     bool isAddressSuspect = false;  ///< set by rebootstrap(): the address may now belong to another broker
   };
 
   [[nodiscard]] std::shared_ptr<BrokerConnection> connectionTo(NodeId node, Channel channel);
   [[nodiscard]] std::shared_ptr<BrokerConnection> existing(NodeId node, Channel channel) const;
-  using Candidates = std::vector<std::pair<NodeId, std::shared_ptr<BrokerConnection>>>;
-  [[nodiscard]] Candidates candidates() const;
+  struct Candidate;
+  [[nodiscard]] std::vector<Candidate> candidates() const;
+  void onTimeout(NodeId node);
   [[nodiscard]] NodeId leastLoaded();
   [[nodiscard]] std::shared_ptr<BrokerConnection> anyConnection();
   /// Returns the reason for shutDown(), or no error before it.

@@ -271,7 +271,8 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
     request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
   }
   client::CallOptions options;
-  options.timeout = std::min<Duration>(settings_.group.requestTimeout, deadline - parts_.clock.now());
+  options.timeout = settings_.group.requestTimeout;
+  options.deadline = deadline;
   parts_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
       [done = std::move(done), isStrict = only.has_value()](Result<protocol::MetadataResponse> response) {
@@ -327,8 +328,8 @@ void Engine::runFetcher(TimePoint now) {
 
 void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   client::CallOptions options;
-  // On a slow link, allow time for the rest of the previous response too.
-  options.timeout = settings_.group.requestTimeout * (request.ahead ? 2 : 1) + settings_.fetch.maxWait;
+  options.timeout = settings_.group.requestTimeout + settings_.fetch.maxWait;
+  options.mayBeHeld = true;  // the timeout of a Fetch that is sent ahead restarts when this response is complete
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
   const bool catchesUp = &fetcher == &catchUpFetcher_;
   FetchCall::Started started;

@@ -7,10 +7,7 @@
 
 namespace klamm::consumer {
 
-/// Returns true if one side has refused the other, in the TLS handshake or in the login.
-[[nodiscard]] inline bool isAuthenticationFailure(const Error& failure) noexcept {
-  return failure.code() == ErrorCode::TlsFailed || client::isLoginFailure(failure.code());
-}
+using client::isAuthenticationFailure;
 
 /// Returns true if poll() must throw this failure of a background request. The request is still retried, but it is
 /// unlikely to succeed until someone repairs the broker or the configuration.

@@ -234,7 +234,7 @@ Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, T
 }
 
 Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t partition,
-                                          const client::ClusterSnapshot& snapshot) {
+                                          const client::ClusterSnapshot& snapshot, TimePoint since) {
   Topic& topic = accumulator_.topics().findOrAdd(name);
   client_->metadata().touch(name);  // after every update, since max.block.ms may exceed metadata.max.idle.ms
   sender_.applyTopic(topic, snapshot);
@@ -242,6 +242,10 @@ Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t pa
   if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
   const client::TopicMetadata* known = snapshot.topic(name);
   const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
+  if (error == ErrorCode::TopicAuthorizationFailed) {
+    client_->metadata().requestUpdate("a record's topic was denied");
+    if (snapshot.updatedAt <= since) return nullptr;  // the permission may have come since then
+  }
   if (error != ErrorCode::None && !isRetriable(error))
     return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
   if (known != nullptr) client_->metadata().requestUpdate("a record's topic or partition is unknown");
@@ -251,8 +255,10 @@ Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t pa
 Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline) {
   client::Metadata& metadata = client_->metadata();
   client::Snapshot snapshot = metadata.snapshot();
+  TimePoint since = client_->loop().runsHere() ? TimePoint::min() : clock_.now();  // a callback cannot ask again
+  if (deadline == RecordAccumulator::kNeverWait) since = TimePoint::max();  // the queue or whenWritable() will ask
   for (;;) {
-    if (Result<Topic*> topic = findTopic(name, partition, *snapshot); !topic || *topic != nullptr) return topic;
+    if (Result<Topic*> topic = findTopic(name, partition, *snapshot, since); !topic || *topic != nullptr) return topic;
     if (deadline == RecordAccumulator::kNeverWait)
       return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
     if (client_->loop().runsHere()) return fail(cannotWaitFor(name));

@@ -83,8 +83,9 @@ class NetworkProducer final : public detail::ProducerBackend {
                               const Error& refusal);
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
   /// Returns null if the snapshot lacks the topic or partition, and requests an update.
+  /// A denial in the snapshot is an error only if it arrived after `since`.
   [[nodiscard]] Result<Topic*> findTopic(std::string_view name, std::int32_t partition,
-                                         const client::ClusterSnapshot& snapshot);
+                                         const client::ClusterSnapshot& snapshot, TimePoint since);
   /// Returns the record's topic, waiting for its partition table if necessary.
   [[nodiscard]] Result<Topic*> usableTopic(const detail::BytesRecord& record, TimePoint& deadline);
   [[nodiscard]] Result<Topic*> awaitTopic(std::string_view name, std::int32_t partition, TimePoint deadline);

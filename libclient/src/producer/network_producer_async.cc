@@ -71,7 +71,7 @@ NetworkProducer::Need NetworkProducer::needOf(const detail::BytesRecord& record)
 
 void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
-  const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot);
+  const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
   if (!topic) return then(topic.error());
   if (*topic != nullptr) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
@@ -163,7 +163,8 @@ bool NetworkProducer::appendQueued(QueuedRecord& queued) {
 
 void NetworkProducer::lookUp(Topic& topic, const QueuedRecord& first) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
-  const Result<Topic*> found = findTopic(topic.name, first.record.partition.value_or(-1), *snapshot);
+  const Result<Topic*> found =
+      findTopic(topic.name, first.record.partition.value_or(-1), *snapshot, first.deadline - settings_.maxBlock);
   if (!found) return failLookup(topic, found.error(), TimePoint::max());
   if (*found != nullptr) return wakeQueued();
   topic.awaitsMetadata = true;

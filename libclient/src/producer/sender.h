@@ -193,6 +193,8 @@ class Sender {
   /// Fails the first batch and takes it out of the queue.
   std::unique_ptr<Batch> failFirst(OpenBatches& queue, Error error, Actions& actions) KLAMM_REQUIRES(queue.lock);
   void dropAborted(Actions& actions);
+  /// Fails the batches of the active queues.
+  void failQueued(const Error& error, Actions& actions);
   void failAll(const Error& error, Actions& actions);
   [[nodiscard]] Error describe(const Batch& batch, const Error& error) const;
   [[nodiscard]] Duration backoff(std::int32_t attempts);

@@ -268,6 +268,7 @@ void Sender::onEncodingFailed(Request& request, std::vector<std::pair<std::size_
 bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {
   if (transactions_ != nullptr) return false;  // its coordinator assigns the id
   if (!settings_.idempotent || !idempotence_.needsProducerId() || awaitsProducerId_) return false;
+  if (idFailure_ && !idFailure_.retriable() && active_.empty()) return false;  // ask again when a record needs it
   if (idRetryAt_ > now) {
     next = std::min(next, idRetryAt_);
     return false;
@@ -287,11 +288,18 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
     return log_.info("producer id {} with epoch {}", result->producerId, result->producerEpoch);
   }
   if (code != ErrorCode::Closed) log_.warn("InitProducerId failed: {}", idFailure_.message());
-  if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse) {
+  if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse ||
+      client::isAuthenticationFailure(idFailure_)) {
     idRetryAt_ = clock_.now() + backoff(++idAttempts_);
     return;
   }
-  abort(client::errorAbout(idFailure_, "cannot get a producer id"), actions);
+  const Error error = client::errorAbout(idFailure_, "cannot get a producer id");
+  if (!isUnauthorized(error)) return abort(error, actions);
+  // As in Java, the permission may come later (KAFKA-13668).
+  idRetryAt_ = clock_.now() + settings_.retryBackoff;
+  accumulator_.takeInbox(active_);
+  failQueued(error, actions);
+  releaseHeld(actions);
 }
 
 }  // namespace klamm::producer

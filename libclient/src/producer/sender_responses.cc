@@ -183,7 +183,7 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
                                               : client::isRetriableFailure(reaction);
-  if (client::isLoginFailure(code)) ++batch->refusedLogins;
+  if (client::isAuthenticationFailure(error)) ++batch->refusedLogins;
   const bool hasRetries = batch->attempts - batch->markerWaits - batch->refusedLogins < settings_.retries;
   if (retriable && inTime && hasRetries && !fatal_) return retry(std::move(batch), error, actions);
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
@@ -374,9 +374,13 @@ std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Action
 void Sender::dropAborted(Actions& actions) {
   refreshActive();
   if (!permit_.dropWith) return;
+  failQueued(permit_.dropWith, actions);
+}
+
+void Sender::failQueued(const Error& error, Actions& actions) {
   for (OpenBatches* queue : active_) {
     const SpinGuard guard(queue->lock);
-    while (!queue->batches.empty()) failFirst(*queue, permit_.dropWith, actions);
+    while (!queue->batches.empty()) failFirst(*queue, error, actions);
   }
 }
 

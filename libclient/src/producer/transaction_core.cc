@@ -7,6 +7,7 @@
 
 #include "base/backoff.h"
 #include "client/cause.h"
+#include "client/reaction.h"
 
 namespace klamm::producer {
 namespace {
@@ -54,10 +55,6 @@ bool isOneOf(const Error& error, std::initializer_list<ErrorCode> codes) noexcep
   return std::find(codes.begin(), codes.end(), error.code()) != codes.end();
 }
 
-bool isUnauthorized(const Error& error) noexcept {
-  return isOneOf(error, {ErrorCode::TransactionalIdAuthorizationFailed, ErrorCode::ClusterAuthorizationFailed});
-}
-
 bool extendsTransaction(Kind kind) noexcept {
   return kind == Kind::AddPartitions || kind == Kind::AddOffsets || kind == Kind::CommitOffsets;
 }
@@ -75,6 +72,10 @@ bool isAbortable(Kind kind, const Error& error, bool v2) noexcept {
 }
 
 }  // namespace
+
+bool isUnauthorized(const Error& error) noexcept {
+  return isOneOf(error, {ErrorCode::TransactionalIdAuthorizationFailed, ErrorCode::ClusterAuthorizationFailed});
+}
 
 std::string_view nameOf(TransactionCall call) noexcept { return kCalls[static_cast<std::size_t>(call)].name; }
 
@@ -157,7 +158,8 @@ bool TransactionCore::addPartition(TopicPartition partition) {
 }
 
 void TransactionCore::onRecordFailed(const Error& error, bool leavesGap) {
-  if (error.fatal() || isUnauthorized(error)) return failPermanently(error);
+  if ((error.fatal() && !client::isAuthenticationFailure(error)) || isUnauthorized(error))
+    return failPermanently(error);
   if (leavesGap && !canBumpEpoch_) {
     return failPermanently(
         {ErrorCode::UnsupportedVersion,
@@ -235,9 +237,18 @@ TimePoint TransactionCore::nextPoll() const noexcept {
   return attempt_.request != nullptr && !attempt_.inFlight ? attempt_.retryAt : TimePoint::max();
 }
 
+Error TransactionCore::outlast(const Error& error) {
+  if (state_ == State::Initializing) return error;  // the application hears of it at once
+  const Kind kind = attempt_.request->kind;
+  const bool isDenied = isUnauthorized(error) && (kind == Kind::Features || kind == Kind::InitProducerId);
+  if (isDenied) requireAbort(error);  // the next transaction has begun, and its records wait for the epoch
+  if (!isDenied && !client::isAuthenticationFailure(error)) return error;
+  return {ErrorCode::CoordinatorNotAvailable, client::causeOf(error)};
+}
+
 void TransactionCore::onResponse(const TransactionResponse& response, TimePoint now) {
   if (!attempt_.inFlight) return;  // the producer has failed in the meantime
-  const Error& error = response.error;
+  const Error error = outlast(response.error);
   const Kind kind = attempt_.request->kind;
   if (kind != Kind::Features && kind != Kind::InitProducerId) {
     transaction_.taintsEpoch |=
@@ -315,7 +326,7 @@ void TransactionCore::onFailure(Kind kind, const Error& error) {
   if (error.code() ==
       ErrorCode::TransactionAbortable)  // reporting this code would make the application abort in a loop
     return failPermanently(client::errorAbout(ErrorCode::InvalidTxnState, subject));
-  if (state_ != State::Initializing || !isUnauthorized(error))
+  if (state_ != State::Initializing || !(isUnauthorized(error) || client::isAuthenticationFailure(error)))
     return failPermanently(client::errorAbout(error, subject));
   finishCall(client::errorAbout(error, subject));
   kTransactionStates.move(state_, State::Uninitialized);

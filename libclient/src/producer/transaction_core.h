@@ -31,7 +31,7 @@ enum class TransactionState : std::uint8_t {
 
 ///     Uninitialized        -> Initializing    initTransactions()
 ///     Initializing         -> Ready           the coordinator assigns a producer id
-///     Initializing         -> Uninitialized   not authorized; the application may try again
+///     Initializing         -> Uninitialized   the login or permission is refused; the call may be repeated
 ///     Ready                -> Open            beginTransaction()
 ///     Open                 -> Committing      commitTransaction()
 ///     Open, Committing     -> Abortable       a record or a request fails
@@ -52,6 +52,9 @@ inline constexpr auto kTransactionStates = [] {
 
 /// The error of records that are dropped because their transaction will not commit (KIP-654).
 inline constexpr ErrorCode kDroppedRecord = ErrorCode::TransactionAborted;
+
+/// Returns true if the producer lacks the permission for its producer id or its transactional id.
+[[nodiscard]] bool isUnauthorized(const Error& error) noexcept;
 
 /// The first backoff after CONCURRENT_TRANSACTIONS. The previous transaction's markers take about this long to write.
 inline constexpr Duration kMarkerBackoff = std::chrono::microseconds(500);
@@ -172,6 +175,8 @@ class TransactionCore {
 
   [[nodiscard]] Error checkCall(TransactionCall call) const;
   [[nodiscard]] std::optional<Kind> nextRequest(bool flushed) const;
+  /// Returns a retriable error for a refusal that the current request waits out, and any other error as it is.
+  [[nodiscard]] Error outlast(const Error& error);
   void onSuccess(const TransactionRequest& request, const TransactionResponse& response, TimePoint now);
   void onFailure(Kind kind, const Error& error);
   void requireAbort(const Error& cause);

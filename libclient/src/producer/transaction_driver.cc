@@ -115,9 +115,10 @@ void TransactionDriver::send(const Request& request, std::uint64_t attempt) {
   const auto sendTo = [this, request, attempt, type, key](Result<client::NodeId> found) {
     if (!found) return onResponse(attempt, {.error = found.error()});
     const auto done = [this, request, attempt, type, key, node = *found](const TransactionResponse& response) {
-      // Every coordinator API reports a move with the same codes.
+      // Every coordinator API reports a move with the same codes. One that refuses connections cannot report it.
       if (client::reactionTo(protocol::ApiKey::OffsetCommit, response.error.code()) ==
-          client::Reaction::FindCoordinator)
+              client::Reaction::FindCoordinator ||
+          client::isAuthenticationFailure(response.error))
         coordinators_.markUnknown(type, key, node);
       onResponse(attempt, response);
     };

@@ -47,6 +47,8 @@ void SimConnection::connect(TimePoint deadline) {
   });
   link_.pass(world_.now() + link_.delay() + link_.delay(), [self] {
     if (self->link_.refuses_) return self->refused(ErrorCode::NetworkException, "Connection refused");
+    if (const ErrorCode code = self->link_.handshakeError_; code != ErrorCode::None)
+      return self->refused(code, "the handshake failed");
     self->post([self] { self->opened(); });
   });
 }

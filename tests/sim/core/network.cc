@@ -84,6 +84,13 @@ void Link::refuse() {
   resetAll("Connection reset by peer");
 }
 
+void Link::failHandshakes(ErrorCode code) {
+  handshakeError_ = code;
+  if (code == ErrorCode::None) return logEvent("accepts handshakes again");
+  logEvent(fmt::format("fails handshakes with {}", errorName(code)));
+  resetAll("Connection reset by peer");
+}
+
 void Link::resetAll(const std::string& why) {
   logEvent("resets its connections");
   for (const auto& one : std::exchange(connections_, {})) {

@@ -54,6 +54,8 @@ class Link {
   /// Simulates a process exit: resets all connections and refuses new ones until listen().
   void refuse();
   void listen() noexcept { refuses_ = false; }
+  /// Resets all connections, and ends new ones with `code` before they open, until it is called with None.
+  void failHandshakes(ErrorCode code);
   void resetAll(const std::string& why);
   /// Silently drops all current connections, as after a power loss.
   void forgetAll();
@@ -76,6 +78,7 @@ class Link {
   std::size_t maxRequest_ = kUnlimited;
   bool isCut_ = false;
   bool refuses_ = false;
+  ErrorCode handshakeError_ = ErrorCode::None;
   std::vector<std::function<void()>> held_;
   std::vector<std::weak_ptr<class SimConnection>> connections_;
 };

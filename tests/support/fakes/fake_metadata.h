@@ -70,6 +70,7 @@ class FakeMetadata final : public client::Metadata {
   void publish() {
     auto next = std::make_shared<client::ClusterSnapshot>();
     next->version = ++version_;
+    next->updatedAt = TimePoint::max();  // never out of date
     for (const auto& [name, topic] : topics_) {
       next->topics[name] = topic;
       next->namesById[topic->id] = name;

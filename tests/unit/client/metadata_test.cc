@@ -176,6 +176,13 @@ TEST_F(MetadataCoreTest, OnlyTransientTopicErrorsAreRetried) {
   EXPECT_EQ(core_.nextAttempt(), now_ + settings_.metadataMaxAge);
 }
 
+TEST_F(MetadataCoreTest, AsksAgainAboutADeniedTopicOfAConsumer) {
+  core_.setTopics({"t"});
+  ASSERT_TRUE(poll());
+  respond(failedTopic("t", ErrorCode::TopicAuthorizationFailed));
+  EXPECT_EQ(core_.nextAttempt(), now_ + std::chrono::seconds(5));
+}
+
 TEST_F(MetadataCoreTest, IgnoresStaleLeaderEpoch) {
   MetadataResponse fresh = clusterOf({1, 2});
   addTopic(fresh, "t", kIdA, {{2, 7}, {1, 3}});
@@ -359,6 +366,13 @@ TEST_F(CoordinatorDriverTest, SharesOneLookupBetweenCallersAndCachesResult) {
   find("g");
   network_.take<FindCoordinatorRequest>().respond(at(4));
   EXPECT_EQ(results_.back(), "4");
+}
+
+TEST_F(CoordinatorDriverTest, LearnsTheNewAddressOfAKnownNode) {
+  network_.learn({{.id = 3, .host = "old", .port = 9}});
+  find("g");
+  network_.take<FindCoordinatorRequest>().respond(at(3));
+  EXPECT_EQ(network_.nodes().at(3).host, "host");
 }
 
 TEST_F(CoordinatorDriverTest, UsesSingleKeyRequestForOldBrokers) {

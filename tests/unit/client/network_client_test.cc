@@ -101,16 +101,91 @@ TEST_F(NetworkClientTest, PrefersTheReadyConnectionWithTheFewestRequests) {
   EXPECT_EQ(two.unread(), 1U);
 }
 
-TEST_F(NetworkClientTest, UsesChangedAddressOnNextConnect) {
+/// Node 1 has a ready connection for general requests, and one for fetches.
+class NodeHealthTest : public NetworkClientTest {
+ protected:
+  NodeHealthTest() {
+    client_->retain({{.id = 1, .host = "one", .port = 1}, {.id = 2, .host = "two", .port = 2}});
+    general_ = &open(Channel::General);
+    fetch_ = &open(Channel::Fetch);
+  }
+  FakeConnection& open(Channel channel) {
+    client_->connect(1, channel);
+    loop_.runPosted();
+    return negotiate();
+  }
+  void letFetchTimeOut() {
+    client_->send(1, Channel::Fetch, MetadataRequest(), {.timeout = Millis(100)}, [](Result<MetadataResponse>) {});
+    loop_.advance(Millis(101));
+  }
+  /// Sends a request, and lets node 1 refuse it.
+  void refuse(NodeId node, ErrorCode code) {
+    send(node, "refused");
+    ASSERT_EQ(general_->unread(), 1U);
+    MetadataResponse response;
+    auto& topic = response.topics.emplace_back();
+    topic.name = "t";
+    topic.partitions.emplace_back().errorCode = code;
+    general_->respond(general_->takeRequest(), response);
+  }
+
+  FakeConnection* general_;
+  FakeConnection* fetch_;
+};
+
+TEST_F(NodeHealthTest, AChangedAddressClosesEveryConnection) {
   send(1, "a");
-  FakeConnection& connection = negotiate();
-  client_->learn({{.id = 1, .host = "moved", .port = 11}});
+  client_->learn({{.id = 1, .host = "one", .port = 1, .rack = "new"}});
+  EXPECT_FALSE(general_->isClosed());
+  client_->learn({{.id = 1, .host = "one", .port = 11}});
+  loop_.runPosted();
+  EXPECT_TRUE(general_->isClosed() && fetch_->isClosed());
+  EXPECT_EQ(ended_, Ended{"a NETWORK_EXCEPTION"});
   send(1, "b");
-  EXPECT_EQ(connection.unread(), 2U);
-  connection.drop(ErrorCode::NetworkException);
-  send(1, "c");
   loop_.advance(Millis(60));
-  EXPECT_EQ(transport_.last().to, (net::Endpoint{"moved", 11}));
+  EXPECT_EQ(transport_.last().to, (net::Endpoint{"one", 11}));
+}
+
+TEST_F(NodeHealthTest, ATimeoutOnOneConnectionMovesTheRequestsThatAnyNodeCanServe) {
+  send(kAnyNode, "sent");
+  for (const char* name : {"b", "c"}) send(1, name);
+  send(kAnyNode, "unsent");
+  letFetchTimeOut();
+  EXPECT_EQ(ended_, Ended{"sent NETWORK_EXCEPTION"});
+  EXPECT_FALSE(general_->isClosed()) << "the node may still answer the requests that only it can serve";
+  send(kAnyNode, "later");
+  ASSERT_EQ(transport_.last().to.host, "two");
+  EXPECT_EQ(negotiate().unread(), 2U);
+}
+
+TEST_F(NodeHealthTest, ANodeThatAnswersAgainIsUsedAgain) {
+  letFetchTimeOut();
+  loop_.advance(Millis(60));
+  open(Channel::Fetch);
+  send(kAnyNode, "a");
+  EXPECT_EQ(general_->unread(), 1U);
+}
+
+TEST_F(NodeHealthTest, ANodeThatRefusesIsLeftOnceAnotherHasAnswered) {
+  for (int i = 0; i < 3; ++i) refuse(kAnyNode, ErrorCode::LeaderNotAvailable);
+  ASSERT_EQ(transport_.last().to.host, "two");
+  FakeConnection& two = negotiate();
+  for (const char* name : {"a", "b"}) send(kAnyNode, name);
+  EXPECT_EQ(two.unread(), 2U);
+  loop_.advance(Millis(1));
+  for (int i = 0; i < 2; ++i) two.respond(two.takeRequest(), MetadataResponse());
+  loop_.advance(std::chrono::minutes(1));
+  for (const char* name : {"c", "d"}) send(kAnyNode, name);
+  EXPECT_EQ(general_->unread(), 1U) << "an old refusal should not count";
+}
+
+TEST_F(NodeHealthTest, OnlyALeaderThatMayBeCutOffIsAvoided) {
+  refuse(1, ErrorCode::NotLeaderOrFollower);
+  refuse(kAnyNode, ErrorCode::TopicAuthorizationFailed);
+  refuse(1, ErrorCode::NotEnoughReplicas);
+  EXPECT_EQ(transport_.last().to.host, "one");
+  send(kAnyNode, "a");
+  EXPECT_EQ(transport_.last().to.host, "two");
 }
 
 TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight) {

@@ -254,6 +254,17 @@ TEST_F(FetcherTest, ReadsFromPreferredReplicaAndFallsBackToLeader) {
   EXPECT_EQ(plan().at(0).node, 1);
 }
 
+TEST_F(FetcherTest, BacksOffIfThePreferredReplicaRedirectsToItself) {
+  assign({{"t", 0}});
+  (void)plan();
+  auto redirect = data(0);
+  redirect.preferredReadReplica = 3;
+  respond(1, {redirect});
+  ASSERT_EQ(plan().at(0).node, 3);
+  EXPECT_TRUE(respond(3, {redirect})) << "the leader has the replica's old address, so the metadata is stale";
+  EXPECT_TRUE(plan().empty());
+}
+
 TEST_F(FetcherTest, BacksOffAfterNetworkError) {
   assign({{"t", 0}});
   (void)plan();

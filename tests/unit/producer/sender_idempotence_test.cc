@@ -37,9 +37,13 @@ TEST_F(IdempotentSender, RetriesInitProducerIdOnTransientErrorAndFailsRecordsOth
   advance(150ms);
   network.find<InitProducerIdRequest>().fail(ErrorCode::ClusterAuthorizationFailed);
   EXPECT_EQ(results, Strings{"a!CLUSTER_AUTHORIZATION_FAILED"});
+  advance(10s);
+  EXPECT_EQ(waiting(), 0U) << "only a record should make it ask again";
   send("b");
+  network.find<InitProducerIdRequest>().fail(ErrorCode::UnsupportedVersion);
+  send("c");
   advance(0ms);
-  EXPECT_EQ(results.size(), 2U);
+  EXPECT_EQ(results.size(), 3U);
 }
 
 TEST_F(IdempotentSender, AssignsSequencesInRecordOrder) {

@@ -190,6 +190,22 @@ TEST_F(Transactions, InitCanBeRepeatedAfterAnAuthorizationFailure) {
   EXPECT_EQ(call(Call::Init), kOk);
 }
 
+TEST_F(Transactions, ADeniedEpochBumpFailsOneTransactionAndIsRepeated) {
+  open(1);
+  send("a");
+  respondToAdd();
+  refuse(take(), ErrorCode::InvalidRecord);
+  endAndBegin(Call::Abort);
+  send("b");
+  network.take<InitProducerIdRequest>().respond({.errorCode = ErrorCode::TransactionalIdAuthorizationFailed});
+  advance(1s);
+  EXPECT_EQ(results.back(), "b!TRANSACTION_ABORTABLE");
+  respondToProducerId(7, 6);
+  EXPECT_EQ(call(Call::Abort), kOk);
+  EXPECT_EQ(call(Call::Begin), kOk);
+  EXPECT_EQ(produce(true), "7/6/0");
+}
+
 TEST_F(Transactions, EveryErrorOfAProducerThatFailedToInitializeIsFatal) {
   create();
   EXPECT_EQ(call(Call::Init), kPending);

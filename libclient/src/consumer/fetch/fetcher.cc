@@ -140,7 +140,6 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
 Fetcher::Request Fetcher::makeRequest(client::NodeId node, const FetchTargets& targets) {
   Request request;
   request.node = node;
-  request.ahead = arriving_.count(node) != 0;
   request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(settings_.maxWait).count());
   request.body.minBytes = settings_.minBytes;
   request.body.maxBytes = settings_.maxBytes;
@@ -304,6 +303,10 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
     if (one.highWatermark >= 0) state->highWatermark = one.highWatermark;
     if (one.lastStableOffset >= 0) state->lastStableOffset = one.lastStableOffset;
     if (one.logStartOffset >= 0) state->logStartOffset = one.logStartOffset;
+    if (one.fromReplica && one.preferredReplica == state->preferredReplica && one.preferredReplica >= 0) {
+      refresh = true;  // a replica does not redirect to itself, so its address now belongs to the leader
+      state->retryAt = now + settings_.retryBackoff;
+    }
     if (one.preferredReplica >= 0) {  // also the same one again, when it had expired
       state->preferredReplica = one.preferredReplica;
       state->preferredUntil = now + settings_.metadataMaxAge;

@@ -74,7 +74,6 @@ class Fetcher {
     client::NodeId node = -1;
     protocol::FetchRequest body = {};
     bool topicIds = false;  ///< if false, use version 12 or earlier
-    bool ahead = false;     ///< its answer comes after one that is still arriving
   };
   /// Returns the requests to send now and marks them as in flight.
   [[nodiscard]] std::vector<Request> plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,

@@ -129,7 +129,8 @@ void ClassicMembership::failFatally(Error error) {
   const bool owned = owns();
   transitionTo(State::Out);
   forgetGeneration();
-  memberId_.clear();
+  // With a new id, the member would wait for its own old session to expire once it has the permission again.
+  if (error.code() != ErrorCode::GroupAuthorizationFailed) memberId_.clear();
   failed_ = error;
   if (owned) emitLoss();
   emitFailure(std::move(error));

@@ -284,7 +284,7 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   const Error error = response ? commitError(*commit, *response) : response.error();
   if (response) lastRefusal_ = error;
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
-  if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
+  if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.wrong(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
     finish(*commit, storedError(*commit));
@@ -358,6 +358,7 @@ void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& looku
     retryAt_ = clock_.now() + settings_.retryBackoff;
     lookups_.push_front(lookup);
   } else {
+    if (client::isAuthenticationFailure(offsets.error())) coordinator_.wrong(node);  // it cannot tell us of a move
     finish(*lookup, std::move(offsets));
   }
   hooks_.changed();

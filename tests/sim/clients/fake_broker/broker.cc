@@ -56,6 +56,12 @@ void Broker::onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) {
   readNext(channel);
 }
 
+bool Broker::owesResponseTo(const std::string& client) const {
+  return std::any_of(channels_.begin(), channels_.end(), [&](const ChannelPtr& one) {
+    return one->client == client && (one->isBusy || !one->waiting.empty());
+  });
+}
+
 void Broker::onWritten(const Buffer& frame) { cluster_.onWritten(frame); }
 
 void Broker::readNext(const ChannelPtr& channel) {
@@ -72,6 +78,7 @@ void Broker::readNext(const ChannelPtr& channel) {
   auto parsed = protocol::parseRequest(frame);
   if (!parsed || parsed->api == nullptr) return channel->end->reset("a request that cannot be read");
   channel->isBusy = true;
+  channel->client = parsed->header.clientId.value_or("");
   ++requests_;
   dispatch(std::make_shared<const Request>(channel->end, *std::move(parsed), [this, channel](Result<Parts> response) {
     send(channel, std::move(response));
@@ -82,6 +89,7 @@ void Broker::dispatch(const RequestPtr& request) {
   if (Trace& trace = cluster_.world().trace(); trace.hasListener())
     trace.logEvent("{} to broker {}: {} v{}", request->client(), id_, protocol::apiInfo(request->api()).name,
                    request->version());
+  cluster_.onRequest(*request);
   switch (request->api()) {
     case ApiKey::ApiVersions:
       return onApiVersions(request);
@@ -107,6 +115,11 @@ void Broker::dispatch(const RequestPtr& request) {
       return onCreatePartitions(request);
     case ApiKey::DescribeConfigs:
       return onDescribeConfigs(request);
+    case ApiKey::AddPartitionsToTxn:
+    case ApiKey::AddOffsetsToTxn:
+    case ApiKey::TxnOffsetCommit:
+    case ApiKey::EndTxn:
+      return onTransactionRequest(request);
     default:
       return onGroupRequest(request);
   }
@@ -144,6 +157,7 @@ std::int32_t Broker::throttle(const Request& request) {
 }
 
 ErrorCode Broker::injectedError(ApiKey api) {
+  if (const auto denied = cluster_.denials.find(api); denied != cluster_.denials.end()) return denied->second;
   if (!once(condition.errorOnceIn)) return ErrorCode::None;
   using enum ErrorCode;
   static constexpr ErrorCode kProduceErrors[] = {NotEnoughReplicas, KafkaStorageError, NotLeaderOrFollower,

@@ -21,7 +21,7 @@ namespace klamm::sim {
 class Cluster;
 
 /// Handles a connection's requests one at a time. The API handlers are in produce.cc, fetch.cc, offsets.cc,
-/// metadata.cc, group_requests.cc, topic_requests.cc. Threading: only the simulation's thread.
+/// metadata.cc, group_requests.cc, topic_requests.cc, transactions.cc. Threading: only the simulation's thread.
 class Broker final : public Server {
  public:
   Broker(Cluster& cluster, int id) : cluster_(cluster), id_(id) {}
@@ -45,6 +45,9 @@ class Broker final : public Server {
   [[nodiscard]] bool isRunning() const noexcept { return running_; }
   [[nodiscard]] bool isHealthy() const noexcept { return running_ && !frozen_; }
 
+  /// Returns true if one of the client's requests has arrived and has no response yet.
+  [[nodiscard]] bool owesResponseTo(const std::string& client) const;
+
   [[nodiscard]] int id() const noexcept { return id_; }
   [[nodiscard]] Link& link() noexcept { return *link_; }
   BrokerCondition condition = {};
@@ -61,6 +64,7 @@ class Broker final : public Server {
   /// The requests of one connection.
   struct Channel {
     std::shared_ptr<ServerEnd> end;
+    std::string client = {};  ///< known from the first request on
     std::deque<Buffer> waiting = {};
     std::deque<Result<Parts>> responses = {};  ///< held while the broker is frozen
     bool isBusy = false;
@@ -74,7 +78,7 @@ class Broker final : public Server {
   void dispatch(const RequestPtr& request);
   [[nodiscard]] std::int32_t throttle(const Request& request);
   [[nodiscard]] bool once(std::uint32_t in);
-  /// Returns a transient error that is valid for this API if `condition` injects one, otherwise None.
+  /// Returns the API's denial, or a transient error that is valid for it if `condition` injects one, or None.
   [[nodiscard]] ErrorCode injectedError(protocol::ApiKey api);
 
   // metadata.cc
@@ -88,6 +92,9 @@ class Broker final : public Server {
   void onDescribeConfigs(const RequestPtr& request);
   void onDeleteTopics(const RequestPtr& request);
   void onCreatePartitions(const RequestPtr& request);
+
+  // transactions.cc
+  void onTransactionRequest(const RequestPtr& request);
 
   // produce.cc
   struct Production;

@@ -15,9 +15,16 @@ Cluster::Cluster(World& world, Network& network, Settings settings)
   image_ = first;
   for (int id = 1; id <= settings_.brokers; ++id) {
     brokers_.push_back(std::make_unique<Broker>(*this, id));
-    brokers_.back()->attach(network.add({hostOf(id), kPort}, *brokers_.back()));
+    addresses_.push_back(std::make_unique<Address>("broker-" + std::to_string(id), *brokers_.back()));
+    advertised_[id] = addresses_.back()->host;
+    brokers_.back()->attach(network.add({hostOf(id), kPort}, *addresses_.back()));
     brokers_.back()->learn(image_);
   }
+}
+
+Cluster::Address& Cluster::addressOf(int broker) const {
+  return **std::find_if(addresses_.begin(), addresses_.end(),
+                        [&](const auto& one) { return one->broker->id() == broker; });
 }
 
 std::string Cluster::bootstrap() const {
@@ -200,6 +207,23 @@ void Cluster::thaw(int id) {
   world_.trace().logEvent("broker {} resumes", id);
   broker(id).thaw();
   notice(id);
+}
+
+void Cluster::swapAddresses(int first, int second) {
+  world_.trace().logEvent("brokers {} and {} trade addresses", first, second);
+  Link& one = broker(first).link();
+  Link& other = broker(second).link();
+  for (Link* link : {&one, &other}) link->resetAll("Connection reset by peer");
+  broker(first).attach(other);
+  broker(second).attach(one);
+  std::swap(addressOf(first).broker, addressOf(second).broker);
+  world_.in(settings_.noticesWithin, [this, first, second] {
+    for (const int id : {first, second}) advertised_[id] = addressOf(id).host;
+  });
+}
+
+void Cluster::failHandshakes(ErrorCode code) {
+  for (const auto& one : brokers_) one->link().failHandshakes(code);
 }
 
 void Cluster::replicate(const Uuid& topic, std::int32_t index) {

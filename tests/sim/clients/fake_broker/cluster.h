@@ -2,6 +2,7 @@
 // A scripted Kafka cluster: the controller's decisions and the brokers.
 
 #include <functional>
+#include <map>
 #include <memory>
 #include <string>
 #include <vector>
@@ -53,6 +54,12 @@ class Cluster {
   void restart(int broker);
   void freeze(int broker);
   void thaw(int broker);
+  /// Lets two brokers trade addresses. They do not check which node a client expects, like Kafka up to 4.3.
+  void swapAddresses(int first, int second);
+  /// See Link::failHandshakes(). Applies to every broker.
+  void failHandshakes(ErrorCode code);
+  /// The error that every broker gives for an API, while a permission is missing.
+  std::map<protocol::ApiKey, ErrorCode> denials = {};
 
   [[nodiscard]] const Image& image() const noexcept { return *image_; }
   [[nodiscard]] Broker& broker(int id) { return *brokers_[static_cast<std::size_t>(id - 1)]; }
@@ -61,14 +68,16 @@ class Cluster {
   [[nodiscard]] const Settings& settings() const noexcept { return settings_; }
   [[nodiscard]] World& world() noexcept { return world_; }
   [[nodiscard]] std::string bootstrap() const;
-  /// "broker-1:9092"
-  [[nodiscard]] static std::string hostOf(int broker) { return "broker-" + std::to_string(broker); }
+  /// Returns the host that the metadata has for a broker, such as "broker-1".
+  [[nodiscard]] std::string hostOf(int broker) const { return advertised_.at(broker); }
   static constexpr std::uint16_t kPort = 9092;
 
   /// Replicates the current log contents, unless the leader changes first.
   void replicate(const Uuid& topic, std::int32_t partition);
   /// Keeps the followers from fetching new records until this time.
   void stallReplication(TimePoint until) noexcept { stalledUntil_ = std::max(stalledUntil_, until); }
+  /// Called before a broker handles a request.
+  std::function<void(const Request&)> onRequest = [](const Request&) {};
   /// Called for each batch in a Produce request, before any check.
   std::function<void(const Request&, BytesView batch)> onBatch = [](const Request&, BytesView) {};
   /// Called, if set, after a leader has accepted a batch and before it responds.
@@ -84,6 +93,18 @@ class Cluster {
   [[nodiscard]] std::int64_t nextProducerId() noexcept { return ++lastProducerId_; }
 
  private:
+  /// Passes a link's frames to the broker that listens there.
+  struct Address final : Server {
+    Address(std::string name, Broker& first) : host(std::move(name)), broker(&first) {}
+    void onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) override {
+      broker->onFrame(from, std::move(frame));
+    }
+    void onWritten(const Buffer& frame) override { broker->onWritten(frame); }
+    const std::string host;
+    Broker* broker;
+  };
+
+  [[nodiscard]] Address& addressOf(int broker) const;
   /// Returns a copy of the image for the caller to modify and publish.
   [[nodiscard]] std::shared_ptr<Image> edit() const { return std::make_shared<Image>(*image_); }
   void publish(std::shared_ptr<Image> image);
@@ -98,6 +119,8 @@ class Cluster {
   const Settings settings_;
   std::shared_ptr<const Image> image_;
   std::vector<std::unique_ptr<Broker>> brokers_;
+  std::vector<std::unique_ptr<Address>> addresses_;
+  std::map<int, std::string> advertised_;
   Groups groups_;
   TimePoint stalledUntil_ = {};
   std::int64_t lastProducerId_ = 1000;

@@ -81,7 +81,7 @@ bool Broker::tryFetch(FetchWait& wait, bool isLast) {
 void Broker::add(FetchResponse& response, const FetchSession::Partition& of, FetchResponse::PartitionData data,
                  std::int16_t version) const {
   if (const std::int32_t leader = data.currentLeader.leaderId; leader >= 0 && version >= 16)
-    response.nodeEndpoints.push_back({.nodeId = leader, .host = Cluster::hostOf(leader), .port = Cluster::kPort});
+    response.nodeEndpoints.push_back({.nodeId = leader, .host = cluster_.hostOf(leader), .port = Cluster::kPort});
   if (response.responses.empty() || response.responses.back().topic != of.topic ||
       response.responses.back().topicId != of.topicId)
     response.responses.push_back({.topic = of.topic, .topicId = of.topicId});

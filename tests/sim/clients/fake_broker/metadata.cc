@@ -53,14 +53,16 @@ void Broker::onMetadata(const RequestPtr& request) {
   for (const int id : image_->alive)
     response.brokers.push_back(
         {.nodeId = id,
-         .host = Cluster::hostOf(id),
+         .host = cluster_.hostOf(id),
          .port = Cluster::kPort,
          .rack = cluster_.settings().hasRacks ? std::optional(std::to_string(id)) : std::nullopt});
   if (!body->topics) {
     for (const auto& [name, topic] : image_->topics) response.topics.push_back(describe(*image_, topic));
   } else {
     for (const auto& one : *body->topics) {
-      if (const Topic* topic = image_->topic(one.name.value_or("")))
+      if (const auto denied = cluster_.denials.find(request->api()); denied != cluster_.denials.end())
+        response.topics.push_back({.errorCode = denied->second, .name = one.name});
+      else if (const Topic* topic = image_->topic(one.name.value_or("")))
         response.topics.push_back(describe(*image_, *topic));
       else
         response.topics.push_back({.errorCode = ErrorCode::UnknownTopicOrPartition, .name = one.name});
@@ -80,7 +82,7 @@ void Broker::onFindCoordinator(const RequestPtr& request) {
     one.key = key;
     one.errorCode = image_->coordinator == kNoBroker ? ErrorCode::CoordinatorNotAvailable : injectedError;
     one.nodeId = one.errorCode == ErrorCode::None ? image_->coordinator : kNoBroker;
-    if (one.errorCode == ErrorCode::None) one.host = Cluster::hostOf(image_->coordinator), one.port = Cluster::kPort;
+    if (one.errorCode == ErrorCode::None) one.host = cluster_.hostOf(image_->coordinator), one.port = Cluster::kPort;
   }
   respond(request, std::move(response));
 }

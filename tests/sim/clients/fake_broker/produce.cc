@@ -68,7 +68,7 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
     result.currentLeader = {.leaderId = led.partition->leader, .leaderEpoch = led.partition->epoch};
     if (const int leader = led.partition->leader; leader != kNoBroker)
       production->response.nodeEndpoints.push_back(
-          {.nodeId = leader, .host = Cluster::hostOf(leader), .port = Cluster::kPort});
+          {.nodeId = leader, .host = cluster_.hostOf(leader), .port = Cluster::kPort});
   }
   if (result.errorCode != ErrorCode::None) return;
   if (batch.size() > topic->maxMessageBytes) {  // Kafka checks this before it looks for a duplicate

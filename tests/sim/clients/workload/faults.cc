@@ -80,7 +80,7 @@ FaultActions withLowBandwidth(Context& context, const Fault& fault) {
 
 FaultActions actionsOf(Context& context, const Fault& fault) {
   Cluster& cluster = context.cluster;
-  const int id = 1 + static_cast<int>(fault.seed % static_cast<std::uint64_t>(context.plan.brokers));
+  const int id = context.plan.brokerOf(fault);
   const std::uint64_t bits = fault.seed >> 8;
   Broker& broker = cluster.broker(id);
   const auto onceIn = static_cast<std::uint32_t>(1 + bits % 10);
@@ -128,6 +128,19 @@ FaultActions actionsOf(Context& context, const Fault& fault) {
       return {[&cluster, more = 1 + static_cast<int>(bits % 3)] { cluster.addPartitions(Context::kTopic, more); }};
     case FaultKind::NoMemory:
       return {[&context] { context.isShortOfMemory = true; }, [&context] { context.isShortOfMemory = false; }};
+    case FaultKind::FailHandshakes:
+      return {[&cluster, bits] {
+                cluster.failHandshakes(bits % 2 == 0 ? ErrorCode::TlsFailed : ErrorCode::SaslAuthenticationFailed);
+              },
+              [&cluster] { cluster.failHandshakes(ErrorCode::None); }};
+    case FaultKind::DenyWrites:
+      return {[&cluster] {
+                cluster.denials = {{protocol::ApiKey::InitProducerId, ErrorCode::ClusterAuthorizationFailed},
+                                   {protocol::ApiKey::Produce, ErrorCode::TopicAuthorizationFailed}};
+              },
+              [&cluster] { cluster.denials.clear(); }};
+    case FaultKind::SwapAddresses:
+      return {[&cluster, id, other = 1 + id % context.plan.brokers] { cluster.swapAddresses(id, other); }};
     case FaultKind::LowerLimit:
     case FaultKind::RejectRetry:
       return withLowerLimit(context, fault);

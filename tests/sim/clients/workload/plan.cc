@@ -4,6 +4,7 @@
 
 #include "sim/clients/workload/apps.h"
 #include "sim/clients/workload/draw.h"
+#include "sim/clients/workload/node_trouble.h"
 
 namespace klamm::sim {
 namespace {
@@ -167,6 +168,8 @@ Plan planOf(std::uint64_t seed) {
     addLowBandwidth(draw, plan);
   else if (seed % 10 == 8 || seed >= 1'000'000'000)
     addFloods(draw, plan);
+  else if (seed % 10 == 7)
+    addNodeTrouble(draw, plan);
   return plan;
 }
 

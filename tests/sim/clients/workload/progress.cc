@@ -35,6 +35,8 @@ bool mayFail(const Sent& sent, const Totals& totals) {
     case ErrorCode::TopicAuthorizationFailed:
     case ErrorCode::ClusterAuthorizationFailed:
     case ErrorCode::BufferExhausted:
+    case ErrorCode::TlsFailed:  // checkRefusedRecords() knows when these two may fail a record
+    case ErrorCode::SaslAuthenticationFailed:
       return true;
     case ErrorCode::OutOfOrderSequenceNumber:  // the outcome of a split batch is unknown
       return sent.isLostWithLeader || totals.firstFailure < sent.resultAt;

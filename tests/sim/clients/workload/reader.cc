@@ -1,6 +1,7 @@
 #include "sim/clients/workload/reader.h"
 
 #include "sim/clients/workload/clients.h"
+#include "sim/clients/workload/node_trouble.h"
 
 namespace klamm::sim {
 
@@ -15,7 +16,7 @@ void Reader::run() {
   consumer.assign(partitions);
   Wakeups wakeups(context_.world, [&consumer] { consumer.wakeup(); });
   while (!context_.isOver() && (context_.activeWriters > 0 || behind() >= 0)) {
-    pollOnce(loop, wakeups);
+    toleratingRefusals(context_, [&] { pollOnce(loop, wakeups); });
     if (context_.activeWriters > 0) {
       distract(consumer);
     } else if (!paused_.empty()) {

@@ -10,6 +10,7 @@
 #include "sim/clients/workload/logs.h"
 #include "sim/clients/workload/manager.h"
 #include "sim/clients/workload/member.h"
+#include "sim/clients/workload/node_trouble.h"
 #include "sim/clients/workload/processor.h"
 #include "sim/clients/workload/progress.h"
 #include "sim/clients/workload/reader.h"
@@ -116,6 +117,7 @@ void checkEnd(Context& context, GroupHistory& group, World::End end) {
   if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
   checkLogs(context);
   if (!context.isOver()) checkProgress(context);
+  checkRefusedRecords(context);
   if (!context.isOver() && !context.plan.has(FaultKind::Recreate)) group.checkCommitted(Member::kGroup);
 }
 
@@ -139,6 +141,7 @@ Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
   cluster.createTopic(Context::kTopic, plan.partitions);
   scheduleFaults(context);
   watchRequests(context);
+  watchFrozenBroker(context);
   startApps(context, group, processing);
   World::End end = world.run(kLongest);
   if (end == World::End::AllDone && !context.isOver()) {  // the last records are still in flight

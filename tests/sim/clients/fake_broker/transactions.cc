@@ -1,0 +1,56 @@
+// The requests of a transaction, in version 1. They only succeed or fail: this broker keeps no transactions.
+
+#include <utility>
+
+#include "protocol/24_add_partitions_to_txn.h"
+#include "protocol/25_add_offsets_to_txn.h"
+#include "protocol/26_end_txn.h"
+#include "protocol/28_txn_offset_commit.h"
+#include "sim/clients/fake_broker/cluster.h"
+
+namespace klamm::sim {
+namespace {
+
+protocol::AddPartitionsToTxnResponse responseTo(const protocol::AddPartitionsToTxnRequest& request, ErrorCode error) {
+  protocol::AddPartitionsToTxnResponse response;
+  for (const auto& topic : request.v3AndBelowTopics) {
+    auto& out = response.resultsByTopicV3AndBelow.emplace_back();
+    out.name = topic.name;
+    for (const std::int32_t index : topic.partitions)
+      out.resultsByPartition.push_back({.partitionIndex = index, .partitionErrorCode = error});
+  }
+  return response;
+}
+
+protocol::TxnOffsetCommitResponse responseTo(const protocol::TxnOffsetCommitRequest& request, ErrorCode error) {
+  protocol::TxnOffsetCommitResponse response;
+  for (const auto& topic : request.topics) {
+    auto& out = response.topics.emplace_back();
+    out.name = topic.name;
+    for (const auto& one : topic.partitions)
+      out.partitions.push_back({.partitionIndex = one.partitionIndex, .errorCode = error});
+  }
+  return response;
+}
+
+}  // namespace
+
+void Broker::onTransactionRequest(const RequestPtr& request) {
+  const ErrorCode error = coordinates(request->api());
+  const auto respondTo = [&](const auto& body) {
+    if (!body) return request->from()->reset(body.error().message());
+    this->respond(request, responseTo(*body, error));
+  };
+  switch (request->api()) {
+    case protocol::ApiKey::AddPartitionsToTxn:
+      return respondTo(request->body<protocol::AddPartitionsToTxnRequest>());
+    case protocol::ApiKey::TxnOffsetCommit:
+      return respondTo(request->body<protocol::TxnOffsetCommitRequest>());
+    case protocol::ApiKey::AddOffsetsToTxn:
+      return respond(request, protocol::AddOffsetsToTxnResponse{.errorCode = error});
+    default:
+      return respond(request, protocol::EndTxnResponse{.errorCode = error});
+  }
+}
+
+}  // namespace klamm::sim
