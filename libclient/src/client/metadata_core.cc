@@ -168,7 +168,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   failingSince_.reset();
   failures_ = again ? failures_ + 1 : 0;
   if (again && wants_ == servedWants_) ++wants_;
-  if (again || !hasNewInterest_) notBefore_ = now + backoff_.after(failures_, random);
+  if (!hasNewInterest_) notBefore_ = now + backoff_.after(failures_, random);
   return Outcome::Updated;
 }
 

@@ -104,6 +104,17 @@ TEST_F(MetadataCoreTest, NewTopicTriggersImmediateRequestForAllTopicsInUse) {
   EXPECT_EQ(namesIn(*poll()), (Names{"a", "b"}));
 }
 
+TEST_F(MetadataCoreTest, ANewTopicDoesNotWaitForTheBackoffOfAMissingOne) {
+  const MetadataResponse missing = failedTopic("typo", ErrorCode::UnknownTopicOrPartition);
+  core_.touch("typo", now_);
+  ASSERT_TRUE(poll());
+  core_.touch("new", now_);
+  respond(missing);
+  ASSERT_TRUE(poll());
+  respond(missing);
+  EXPECT_FALSE(poll());
+}
+
 TEST_F(MetadataCoreTest, RequestsAllTopicsForPatternSubscriptions) {
   core_.setAllTopics(true);
   EXPECT_EQ(namesIn(*poll()), Names{"(all)"});
