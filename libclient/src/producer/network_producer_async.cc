@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
+#include "client/reaction.h"
 #include "producer/network_producer.h"
 
 namespace klamm::producer {
@@ -170,7 +171,10 @@ void NetworkProducer::lookUp(Topic& topic, const QueuedRecord& first) {
   topic.awaitsMetadata = true;
   const auto done = [this, &topic, deadline = first.deadline](const Result<client::Snapshot>& next) {
     topic.awaitsMetadata = false;
-    next ? wakeQueued() : failLookup(topic, next.error(), std::max(deadline, clock_.now()));
+    // Accepted records outlast a refused handshake or login, unless the cluster has never answered.
+    if (next || (client::isAuthenticationFailure(next.error()) && client_->metadata().version() != 0))
+      return wakeQueued();
+    failLookup(topic, next.error(), std::max(deadline, clock_.now()));
   };
   client_->metadata().await(snapshot->version, first.deadline, done);
 }

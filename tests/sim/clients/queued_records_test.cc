@@ -7,6 +7,7 @@
 #include <functional>
 #include <map>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "sim/clients/fake_broker/cluster.h"
@@ -128,6 +129,26 @@ TEST_F(QueuedRecords, AMissingPartitionHoldsUpNoOtherAndKeepsItsOrder) {
     producer.send(early, noting("added"));
     producer.flush();
     expectStoredInOrder("added");
+  });
+}
+
+TEST_F(QueuedRecords, TheyOutlastARefusedHandshakeExceptAtTheStart) {
+  play([&](TextProducer& producer) {
+    const auto queueWhileRefused = [&](const char* topic, ErrorCode refusal, Duration lasts) {
+      cluster_.failHandshakes(refusal);
+      EXPECT_TRUE(queue(producer, recordFor(topic)));
+      world_.sleep(lasts);
+      cluster_.failHandshakes(ErrorCode::None);
+      producer.flush();
+      return std::exchange(errors_, {});
+    };
+    EXPECT_EQ(queueWhileRefused("first", ErrorCode::TlsFailed, 500ms), std::vector{ErrorCode::TlsFailed});
+    world_.sleep(2s);
+    producer.send(recordFor("t")).get();
+    EXPECT_THAT(queueWhileRefused("u", ErrorCode::TlsFailed, 3s), ::testing::IsEmpty());
+    expectStoredInOrder("u");
+    EXPECT_EQ(queueWhileRefused("late", ErrorCode::SaslAuthenticationFailed, 7s),
+              std::vector{ErrorCode::RequestTimedOut});
   });
 }
 
