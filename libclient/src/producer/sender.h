@@ -61,11 +61,14 @@ class Sender {
     std::vector<OpenBatches*> ready = {};
     std::size_t turn = 0;          ///< the index in `ready` at which the next request starts
     std::size_t waiters = 0;       ///< threads that wait for the requests in flight
-    bool isSlowAndShared = false;  ///< the last request with waiters had several, and took longer than linger.ms
+    bool isSlowAndShared = false;  ///< the last request with waiters had a crowd, and took longer than linger.ms
 
-    /// Returns true if a batch with waiters may stop lingering. Otherwise each thread would send a request of its own.
-    /// A slow broker also serves one request for all threads sooner than two for half of them each.
-    [[nodiscard]] bool servesWaiters() const noexcept { return waiters == 0 && !isSlowAndShared; }
+    /// With a request each, more threads than this would take all slots, and the rest would wait a whole round trip.
+    static constexpr std::size_t kCrowd = 4;
+
+    /// Returns true if a batch with waiters may stop lingering. Only a crowd of threads has to share requests. A slow
+    /// broker also serves one request for all of them sooner than two for half of them each.
+    [[nodiscard]] bool servesWaiters() const noexcept { return waiters < kCrowd && !isSlowAndShared; }
   };
   /// Batches in flight to one broker.
   struct Request {

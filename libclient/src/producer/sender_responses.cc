@@ -101,7 +101,7 @@ void Sender::endFlight(const Request& request) {
   --request.node->inFlight;
   request.node->waiters -= request.waiters;
   if (request.waiters > 0)
-    request.node->isSlowAndShared = request.waiters > 1 && clock_.now() - request.sentAt > settings_.linger;
+    request.node->isSlowAndShared = request.waiters >= Node::kCrowd && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->flow.setFull(false);
   std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });

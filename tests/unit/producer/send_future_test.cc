@@ -103,21 +103,37 @@ class AwaitedBatches : public SenderHarness {
     settings.idempotent = false;
     start();
   }
-  void sendAndWait(const std::string& value) {
+  void sendAndWait(const std::string& value, int threads = 1) {
     send(value);
     OpenBatches& queue = *lastAppended.queue;
     const auto lastOrder = [&] {
       const SpinGuard guard(queue.lock);
       return queue.batches.back()->order;
     };
-    if (queue.addWaiter(lastOrder())) sender->drive();
+    const bool isFirst = queue.addWaiter(lastOrder());
+    while (--threads > 0) EXPECT_FALSE(queue.addWaiter(lastOrder()));
+    if (isFirst) sender->drive();
   }
 };
 
-TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileOneIsInFlight) {
-  sendAndWait("a");
+TEST_F(AwaitedBatches, AFewThreadsNeverLingerOnASlowLink) {
+  for (int round = 0; round < 2; ++round) {
+    sendAndWait("a");
+    sendAndWait("b");
+    ASSERT_EQ(waiting(), 2U) << "must not wait for the other thread's response";
+    advance(20ms);
+    for (int i = 0; i < 2; ++i) succeed(take());
+    sendAndWait("c", /*threads=*/2);
+    ASSERT_EQ(waiting(), 1U);
+    advance(20ms);
+    succeed(take());
+  }
+}
+
+TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileACrowdIsInFlight) {
+  sendAndWait("a", /*threads=*/4);
   Taken first = take();
-  for (const char* value : {"b", "c"}) sendAndWait(value);
+  for (const char* value : {"b", "c"}) sendAndWait(value, /*threads=*/2);
   advance(2ms);
   EXPECT_EQ(waiting(), 0U);
   succeed(std::move(first));
@@ -127,14 +143,13 @@ TEST_F(AwaitedBatches, ThreadsShareTheNextRequestWhileOneIsInFlight) {
   EXPECT_THAT(next().values, ElementsAre("d")) << "must never wait longer than linger.ms";
 }
 
-TEST_F(AwaitedBatches, SeveralThreadsStayTogetherOnASlowBroker) {
+TEST_F(AwaitedBatches, ACrowdStaysTogetherOnASlowBroker) {
   const auto respondSlowly = [&] {
     Taken taken = take();
     advance(20ms);
     succeed(std::move(taken));
   };
-  for (const char* value : {"a", "b", "c"}) sendAndWait(value);
-  respondSlowly();
+  sendAndWait("a", /*threads=*/4);
   respondSlowly();
   sendAndWait("d");
   EXPECT_EQ(waiting(), 0U);
