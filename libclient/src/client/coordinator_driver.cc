@@ -36,7 +36,7 @@ void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoi
         loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
         if (starts) start(lookupKey);
       });
-      entry.lookup = true;
+      if (!std::exchange(entry.lookup, true)) entry.startedAt = loop_.now();
       entry.waiters.push_back({deadline, std::move(callback)});
       return;
     }
@@ -48,6 +48,18 @@ std::optional<NodeId> CoordinatorDriver::known(CoordinatorType type, std::string
   MutexLock lock(mutex_);
   const auto at = entries_.find(Key(type, key));
   return at == entries_.end() ? std::nullopt : at->second.node;
+}
+
+bool CoordinatorDriver::isFailing(CoordinatorType type, std::string_view key) const {
+  {
+    MutexLock lock(mutex_);
+    const auto at = entries_.find(Key(type, key));
+    if (at == entries_.end() || !at->second.lookup) return false;
+    if (at->second.failures > 0) return true;
+    // The last connection failure may be older than the lookup, so a quick response gets its chance.
+    if (loop_.now() < at->second.startedAt + settings_.retryBackoff) return false;
+  }
+  return static_cast<bool>(network_.status(kAnyNode, Channel::General).lastFailure);
 }
 
 void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, NodeId node) {

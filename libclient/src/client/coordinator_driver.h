@@ -27,6 +27,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
 
   void find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) override;
   [[nodiscard]] std::optional<NodeId> known(CoordinatorType type, std::string_view key) const override;
+  [[nodiscard]] bool isFailing(CoordinatorType type, std::string_view key) const override;
   void markUnknown(CoordinatorType type, std::string_view key, NodeId node) override;
 
   /// Fails current and later lookups with `reason`.
@@ -40,7 +41,8 @@ class CoordinatorDriver final : public CoordinatorFinder {
   };
   struct Entry {
     std::optional<NodeId> node = {};
-    bool lookup = false;  ///< true during a request or backoff
+    bool lookup = false;       ///< true during a request or backoff
+    TimePoint startedAt = {};  ///< of the lookup
     std::uint32_t failures = 0;
     std::vector<Waiter> waiters = {};
     Error lastFailure = {};

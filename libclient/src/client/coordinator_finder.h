@@ -30,6 +30,8 @@ class CoordinatorFinder {
   virtual void find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) = 0;
   /// Returns the cached coordinator without sending a request.
   [[nodiscard]] virtual std::optional<NodeId> known(CoordinatorType type, std::string_view key) const = 0;
+  /// Returns true if a lookup is in progress, and an attempt has failed or cannot reach a broker.
+  [[nodiscard]] virtual bool isFailing(CoordinatorType type, std::string_view key) const = 0;
   /// Clears the cached entry if it is still `node`. Call after NotCoordinator, CoordinatorNotAvailable or a disconnect.
   virtual void markUnknown(CoordinatorType type, std::string_view key, NodeId node) = 0;
 };

@@ -49,6 +49,8 @@ Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& respons
 
 /// Maximum rounds per run() before yielding to other tasks.
 constexpr int kMaxRounds = 100;
+/// How long close() looks for the coordinator in order to leave. Without a leave, the session expires instead.
+constexpr Millis kLeaveLookupTimeAtClose{2000};
 
 OffsetQueries::Settings querySettings(const ConsumerSettings& settings) {
   return {settings.fetch.readCommitted, settings.group.requestTimeout, settings.group.retryBackoff};
@@ -58,7 +60,7 @@ Positions::Settings positionSettings(const ConsumerSettings& settings) {
   return {settings.hasGroup, settings.fetch.readCommitted, settings.group.requestTimeout, settings.group.retryBackoff};
 }
 
-std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, EngineParts& parts,
+std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared, EngineParts& parts,
                                            GroupCoordinatorLink& coordinator, Membership* membership,
                                            std::function<void()> changed) {
   if (!settings.hasGroup) return nullptr;
@@ -67,6 +69,13 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Eng
   hooks.rebalancing = [membership] { return membership->rebalancing(); };
   hooks.refused = [membership, &clock = parts.clock](ErrorCode code, std::int32_t generation) {
     membership->commitRefused(code, generation, clock.now());
+  };
+  hooks.fate = [&shared, &metadata = parts.metadata](const TopicPartition& partition, std::int64_t offset,
+                                                     Uuid& readFrom) {
+    const client::Snapshot cluster = metadata.snapshot();
+    const client::TopicMetadata* topic = cluster->topic(partition.topic);
+    const MutexLock lock(shared.mutex);
+    return shared.subscriptions.fateOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
@@ -90,10 +99,10 @@ Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineP
       coordinator_(parts_.coordinators, settings.group.groupId, settings.group.requestTimeout,
                    [this](const Status& status) { coordinatorChanged(status); }),
       membership_(makeMembership(settings, parts_.random)),
-      commits_(makeCommits(settings, parts_, coordinator_, membership_.get(), [this] { run(); })),
+      commits_(makeCommits(settings, shared, parts_, coordinator_, membership_.get(), [this] { run(); })),
       queries_(querySettings(settings), parts_.network, parts_.metadata, [this] { run(); }),
       positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, commits_.get(), parts_.clock,
-                 [this] { run(); }),
+                 parts_.log, [this] { run(); }),
       fetcher_{settings.fetch},
       catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
@@ -150,6 +159,7 @@ void Engine::takeSubscription(TimePoint now) {
     if (shared_.subscriptions.type() == SubscriptionType::Topics) topics = shared_.subscriptions.topics();
     pattern = shared_.subscriptions.type() == SubscriptionType::Pattern;
     brokerPattern = shared_.subscriptions.brokerPattern();
+    membership_->setPattern(shared_.subscriptions.matcher());
   }
   if (topics) membership_->subscribe(*topics, now);
   if (!brokerPattern.empty()) membership_->subscribeOnBroker(brokerPattern, now);
@@ -383,7 +393,9 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
 // ---- end ------------------------------------------------------------------------------------------------------------
 
 void Engine::close(GroupMembershipOperation operation, std::function<void()> done) {
+  KLAMM_CHECK(!closed_);
   closing_ = true;
+  leaveBy_ = parts_.clock.now() + kLeaveLookupTimeAtClose;
   membership_->leave("the consumer is being closed", operation);
   ++pendingAtClose_;  // keeps done() from running before everything is sent
   closed_ = std::move(done);

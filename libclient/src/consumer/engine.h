@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "base/check.h"
 #include "base/lifetime.h"
 #include "base/logging.h"
 #include "base/random.h"
@@ -102,6 +103,9 @@ class Engine {
   void runRounds();
   void step(TimePoint now);
   void runMembership(TimePoint now);
+  /// Sends the pending leave, or looks up the coordinator for it.
+  void runLeave(TimePoint now);
+  void dropLeave();
   void report(std::vector<GroupEvent> events);
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);
@@ -120,6 +124,7 @@ class Engine {
   void updateTopicIds(std::vector<Uuid> ids);
   void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
   void requestFinished() {
+    KLAMM_CHECK(pendingAtClose_ > 0);
     --pendingAtClose_;
     finishClose();
   }
@@ -147,6 +152,8 @@ class Engine {
   std::uint64_t departures_ = 0;
   bool coordinatorWasKnown_ = false;
   TimePoint sessionRenewedAt_ = TimePoint::min();
+  std::optional<LeaveRequest> leave_;  ///< it waits for the coordinator, and counts in pendingAtClose_
+  TimePoint leaveBy_ = TimePoint::max();
   std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 
   TimePoint wakeAt_ = TimePoint::max();

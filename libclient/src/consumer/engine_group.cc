@@ -34,6 +34,8 @@ bool renewsSession(const Response& response) {
                                                    response.errorCode == ErrorCode::RebalanceInProgress);
 }
 
+bool renewsSession(const protocol::DescribeGroupsResponse&) { return false; }
+
 }  // namespace
 
 void Engine::runMembership(TimePoint now) {
@@ -44,11 +46,13 @@ void Engine::runMembership(TimePoint now) {
   membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
   GroupActions actions = membership_->poll(now);
   report(std::move(actions.events));
-  if (node && actions.leave) std::visit([&](auto& request) { sendLeave(std::move(request), *node); }, *actions.leave);
   if (actions.forgetCoordinator && node) {
     coordinator_.wrong(*node);
     again_ = true;
   }
+  if (actions.leave && !std::exchange(leave_, std::move(actions.leave))) ++pendingAtClose_;
+  if (leave_) runLeave(now);
+  KLAMM_CHECK(node || actions.requests.empty());
   if (node) {
     for (GroupRequest& request : actions.requests) send(std::move(request), *node);
   }
@@ -58,6 +62,25 @@ void Engine::runMembership(TimePoint now) {
     parts_.metadata.requestUpdate("an assigned topic is unknown");
   }
   wantBy(actions.wakeAt);
+}
+
+void Engine::runLeave(TimePoint now) {
+  coordinator_.need(now);
+  if (!leave_) return;  // the lookup has failed at once
+  if (const auto node = coordinator_.node()) {
+    std::visit([&](auto&& request) { sendLeave(std::move(request), *node); }, *std::exchange(leave_, std::nullopt));
+    requestFinished();
+  } else if (closing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
+    dropLeave();
+  } else if (closing_) {
+    wantBy(now + GroupCoordinatorLink::kWatchInterval);
+  }
+}
+
+void Engine::dropLeave() {
+  if (!std::exchange(leave_, std::nullopt)) return;
+  parts_.log.info("group '{}': cannot leave without a coordinator; the session will expire", settings_.group.groupId);
+  requestFinished();
 }
 
 /// Hands events to the next poll().
@@ -94,10 +117,12 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
   if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
     options.minVersion = kFirstStableHeartbeat;
   options.mayBeHeld = parks;
+  if (parks) ++parked_;
   const TimePoint sentAt = parts_.clock.now();
   parts_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this, ticket = std::move(ticket), sentAt](Result<typename Request::Response> response) {
+        KLAMM_CHECK(!parks || parked_ > 0);
         if (parks) --parked_;
         if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
         const TimePoint now = parts_.clock.now();
@@ -107,7 +132,6 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
           membership_->onResponse(ticket, klamm::fail(response.error()), now);
         run();
       }));
-  if (parks) ++parked_;
 }
 
 void Engine::send(GroupRequest request, client::NodeId node) {
@@ -153,6 +177,7 @@ void Engine::coordinatorChanged(const Status& status) {
   if (!status) {
     parts_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
     membership_->coordinatorFailed(status.error(), now);
+    dropLeave();
     if (!status.error().retriable() && commits_) commits_->fail(status.error());
   }
   run();

@@ -187,6 +187,56 @@ TEST_F(StaticMembershipTest, SendsNoLeaveGroupOnPollTimeoutOrLeave) {
   EXPECT_FALSE(leave_);
 }
 
+TEST_F(StaticMembershipTest, RefusesAnAssignmentOutsideItsSubscription) {
+  for (const bool byPattern : {false, true}) {
+    member_->leave("", GroupMembershipOperation::Default);
+    if (byPattern) member_->setPattern([](const std::string& topic) { return topic.starts_with("t"); });
+    subscribe({"t"});
+    member_->coordinatorFound(now_);
+    (void)expect<JoinGroupRequest>();
+    respond(joined("me", "other"));
+    (void)expect<SyncGroupRequest>();
+    respond(assigned({{"old", 0}, {"t", 0}}));
+    release();
+    EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke}));
+    const auto join = expect<JoinGroupRequest>();
+    EXPECT_EQ(decodeSubscription(join.protocols.at(0).metadata)->generationId, 1)
+        << "the coordinator rebalances only if the metadata differs";
+    respond(joined("me", "other", 2));
+    (void)expect<SyncGroupRequest>();
+    respond(assigned({{byPattern ? "too-new-for-our-metadata" : "t", 0}}));
+    (void)poll();
+    EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
+  }
+}
+
+TEST_F(StaticMembershipTest, RejoinsAfterARestartOnlyIfAPartitionHasNoOwner) {
+  using protocol::DescribeGroupsResponse;
+  for (const bool isClaimed : {true, false}) {
+    member_->leave("", GroupMembershipOperation::Default);
+    subscribe({"t"});
+    member_->coordinatorFound(now_);
+    (void)expect<JoinGroupRequest>();
+    respond(joined("me", "other"));
+    (void)expect<SyncGroupRequest>();
+    respond(assigned({{"t", 0}}));
+    (void)expect<protocol::DescribeGroupsRequest>();
+    respond(DescribeGroupsResponse{.groups = {{.errorCode = ErrorCode::CoordinatorLoadInProgress}}});
+    now_ += 1s;
+    (void)expect<protocol::DescribeGroupsRequest>();
+    EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
+    DescribeGroupsResponse::DescribedGroup group{.groupState = "Stable"};
+    const TopicPartitions claims = isClaimed ? TopicPartitions{{"t", 3}} : TopicPartitions();
+    for (const TopicPartitions& share : {TopicPartitions{{"t", 0}}, TopicPartitions{{"t", 1}, {"t", 2}}}) {
+      group.members.push_back({.memberMetadata = *encodeSubscription({.topics = {"t"}, .ownedPartitions = claims}),
+                               .memberAssignment = *encodeAssignment({share})});
+    }
+    respond(DescribeGroupsResponse{.groups = {group}});
+    EXPECT_TRUE(poll().requests.empty());
+    EXPECT_EQ(takeEvents(), isClaimed ? std::vector<Kind>() : std::vector<Kind>{Kind::Revoke});
+  }
+}
+
 TEST_F(StaticMembershipTest, IsFencedPermanentlyByADuplicateInstance) {
   becomeStable();
   now_ += 3s;
@@ -321,7 +371,7 @@ TEST_F(ClassicMembershipTest, RejoinsIfSubscriptionChangesDuringJoin) {
   (void)expect<SyncGroupRequest>();
   respond(assigned({{"t", 0}}));
   (void)poll();
-  EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign, Kind::Revoke}));
+  EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Revoke})) << "as in Java, the old topic is not assigned";
 }
 
 TEST_F(ClassicMembershipTest, OnlyTheLeaderRejoinsWhenATopicGrows) {

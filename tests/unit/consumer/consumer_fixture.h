@@ -31,6 +31,7 @@ class FakeMetadata final : public client::Metadata {
     auto next = std::make_shared<client::ClusterSnapshot>(*snapshot_);
     ++next->version;
     next->hasAllTopics = hasAllTopics_;
+    next->clusterId = clusterId_;
     next->nodes[1] = {1, "one", 9092, {}};
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
@@ -62,8 +63,9 @@ class FakeMetadata final : public client::Metadata {
   void removeListener(std::uint64_t id) override { listeners_[id - 1] = nullptr; }
   void await(std::uint64_t, TimePoint, Waiter) override {}
 
-  Uuid topicId_;              ///< for the next setTopic()
-  bool hasAllTopics_ = true;  ///< for the next setTopic()
+  Uuid topicId_;                   ///< for the next setTopic()
+  std::string clusterId_ = "one";  ///< for the next setTopic()
+  bool hasAllTopics_ = true;       ///< for the next setTopic()
   std::vector<std::string> topics_;
   std::vector<Uuid> ids_;
   bool all_ = false;
@@ -88,8 +90,10 @@ class FakeCoordinators final : public client::CoordinatorFinder {
   std::optional<client::NodeId> known(client::CoordinatorType, std::string_view) const override {
     return known_ ? std::optional(1) : std::nullopt;
   }
+  bool isFailing(client::CoordinatorType, std::string_view) const override { return isFailing_; }
   void markUnknown(client::CoordinatorType, std::string_view, client::NodeId) override { ++forgotten_; }
   bool known_ = true;
+  bool isFailing_ = false;
   Error error_;
   int forgotten_ = 0;
   Callback waiting_;
@@ -355,10 +359,14 @@ struct ConsumerFixture {
   struct Thread final : EngineThread {
     Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
-          engine_(
-              fixture.settings, shared,
-              EngineParts{
-                  fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random, {}, {}}) {}
+          engine_(fixture.settings, shared,
+                  EngineParts{fixture.network,
+                              fixture.metadata,
+                              fixture.coordinators,
+                              fixture.clock,
+                              *fixture.random,
+                              fixture.engineLog,
+                              {}}) {}
     Engine& engine() override { return engine_; }
     client::Metadata& metadata() override { return fixture.metadata; }
     const Clock& clock() const override { return fixture.clock; }
@@ -434,6 +442,8 @@ struct ConsumerFixture {
   FakeCoordinators coordinators;
   FakeBroker broker;
   Log log;
+  std::string warnings;  ///< those of the engine
+  Log engineLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
   bool isBusy = false;  ///< if true, the I/O thread's tasks wait until catchUp()
   std::vector<net::Task> waiting;
   ConsumerSettings settings;

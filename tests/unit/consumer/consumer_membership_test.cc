@@ -91,6 +91,20 @@ struct ModernMember : ConsumerFixture {
   std::shared_ptr<Listener> listener = std::make_shared<Listener>();
 };
 
+TEST(InheritedAssignment, LacksTheTopicsOutsideThePattern) {
+  for (const bool onBroker : {false, true}) {
+    ModernMember member("instance");
+    member.createTopic("old", kSecondId);
+    ASSERT_FALSE(onBroker ? member.backend->subscribeOnBroker({"t.*"}, member.listener)
+                          : member.backend->subscribePattern("t.*", member.listener));
+    (void)member.poll();
+    (void)member.answer(1, ById{{kFirstId, {0}}, {kSecondId, {0}}});
+    (void)member.poll();
+    EXPECT_EQ(member.listener->lines, Lines{"assigned t-0"});
+    EXPECT_EQ(ownedIn(member.answer(1)), (ById{{kFirstId, {0}}}));
+  }
+}
+
 void expectAllFields(const Heartbeat& heartbeat) {
   EXPECT_EQ(heartbeat.rackId, "east");
   EXPECT_EQ(heartbeat.serverAssignor, "range");
@@ -272,6 +286,9 @@ TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
 TEST(ConsumerMembership, UnknownTopicId) {
   ModernMember member;
   member.join();
+  ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
+  (void)member.poll();
+  (void)member.answer(1);
   const int updates = member.metadata.updates_;
   (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}, {kSecondId, {3}}});
   (void)member.poll();

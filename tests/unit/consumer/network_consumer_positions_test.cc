@@ -106,7 +106,10 @@ struct Recreation : ConsumerFixture {
     broker.ends.clear();
     broker.committed.clear();
     broker.append(kT0, 4);
-    metadata.topicId_ = Uuid{2, 2};
+    changeId();
+  }
+  void changeId(Uuid id = {2, 2}) {
+    metadata.topicId_ = id;
     metadata.setTopic("t", 1);
     expireFetches();
   }
@@ -151,13 +154,11 @@ TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
 
 TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
   Recreation fixture(ResetPolicy::Kind::Latest);
-  fixture.metadata.topicId_ = Uuid{9, 9};
-  fixture.metadata.setTopic("t", 1);
-  std::int64_t position = -1;
-  ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
-  fixture.metadata.topicId_ = Uuid{1, 1};
-  fixture.metadata.setTopic("t", 1);
-  fixture.expireFetches();
+  const auto logs = std::exchange(fixture.broker.logs, {});
+  fixture.changeId({9, 9});
+  EXPECT_EQ(positionOf(fixture, kT0), 0);
+  fixture.broker.logs = logs;
+  fixture.changeId({1, 1});
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
 }
 
@@ -186,7 +187,132 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
   fixture.recreate();
   fixture.broker.silent = false;
   fixture.expireFetches();
+  EXPECT_TRUE(fixture.poll().empty()) << "this poll takes the assignment and checks the topic";
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+}
+
+TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
+  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  fixture.broker.silent = true;
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.recreate();
+  fixture.broker.committed[kT0] = {3, {}, ""};
+  fixture.broker.silent = false;
+  fixture.expireFetches();
+  EXPECT_TRUE(fixture.poll().empty()) << "this poll takes the assignment and checks the topic";
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+}
+
+TEST(RecreatedTopic, IsNotMistakenForTheOldOneIfItsBatchesHaveTheSameOffsets) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.broker.logs[kT0].back() = makeBatch({.baseOffset = 3, .count = 2, .valueSize = 11});
+  fixture.changeId();
+  EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
+  EXPECT_NE(fixture.warnings.find("the last batch that was read is gone"), std::string::npos) << fixture.warnings;
+}
+
+TEST(RecreatedTopic, ASeekBackToAPolledRecordDoesNotCarryItsOffsetOver) {
+  for (const bool seeksFirst : {true, false}) {
+    Recreation fixture(ResetPolicy::Kind::Latest);
+    if (!seeksFirst) fixture.recreate();
+    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2, .leaderEpoch = 5}));
+    if (seeksFirst) fixture.recreate();
+    EXPECT_FALSE(fixture.backend->commitSync({}, {}));
+    EXPECT_TRUE(fixture.broker.commits.empty());
+    EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3}));
+  }
+}
+
+TEST(RecreatedTopic, GetsNoLateCommitOfAnOldOffset) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.recreate();
+  EXPECT_EQ(positionOf(fixture, kT0), 0);
+  EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
+  EXPECT_TRUE(fixture.broker.commits.empty());
+}
+
+TEST(NewTopicId, KeepsThePositionIfTheLastBatchIsStillThere) {
+  for (const bool subscribes : {false, true}) {
+    Recreation fixture(ResetPolicy::Kind::None, subscribes);
+    fixture.changeId();
+    EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+    EXPECT_NE(fixture.warnings.find("keeping the position in t-0"), std::string::npos) << fixture.warnings;
+  }
+}
+
+TEST(NewTopicId, KeepsThePositionAcrossARebalance) {
+  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  ASSERT_FALSE(fixture.backend->commitSync({}, {}));
+  ASSERT_FALSE(fixture.backend->enforceRebalance({}));
+  fixture.broker.silent = true;
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.changeId();
+  fixture.broker.silent = false;
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+}
+
+TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.broker.silent = true;
+  fixture.changeId();
+  Error once;
+  std::optional<Error> retried;
+  ASSERT_FALSE(fixture.backend->commitAsync({}, [&](const OffsetMap&, const Error& error) { once = error; }));
+  ASSERT_FALSE(fixture.backend->commitWithRetries({}, {}, [&](const Error& error) { retried = error; }));
+  fixture.network.find<protocol::FetchRequest>().fail(ErrorCode::NetworkException);
+  EXPECT_TRUE(fixture.poll().empty());
+  EXPECT_EQ(once.code(), ErrorCode::RetriableCommitFailed);
+  EXPECT_FALSE(retried);
+  EXPECT_FALSE(fixture.network.find<protocol::OffsetCommitRequest>());
+
+  fixture.broker.silent = false;
+  fixture.broker.holdsCommits = true;
+  fixture.advance(1s);
+  auto commit = fixture.network.find<protocol::OffsetCommitRequest>();
+  ASSERT_TRUE(commit);
+  EXPECT_EQ(commit.request.topics.at(0).topicId, (Uuid{2, 2}));
+  EXPECT_EQ(commit.request.topics.at(0).partitions.at(0).committedOffset, 3);
+  commit.respond({});
+  EXPECT_TRUE(retried && !*retried);
+}
+
+TEST(NewTopicId, StartsAgainIfRetentionHasRemovedTheLastBatch) {
+  Recreation fixture(ResetPolicy::Kind::Latest);
+  fixture.broker.silent = true;
+  fixture.changeId();
+  protocol::FetchResponse response;
+  response.responses.emplace_back().partitions.emplace_back().errorCode = ErrorCode::OffsetOutOfRange;
+  fixture.network.find<protocol::FetchRequest>().respond(response);
+  fixture.broker.silent = false;
+  EXPECT_EQ(positionOf(fixture, kT0), 0);
+}
+
+TEST(NewTopicId, StartsAgainIfNoBatchWasRead) {
+  ConsumerFixture fixture({.autoCommit = false});
+  fixture.metadata.topicId_ = Uuid{1, 1};
+  fixture.metadata.setTopic("t", 1);
+  fixture.broker.append(kT0, 2);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.expireFetches();
+  fixture.metadata.topicId_ = Uuid{2, 2};
+  fixture.metadata.setTopic("t", 1);
+  EXPECT_EQ(positionOf(fixture, kT0), 0);
+}
+
+TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
+  Recreation fixture(ResetPolicy::Kind::Earliest);
+  fixture.metadata.clusterId_ = "two";
+  fixture.broker.silent = true;
+  fixture.recreate();
+  EXPECT_TRUE(fixture.poll().empty());
+  fixture.broker.epochEnd = 2;
+  fixture.broker.silent = false;
+  fixture.expireFetches();
+  EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
+  EXPECT_NE(fixture.warnings.find("the cluster id is new too"), std::string::npos) << fixture.warnings;
 }
 
 }  // namespace

@@ -456,6 +456,7 @@ TEST(NetworkConsumer, PatternMatchesNewTopicsAndExcludesInternalOnes) {
   fixture.metadata.setTopic("orders-1", 1);
   fixture.metadata.setTopic("__orders", 1);
   fixture.metadata.setTopic("reorders", 1);
+  fixture.broker.assignment = {{"orders-1", 0}};
   ASSERT_FALSE(fixture.backend->subscribePattern("(__)?orders.*", {}));
   (void)fixture.poll();
   EXPECT_TRUE(fixture.metadata.all_);

@@ -194,6 +194,55 @@ TEST(Close, CallsBackACommitThatWasNeverSent) {
   EXPECT_EQ(result.code(), ErrorCode::Closed);
 }
 
+TEST(WithoutCoordinator, AsyncCommitsFailOnceTheLookupHasFailed) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.coordinators.known_ = false;
+  std::vector<ErrorCode> results;
+  const auto commitAndPoll = [&] {
+    ASSERT_FALSE(
+        fixture.backend->commitAsync(at(1), [&](auto&, const Error& error) { results.push_back(error.code()); }));
+    (void)fixture.poll();
+  };
+  commitAndPoll();
+  EXPECT_TRUE(results.empty()) << "the first attempt may still succeed";
+  fixture.coordinators.isFailing_ = true;
+  commitAndPoll();
+  EXPECT_EQ(results, std::vector(2, ErrorCode::RetriableCommitFailed));
+}
+
+/// A member whose coordinator has moved, and is not found yet.
+struct MemberWithoutCoordinator : ConsumerFixture {
+  MemberWithoutCoordinator() : ConsumerFixture(byHand()) {
+    EXPECT_FALSE(backend->subscribe({"t"}, {}));
+    (void)poll();
+    coordinators.known_ = false;
+    broker.heartbeat = ErrorCode::NotCoordinator;
+    advance(3s);
+  }
+};
+
+TEST(WithoutCoordinator, ALeaveWaitsForTheLookup) {
+  MemberWithoutCoordinator fixture;
+  ASSERT_FALSE(fixture.backend->unsubscribe());
+  EXPECT_FALSE(fixture.broker.left);
+  std::exchange(fixture.coordinators.waiting_, nullptr)(1);
+  fixture.run();
+  EXPECT_EQ(fixture.broker.left, "m1");
+}
+
+TEST(WithoutCoordinator, CloseWaitsOnlyBrieflyToLeave) {
+  for (const bool isFailing : {false, true}) {
+    MemberWithoutCoordinator fixture;
+    bool isClosed = false;
+    fixture.engine().close(GroupMembershipOperation::Default, [&] { isClosed = true; });
+    EXPECT_FALSE(isClosed);
+    fixture.coordinators.isFailing_ = isFailing;
+    fixture.advance(isFailing ? 50ms : 2000ms);
+    EXPECT_TRUE(isClosed);
+  }
+}
+
 TEST(Close, LogsFailedFinalAutoCommit) {
   ConsumerSettings settings = byHand();
   settings.autoCommit = true;

@@ -227,6 +227,7 @@ TEST(CooperativeRebalance, ClosingDuringAJoinReportsThePartitionsAsLost) {
 
 TEST(PatternSubscription, JoinsOnlyOnceTheMetadataHasAllTopics) {
   ConsumerFixture fixture;
+  fixture.broker.assignment = {{"t1", 0}};
   fixture.metadata.hasAllTopics_ = false;
   fixture.metadata.setTopic("t1", 1);  // from an earlier call about this topic
   ASSERT_FALSE(fixture.backend->subscribePattern("t[12]", {}));

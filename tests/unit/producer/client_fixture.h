@@ -112,6 +112,7 @@ class LoopClient final : public client::Client {
     [[nodiscard]] std::optional<client::NodeId> known(client::CoordinatorType, std::string_view) const override {
       return std::nullopt;
     }
+    [[nodiscard]] bool isFailing(client::CoordinatorType, std::string_view) const override { return false; }
     void markUnknown(client::CoordinatorType, std::string_view, client::NodeId) override {}
   };
   client::ClientSettings settings_;

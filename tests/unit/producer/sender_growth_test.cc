@@ -266,6 +266,14 @@ TEST_F(Growth, AStoredBatchThatIsThenTooLargeSucceedsOnceItIsReplicated) {
   EXPECT_EQ(batch.epoch, 0);
 }
 
+TEST_F(Growth, PartsThatMayBeStoredAreNotWrittenAgainUnderANewTopicId) {
+  loseResponseAndLowerLimit();
+  metadata.setTopic("t", {1}, 0, Uuid{2, 2});
+  answerLookup(-2, 41);
+  refuseAllParts();
+  EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
+}
+
 TEST_F(Growth, AStoredBatchThatIsLostWithItsLeaderIsSentAgain) {
   loseResponseAndLowerLimit();
   answerLookup(-2, 41);

@@ -41,6 +41,7 @@ struct MovingCoordinator final : client::CoordinatorFinder {
   [[nodiscard]] std::optional<client::NodeId> known(client::CoordinatorType, std::string_view) const override {
     return std::nullopt;
   }
+  [[nodiscard]] bool isFailing(client::CoordinatorType, std::string_view) const override { return false; }
   void markUnknown(client::CoordinatorType, std::string_view, client::NodeId) override { ++moves; }
   int moves = 0;
 };

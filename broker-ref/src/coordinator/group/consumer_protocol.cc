@@ -4,6 +4,7 @@
 
 #include <fmt/ranges.h>
 
+#include "base/check.h"
 #include "base/text.h"
 
 namespace klamm::broker::coordinator {
@@ -223,6 +224,7 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerGroup& group = *find(request.groupId);
   const ConsumerMember& member = *group.member(request.memberId);
+  KLAMM_CHECK(member.current.epoch <= group.epoch().epoch);
   resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, step);
   const Millis interval = setting(request.groupId, "consumer.heartbeat.interval.ms", config_.heartbeatInterval);
   ConsumerGroupHeartbeatResponse response{.memberId = member.id,

@@ -52,6 +52,7 @@ void FetchedPartition::inspect(const Buffer& records) {
     lastBatchBytes_ = (*batch)->sizeInBytes();
     sound += lastBatchBytes_;
     nextFetch_ = std::max(nextFetch_, header.nextOffset());
+    lastBatch_ = BatchMark{header.lastOffset(), header.crc};
   }
   if (sound == 0 && !error_ && !records.empty()) {
     error_ = Error(ErrorCode::MessageTooLarge, "the first batch at this offset does not fit in the fetch response");

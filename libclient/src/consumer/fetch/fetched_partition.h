@@ -13,6 +13,7 @@
 
 #include "base/buffer.h"
 #include "base/result.h"
+#include "consumer/subscription/log_identity.h"
 #include "protocol/01_fetch.h"
 #include "record/batch.h"
 
@@ -53,6 +54,8 @@ class FetchedPartition {
   [[nodiscard]] std::size_t lastBatchBytes() const noexcept { return lastBatchBytes_; }
   /// Returns the offset after the last complete, valid batch. The next Fetch starts there.
   [[nodiscard]] std::int64_t nextFetch() const noexcept { return nextFetch_; }
+  /// Returns the last complete, valid batch, if there is one.
+  [[nodiscard]] const std::optional<BatchMark>& lastBatch() const noexcept { return lastBatch_; }
   /// Returns false if fetching must stop until the application has handled arrivalError().
   [[nodiscard]] bool sound() const noexcept { return !error_; }
   [[nodiscard]] const Error& arrivalError() const noexcept { return error_; }
@@ -87,6 +90,7 @@ class FetchedPartition {
   std::size_t sizeInBytes_ = 0;
   std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
+  std::optional<BatchMark> lastBatch_;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;
   record::BatchReader batches_{Buffer{}};

@@ -5,6 +5,7 @@
 #include <string>
 #include <utility>
 
+#include "base/check.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 
@@ -43,7 +44,10 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
     metadataMissing_ = true;
     return;
   }
-  if (state.topicId.isZero()) state.topicId = topic->id;
+  if (state.topicId.isZero()) {
+    state.topicId = topic->id;
+    state.clusterId = cluster.clusterId;
+  }
   if (!topic->id.isZero() && topic->id != state.topicId) return;  // Positions has not seen this metadata yet
   const bool fromReplica = state.preferredReplica >= 0 && state.preferredUntil > now;
   if (fromReplica && !isOnline(cluster, *partition, state.preferredReplica)) {
@@ -69,6 +73,8 @@ void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot
   else
     state.plannedIn = plans_;
   NodePlan& plan = plans[node];
+  KLAMM_CHECK(state.readFrom.isZero() || state.readFrom == state.topicId);
+  KLAMM_CHECK(state.position.offset <= state.nextFetch);
   if (state.readFrom != state.topicId) plan.requested.firstReads[*state.name] = state.incarnation;
   const std::int64_t offset = promised(node, state);
   const bool ahead = offset != state.nextFetch;
@@ -131,6 +137,7 @@ std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, co
     }
     plan.requested.plannedIn = plans_;
     plan.requested.sentAt = plan.requested.awaitedSince = now;
+    KLAMM_CHECK(!inFlight_.contains(node));
     inFlight_[node] = std::move(plan.requested);
     requests.push_back(makeRequest(node, plan.targets));
   }
@@ -289,7 +296,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
     }
   }
   for (const auto& [name, incarnation] : result.firstReads) {
-    if (PartitionState* state = subscriptions.find(name, incarnation)) state->readFrom = state->topicId;
+    if (PartitionState* state = subscriptions.find(name, incarnation)) state->tieToTopic();
   }
   const bool adapts = settings_.growthBudget > 0 && main_ == nullptr;
   Samples samples;
@@ -328,7 +335,9 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
     state.retryAt = now + settings_.retryBackoff;  // all batches precede the fetch offset; avoid a busy loop
     return;
   }
+  KLAMM_CHECK(state.nextFetch <= result.records->nextFetch());
   state.nextFetch = result.records->nextFetch();
+  if (result.records->lastBatch()) state.log.lastBatch = result.records->lastBatch();
   state.bufferedBytes += result.records->sizeInBytes();
   state.batchBytes = static_cast<std::int32_t>(result.records->lastBatchBytes());
   state.blocked = !result.records->sound();

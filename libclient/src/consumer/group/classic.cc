@@ -24,6 +24,27 @@ constexpr int kSyncsWithoutBackoff = 3;
 /// How long the leader waits for the metadata of topics that only other members subscribe to.
 constexpr auto kMetadataTimeout = std::chrono::seconds(5);
 
+/// A partition that a member claimed in its JoinGroup counts as owned, because that member starts the next round.
+/// Returns false if the description does not tell, as during a rebalance.
+bool hasPartitionWithoutOwner(const protocol::DescribeGroupsResponse::DescribedGroup& group,
+                              const std::set<std::string>& topics, const client::ClusterSnapshot& cluster) {
+  if (group.groupState != "Stable") return false;
+  std::set<TopicPartition> owned;
+  for (const auto& member : group.members) {
+    const auto share = decodeAssignment(member.memberAssignment);
+    const auto subscription = decodeSubscription(member.memberMetadata);
+    if (!share || !subscription) return false;
+    owned.insert(share->partitions.begin(), share->partitions.end());
+    owned.insert(subscription->ownedPartitions.begin(), subscription->ownedPartitions.end());
+  }
+  for (const std::string& topic : topics) {
+    for (std::int32_t partition = 0; cluster.partition(topic, partition) != nullptr; ++partition) {
+      if (!owned.contains({topic, partition})) return true;
+    }
+  }
+  return false;
+}
+
 }  // namespace
 
 ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::shared_ptr<PartitionAssignor>> assignors,
@@ -173,6 +194,8 @@ void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result
       onJoin(std::move(response), now);
     else if (state_ == State::Syncing)
       onSync(std::move(response), now);
+    else if (state_ == State::Stable)
+      onDescribe(std::move(response), now);
   }
 }
 
@@ -325,6 +348,7 @@ void ClassicMembership::sendJoin(GroupActions& actions) {
     entry.metadata = std::move(*bytes);
   }
   joinedTopics_ = topics_;
+  checksOwners_ = settings_.instanceId && memberId_.empty();
   hasRejoined_ = true;
   rejoinAgain_ = false;
   mayJoin_ = false;
@@ -375,10 +399,15 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
     return;
   }
   lastHeard_ = now;
-  failedSyncs_ = 0;
   assignments_.clear();
   rejoinReason_.clear();
   transitionTo(State::Stable);
+  const auto isSubscribed = [this](const TopicPartition& one) { return subscribesTo(one.topic); };
+  if (!std::all_of(share->partitions.begin(), share->partitions.end(), isSubscribed)) {
+    if (++failedSyncs_ > kSyncsWithoutBackoff) backOff(now);
+    return refuse(*share);
+  }
+  failedSyncs_ = 0;
   GroupEvent event = adopt(std::move(*share));
   if (!event.revoked.empty()) return release(std::move(event), "need to revoke partitions and re-join");
   emit(std::move(event));
@@ -386,6 +415,16 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
     rejoin("the subscription has changed");
   else if (leads_ && cluster_)
     clusterChanged(cluster_, now);  // it may have changed while the group synchronised
+}
+
+/// Takes no new partition. A cooperative member still gives up those that the group has taken away.
+void ClassicMembership::refuse(const MemberAssignment& share) {
+  const std::set<TopicPartition> next(share.partitions.begin(), share.partitions.end());
+  GroupEvent event{.kind = GroupEvent::Kind::Reconcile, .revokesAll = !isCooperative_};
+  std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
+               [&](const TopicPartition& one) { return !next.contains(one) || !subscribesTo(one.topic); });
+  for (const TopicPartition& partition : event.revoked) owned_.erase(partition);
+  release(std::move(event), "the assignment does not match the subscription");
 }
 
 GroupEvent ClassicMembership::adopt(MemberAssignment share) {
@@ -423,6 +462,33 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
     default:
       failFatally(client::errorAbout(code, "synchronising group '" + settings_.groupId + "'"));
   }
+}
+
+// ---- DescribeGroups -------------------------------------------------------------------------------------------------
+
+void ClassicMembership::pollDescribe(GroupActions& actions, TimePoint now) {
+  if (!checksOwners_ || state_ != State::Stable || step_.isOpen() || !coordinatorKnown_ || !cluster_) return;
+  const auto isKnown = [this](const std::string& topic) { return cluster_->topic(topic) != nullptr; };
+  if (!std::all_of(topics_.begin(), topics_.end(), isKnown)) return;
+  if (retryAt_ > now) {
+    actions.wakeAt = std::min(actions.wakeAt, retryAt_);
+    return;
+  }
+  actions.requests.push_back(
+      {protocol::DescribeGroupsRequest{.groups = {settings_.groupId}}, step_.begin(), settings_.requestTimeout});
+}
+
+void ClassicMembership::onDescribe(Result<GroupResponse> response, TimePoint now) {
+  const auto* described = response ? std::get_if<protocol::DescribeGroupsResponse>(&*response) : nullptr;
+  const auto* group = described != nullptr && !described->groups.empty() ? &described->groups.front() : nullptr;
+  const Error error = !response ? response.error() : Error(group != nullptr ? group->errorCode : ErrorCode::None);
+  if (error && (client::isRetriableFailure(ApiKey::DescribeGroups, error.code()) || isAuthenticationFailure(error))) {
+    checkCoordinator(error);
+    return backOff(now);
+  }
+  checksOwners_ = false;
+  if (group != nullptr && !error && hasPartitionWithoutOwner(*group, topics_, *cluster_))
+    rejoin("a subscribed partition has no owner");
 }
 
 // ---- Heartbeat and the time -----------------------------------------------------------------------------------------
@@ -519,6 +585,7 @@ GroupActions ClassicMembership::poll(TimePoint now) {
     else
       sendSync(actions);
   }
+  pollDescribe(actions, now);
   pollHeartbeat(actions, now);
   flush(actions);
   return actions;

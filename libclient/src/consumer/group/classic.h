@@ -39,6 +39,12 @@ namespace klamm::consumer {
 /// it no longer subscribes to. If its new assignment lacks some, it gives those up and rejoins, so that the second
 /// rebalance can hand them over. Any member loses all of them if its generation is invalid.
 ///
+/// The member refuses an assignment with a topic that it does not subscribe to, and rejoins.
+///
+/// A static member that restarts gets its predecessor's assignment without a rebalance. That process may have had fewer
+/// topics, or may have owed the second round of a cooperative rebalance. The member therefore describes the group once,
+/// and rejoins if one of its topics has a partition without an owner.
+///
 /// Heartbeats run from a JoinGroup response until the next JoinGroup request. They keep the membership alive while the
 /// application or its listener is busy.
 /// Threading: see Membership.
@@ -107,11 +113,14 @@ class ClassicMembership final : public Membership {
   void onSync(Result<GroupResponse> response, TimePoint now);
   void synced(const protocol::SyncGroupResponse& response, TimePoint now);
   [[nodiscard]] GroupEvent adopt(MemberAssignment share);
+  void refuse(const MemberAssignment& share);
+  void onDescribe(Result<GroupResponse> response, TimePoint now);
   void syncFailed(ErrorCode code, TimePoint now);
   void onHeartbeat(Result<GroupResponse> response, TimePoint now);
 
   void sendJoin(GroupActions& actions);
   void sendSync(GroupActions& actions);
+  void pollDescribe(GroupActions& actions, TimePoint now);
   void pollHeartbeat(GroupActions& actions, TimePoint now);
   void checkPollInterval(GroupActions& actions, TimePoint now);
   void sendLeaveGroup(const std::string& reason);
@@ -128,14 +137,14 @@ class ClassicMembership final : public Membership {
   std::string memberId_;
   std::int32_t generation_ = -1;
   Offer chosen_;
-  std::set<std::string> topics_;
   std::set<std::string> joinedTopics_;  ///< the subscription for the current generation
   std::set<TopicPartition> owned_;      ///< what the application has once it has applied all events
   std::vector<Bytes> userData_;
   std::string rejoinReason_;
-  bool mayJoin_ = false;      ///< a poll has allowed the next JoinGroup
-  bool hasRejoined_ = false;  ///< a JoinGroup was sent after the one that gave the generation
-  bool rejoinAgain_ = false;  ///< something changed while joining
+  bool mayJoin_ = false;       ///< a poll has allowed the next JoinGroup
+  bool hasRejoined_ = false;   ///< a JoinGroup was sent after the one that gave the generation
+  bool rejoinAgain_ = false;   ///< something changed while joining
+  bool checksOwners_ = false;  ///< the assignment may be that of an earlier process
 
   // Leader only.
   bool leads_ = false;
@@ -146,7 +155,7 @@ class ClassicMembership final : public Membership {
   TimePoint metadataDeadline_ = TimePoint::max();
   std::vector<protocol::SyncGroupRequest::SyncGroupRequestAssignment> assignments_;
 
-  PendingResponse step_;  ///< the JoinGroup or SyncGroup under way
+  PendingResponse step_;  ///< the JoinGroup, SyncGroup or DescribeGroups under way
   PendingResponse heartbeat_;
   int failedSyncs_ = 0;  ///< consecutive SyncGroup failures
   TimePoint nextHeartbeat_ = {};

@@ -143,13 +143,15 @@ TopicPartitions ConsumerMembership::Resolved::without(const Resolved& other) con
 }
 
 /// A topic that the application has keeps its name if the metadata drops it, unless a new topic needs that name.
+/// A new topic must be in the subscription, because a static member can inherit the assignment of another one.
 ConsumerMembership::Resolved ConsumerMembership::resolve(const PartitionsById& target) const {
   Resolved resolved;
   for (const auto& [id, numbers] : target) {
     const client::TopicMetadata* topic = cluster_ ? cluster_->topic(id) : nullptr;
-    if (topic != nullptr) {
+    const bool isOwned = owned_ && owned_->names.contains(id);
+    if (topic != nullptr && (isOwned || subscribesTo(topic->name))) {
       resolved.names[id] = topic->name;
-    } else if (owned_ && owned_->names.contains(id)) {
+    } else if (isOwned) {
       const std::string& name = owned_->names.at(id);
       const client::TopicMetadata* successor = cluster_->topic(name);
       if (successor != nullptr && target.contains(successor->id)) continue;

@@ -91,7 +91,6 @@ class ConsumerMembership final : public Membership {
   State state_ = State::Out;
   std::int32_t epoch_ = 0;
   bool isKnown_ = false;  ///< a heartbeat was sent, so the coordinator may know the member
-  std::set<std::string> topics_;
   std::string regex_;
 
   std::optional<PartitionsById> target_;  ///< the coordinator's last assignment

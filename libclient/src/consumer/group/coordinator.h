@@ -20,6 +20,9 @@ class GroupCoordinatorLink {
   /// Receives the result of a lookup.
   using Changed = std::function<void(const Status&)>;
 
+  /// How often to call isLookupFailing() while something depends on it.
+  static constexpr Millis kWatchInterval{50};
+
   GroupCoordinatorLink(client::CoordinatorFinder& finder, std::string groupId, Duration timeout, Changed changed)
       : finder_(finder), groupId_(std::move(groupId)), timeout_(timeout), changed_(std::move(changed)) {}
 
@@ -33,6 +36,10 @@ class GroupCoordinatorLink {
                    if (found) node_ = *found;
                    changed_(found ? Status() : Status(klamm::fail(found.error())));
                  }));
+  }
+  /// Returns true if the lookup in progress has already had a failed attempt.
+  [[nodiscard]] bool isLookupFailing() const {
+    return finding_ && finder_.isFailing(client::CoordinatorType::Group, groupId_);
   }
   /// Forgets the coordinator if it is still `node`.
   void wrong(client::NodeId node) {

@@ -21,10 +21,12 @@
 #include "base/result.h"
 #include "client/metadata.h"
 #include "consumer/group/leader.h"
+#include "consumer/subscription/subscription_state.h"
 #include "protocol/11_join_group.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/14_sync_group.h"
+#include "protocol/15_describe_groups.h"
 #include "protocol/68_consumer_group_heartbeat.h"
 
 namespace klamm::consumer {
@@ -82,13 +84,14 @@ struct JoinData {
 /// A request to the coordinator. Pass `ticket` back with the response.
 struct GroupRequest {
   using Body = std::variant<protocol::JoinGroupRequest, protocol::SyncGroupRequest, protocol::HeartbeatRequest,
-                            protocol::ConsumerGroupHeartbeatRequest>;
+                            protocol::DescribeGroupsRequest, protocol::ConsumerGroupHeartbeatRequest>;
   Body body = {};
   PendingResponse::Ticket ticket = {};
   Duration timeout = {};
 };
-using GroupResponse = std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse,
-                                   protocol::HeartbeatResponse, protocol::ConsumerGroupHeartbeatResponse>;
+using GroupResponse =
+    std::variant<protocol::JoinGroupResponse, protocol::SyncGroupResponse, protocol::HeartbeatResponse,
+                 protocol::DescribeGroupsResponse, protocol::ConsumerGroupHeartbeatResponse>;
 using LeaveRequest = std::variant<protocol::LeaveGroupRequest, protocol::ConsumerGroupHeartbeatRequest>;
 
 /// The actions that poll() returns.
@@ -115,6 +118,8 @@ class Membership {
   virtual void subscribe(const std::set<std::string>& topics, TimePoint now) = 0;
   /// Sets a pattern that the broker resolves. The consumer refuses one in a classic group.
   virtual void subscribeOnBroker(const std::string& /*regex*/, TimePoint /*now*/) {}
+  /// Sets the subscription's pattern, of either kind. It is null for a list of topics.
+  void setPattern(TopicMatcher pattern) { pattern_ = std::move(pattern); }
   /// The application has polled: it is alive.
   void polled(TimePoint now) { lastPolled_ = std::max(lastPolled_, now); }
   /// The application is inside poll(). If awaitsPoll() is true, allows one attempt to join. Nothing else starts one.
@@ -159,6 +164,10 @@ class Membership {
   /// Ends the membership, and loses the partitions. The next poll() throws the error, and the one after it retries.
   virtual void failFatally(Error error) = 0;
 
+  /// Returns true if the member may take partitions of this topic. A pattern can match topics that it has not seen yet.
+  [[nodiscard]] bool subscribesTo(const std::string& topic) const {
+    return pattern_ ? pattern_(topic) : topics_.contains(topic);
+  }
   [[nodiscard]] static std::int32_t millis(Duration duration);
   /// Returns true if the coordinator should remove the member at once.
   [[nodiscard]] bool leavesGroup(GroupMembershipOperation operation) const noexcept;
@@ -181,6 +190,7 @@ class Membership {
   void flush(GroupActions& actions);
 
   const GroupSettings settings_;
+  std::set<std::string> topics_;
   Error failed_;               ///< why a subscribed member is out of the group; the next poll() retries
   std::uint64_t awaited_ = 0;  ///< the event that the member waits for, or 0
   client::Snapshot cluster_;
@@ -193,6 +203,7 @@ class Membership {
 
  private:
   Random& random_;
+  TopicMatcher pattern_;
   bool forgetCoordinator_ = false;
   std::uint64_t lastEvent_ = 0;
   std::vector<GroupEvent> events_;

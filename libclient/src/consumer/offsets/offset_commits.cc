@@ -15,28 +15,6 @@ using client::Reaction;
 
 namespace {
 
-/// Omits the offsets of topics that were recreated. The result is the same as if they had been committed just before
-/// the deletion. A topic gets an id only if all its offsets have one.
-protocol::OffsetCommitRequest commitRequest(const OffsetCommits::Commit& commit,
-                                            const client::ClusterSnapshot& cluster) {
-  protocol::OffsetCommitRequest request;
-  for (const auto& [partition, offset] : commit.offsets) {
-    const auto found = commit.topicIds.find(partition);
-    const Uuid id = found == commit.topicIds.end() ? Uuid() : found->second;
-    const client::TopicMetadata* current = cluster.topic(partition.topic);
-    if (!id.isZero() && current != nullptr && !current->id.isZero() && current->id != id) continue;
-    if (request.topics.empty() || request.topics.back().name != partition.topic)
-      request.topics.push_back({.name = partition.topic, .topicId = id});
-    if (request.topics.back().topicId != id) request.topics.back().topicId = {};
-    auto& entry = request.topics.back().partitions.emplace_back();
-    entry.partitionIndex = partition.partition;
-    entry.committedOffset = offset.offset;
-    entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
-    entry.committedMetadata = offset.metadata;
-  }
-  return request;
-}
-
 std::map<std::string, std::vector<std::int32_t>> byTopic(const TopicPartitions& partitions) {
   std::map<std::string, std::vector<std::int32_t>> topics;
   for (const TopicPartition& partition : partitions) topics[partition.topic].push_back(partition.partition);
@@ -108,6 +86,8 @@ Error rebalanceError() {
 }
 
 Error storedError(const OffsetCommits::Commit& commit) {
+  if (commit.isUndecided)
+    return Error(ErrorCode::RetriableCommitFailed, "a topic has a new id, and its offsets are not checked yet");
   if (!commit.isIncomplete) return {};
   return Error(ErrorCode::CommitFailed, "the consumer gave up partitions before their offsets could be committed");
 }
@@ -165,7 +145,12 @@ OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, 
       clock_(clock),
       hooks_(std::move(hooks)) {}
 
-void OffsetCommits::commit(Commit commit) { commits_.push_back(std::make_shared<Commit>(std::move(commit))); }
+void OffsetCommits::commit(Commit commit) {
+  if (commit.untilDeadline)
+    commit.awaitsCheckUntil =
+        commit.givesUpOnDeletedTopics ? clock_.now() + settings_.requestTimeout : TimePoint::max();
+  commits_.push_back(std::make_shared<Commit>(std::move(commit)));
+}
 
 void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
 
@@ -209,9 +194,11 @@ bool OffsetCommits::expire(TimePoint now) {
   return !commits.empty() || !lookups.empty();
 }
 
-TimePoint OffsetCommits::nextDeadline() const {
+TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
   TimePoint next = unsettled_ ? unsettled_->deadline : TimePoint::max();
   for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
+  if (!commits_.empty() && commits_.front()->awaitsCheckUntil > now)
+    next = std::min(next, commits_.front()->awaitsCheckUntil);
   for (const LookupPtr& lookup : lookups_) next = std::min(next, lookup->deadline);
   for (const LookupPtr& lookup : sentLookups_) next = std::min(next, lookup->deadline);
   return next;
@@ -223,18 +210,67 @@ TimePoint OffsetCommits::run(TimePoint now) {
   if (commits_.empty() && lookups_.empty()) {
     if (!unsettled_ && sentLookups_.empty()) lastRefusal_ = {};
   } else if (retryAt_ > now) {
-    return std::min(nextDeadline(), retryAt_);
+    return std::min(nextDeadline(now), retryAt_);
   } else if (const auto node = coordinator_.node()) {
-    sendQueued(*node);
+    sendQueued(*node, now);
   } else {
     coordinator_.need(now);
+    const TimePoint again = failWithoutCoordinator(now);
+    return std::min(nextDeadline(now), again);
   }
-  return nextDeadline();
+  return nextDeadline(now);
 }
 
-void OffsetCommits::sendQueued(client::NodeId node) {
+TimePoint OffsetCommits::failWithoutCoordinator(TimePoint now) {
+  const auto isOnce = [](const CommitPtr& one) { return !one->untilDeadline; };
+  if (std::none_of(commits_.begin(), commits_.end(), isOnce)) return TimePoint::max();
+  if (!coordinator_.isLookupFailing()) return now + GroupCoordinatorLink::kWatchInterval;
+  std::vector<CommitPtr> failed;
+  std::copy_if(commits_.begin(), commits_.end(), std::back_inserter(failed), isOnce);
+  std::erase_if(commits_, isOnce);
+  for (const CommitPtr& commit : failed)
+    finish(*commit, Error(ErrorCode::RetriableCommitFailed, "the group's coordinator is not available"));
+  return TimePoint::max();
+}
+
+bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
+  if (commit.awaitsCheckUntil <= now || *commit.abandoned) return false;
+  return std::any_of(commit.offsets.begin(), commit.offsets.end(), [&](const auto& one) {
+    const auto id = commit.topicIds.find(one.first);
+    return id != commit.topicIds.end() &&
+           hooks_.fate(one.first, one.second.offset, id->second) == OffsetFate::Undecided;
+  });
+}
+
+/// Omits the offsets of deleted topics. The result is the same as if they had been committed just before the deletion.
+/// A topic gets an id only if all its offsets have one.
+protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const {
+  protocol::OffsetCommitRequest request;
+  commit.isUndecided = false;
+  for (const auto& [partition, offset] : commit.offsets) {
+    const auto found = commit.topicIds.find(partition);
+    const bool hasId = found != commit.topicIds.end();
+    const OffsetFate fate = hasId ? hooks_.fate(partition, offset.offset, found->second) : OffsetFate::Valid;
+    if (fate == OffsetFate::Undecided) commit.isUndecided = true;
+    if (fate == OffsetFate::Unknown) commit.isIncomplete = true;
+    if (fate != OffsetFate::Valid) continue;
+    const Uuid id = hasId ? found->second : Uuid();
+    if (request.topics.empty() || request.topics.back().name != partition.topic)
+      request.topics.push_back({.name = partition.topic, .topicId = id});
+    if (request.topics.back().topicId != id) request.topics.back().topicId = {};
+    auto& entry = request.topics.back().partitions.emplace_back();
+    entry.partitionIndex = partition.partition;
+    entry.committedOffset = offset.offset;
+    entry.committedLeaderEpoch = offset.leaderEpoch.value_or(-1);
+    entry.committedMetadata = offset.metadata;
+  }
+  return request;
+}
+
+void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
   while (!commits_.empty()) {
     if (unsettled_ && !*unsettled_->abandoned) return;  // lookups wait too, because they must see earlier commits
+    if (awaitsCheck(*commits_.front(), now)) return;
     const CommitPtr commit = std::move(commits_.front());
     commits_.pop_front();
     sendCommit(node, commit);
@@ -255,7 +291,7 @@ Error OffsetCommits::memberError(const Commit& commit) const {
 void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   Commit& commit = *open;
   if (const Error error = memberError(commit)) return finish(commit, error);
-  auto request = commitRequest(commit, *metadata_.snapshot());
+  auto request = commitRequest(commit);
   if (request.topics.empty()) return finish(commit, storedError(commit));
   request.groupId = settings_.groupId;
   if (commit.committer != Committer::Outsider) {

@@ -20,6 +20,7 @@
 #include "client/network_client.h"
 #include "client/reaction.h"
 #include "consumer/group/coordinator.h"
+#include "consumer/subscription/subscription_state.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 
@@ -35,6 +36,9 @@ namespace klamm::consumer {
 ///
 /// A member's commit is sent with its current generation or epoch. It must not overwrite the offset of a partition's
 /// next owner, so it is never sent or retried for a partition that the member has given up since the call.
+///
+/// No offset is sent while its topic's new id is being checked. A retriable commit waits for the result. Any other
+/// commit stores its remaining offsets and then fails. It also fails if an attempt to find the coordinator fails.
 ///
 /// Threading: the I/O thread; callbacks run there.
 class OffsetCommits {
@@ -60,7 +64,9 @@ class OffsetCommits {
     bool givesUpOnDeletedTopics = false;  ///< a rebalance waits for this commit, so it must not wait for a topic
     Committer committer = Committer::Outsider;
     bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
+    bool isUndecided = false;   ///< the request lacks offsets whose topic is being checked
     TimePoint deadline = {};
+    TimePoint awaitsCheckUntil = {};
     /// Set when the caller stops waiting. The commit is then neither sent nor retried.
     std::shared_ptr<std::atomic<bool>> abandoned = std::make_shared<std::atomic<bool>>(false);
     std::function<void(const Error&)> done = {};
@@ -70,11 +76,13 @@ class OffsetCommits {
     TimePoint deadline = {};
     std::function<void(Result<OffsetMap>)> done = {};
   };
-  /// Callbacks into the membership.
+  /// Callbacks into the membership and the positions.
   struct Hooks {
     std::function<ConsumerGroupMetadata()> member = {};
     std::function<bool()> rebalancing = {};
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
+    /// See SubscriptionState::fateOf().
+    std::function<OffsetFate(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> fate = {};
     std::function<void()> changed = {};  ///< run() has something to do
   };
 
@@ -98,8 +106,12 @@ class OffsetCommits {
 
   /// Fails the operations whose deadline has passed. Returns true if there were any.
   [[nodiscard]] bool expire(TimePoint now);
-  [[nodiscard]] TimePoint nextDeadline() const;
-  void sendQueued(client::NodeId node);
+  [[nodiscard]] TimePoint nextDeadline(TimePoint now) const;
+  void sendQueued(client::NodeId node, TimePoint now);
+  /// Fails the commits that must not wait for a coordinator. Returns when to check again.
+  [[nodiscard]] TimePoint failWithoutCoordinator(TimePoint now);
+  [[nodiscard]] bool awaitsCheck(Commit& commit, TimePoint now) const;
+  [[nodiscard]] protocol::OffsetCommitRequest commitRequest(Commit& commit) const;
   void sendCommit(client::NodeId node, const CommitPtr& commit);
   void onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                         Result<protocol::OffsetCommitResponse> response);

@@ -20,7 +20,7 @@ std::string recreated(const TopicPartition& partition) {
 }  // namespace
 
 Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network,
-                     client::Metadata& metadata, OffsetCommits* commits, const Clock& clock,
+                     client::Metadata& metadata, OffsetCommits* commits, const Clock& clock, Log log,
                      std::function<void()> changed)
     : settings_(settings),
       shared_(shared),
@@ -28,7 +28,9 @@ Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkC
       metadata_(metadata),
       commits_(commits),
       clock_(clock),
-      changed_(std::move(changed)) {}
+      changed_(std::move(changed)),
+      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, std::move(log),
+                   changed_) {}
 
 std::int32_t Positions::leaderEpoch(const TopicPartition& partition) const {
   const auto cluster = metadata_.snapshot();
@@ -44,9 +46,9 @@ bool Positions::canValidate(client::NodeId node) const {
 TimePoint Positions::run(TimePoint now) {
   lookUpCommitted(now);
   const auto cluster = metadata_.snapshot();
+  TimePoint wakeAt = topicChecks_.run(*cluster, now);
   reset(*cluster, now);
   validate(*cluster, now);
-  TimePoint wakeAt = TimePoint::max();
   const MutexLock lock(shared_.mutex);
   for (const auto& [partition, state] : shared_.subscriptions.partitions()) {
     if (state.phase != Phase::Fetching && !state.looksUp && state.retryAt > now)
@@ -56,17 +58,16 @@ TimePoint Positions::run(TimePoint now) {
   return wakeAt;
 }
 
+void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) {
+  topicChecks_.noteTopicId(shared_.subscriptions, state, cluster);
+  const client::PartitionMetadata* known = cluster.partition(state.name->topic, state.name->partition);
+  if (known != nullptr && known->leader >= 0)
+    shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
+}
+
 void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
-  for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-    const client::TopicMetadata* topic = cluster.topic(partition.topic);
-    if (topic != nullptr && shared_.subscriptions.topicChanged(state, topic->id) &&
-        state.resetTo.kind == ResetPolicy::Kind::None)
-      raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
-    const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
-    if (known != nullptr && known->leader >= 0)
-      shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
-  }
+  for (auto& [partition, state] : shared_.subscriptions.partitions()) noteMetadata(state, cluster);
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
 }
 
@@ -88,9 +89,7 @@ void Positions::raise(PartitionState& state, Error error) {
 // ---- committed offsets ----------------------------------------------------------------------------------------------
 
 void Positions::startWithoutCommit(PartitionState& state) {
-  const auto cluster = metadata_.snapshot();
-  const client::TopicMetadata* topic = cluster->topic(state.name->topic);
-  if (shared_.subscriptions.requestInitialReset(state, topic == nullptr ? Uuid() : topic->id)) return;
+  if (shared_.subscriptions.requestInitialReset(state)) return noteMetadata(state, *metadata_.snapshot());
   raise(state, Error(ErrorCode::NoOffsetForPartition,
                      state.name->toString() + " has no committed offset, and auto.offset.reset is none"));
 }
@@ -134,9 +133,9 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
       state->looksUp = false;
       if (const auto found = offsets->find(one.partition); found != offsets->end()) {
-        const bool validate = found->second.leaderEpoch.has_value();
-        subscriptions.startAt(*state, {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)},
-                              validate);
+        subscriptions.startAtCommit(*state,
+                                    {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)});
+        noteMetadata(*state, *metadata_.snapshot());
       } else {
         startWithoutCommit(*state);
       }
@@ -158,6 +157,7 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     for (auto& [partition, state] : shared_.subscriptions.partitions()) {
       if (!state.needsLookUp(Phase::AwaitReset, now)) continue;
       if (state.resetTo.kind == ResetPolicy::Kind::None) {
+        state.log.lastBatch.reset();  // the seek that answers this error is meant for the new topic
         raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
         continue;
       }
@@ -224,7 +224,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
     // fetch that uses it.
     subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
     subscriptions.noteReset(*state);
-    if (!state->readFrom.isZero()) state->readFrom = state->topicId;
+    if (!state->readFrom.isZero()) state->tieToTopic();
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {

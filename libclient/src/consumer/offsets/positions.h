@@ -12,6 +12,7 @@
 #include "client/network_client.h"
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"
+#include "consumer/offsets/topic_checks.h"
 #include "consumer/shared.h"
 #include "protocol/23_offset_for_leader_epoch.h"
 
@@ -23,7 +24,8 @@ namespace klamm::consumer {
 ///     AwaitReset       ListOffsets to the leader
 ///     AwaitValidation  OffsetForLeaderEpoch to the leader (KIP-320): was the log truncated below the position?
 ///
-/// Sends only what the application has demanded. After a failure, the partition waits for the next demand.
+/// Sends these only on the application's demand. After a failure, the partition waits for the next demand. A partition
+/// whose topic has a new id first waits for TopicChecks.
 /// Reports problems that it cannot resolve (auto.offset.reset=none, authorization failures) to the application.
 /// Threading: the I/O thread. Holds the shared mutex only briefly.
 class Positions {
@@ -35,7 +37,7 @@ class Positions {
     Duration retryBackoff = std::chrono::milliseconds(100);
   };
   Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network, client::Metadata& metadata,
-            OffsetCommits* commits, const Clock& clock, std::function<void()> changed);
+            OffsetCommits* commits, const Clock& clock, Log log, std::function<void()> changed);
 
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Call when partition leaders or topic ids may have changed.
@@ -51,6 +53,8 @@ class Positions {
 
   /// Queues an error for the next poll(), and suspends the partition. A seek before then cancels the error.
   void raise(PartitionState& state, Error error) KLAMM_REQUIRES(shared_.mutex);
+  /// Applies the topic id and the leader epoch.
+  void noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) KLAMM_REQUIRES(shared_.mutex);
   void startWithoutCommit(PartitionState& state) KLAMM_REQUIRES(shared_.mutex);
   void lookUpCommitted(TimePoint now);
   void committedFound(const std::vector<Pending>& requested, Result<OffsetMap> offsets);
@@ -72,6 +76,7 @@ class Positions {
   OffsetCommits* commits_;
   const Clock& clock_;
   std::function<void()> changed_;
+  TopicChecks topicChecks_;
   Lifetime lifetime_;
 };
 

@@ -4,10 +4,30 @@
 
 #include <utility>
 
+#include "base/check.h"
+
 namespace klamm::consumer {
 namespace {
 
 using Phase = PartitionState::Phase;
+
+void untie(PartitionState& state) noexcept {
+  state.readFrom = {};
+  state.isInDoubt = false;
+  state.interrupted.reset();
+}
+
+/// Saves the position, in case its topic id returns.
+void interrupt(PartitionState& state) {
+  if (state.hasPosition()) state.interrupted.emplace(state.log, state.position);
+}
+
+/// Returns true if the offset lies in the part of a deleted topic that the new topic's reader has not reached. An
+/// application can commit such an offset long after it has polled the record.
+bool isFromDeletedTopic(const PartitionState& state, std::int64_t offset) noexcept {
+  return state.interrupted && offset <= state.interrupted->second.offset && offset > state.position.offset &&
+         !state.log.wasFetched(offset - 1);
+}
 
 Status exclusive(const char* wanted) {
   return klamm::fail(
@@ -16,6 +36,13 @@ Status exclusive(const char* wanted) {
 }
 
 }  // namespace
+
+void PartitionState::tieToTopic() {
+  KLAMM_CHECK(!isInDoubt);
+  if (!log.topicId.isZero() && log.topicId != topicId) log = {};
+  readFrom = log.topicId = topicId;
+  log.clusterId = clusterId;
+}
 
 Status SubscriptionState::subscribe(std::set<std::string> topics) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Topics) return exclusive("subscribe");
@@ -91,6 +118,14 @@ bool SubscriptionState::matches(const std::string& topic) const {
   return pattern_ && re2::RE2::FullMatch(topic, *pattern_);
 }
 
+TopicMatcher SubscriptionState::matcher() const {
+  auto pattern = pattern_;
+  if (!brokerPattern_.empty()) pattern = std::make_shared<const re2::RE2>(brokerPattern_, re2::RE2::Quiet);
+  if (!pattern) return nullptr;
+  // The broker decides whether its own pattern is valid.
+  return [pattern](const std::string& topic) { return !pattern->ok() || re2::RE2::FullMatch(topic, *pattern); };
+}
+
 bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
   if (type_ != SubscriptionType::Pattern) return false;
   std::set<std::string> matched;
@@ -105,6 +140,7 @@ bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
 PartitionState SubscriptionState::makeState(const TopicPartition& partition) {
   PartitionState state;
   state.name = std::make_shared<const TopicPartition>(partition);
+  if (const auto before = revoked_.find(partition); before != revoked_.end()) state.log = before->second.log;
   state.incarnation = nextIncarnation_;
   nextIncarnation_ += std::uint64_t{1} << 32;  // gives each partition its own range of numbers
   return state;
@@ -188,16 +224,19 @@ void SubscriptionState::markLeaving() {
 }
 
 void SubscriptionState::seek(PartitionState& state, const Position& to) {
-  startAt(state, to, to.offsetEpoch.has_value());
-  state.readFrom = {};
-  state.interrupted.reset();
+  const bool rewinds = !state.readFrom.isZero() && to.offsetEpoch && state.log.wasFetched(to.offset);
+  if (!rewinds) untie(state);
+  const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.isInDoubt;
+  if (!isDeleted)
+    startAt(state, to, to.offsetEpoch.has_value());
+  else if (state.interrupted)
+    state.interrupted->second = to;
   suspend(state);
 }
 
 void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
+  untie(state);
   requestReset(state, {to, {}});
-  state.readFrom = {};
-  state.interrupted.reset();
   suspend(state);
 }
 
@@ -205,42 +244,83 @@ ResetPolicy SubscriptionState::defaultReset(const PartitionState& state) const n
   return resetToEarliest_.contains(state.name->topic) ? ResetPolicy{ResetPolicy::Kind::Earliest, {}} : defaultReset_;
 }
 
-ResetPolicy SubscriptionState::resetAfterRecreation(const PartitionState& state) const noexcept {
-  return defaultReset(state).kind == ResetPolicy::Kind::None ? defaultReset_
-                                                             : ResetPolicy{ResetPolicy::Kind::Earliest, {}};
+void SubscriptionState::inherit(PartitionState& state, const PartitionState& revoked) {
+  state.topicId = state.readFrom = revoked.readFrom;
+  state.log = revoked.log;
 }
 
-bool SubscriptionState::requestInitialReset(PartitionState& state, const Uuid& topicId) {
+bool SubscriptionState::requestInitialReset(PartitionState& state) {
   if (defaultReset(state).kind == ResetPolicy::Kind::None) return false;
-  if (const auto before = revoked_.find(*state.name); before != revoked_.end()) {
-    state.readFrom = before->second.readFrom;  // the metadata may show a new topic only after the reset
-    state.topicId = topicId.isZero() ? state.readFrom : topicId;
-  }
-  const bool wasRecreated = !state.readFrom.isZero() && state.readFrom != state.topicId;
-  requestReset(state, wasRecreated ? resetAfterRecreation(state) : defaultReset(state));
+  if (const auto before = revoked_.find(*state.name); before != revoked_.end()) inherit(state, before->second);
+  requestReset(state, defaultReset(state));
   return true;
 }
 
-bool SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId) {
-  if (topicId.isZero()) return false;
+void SubscriptionState::startAtCommit(PartitionState& state, const Position& committed) {
+  // Our own commit may have outlived its topic. Any other offset may be from a member that has read the new topic.
+  const auto before = revoked_.find(*state.name);
+  if (before != revoked_.end() && before->second.position.offset == committed.offset) inherit(state, before->second);
+  startAt(state, committed, /*validate=*/true);
+}
+
+TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& topicId, const std::string& clusterId) {
+  if (topicId.isZero()) return TopicChange::None;
+  state.clusterId = clusterId;
   const Uuid before = std::exchange(state.topicId, topicId);
-  if (before.isZero() || before == topicId) return false;
+  if (before.isZero() || before == topicId) return TopicChange::None;
   state.highWatermark = state.lastStableOffset = state.logStartOffset = -1;
   state.preferredReplica = -1;
-  if (state.readFrom.isZero()) {
-    refetch(state);
-    return false;
-  }
-  const auto earlier = state.interrupted;
-  if (state.hasPosition()) state.interrupted.emplace(state.readFrom, state.position);
-  suspend(state);
-  if (earlier && earlier->first == topicId) {
-    startAt(state, earlier->second, /*validate=*/true);
+  state.isInDoubt = false;
+  refetch(state);
+  if (state.readFrom.isZero()) return TopicChange::Unread;
+  KLAMM_CHECK(state.readFrom == state.log.topicId);
+  if (state.interrupted && state.interrupted->first.topicId == topicId) {
+    auto earlier = *std::exchange(state.interrupted, std::nullopt);
+    interrupt(state);
+    state.log = std::move(earlier.first);
     state.readFrom = topicId;
-    return false;
+    startAt(state, earlier.second, /*validate=*/true);
+    return TopicChange::Reverted;
   }
-  requestReset(state, resetAfterRecreation(state));
-  return true;
+  if (state.readFrom == topicId) return TopicChange::Reverted;
+  if (!clusterId.empty() && !state.log.clusterId.empty() && clusterId != state.log.clusterId) {
+    keepPosition(state);
+    state.position.leaderEpoch = -1;  // as in Java, the new leader validates the position
+    return TopicChange::OtherCluster;
+  }
+  state.isInDoubt = true;
+  return TopicChange::InDoubt;
+}
+
+void SubscriptionState::keepPosition(PartitionState& state) {
+  std::erase(state.log.formerIds, state.topicId);
+  state.log.formerIds.push_back(std::exchange(state.log.topicId, state.topicId));
+  state.isInDoubt = false;
+  state.tieToTopic();
+}
+
+void SubscriptionState::startAgain(PartitionState& state) {
+  KLAMM_CHECK(state.isInDoubt);
+  state.isInDoubt = false;
+  interrupt(state);
+  suspend(state);
+  const bool resets = defaultReset(state).kind != ResetPolicy::Kind::None;
+  requestReset(state, {resets ? ResetPolicy::Kind::Earliest : ResetPolicy::Kind::None, {}});
+}
+
+OffsetFate SubscriptionState::fateOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
+                                     const Uuid& topicId) const {
+  if (readFrom.isZero()) return OffsetFate::Valid;
+  const bool isCurrent = topicId.isZero() || topicId == readFrom;
+  const auto found = partitions_.find(partition);
+  if (found == partitions_.end() || found->second.readFrom.isZero())
+    return isCurrent ? OffsetFate::Valid : OffsetFate::Unknown;
+  const PartitionState& state = found->second;
+  if (state.isInDoubt || (!topicId.isZero() && topicId != state.topicId)) return OffsetFate::Undecided;
+  if (state.readFrom != state.topicId || !state.log.isKnownAs(readFrom) || isFromDeletedTopic(state, offset))
+    return OffsetFate::Obsolete;
+  readFrom = state.topicId;
+  return OffsetFate::Valid;
 }
 
 void SubscriptionState::requestReset(PartitionState& state, const ResetPolicy& policy) {
@@ -274,6 +354,7 @@ void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leader
 }
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
+  KLAMM_CHECK(state.position.offset <= next && !state.isInDoubt);
   state.position.offset = next;
   if (epoch) state.position.offsetEpoch = epoch;
 }

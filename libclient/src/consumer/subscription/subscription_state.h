@@ -19,6 +19,7 @@
 #include "base/result.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
+#include "consumer/subscription/log_identity.h"
 #include "consumer/subscription/reset_policy.h"
 
 namespace re2 {
@@ -35,6 +36,26 @@ enum class Demand : std::uint8_t {
   Position,  ///< position() needs it looked up or validated
   Records,   ///< poll() also needs it fetched
 };
+
+/// What a topic id in new metadata means for a position.
+enum class TopicChange : std::uint8_t {
+  None,
+  Unread,        ///< no fetch has used the position yet, so it may be meant for the new topic
+  OtherCluster,  ///< the application has moved to another cluster, and keeps its offsets as in Java
+  Reverted,      ///< an earlier id is back, with its position
+  InDoubt,       ///< see TopicChecks
+};
+
+/// What a commit must do with an offset that was read under some topic id.
+enum class OffsetFate : std::uint8_t {
+  Valid,
+  Undecided,  ///< the topic has a new id, and the check is not finished
+  Obsolete,   ///< its topic was deleted
+  Unknown,    ///< the topic has a new id, and the consumer no longer has the partition
+};
+
+/// Tells whether a topic name matches a pattern. Threading: any thread.
+using TopicMatcher = std::function<bool(const std::string&)>;
 
 /// The next offset to read, with the epochs needed to detect truncation (KIP-320). Threading: value type.
 struct Position {
@@ -66,13 +87,16 @@ struct PartitionState {
   Phase phase = Phase::Initializing;
   Demand demand = Demand::None;
   Position position = {};
-  Uuid topicId = {};  ///< from the metadata; zero if unknown
+  Uuid topicId = {};           ///< from the metadata; zero if unknown
+  std::string clusterId = {};  ///< from the same metadata
   /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
   /// seek.
   Uuid readFrom = {};
+  LogIdentity log = {};    ///< the log that was last read; it survives a seek
+  bool isInDoubt = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
   /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
   /// this one returns.
-  std::optional<std::pair<Uuid, Position>> interrupted = {};
+  std::optional<std::pair<LogIdentity, Position>> interrupted = {};
   std::int64_t nextFetch = 0;
   std::uint64_t plannedIn = 0;      ///< the last Fetcher::plan() that included this incarnation
   std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
@@ -85,7 +109,7 @@ struct PartitionState {
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
   bool blocked = false;    ///< damaged data is buffered; fetching stops until the application seeks
-  bool looksUp = false;    ///< an offset or epoch lookup is pending
+  bool looksUp = false;    ///< a lookup or check is pending
   bool leaves = false;     ///< its topic was unsubscribed, so the group is about to revoke it
   bool isRevoked = false;  ///< the application is giving it up, and must get no more of its records
   bool wasReset = false;   ///< a reset has moved the position, and no loop has committed it since
@@ -102,12 +126,14 @@ struct PartitionState {
   }
   [[nodiscard]] bool fetchable() const noexcept {
     return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
-           !isHeld;
+           !isHeld && !isInDoubt;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
-    return phase == of && demand != Demand::None && !looksUp && retryAt <= now;
+    return phase == of && demand != Demand::None && !looksUp && !isInDoubt && retryAt <= now;
   }
+  /// Records that the position belongs to the topic's current id.
+  void tieToTopic();
 };
 
 /// Holds the subscription and positions, but no request state. The I/O thread advances the partitions' phases and the
@@ -146,6 +172,8 @@ class SubscriptionState {
   bool matchTopics(const std::vector<std::string>& all);
   [[nodiscard]] bool isSubscribedTo(const std::string& regex) const;
   [[nodiscard]] bool matches(const std::string& topic) const;
+  /// Returns a matcher for either kind of pattern, or null if the subscription has none.
+  [[nodiscard]] TopicMatcher matcher() const;
 
   /// Applies the group's assignment. Retained partitions keep their state.
   void assignByGroup(const TopicPartitions& partitions);
@@ -163,10 +191,13 @@ class SubscriptionState {
   /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
   [[nodiscard]] ResetPolicy defaultReset(const PartitionState& state) const noexcept;
   void alwaysResetToEarliest(const std::string& topic) { resetToEarliest_.insert(topic); }
-  /// Requests the reset of a partition without a committed offset. `topicId` is from the current metadata. Returns
-  /// false if auto.offset.reset is none.
-  [[nodiscard]] bool requestInitialReset(PartitionState& state, const Uuid& topicId);
-  /// The application's seeks. They take effect at its next demand().
+  /// Requests the reset of a partition without a committed offset. Returns false if auto.offset.reset is none. Call
+  /// topicChanged() afterwards.
+  [[nodiscard]] bool requestInitialReset(PartitionState& state);
+  /// Starts at the committed offset. Call topicChanged() afterwards.
+  void startAtCommit(PartitionState& state, const Position& committed);
+  /// The application's seeks. They take effect at its next demand(). A seek that has a leader epoch and returns to a
+  /// fetched record stays with that record's topic. Any other seek applies to whichever topic the next fetch finds.
   void seek(PartitionState& state, const Position& to);
   void seek(PartitionState& state, ResetPolicy::Kind to);
   void requestReset(PartitionState& state, const ResetPolicy& policy);
@@ -176,9 +207,16 @@ class SubscriptionState {
   void startAt(PartitionState& state, const Position& position, bool validate);
   /// Handles a new leader or epoch. Validates the position first if it has an epoch and the broker supports that.
   void leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate);
-  /// Takes the topic's id from new metadata. If the position belongs to another topic, requests a reset to the start
-  /// (or to nowhere, if auto.offset.reset is none) and returns true.
-  bool topicChanged(PartitionState& state, const Uuid& topicId);
+  /// Takes the topic's id from new metadata.
+  TopicChange topicChanged(PartitionState& state, const Uuid& topicId, const std::string& clusterId);
+  /// Ends the doubt: the position is valid under the new id.
+  static void keepPosition(PartitionState& state);
+  /// Ends the doubt: requests a reset to the start, or to nowhere if auto.offset.reset is none.
+  void startAgain(PartitionState& state);
+  /// Judges an offset that was read under `readFrom`. `topicId` is from the current metadata, and may be zero. If the
+  /// offset is valid, updates `readFrom` to the id that the commit must name.
+  [[nodiscard]] OffsetFate fateOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
+                                  const Uuid& topicId) const;
   void validated(PartitionState& state) { transitionTo(state, PartitionState::Phase::Fetching); }
   /// Records that the application has consumed everything before `next`.
   static void consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
@@ -210,7 +248,8 @@ class SubscriptionState {
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
   PartitionState makeState(const TopicPartition& partition);
   static void jump(PartitionState& state);
-  [[nodiscard]] ResetPolicy resetAfterRecreation(const PartitionState& state) const noexcept;
+  /// Ties the position to the topic that the partition had when it was revoked.
+  static void inherit(PartitionState& state, const PartitionState& revoked);
   /// Drops buffered records of unsubscribed topics. Called when the topics or partitions change.
   void markLeaving();
 

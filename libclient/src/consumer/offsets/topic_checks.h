@@ -1,0 +1,69 @@
+#pragma once
+// Decides whether a position is still valid after its topic has got a new id.
+
+#include <cstdint>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string_view>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/lifetime.h"
+#include "base/logging.h"
+#include "client/metadata.h"
+#include "client/network_client.h"
+#include "consumer/shared.h"
+#include "protocol/01_fetch.h"
+
+namespace klamm::consumer {
+
+/// A new id usually means that the topic was deleted and created again. Old tools and migrations can also change the id
+/// and keep the records. This class therefore fetches the last batch of each partition in doubt again. The position
+/// stays if the batch has the same offset and CRC. In every other case the partition starts again, because repeating
+/// records is safer than skipping them.
+///
+/// A check needs no demand from the application, whose commit may be waiting for it.
+/// Threading: the I/O thread.
+class TopicChecks {
+ public:
+  struct Settings {
+    Duration requestTimeout = std::chrono::seconds(30);
+    Duration retryBackoff = std::chrono::milliseconds(100);
+  };
+  TopicChecks(Settings settings, ConsumerShared& shared, client::NetworkClient& network, client::Metadata& metadata,
+              const Clock& clock, Log log, std::function<void()> changed);
+
+  /// Takes the id of the partition's topic from the metadata, and warns if it has changed. The caller holds the lock.
+  void noteTopicId(SubscriptionState& subscriptions, PartitionState& state, const client::ClusterSnapshot& cluster);
+  /// Sends the checks that are due. Returns when it next needs to run.
+  [[nodiscard]] TimePoint run(const client::ClusterSnapshot& cluster, TimePoint now);
+
+ private:
+  struct Check {
+    TopicPartition partition = {};
+    std::uint64_t incarnation = 0;
+    client::NodeId leader = -1;
+    protocol::FetchRequest request = {};
+  };
+
+  /// Starts the partition again if no request could prove its position. Returns true if it did.
+  bool decideWithoutRequest(SubscriptionState& subscriptions, PartitionState& state,
+                            const client::ClusterSnapshot& cluster);
+  void startAgain(SubscriptionState& subscriptions, PartitionState& state, std::string_view reason);
+  void send(const std::shared_ptr<Check>& check);
+  void checked(const Check& check, const Result<protocol::FetchResponse>& response);
+
+  Settings settings_;
+  ConsumerShared& shared_;
+  client::NetworkClient& network_;
+  client::Metadata& metadata_;
+  const Clock& clock_;
+  Log log_;
+  std::function<void()> changed_;
+  bool hasDoubts_ = false;  ///< false only if no partition is in doubt
+  std::map<client::NodeId, int> inFlight_;
+  Lifetime lifetime_;
+};
+
+}  // namespace klamm::consumer
