@@ -222,6 +222,7 @@ TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actio
 }
 
 Batch* Sender::waitingPart(OpenBatches& queue) {
+  if (stateOf(queue).sequences.isRecreated) return nullptr;  // the lookup may have reached another log
   const SpinGuard guard(queue.lock);
   Batch* const first = queue.batches.empty() ? nullptr : queue.batches.front().get();
   return first != nullptr && first->order == stateOf(queue).wait->order && first->wholeEnd ? first : nullptr;

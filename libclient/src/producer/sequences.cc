@@ -157,8 +157,12 @@ void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Ba
 
 void IdempotentState::onNewTopic(PartitionSequences& partition) {
   partition.ackedProducerId = record::kNoProducerId;
-  for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
-  if (transactional_ || !partition.identity.valid()) return;
+  if (transactional_) {  // a part that is out of order aborts the transaction
+    for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
+    return;
+  }
+  // The log may have survived under the new id, so the parts of a batch that may be stored stay in doubt.
+  if (!partition.identity.valid()) return;
   requestBump(partition);
   partition.isRecreated = true;
 }

@@ -270,6 +270,7 @@ TEST_F(Growth, PartsThatMayBeStoredAreNotWrittenAgainUnderANewTopicId) {
   loseResponseAndLowerLimit();
   metadata.setTopic("t", {1}, 0, Uuid{2, 2});
   answerLookup(-2, 41);
+  advance(1s);
   refuseAllParts();
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }
