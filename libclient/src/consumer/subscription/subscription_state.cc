@@ -378,7 +378,7 @@ void SubscriptionState::noteReset(PartitionState& state) noexcept {
 OffsetMap SubscriptionState::heldResets() const {
   OffsetMap result;
   for (const auto& [partition, state] : partitions_) {
-    if (state.isHeld && state.hasPosition())
+    if (state.isHeld && state.hasPosition() && !state.isInDoubt)
       result.emplace(partition, OffsetAndMetadata{state.position.offset, state.position.offsetEpoch});
   }
   return result;
