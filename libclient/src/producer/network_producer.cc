@@ -184,7 +184,11 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
 Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                                SendMode mode, const Error& refusal) {
   const ErrorCode noRoom = mode == SendMode::Block ? ErrorCode::BufferExhausted : ErrorCode::WouldBlock;
-  if (mode == SendMode::Refuse || refusal.code() != noRoom) return refusal;
+  if (refusal.code() != noRoom) return refusal;
+  if (mode == SendMode::Refuse) {
+    const Error denial = takeDenial(record.topic);
+    return denial ? denial : refusal;
+  }
   Topic& topic = accumulator_.topics().findOrAdd(record.topic);
   // Only the I/O thread empties the queues, so a send() in a callback cannot wait for its turn.
   if (mode == SendMode::Block && !(client_->loop().runsHere() && topic.isHeld(topic.partitionCount()))) return refusal;
@@ -256,7 +260,7 @@ Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t p
   client::Metadata& metadata = client_->metadata();
   client::Snapshot snapshot = metadata.snapshot();
   TimePoint since = client_->loop().runsHere() ? TimePoint::min() : clock_.now();  // a callback cannot ask again
-  if (deadline == RecordAccumulator::kNeverWait) since = TimePoint::max();  // the queue or whenWritable() will ask
+  if (deadline == RecordAccumulator::kNeverWait) since = TimePoint::max();         // a later attempt hears of a denial
   for (;;) {
     if (Result<Topic*> topic = findTopic(name, partition, *snapshot, since); !topic || *topic != nullptr) return topic;
     if (deadline == RecordAccumulator::kNeverWait)

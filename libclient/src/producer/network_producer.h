@@ -67,6 +67,7 @@ class NetworkProducer final : public detail::ProducerBackend {
     std::string topic = {};
     std::int32_t partition = -1;
     std::size_t bytes = 0;
+    TimePoint refusedAt = {};
   };
 
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
@@ -123,6 +124,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   // The calls that never block: network_producer_async.cc. Their continuations run on the I/O thread.
   [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   [[nodiscard]] Need needOf(const detail::BytesRecord& record) const;
+  /// Returns the topic's denial if it has arrived since this thread's last send for that topic was refused.
+  [[nodiscard]] Error takeDenial(std::string_view topic);
   /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
   void whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then);
   void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
+#include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/network_producer.h"
 
@@ -67,7 +68,18 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
 }
 
 NetworkProducer::Need NetworkProducer::needOf(const detail::BytesRecord& record) const {
-  return {std::string(record.topic), record.partition.value_or(-1), accumulator_.memoryFor(record)};
+  return {std::string(record.topic), record.partition.value_or(-1), accumulator_.memoryFor(record), clock_.now()};
+}
+
+Error NetworkProducer::takeDenial(std::string_view topic) {
+  const client::Snapshot snapshot = client_->metadata().snapshot();
+  const client::TopicMetadata* known = snapshot->topic(topic);
+  if (known == nullptr || known->error != ErrorCode::TopicAuthorizationFailed) return {};
+  const MutexLock lock(refusedMutex_);
+  const auto last = refused_.find(std::this_thread::get_id());
+  if (last == refused_.end() || last->second.topic != topic || snapshot->updatedAt <= last->second.refusedAt) return {};
+  refused_.erase(last);  // the next record asks again
+  return client::errorAbout(known->error, fmt::format("topic '{}'", topic));
 }
 
 void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then) {

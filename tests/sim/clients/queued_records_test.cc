@@ -152,6 +152,22 @@ TEST_F(QueuedRecords, TheyOutlastARefusedHandshakeExceptAtTheStart) {
   });
 }
 
+TEST_F(QueuedRecords, ARepeatedTrySendHearsOfADenialAndAsksAgainLater) {
+  cluster_.denials[protocol::ApiKey::Metadata] = ErrorCode::TopicAuthorizationFailed;
+  play([&](TextProducer& producer) {
+    const auto repeat = [&] {
+      for (int i = 0; i < 10 && producer.trySend(recordFor("t"), noting("t")); ++i) world_.sleep(50ms);
+      producer.flush();
+    };
+    repeat();
+    EXPECT_EQ(std::exchange(errors_, {}), std::vector{ErrorCode::TopicAuthorizationFailed});
+    world_.sleep(1s);
+    cluster_.denials.clear();
+    repeat();
+    EXPECT_EQ(offsets_["t"].back(), 0);
+  });
+}
+
 TEST_F(QueuedRecords, NoKindOfSendOvertakesThem) {
   play([&](TextProducer& producer) {
     producer.send(recordFor("t"), noting("t"));
