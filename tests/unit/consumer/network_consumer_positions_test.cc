@@ -278,6 +278,31 @@ TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
   EXPECT_TRUE(retried && !*retried);
 }
 
+TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
+  for (const bool seeksFirst : {true, false}) {
+    Recreation fixture(ResetPolicy::Kind::Latest);
+    ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+    if (!seeksFirst) fixture.recreate();
+    ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
+    if (seeksFirst) fixture.recreate();
+    EXPECT_EQ(positionOf(fixture, kT0), 0);
+  }
+}
+
+TEST(NewTopicId, AbortsOnlyTheTransactionThatWasOpenWhenItArrived) {
+  for (const bool isDecided : {false, true}) {
+    Recreation fixture(ResetPolicy::Kind::Latest);
+    ASSERT_FALSE(fixture.backend->holdForTransactions(true));
+    ConsumerGroupMetadata member;
+    EXPECT_FALSE(fixture.backend->groupMetadata(member));
+    fixture.broker.silent = !isDecided;
+    fixture.recreate();
+    EXPECT_TRUE(fixture.backend->groupMetadata(member).abortable());
+    EXPECT_TRUE(fixture.poll().empty());
+    EXPECT_FALSE(fixture.backend->groupMetadata(member));
+  }
+}
+
 TEST(NewTopicId, StartsAgainIfRetentionHasRemovedTheLastBatch) {
   Recreation fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;

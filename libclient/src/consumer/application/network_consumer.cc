@@ -16,6 +16,18 @@ namespace {
 /// Kafka's default timeout for close().
 constexpr Millis kCloseTimeout{30'000};
 
+/// The exactly-once loops get the group's metadata just before they send their offsets. Returns an abortable error if
+/// a topic has got a new id since the last poll, because the polled offsets may mean nothing under that id.
+Error checkTransactionInput(ConsumerShared& shared) {
+  const MutexLock lock(shared.mutex);
+  if (!shared.holdsForTransactions) return {};
+  for (const auto& [partition, state] : shared.subscriptions.partitions()) {
+    if (state.demand != Demand::Records && !state.readFrom.isZero() && state.readFrom != state.topicId)
+      return Error(ErrorCode::CommitFailed, "the topic of " + partition.toString() + " has a new id");
+  }
+  return {};
+}
+
 }  // namespace
 
 NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
@@ -188,6 +200,7 @@ Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (Error error = needGroup()) return error;
+  if (Error error = depth_ == 1 ? checkTransactionInput(*shared_) : Error()) return error;  // not in a listener
   if (settings_.group.protocol == GroupProtocol::Consumer && assignee_.hasAssignment) {
     // The epoch may rise between polls, but only after the application has given up what it had to.
     const MutexLock lock(shared_->mutex);

@@ -224,7 +224,10 @@ void SubscriptionState::markLeaving() {
 }
 
 void SubscriptionState::seek(PartitionState& state, const Position& to) {
-  const bool rewinds = !state.readFrom.isZero() && to.offsetEpoch && state.log.wasFetched(to.offset);
+  // A loop that owns the offsets seeks only to a record that it has polled, or just past one.
+  const bool wasRead =
+      holdsResets_ ? state.log.wasFetched(to.offset - 1) : to.offsetEpoch && state.log.wasFetched(to.offset);
+  const bool rewinds = !state.readFrom.isZero() && wasRead;
   if (!rewinds) untie(state);
   const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.isInDoubt;
   if (!isDeleted)
@@ -289,6 +292,7 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
     return TopicChange::OtherCluster;
   }
   state.isInDoubt = true;
+  if (holdsResets_) suspend(state);  // shows a loop that the doubt is newer than its last poll
   return TopicChange::InDoubt;
 }
 
