@@ -114,7 +114,9 @@ class TransformLoop {
     };
     const auto rewind = [&] {
       for (const PartitionRun& one : records.data_.partitions) {
-        if (one.next.offset > one.from) consumer.seek(*one.partition, one.from);
+        // With an epoch, the position still belongs to the topic that was read, and is dropped if that is recreated.
+        if (one.next.offset > one.from)
+          consumer.seek(*one.partition, OffsetAndMetadata{one.from, one.next.leaderEpoch});
       }
     };
     try {

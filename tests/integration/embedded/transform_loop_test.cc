@@ -1,6 +1,7 @@
 // consumeTransformProduce() in a group, with faults. tests/integration/clients has the tests that need none.
 
 #include <gtest/gtest.h>
+#include <klamm/admin.h>
 #include <klamm/broker/embedded.h>
 #include <klamm/transform.h>
 
@@ -58,6 +59,25 @@ TEST_F(TransformInGroup, RefusedOffsetsCountAsFailuresOnlyAfterTheLongestRebalan
   cluster.produce("in", {"new"});
   cluster.failRequests("TxnOffsetCommit", ErrorCode::IllegalGeneration, {.count = broker::kAllRequests});
   EXPECT_THROW(copy(1, {.maxAttempts = 1}), CommitFailedException);
+}
+
+TEST_F(TransformInGroup, ARewindSkipsNothingOfATopicThatWasCreatedAgain) {
+  cluster.produce("in", {"aborted"}, {.partition = 1});
+  config.set("auto.offset.reset", "earliest").set("max.poll.records", 1).set("allow.auto.create.topics", false);
+  Consumer<std::string, std::string> consumer(config);
+  consumer.assign({{"in", 1}});
+  const auto forward = [&](const auto& record) {
+    if (record.value == "aborted") {
+      Admin(cluster.clientConfig()).deleteTopics({"in"}).all.get();
+      cluster.createTopic("in", {.partitions = 2});
+      cluster.produce("in", {"first", "last"}, {.partition = 1});
+      cluster.failRequests("TxnOffsetCommit", ErrorCode::IllegalGeneration);
+    }
+    producer.send({.topic = "out", .value = record.value}, nullptr);
+    if (record.value == "last") consumer.wakeup();
+  };
+  consumeTransformProduce(consumer, producer, forward, {.retryBackoff = 1ms});
+  EXPECT_EQ(cluster.values("out", {.atLeast = 2}), (broker::Values{"old", "first", "last"}));
 }
 
 }  // namespace
