@@ -114,9 +114,7 @@ class TransformLoop {
     };
     const auto rewind = [&] {
       for (const PartitionRun& one : records.data_.partitions) {
-        // With an epoch, the position still belongs to the topic that was read, and is dropped if that is recreated.
-        if (one.next.offset > one.from)
-          consumer.seek(*one.partition, OffsetAndMetadata{one.from, one.next.leaderEpoch});
+        if (one.next.offset > one.from) consumer.seek(*one.partition, one.from);
       }
     };
     try {
