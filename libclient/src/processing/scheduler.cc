@@ -11,8 +11,9 @@ namespace {
 
 constexpr Duration kPostponement = Millis(1000);
 
-/// A partition that has finished no record for this long is stuck.
+/// A partition is stuck if it takes this long for one of kStuckParts parts of its records, so about a minute for all.
 constexpr Duration kStuckTime = Millis(1000);
+constexpr std::int64_t kStuckParts = 64;
 constexpr std::int64_t kMinFetchBytes = 16 * 1024;
 
 /// These bound the memory for error messages, and for the producer's copies with their error headers.
@@ -164,7 +165,11 @@ FetchGrant Scheduler::grantFetch(const FetchedBytes& fetched, std::int64_t minim
     Assignment* assignment = find(partition);
     if (assignment == nullptr || !assignment->paused) continue;
     const std::int64_t finished = assignment->nextSequence - std::ssize(assignment->unfinished);
-    if (std::exchange(assignment->finished, finished) != finished) assignment->progressAt = now;
+    if (assignment->finished < 0 ||
+        finished - assignment->finished > std::ssize(assignment->unfinished) / kStuckParts) {
+      assignment->finished = finished;
+      assignment->progressAt = now;
+    }
     const bool isLargest = !grant.discard || bytes > fetched.at(*grant.discard);
     if (isIdle && now - assignment->progressAt >= kStuckTime && isLargest) grant.discard = partition;
   }

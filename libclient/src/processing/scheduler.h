@@ -46,7 +46,7 @@ struct Assignment {
   };
   std::optional<LowWater> paused = {};
 
-  /// How many records had finished at `progressAt`, when grantFetch() last saw that number change.
+  /// How many records had finished at `progressAt`, when grantFetch() last saw enough progress.
   std::int64_t finished = -1;
   TimePoint progressAt = {};
 

@@ -185,6 +185,17 @@ TEST_F(Scheduling, FetchedBatchesStopFurtherFetchesAndOnlyAStuckPartitionLosesTh
   EXPECT_EQ(grant(7s).discard, first);
 }
 
+TEST_F(Scheduling, APartitionThatOnlyCrawlsMakesRoomForTheOthers) {
+  Scheduler& scheduler = make({.maxBufferedBytes = 40000});
+  add(first, 0, std::string(200, 'a'));
+  ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
+  Work& work = scheduler.start();
+  EXPECT_FALSE(scheduler.grantFetch({{first, 20000}}, 1, now).discard);
+  scheduler.succeed(work);
+  static_cast<void>(scheduler.start());
+  EXPECT_EQ(scheduler.grantFetch({{first, 20000}}, 1, now + 1s).discard, first);
+}
+
 TEST_F(Scheduling, ATimestampFarAheadWaitsNoLongerThanTheDelay) {
   EXPECT_EQ(timeUntilDue(INT64_MAX, 5000, 30s), 30s);
   EXPECT_EQ(timeUntilDue(6000, 5000, 30s), 1s);
