@@ -8,8 +8,9 @@
 namespace [[gnu::visibility("default")]] klamm {
 namespace detail {
 
-[[nodiscard]] inline Error notImplemented(const char* method) {
-  return {ErrorCode::IllegalState, std::string("the backend does not implement ") + method + "()"};
+/// Inlined, it would make GCC 12 warn falsely about array bounds.
+[[nodiscard, gnu::noinline, gnu::cold]] inline Error notImplemented(const char* method) {
+  return {ErrorCode::IllegalState, std::string("the backend does not implement ").append(method).append("()")};
 }
 
 }  // namespace detail
