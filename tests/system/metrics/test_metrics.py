@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """The metrics of the broker, the exporter and the clients, as promtool and a real Prometheus see them."""
 import json
+import os
 import pathlib
 import signal
 import struct
@@ -159,6 +160,7 @@ class Metrics(SystemTest):
         before = cluster.samples(leader)
 
         cluster.signal(follower, signal.SIGSTOP)
+        os.waitid(os.P_PID, cluster.processes[follower].pid, os.WSTOPPED | os.WNOWAIT)  # until then it still fetches
         with cluster.connect(leader) as wire:
             for _ in range(5):
                 self.assertTrue(wire.produce_one("t"))
