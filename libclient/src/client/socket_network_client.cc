@@ -16,8 +16,8 @@ bool isReachable(const Node& node) noexcept { return !node.host.empty() && node.
 /// Negative ids are reserved for bootstrap addresses.
 bool canBeBroker(const Node& node) noexcept { return node.id >= 0 && isReachable(node); }
 
-/// How long a timeout or refusal counts against a node. Trouble that lasts keeps renewing it.
-constexpr std::chrono::minutes kTroubleCounts{1};
+/// How long a timeout or refusal counts against a node. A lasting fault keeps renewing it.
+constexpr std::chrono::minutes kFailureMemory{1};
 
 /// The order in which nodes get the calls that any node can serve.
 enum class Standing : std::uint8_t {
@@ -45,7 +45,7 @@ struct SocketNetworkClient::Candidate {
   [[nodiscard]] bool isUnreachable() const { return general && general->failing(); }
   /// Returns the standing, and the place among the nodes that share it.
   [[nodiscard]] std::pair<Standing, std::int64_t> rank(TimePoint now) const {
-    const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kTroubleCounts; };
+    const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kFailureMemory; };
     const ConnectionStatus status = general ? general->status() : ConnectionStatus();
     const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
     if (counts(health.timedOutAt))

@@ -60,7 +60,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   void submitElsewhere(Submission submission) override;
 
  private:
-  /// A node's recent trouble, on any of its connections.
+  /// A node's recent failures, on any of its connections.
   struct Health {
     std::optional<TimePoint> timedOutAt = {};  ///< cleared when the node negotiates a new connection
     std::optional<TimePoint> refusedAt = {};

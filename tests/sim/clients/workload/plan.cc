@@ -4,7 +4,7 @@
 
 #include "sim/clients/workload/apps.h"
 #include "sim/clients/workload/draw.h"
-#include "sim/clients/workload/node_trouble.h"
+#include "sim/clients/workload/node_faults.h"
 
 namespace klamm::sim {
 namespace {
@@ -169,7 +169,7 @@ Plan planOf(std::uint64_t seed) {
   else if (seed % 10 == 8 || seed >= 1'000'000'000)
     addFloods(draw, plan);
   else if (seed % 10 == 7)
-    addNodeTrouble(draw, plan);
+    addNodeFaults(draw, plan);
   return plan;
 }
 

@@ -33,7 +33,7 @@ enum class FaultKind : std::uint8_t {
   Recreate,       ///< the topic is deleted and created again
   AddPartitions,  ///< the topic grows
   NoMemory,       ///< some allocations of the clients fail
-  // Only in plans with node trouble.
+  // Only in plans with node faults.
   FailHandshakes,  ///< every broker refuses new connections, as with a wrong certificate or password
   DenyWrites,      ///< writers get no producer id, and may not write
   SwapAddresses,   ///< two brokers trade addresses
@@ -107,9 +107,9 @@ struct Plan {
   Millis works{2000};             ///< writers write for at least this long
   /// If true, writers continue until the recovery deadline. Otherwise they stop as soon as everything works again.
   bool writesUntilDeadline = false;
-  bool hasFloods = false;       ///< writers sometimes send hundreds of KB at once
-  bool hasNodeTrouble = false;  ///< see node_trouble.h
-  bool hasProcessors = false;   ///< they replace all other consumers
+  bool hasFloods = false;      ///< writers sometimes send hundreds of KB at once
+  bool hasNodeFaults = false;  ///< see node_faults.h
+  bool hasProcessors = false;  ///< they replace all other consumers
   std::size_t maxMessageBytes = kDefaultMaxMessageBytes;
   std::vector<App> apps = {};
   std::vector<Fault> faults = {};
@@ -155,7 +155,7 @@ struct Plan {
 /// Each run has at most two common fault kinds, which finds more bugs than using all of them. A seed that ends in 8 has
 /// floods and size limits, and so does every seed from 1,000,000,000 on. From 500,000,000 up to there, seeds have
 /// processors instead. Seeds that end in 37 or 87, and all from 2,000,000,000 on, have floods and low bandwidth.
-/// Other seeds below 500,000,000 that end in 7 have node trouble.
+/// Other seeds below 500,000,000 that end in 7 have node faults.
 [[nodiscard]] Plan planOf(std::uint64_t seed);
 
 }  // namespace klamm::sim

@@ -1,7 +1,7 @@
 #include "sim/clients/workload/reader.h"
 
 #include "sim/clients/workload/clients.h"
-#include "sim/clients/workload/node_trouble.h"
+#include "sim/clients/workload/node_faults.h"
 
 namespace klamm::sim {
 

@@ -10,7 +10,7 @@
 #include "sim/clients/workload/logs.h"
 #include "sim/clients/workload/manager.h"
 #include "sim/clients/workload/member.h"
-#include "sim/clients/workload/node_trouble.h"
+#include "sim/clients/workload/node_faults.h"
 #include "sim/clients/workload/processor.h"
 #include "sim/clients/workload/progress.h"
 #include "sim/clients/workload/reader.h"

@@ -9,7 +9,7 @@
 namespace klamm::sim {
 
 /// Replaces the plan's faults with one such fault, so that the checks can be strict. Leaves out the group.
-void addNodeTrouble(Draw& draw, Plan& plan);
+void addNodeFaults(Draw& draw, Plan& plan);
 /// Checks that each client asks another broker for metadata after one timeout at a frozen broker.
 void watchFrozenBroker(Context& context);
 /// Checks that a failed handshake has not failed a record that its producer had accepted.

@@ -1,4 +1,4 @@
-#include "sim/clients/workload/node_trouble.h"
+#include "sim/clients/workload/node_faults.h"
 
 #include <klamm/exceptions.h>
 
@@ -50,9 +50,9 @@ class FrozenWatch : public std::enable_shared_from_this<FrozenWatch> {
 
 }  // namespace
 
-void addNodeTrouble(Draw& draw, Plan& plan) {
+void addNodeFaults(Draw& draw, Plan& plan) {
   using enum FaultKind;
-  plan.hasNodeTrouble = true;
+  plan.hasNodeFaults = true;
   std::erase_if(plan.apps, [](const App& app) { return app.kind == AppKind::Member; });
   Fault fault{.kind = draw.one({FailHandshakes, DenyWrites, SwapAddresses, Freeze}), .seed = draw.nextSeed()};
   if (fault.kind == FailHandshakes || fault.kind == DenyWrites) {
@@ -68,7 +68,7 @@ void addNodeTrouble(Draw& draw, Plan& plan) {
 
 void watchFrozenBroker(Context& context) {
   const Plan& plan = context.plan;
-  if (!plan.hasNodeTrouble || !plan.has(FaultKind::Freeze)) return;
+  if (!plan.hasNodeFaults || !plan.has(FaultKind::Freeze)) return;
   const Fault& freeze = plan.faults.front();
   const auto watch = std::make_shared<FrozenWatch>(context, context.cluster.broker(plan.brokerOf(freeze)));
   context.world.in(freeze.at + Millis(1), [watch] { watch->look(); });
