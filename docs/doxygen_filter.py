@@ -41,7 +41,7 @@ def rows(table, with_again):
 
 def main():
     path = pathlib.Path(sys.argv[1])
-    text = path.read_text().replace('[[gnu::visibility("default")]] ', "")
+    text = path.read_text().replace("KLAMM_EXPORT ", "")
     if path.name in FORMS:
 
         def expanded(match):

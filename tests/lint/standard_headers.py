@@ -6,7 +6,7 @@ implementation.
 import functools
 import re
 
-# Header -> the uses that need it. klamm_precompiled_headers() in libclient/cmake/klamm_layer.cmake pulls in all of
+# Header -> the uses that need it. klamm_precompiled_headers() in libclient/cmake/klamm_layer.cmake pulls in most of
 # these.
 USES = {
     "algorithm": r"std::(sort|stable_sort|find|find_if|any_of|all_of|none_of|min|max|clamp|copy|copy_n|fill|"
@@ -22,6 +22,7 @@ USES = {
     "cstring": r"std::(memcpy|memcmp|memset|memchr|memmove|strlen|strcmp)\b",
     "deque": r"std::deque\b",
     "fmt/format.h": r"\bfmt::format\b",
+    "fmt/ranges.h": r"\bfmt::join\b",  # fmt/format.h has it only before fmt 11
     "functional": r"std::(function|hash|less|greater)\b",
     "limits": r"std::numeric_limits\b",
     "map": r"std::(multi)?map\b",

@@ -3,6 +3,7 @@
 #include "common/completion.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <string>
 #include <utility>

@@ -28,7 +28,7 @@ Result<InputFile> InputFile::open(const std::filesystem::path& path) {
 
 Result<Buffer> InputFile::read(std::uint64_t position, std::size_t length) const {
   length = static_cast<std::size_t>(std::min<std::uint64_t>(length, size_ - std::min(size_, position)));
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(length);
+  auto memory = allocateShared(length);
   std::size_t filled = 0;
   while (filled < length) {
     const ssize_t got =

@@ -1,6 +1,7 @@
 // klamm consumer-groups: Kafka's ConsumerGroupCommand.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <klamm/admin.h>
 
 #include <algorithm>

@@ -14,7 +14,7 @@ using registry::errorResponse;
 namespace http = broker::http;
 
 /// Requests that need the cluster take turns, in order of arrival. The others only need the state.
-class EmbeddedRegistry::Service {
+class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
  public:
   Service(const Config& config, const EmbeddedRegistryOptions& options)
       : timeout_(options.timeout), store_(config, options.topic, [this](std::string_view record) {

@@ -1,6 +1,7 @@
 #include "storage/scram_users.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 

@@ -1,6 +1,7 @@
 // klamm storage: Kafka's StorageTool.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <chrono>
 #include <filesystem>

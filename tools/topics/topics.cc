@@ -1,6 +1,7 @@
 // klamm topics: Kafka's TopicCommand.
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 #include <klamm/admin.h>
 
 #include <algorithm>

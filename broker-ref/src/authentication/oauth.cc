@@ -1,6 +1,7 @@
 #include "authentication/oauth.h"
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <chrono>

@@ -6,6 +6,7 @@
 #include <klamm/admin_types.h>
 #include <klamm/config.h>
 #include <klamm/detail/admin_backend.h>
+#include <klamm/detail/export.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
 
@@ -17,7 +18,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 class PendingCalls;
@@ -58,7 +59,7 @@ struct AdminResult {
 ///
 /// Threading: thread-safe. Do not destroy or move the client while another thread uses it. In a forked child, every
 /// call on an inherited client fails with IllegalStateException, and futures that were pending never become ready.
-class Admin {
+class KLAMM_EXPORT Admin {
  public:
   /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
   explicit Admin(const Config& config);

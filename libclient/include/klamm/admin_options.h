@@ -15,7 +15,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// For the calls that have no other option.
 struct AdminOptions {

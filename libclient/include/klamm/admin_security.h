@@ -3,6 +3,8 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
+
 #include <compare>
 #include <cstdint>
 #include <map>
@@ -13,7 +15,7 @@
 #include <variant>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 // ---- ACLs ----
 // In these enums, Unknown stands for a value from a newer broker, and Any is only for filters.
@@ -50,10 +52,10 @@ enum class AclOperation : std::int8_t {
 enum class AclPermissionType : std::int8_t { Unknown, Any, Deny, Allow };
 
 /// Return the name that Kafka's tools print, such as "TRANSACTIONAL_ID".
-[[nodiscard]] std::string_view toString(ResourceType type) noexcept;
-[[nodiscard]] std::string_view toString(PatternType type) noexcept;
-[[nodiscard]] std::string_view toString(AclOperation operation) noexcept;
-[[nodiscard]] std::string_view toString(AclPermissionType type) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(ResourceType type) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(PatternType type) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(AclOperation operation) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(AclPermissionType type) noexcept;
 
 /// Selects resource patterns. The default selects all.
 struct ResourcePatternFilter {
@@ -170,7 +172,7 @@ struct ClientQuotaAlteration {
 
 enum class ScramMechanism : std::int8_t { Unknown, ScramSha256, ScramSha512 };
 /// Returns the mechanism's name, such as "SCRAM-SHA-256".
-[[nodiscard]] std::string_view toString(ScramMechanism mechanism) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(ScramMechanism mechanism) noexcept;
 
 /// The part of a credential that is not secret.
 struct ScramCredentialInfo {

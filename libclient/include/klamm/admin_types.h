@@ -6,6 +6,7 @@
 #include <klamm/admin_options.h>
 #include <klamm/admin_security.h>
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/error.h>
 #include <klamm/metadata.h>
 #include <klamm/record.h>
@@ -17,7 +18,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A topic to create. -1 selects the broker's default. Threading: value type.
 struct NewTopic {
@@ -42,7 +43,7 @@ enum class ConfigSource : std::int8_t {
   DynamicGroupConfig = 8,
 };
 /// Returns the name that Kafka's tools print, such as "DYNAMIC_TOPIC_CONFIG".
-[[nodiscard]] std::string_view toString(ConfigSource source) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view toString(ConfigSource source) noexcept;
 
 struct ConfigSynonym {
   std::string name = {};

@@ -28,7 +28,7 @@
 #include <optional>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 // Lets one program use both libraries, in different source files.
 #ifdef KLAMM_USE_BOOST_ASIO
 inline namespace with_boost_asio {

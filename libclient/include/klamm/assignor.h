@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 #include <klamm/metadata.h>
 #include <klamm/record.h>
 
@@ -14,7 +15,7 @@
 #include <string_view>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Identifies a consumer within its group. Threading: value type.
 struct ConsumerGroupMetadata {
@@ -53,7 +54,7 @@ using PartitionsByTopic = std::map<std::string, std::vector<PartitionInfo>>;
 ///
 /// An exception from a method propagates out of poll(), and the next poll() joins the group again.
 /// Threading: runs inside poll() on the application's thread. It must not call the consumer.
-class PartitionAssignor {
+class KLAMM_EXPORT PartitionAssignor {
  public:
   virtual ~PartitionAssignor() = default;
 

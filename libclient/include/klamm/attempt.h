@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/record.h>
 
@@ -12,7 +13,7 @@
 #include <string_view>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 
@@ -20,7 +21,7 @@ namespace detail {
 enum class Verdict : std::uint8_t { Succeeded, Failed, Rejected, Postponed, Blocked };
 
 /// The state that the copies of a DeferredAttempt share. Threading: thread-safe.
-class DeferredState {
+class KLAMM_EXPORT DeferredState {
  public:
   virtual ~DeferredState() = default;
   virtual void finish(Verdict verdict, std::string_view reason) noexcept = 0;
@@ -52,7 +53,7 @@ class DeferredAttempt {
 };
 
 /// One call of a handler. Threading: use it only in that call, on its thread.
-class Attempt {
+class KLAMM_EXPORT Attempt {
  public:
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;
@@ -82,7 +83,7 @@ class Attempt {
 /// Thrown by ParallelConsumer::run() if a record has failed its last attempt and there is no dead-letter topic, or if
 /// it cannot be sent to a retry or dead-letter topic. The group's offset has not passed the record. The handler's or
 /// the producer's exception, if any, is nested in this one (see std::rethrow_if_nested). Threading: value type.
-class RecordProcessingException : public KafkaException {
+class KLAMM_EXPORT RecordProcessingException : public KafkaException {
  public:
   RecordProcessingException(Error error, TopicPartition partition, std::int64_t offset)
       : KafkaException(std::move(error)), partition_(std::move(partition)), offset_(offset) {}

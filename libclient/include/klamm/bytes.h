@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A non-owning view of bytes.
 using BytesView = std::span<const std::byte>;

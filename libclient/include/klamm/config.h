@@ -5,6 +5,7 @@
 
 #include <klamm/bytes.h>
 #include <klamm/config_keys.h>
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/logging.h>
 #include <klamm/oauth_bearer.h>
@@ -20,30 +21,30 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The type of client that reads a configuration. Some defaults depend on it.
 enum class ClientKind { Producer = 1, Consumer = 2, Admin = 4 };
 
 namespace detail {
-[[nodiscard]] std::string configText(bool value);
-[[nodiscard]] std::string configText(std::int16_t value);
-[[nodiscard]] std::string configText(std::int32_t value);
-[[nodiscard]] std::string configText(std::int64_t value);
-[[nodiscard]] std::string configText(double value);
-[[nodiscard]] std::string configText(Millis value);
-[[nodiscard]] std::string configText(Acks value);
-[[nodiscard]] std::string configText(const std::string& value);
-[[nodiscard]] std::string configText(const std::vector<std::string>& value);
-void parseConfig(std::string_view text, bool& value);
-void parseConfig(std::string_view text, std::int16_t& value);
-void parseConfig(std::string_view text, std::int32_t& value);
-void parseConfig(std::string_view text, std::int64_t& value);
-void parseConfig(std::string_view text, double& value);
-void parseConfig(std::string_view text, Millis& value);
-void parseConfig(std::string_view text, Acks& value);
-void parseConfig(std::string_view text, std::string& value);
-void parseConfig(std::string_view text, std::vector<std::string>& value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(bool value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(std::int16_t value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(std::int32_t value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(std::int64_t value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(double value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(Millis value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(Acks value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(const std::string& value);
+[[nodiscard]] KLAMM_EXPORT std::string configText(const std::vector<std::string>& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, bool& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, std::int16_t& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, std::int32_t& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, std::int64_t& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, double& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, Millis& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, Acks& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, std::string& value);
+KLAMM_EXPORT void parseConfig(std::string_view text, std::vector<std::string>& value);
 }  // namespace detail
 
 /// The value of a key: text, a bool, a number, or a duration in whole milliseconds. Threading: value type.
@@ -83,7 +84,7 @@ class ConfigValue {
 /// Values are validated when they are set. Unknown keys are kept, so several programs can share one file. A client logs
 /// a warning for each unknown key and suggests the closest known name.
 /// Threading: value type. Do not use it while another thread modifies it.
-class Config {
+class KLAMM_EXPORT Config {
  public:
   using Map = std::map<std::string, std::string, std::less<>>;
 

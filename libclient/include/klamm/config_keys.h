@@ -14,7 +14,7 @@
 #include <string_view>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// How many replicas must acknowledge a batch.
 enum class Acks : std::int8_t { All = -1, None = 0, Leader = 1 };

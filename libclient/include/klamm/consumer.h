@@ -24,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Objects that Java configures by class name. A built-in type or one with a Codec needs no deserializer.
 template <class K, class V>

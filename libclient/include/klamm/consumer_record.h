@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/headers.h>
 #include <klamm/record.h>
@@ -17,7 +18,7 @@
 #include <string_view>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The source of a record's timestamp (org.apache.kafka.common.record.TimestampType).
 enum class TimestampType : std::int8_t { NoTimestampType = -1, CreateTime = 0, LogAppendTime = 1 };
@@ -86,7 +87,7 @@ struct ConsumerRecord {
 ///     catch (const klamm::RecordDeserializationException& e) { consumer.seek(e.topicPartition(), e.offset() + 1); }
 ///
 /// The deserializer's exception is nested in this one (see std::rethrow_if_nested). Threading: value type.
-class RecordDeserializationException : public SerializationException {
+class KLAMM_EXPORT RecordDeserializationException : public SerializationException {
  public:
   using Record = ConsumerRecord<BytesView, BytesView>;
 
@@ -120,7 +121,7 @@ class RecordDeserializationException : public SerializationException {
 ///
 /// Threading: value type.
 template <class Exception>
-class AtRecord : public Exception {
+class KLAMM_EXPORT AtRecord : public Exception {
  public:
   AtRecord(const Exception& cause, TopicPartition partition, std::int64_t offset)
       : Exception(Error(cause.error().code(), "cannot read " + partition.toString() + " at offset " +

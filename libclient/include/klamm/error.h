@@ -3,6 +3,8 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
+
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
@@ -10,27 +12,27 @@
 #include <string_view>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Kafka's wire error codes (-1 and above) and local error codes (below -1000). Defined in errors.def.
-enum class ErrorCode : std::int16_t {
+enum class KLAMM_EXPORT ErrorCode : std::int16_t {
 #define KLAMM_ERROR(code, name, kafkaName, exception, retriable, sentence) name = code,
 #include <klamm/errors.def>
 #undef KLAMM_ERROR
 };
 
 /// Returns Kafka's name for a code, such as "OFFSET_OUT_OF_RANGE". An unknown code gives "UNKNOWN_SERVER_ERROR".
-[[nodiscard]] std::string_view errorName(ErrorCode code) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view errorName(ErrorCode code) noexcept;
 /// Returns a one-sentence, lowercase description of a code.
-[[nodiscard]] std::string_view errorSentence(ErrorCode code) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::string_view errorSentence(ErrorCode code) noexcept;
 /// Returns true if a retry may succeed (Kafka's RetriableException).
-[[nodiscard]] bool isRetriable(ErrorCode code) noexcept;
+[[nodiscard]] KLAMM_EXPORT bool isRetriable(ErrorCode code) noexcept;
 /// Converts a wire value to a code. An unknown value becomes UnknownServerError.
-[[nodiscard]] ErrorCode errorFromWire(std::int16_t number) noexcept;
+[[nodiscard]] KLAMM_EXPORT ErrorCode errorFromWire(std::int16_t number) noexcept;
 
 /// An error code with its context. Cheap to pass. Converts to false if there is no error.
 /// Threading: value type.
-class [[nodiscard]] Error {
+class [[nodiscard]] KLAMM_EXPORT Error {
  public:
   Error() noexcept = default;
   Error(ErrorCode code) : code_(code) {}  // NOLINT(google-explicit-constructor): a code is an error
@@ -63,8 +65,8 @@ class [[nodiscard]] Error {
 using DoneCallback = std::function<void(const Error&)>;
 
 /// Prints a code's name and number: "LEADER_NOT_AVAILABLE (5)".
-std::ostream& operator<<(std::ostream& out, ErrorCode code);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, ErrorCode code);
 /// Prints an error's message, or "no error".
-std::ostream& operator<<(std::ostream& out, const Error& error);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const Error& error);
 
 }  // namespace klamm

@@ -8,15 +8,16 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/error.h>
 
 #include <exception>
 #include <stdexcept>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The base class of Klamm's exceptions. what() returns error().message(). Threading: value type.
-class KafkaException : public std::runtime_error {
+class KLAMM_EXPORT KafkaException : public std::runtime_error {
  public:
   explicit KafkaException(Error error) : std::runtime_error(error.message()), error_(std::move(error)) {}
   [[nodiscard]] const Error& error() const noexcept { return error_; }
@@ -26,7 +27,7 @@ class KafkaException : public std::runtime_error {
 };
 
 /// A failure that may go away on retry (org.apache.kafka.common.errors.RetriableException).
-class RetriableException : public KafkaException {
+class KLAMM_EXPORT RetriableException : public KafkaException {
  public:
   using KafkaException::KafkaException;
 };
@@ -44,7 +45,7 @@ struct ExceptionParent<true> {
 
 /// The exception for one error code. Use the aliases below.
 template <ErrorCode Code, bool Retriable>
-class CodedException : public detail::ExceptionParent<Retriable>::type {
+class KLAMM_EXPORT CodedException : public detail::ExceptionParent<Retriable>::type {
  public:
   explicit CodedException(Error error) : detail::ExceptionParent<Retriable>::type(std::move(error)) {}
 };
@@ -56,10 +57,10 @@ class CodedException : public detail::ExceptionParent<Retriable>::type {
 #undef KLAMM_ERROR
 
 /// Throws the exception for the error's code, which must not be None.
-[[noreturn]] void throwError(Error error);
+[[noreturn]] KLAMM_EXPORT void throwError(Error error);
 
 /// Returns the exception for an error, e.g. to store in a promise. Returns std::bad_alloc if out of memory.
-[[nodiscard]] std::exception_ptr exceptionOf(const Error& error) noexcept;
+[[nodiscard]] KLAMM_EXPORT std::exception_ptr exceptionOf(const Error& error) noexcept;
 
 /// Throws if `error` is set. This is where error values become exceptions.
 inline void throwIfError(Error error) {

@@ -16,7 +16,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The headers of a record to send. Values are text, bytes or null.
 ///

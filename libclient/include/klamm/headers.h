@@ -12,7 +12,7 @@
 #include <span>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A view of one header. `value == std::nullopt` is Kafka's null. The data must stay valid until send() returns:
 ///

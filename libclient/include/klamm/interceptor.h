@@ -9,6 +9,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/error.h>
 #include <klamm/headers.h>
 #include <klamm/record.h>
@@ -21,7 +22,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 template <class K, class V>
 struct ConsumerRecord;
@@ -42,7 +43,7 @@ class RecordStorage {
 ///
 /// Threading: called concurrently from the sending threads and the I/O thread. Must not block or call the producer.
 template <class K, class V>
-class ProducerInterceptor {
+class KLAMM_EXPORT ProducerInterceptor {
  public:
   using Record = ProducerRecord<K, V>;
 
@@ -67,7 +68,7 @@ class ProducerInterceptor {
 ///
 /// Threading: runs inside your calls to the consumer, and must not call it.
 template <class K, class V>
-class ConsumerInterceptor {
+class KLAMM_EXPORT ConsumerInterceptor {
  public:
   using Record = ConsumerRecord<K, V>;
   using Records = std::vector<Record>;

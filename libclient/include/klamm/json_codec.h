@@ -12,7 +12,7 @@
 #include <string>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A Codec for any type that nlohmann-json can convert:
 ///

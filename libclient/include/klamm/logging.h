@@ -6,7 +6,7 @@
 #include <functional>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 enum class LogLevel { Debug, Info, Warn, Error };
 

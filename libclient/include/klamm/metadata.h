@@ -9,7 +9,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A broker and its advertised address. Threading: value type.
 struct Node {

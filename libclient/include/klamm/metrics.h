@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// One metric, named as in Kafka's clients (org.apache.kafka.common.MetricName). Averages and maximums cover the
 /// client's whole lifetime and are NaN until the first sample. Threading: value type.

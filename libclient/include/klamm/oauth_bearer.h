@@ -8,7 +8,7 @@
 #include <map>
 #include <string>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Threading: value type.
 struct OAuthBearerToken {

@@ -20,7 +20,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A group member that calls a handler for many records at once, also within one partition.
 ///

@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Which records are handled one after another, in the order of their offsets.
 enum class Ordering : std::uint8_t {

@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 
 #include <atomic>
 #include <cstdint>
@@ -11,7 +12,7 @@
 #include <span>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The input to a Partitioner. The views are valid only during the call.
 struct PartitionContext {
@@ -28,7 +29,7 @@ struct PartitionContext {
 /// one partition for batch.size bytes and prefers partitions with short queues (KIP-794).
 ///
 /// Threading: called from every thread that sends, possibly concurrently. Must not block or call the producer.
-class Partitioner {
+class KLAMM_EXPORT Partitioner {
  public:
   virtual ~Partitioner() = default;
   /// Returns a partition from 0 to partitionCount - 1. Any other value fails the send with IllegalArgumentException.
@@ -38,7 +39,7 @@ class Partitioner {
 /// Cycles through the partitions, ignoring keys. Skips leaderless partitions unless none has a leader. You can also
 /// select it by setting partitioner.class to org.apache.kafka.clients.producer.RoundRobinPartitioner.
 /// Threading: thread-safe.
-class RoundRobinPartitioner final : public Partitioner {
+class KLAMM_EXPORT RoundRobinPartitioner final : public Partitioner {
  public:
   [[nodiscard]] std::int32_t partition(const PartitionContext& context) override;
 

@@ -27,7 +27,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Objects that Java configures by class name. A built-in type or one with a Codec needs no serializer.
 template <class K, class V>

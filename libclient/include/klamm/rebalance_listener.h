@@ -3,13 +3,14 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/record.h>
 
 #include <functional>
 #include <memory>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Pass a listener to subscribe(). Its methods may call the consumer to read positions, seek and commit.
 ///
@@ -26,7 +27,7 @@ namespace [[gnu::visibility("default")]] klamm {
 /// The consumer's destructor calls the listener too. Declare everything that the listener uses before the consumer, or
 /// call close() while it still exists.
 /// Threading: runs inside poll(), unsubscribe() and close() on the application's thread, never on the I/O thread.
-class RebalanceListener {
+class KLAMM_EXPORT RebalanceListener {
  public:
   virtual ~RebalanceListener() = default;
   virtual void onPartitionsRevoked(const TopicPartitions& partitions) = 0;

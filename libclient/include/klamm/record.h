@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
 #include <klamm/topic_name.h>
@@ -18,7 +19,7 @@
 #include <string_view>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Identifies a partition. Ordered by topic, then by partition. Threading: value type.
 struct TopicPartition {
@@ -80,13 +81,13 @@ struct RecordMetadata {
 
 /// These print "orders-3", "[orders-0, orders-1]", "42 (epoch 1)", "{orders-0=42}", "42 at 1700000000000 ms" and
 /// "orders-3@42".
-std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
-std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
-std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);
-std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets);
-std::ostream& operator<<(std::ostream& out, const std::map<TopicPartition, std::int64_t>& offsets);
-std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found);
-std::ostream& operator<<(std::ostream& out, const RecordMetadata& sent);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartition& partition);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const TopicPartitions& partitions);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetAndMetadata& offset);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetMap& offsets);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const std::map<TopicPartition, std::int64_t>& offsets);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const OffsetAndTimestamp& found);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const RecordMetadata& sent);
 
 }  // namespace klamm
 

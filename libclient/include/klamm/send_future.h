@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/detail/producer_backend.h>
 #include <klamm/record.h>
 
@@ -10,7 +11,7 @@
 #include <future>
 #include <memory>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 template <class K, class V>
 class Producer;
@@ -25,7 +26,7 @@ class Producer;
 /// block on a future in one of the producer's callbacks: the result could never arrive.
 ///
 /// Threading: one thread at a time, except that several may wait.
-class SendFuture {
+class KLAMM_EXPORT SendFuture {
  public:
   SendFuture() noexcept = default;
   SendFuture(SendFuture&&) noexcept = default;

@@ -5,6 +5,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 #include <klamm/header_list.h>
 #include <klamm/headers.h>
 
@@ -20,7 +21,7 @@
 #include <type_traits>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The part of a record that is being converted.
 enum class SerializationRole : std::uint8_t { Key, Value };
@@ -62,7 +63,7 @@ struct Codec {};
 /// `out` is empty on entry. Throw to report a failure; send() propagates the exception. It is never called for null.
 /// It may send other records. Threading: called from every thread that sends, possibly concurrently.
 template <class T>
-class Serializer {
+class KLAMM_EXPORT Serializer {
  public:
   virtual ~Serializer() = default;
   virtual void serialize(const SerializationContext& context, const T& value, Bytes& out) = 0;
@@ -74,7 +75,7 @@ class Serializer {
 /// Threading: runs inside poll(), and must not call poll() or unsubscribe(). A ParallelConsumer calls it from several
 /// threads at once.
 template <class T>
-class Deserializer {
+class KLAMM_EXPORT Deserializer {
  public:
   virtual ~Deserializer() = default;
   [[nodiscard]] virtual T deserialize(const DeserializationContext& context, BytesView bytes) = 0;

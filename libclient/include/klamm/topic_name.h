@@ -11,7 +11,7 @@
 #include <type_traits>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// A topic's name, usable as a std::string_view. It borrows the text if you initialize it from a literal or a view. It
 /// copies a std::string, and a copy of it always owns its text. Names of up to 128 bytes need no allocation.

@@ -18,7 +18,7 @@
 #include <type_traits>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// The optional settings of consumeTransformProduce(). Its callbacks run on the calling thread. Threading: value type.
 struct TransformOptions {

@@ -13,6 +13,15 @@
 
 namespace klamm {
 
+/// Allocates `size` bytes without initializing them.
+[[nodiscard]] inline std::shared_ptr<std::byte[]> allocateShared(std::size_t size) {
+#if __cpp_lib_shared_ptr_arrays >= 201707L && defined(__cpp_lib_smart_ptr_for_overwrite)
+  return std::make_shared_for_overwrite<std::byte[]>(size);
+#else  // GCC 11 needs a second allocation for the reference count
+  return std::shared_ptr<std::byte[]>(new std::byte[size]);
+#endif
+}
+
 /// An immutable byte range that shares ownership of its memory. Copying or slicing only updates a reference count.
 ///
 ///     owner:  [ frame header | topic | record batch ........ | ... ]
@@ -25,7 +34,7 @@ class Buffer {
   Buffer(std::shared_ptr<const void> owner, BytesView bytes) noexcept : owner_(std::move(owner)), bytes_(bytes) {}
 
   [[nodiscard]] static Buffer copyOf(BytesView bytes) {
-    auto memory = std::make_shared_for_overwrite<std::byte[]>(bytes.size());
+    auto memory = allocateShared(bytes.size());
     if (!bytes.empty()) std::memcpy(memory.get(), bytes.data(), bytes.size());
     const BytesView view{memory.get(), bytes.size()};
     return {std::move(memory), view};

@@ -107,13 +107,13 @@ namespace detail {
 Output::Output(std::size_t hint, std::size_t plausible, std::size_t limit) : limit_(limit) {
   capacity_ =
       std::min({std::max<std::size_t>(hint, 1), std::max(plausible, kPieceSize), std::max<std::size_t>(limit, 1)});
-  memory_ = std::make_shared_for_overwrite<std::byte[]>(capacity_);
+  memory_ = allocateShared(capacity_);
 }
 
 bool Output::grow() {
   if (capacity_ >= limit_) return false;
   const std::size_t larger = std::min(std::max(capacity_ * 2, kPieceSize), limit_);
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(larger);
+  auto memory = allocateShared(larger);
   std::memcpy(memory.get(), memory_.get(), size_);
   memory_ = std::move(memory);
   capacity_ = larger;

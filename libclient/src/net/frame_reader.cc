@@ -78,7 +78,7 @@ Result<std::optional<Buffer>> FrameReader::next() {
 void FrameReader::startChunk(std::size_t capacity) {
   const std::size_t kept = end_ - begin_;
   while (capacity < kept * 2) capacity *= 2;
-  auto fresh = std::make_shared_for_overwrite<std::byte[]>(capacity);
+  auto fresh = allocateShared(capacity);
   if (kept != 0) std::memcpy(fresh.get(), chunk_.get() + begin_, kept);
   chunk_ = std::move(fresh);
   capacity_ = capacity;

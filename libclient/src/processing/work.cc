@@ -6,10 +6,12 @@
 #include <optional>
 #include <utility>
 
+#include "base/buffer.h"
+
 namespace klamm::processing {
 
 StoredRecord::StoredRecord(std::string_view topic, const detail::RecordRun& run, BytesView encoded) : run_(run) {
-  auto bytes = std::make_shared_for_overwrite<std::byte[]>(topic.size() + encoded.size());
+  auto bytes = allocateShared(topic.size() + encoded.size());
   std::memcpy(bytes.get(), topic.data(), topic.size());
   std::memcpy(bytes.get() + topic.size(), encoded.data(), encoded.size());
   run_.first = bytes.get() + topic.size();

@@ -50,11 +50,10 @@ class FutureLink {
 namespace klamm::detail {
 
 /// One record's result. The future and the record's callback own it, and the last of them logs an unread failure.
-/// The public headers declare this class, which would otherwise export its methods.
 /// Threading: the sending thread calls the setters before it returns the future. Any thread may call the rest.
 class SendState {
  public:
-  [[gnu::visibility("hidden")]] ~SendState();
+  ~SendState();
 
   void setProducer(std::shared_ptr<producer::FutureLink> link) noexcept { link_ = std::move(link); }
   void setBatch(producer::OpenBatches& queue, std::uint64_t order) noexcept {
@@ -62,15 +61,14 @@ class SendState {
     order_ = order;
   }
 
-  [[gnu::visibility("hidden")]] void complete(const RecordMetadata& sent, const Error& error) noexcept
-      KLAMM_EXCLUDES(mutex_);
+  void complete(const RecordMetadata& sent, const Error& error) noexcept KLAMM_EXCLUDES(mutex_);
   /// Fails the future of a callback that never ran. Logs nothing, because send() has thrown or a mock has dropped it.
-  [[gnu::visibility("hidden")]] void abandon() noexcept;
+  void abandon() noexcept;
   [[nodiscard]] bool isReady() const noexcept { return isReady_.load(std::memory_order_acquire); }
   /// Returns false on timeout.
-  [[gnu::visibility("hidden")]] bool waitUntil(TimePoint deadline) KLAMM_EXCLUDES(mutex_);
+  bool waitUntil(TimePoint deadline) KLAMM_EXCLUDES(mutex_);
   /// Returns the metadata or throws the error. Requires isReady().
-  [[nodiscard, gnu::visibility("hidden")]] RecordMetadata read();
+  [[nodiscard]] RecordMetadata read();
 
  private:
   std::shared_ptr<producer::FutureLink> link_;  ///< null with a mock

@@ -51,7 +51,7 @@ class Writing {
  public:
   static constexpr bool kMeasures = false;
   Writing(std::size_t contiguous, std::vector<std::uint32_t> sizes) : sizes_(std::move(sizes)) {
-    auto memory = std::make_shared_for_overwrite<std::byte[]>(contiguous);
+    auto memory = allocateShared(contiguous);
     at_ = memory.get();
     const BytesView view{memory.get(), contiguous};
     memory_ = Buffer(std::move(memory), view);

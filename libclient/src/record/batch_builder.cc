@@ -37,7 +37,7 @@ void storeWithCrc(BatchHeader header, std::byte* to, const Parts& batch) noexcep
 }  // namespace
 
 BatchMemory BatchMemory::allocate(std::size_t capacity) {
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(capacity);
+  auto memory = allocateShared(capacity);
   std::byte* const first = memory.get();
   return {std::shared_ptr<std::byte>(std::move(memory), first), capacity};
 }

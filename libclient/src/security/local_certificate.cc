@@ -26,13 +26,14 @@ bool fillAndSign(X509* certificate, EVP_PKEY* key) {
   const std::string random = randomBytes(sizeof(std::uint64_t));
   const auto serial = loadBigEndian<std::uint64_t>(asBytes(random).data());
   const auto* commonName = reinterpret_cast<const unsigned char*>("localhost");
-  X509_NAME* name = X509_get_subject_name(certificate);
-  return X509_set_version(certificate, X509_VERSION_3) == 1 &&
+  const std::unique_ptr<X509_NAME, net::OpenSslFree<&X509_NAME_free>> name(X509_NAME_new());
+  return name && X509_set_version(certificate, X509_VERSION_3) == 1 &&
          ASN1_INTEGER_set_uint64(X509_get_serialNumber(certificate), serial) == 1 &&
          X509_time_adj_ex(X509_getm_notBefore(certificate), -1, 0, nullptr) != nullptr &&
          X509_time_adj_ex(X509_getm_notAfter(certificate), kValidDays, 0, nullptr) != nullptr &&
-         X509_NAME_add_entry_by_txt(name, "CN", MBSTRING_UTF8, commonName, -1, -1, 0) == 1 &&
-         X509_set_issuer_name(certificate, name) == 1 && X509_set_pubkey(certificate, key) == 1 &&
+         X509_NAME_add_entry_by_txt(name.get(), "CN", MBSTRING_UTF8, commonName, -1, -1, 0) == 1 &&
+         X509_set_subject_name(certificate, name.get()) == 1 && X509_set_issuer_name(certificate, name.get()) == 1 &&
+         X509_set_pubkey(certificate, key) == 1 &&
          addExtension(certificate, NID_subject_alt_name, "DNS:localhost,IP:127.0.0.1,IP:::1") &&
          addExtension(certificate, NID_basic_constraints, "critical,CA:FALSE") &&
          X509_sign(certificate, key, EVP_sha256()) > 0;

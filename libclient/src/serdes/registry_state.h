@@ -22,7 +22,7 @@ T orThrow(Result<T> result, const RegistryCall* call = nullptr) {
 }  // namespace klamm::serdes
 
 /// Threading: immutable.
-struct [[gnu::visibility("hidden")]] klamm::detail::RegistryState {
+struct klamm::detail::RegistryState {
   /// SchemaRegistry::connect() with seams.
   static SchemaRegistry connect(const Config& config, serdes::RegistrySeams seams);
   static const RegistryState& of(const SchemaRegistry& registry);

@@ -4,6 +4,8 @@
 #include <utility>
 #include <variant>
 
+#include "base/buffer.h"
+
 namespace klamm::sim {
 namespace {
 
@@ -16,7 +18,7 @@ constexpr Millis kStep{1000 / kStepsPerSecond};
 
 /// Joins all bytes after the length prefix.
 Buffer joined(const Parts& parts) {
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(parts.size());
+  auto memory = allocateShared(parts.size());
   std::size_t at = 0;
   for (const Part& part : parts.list()) {
     const BytesView view = std::get<Buffer>(part).view();

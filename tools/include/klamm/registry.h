@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 
 #include <chrono>
 #include <cstdint>
@@ -11,7 +12,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Threading: value type.
 struct EmbeddedRegistryOptions {
@@ -37,7 +38,7 @@ struct EmbeddedRegistryOptions {
 /// not outlive a temporary cluster.
 ///
 /// Threading: thread-safe. Requests run on background threads.
-class EmbeddedRegistry {
+class KLAMM_EXPORT EmbeddedRegistry {
  public:
   /// Creates or reads the topic, and starts to listen. `config` has bootstrap.servers, and any TLS and SASL settings.
   /// Blocks for up to `options.timeout`.

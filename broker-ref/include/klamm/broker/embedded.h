@@ -5,6 +5,7 @@
 
 #include <klamm/broker/faults.h>
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/logging.h>
 
 #include <cstdint>
@@ -16,8 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace broker {
+namespace klamm::broker {
 
 /// Options for Embedded::start(). All fields have defaults.
 struct EmbeddedOptions {
@@ -102,7 +102,7 @@ struct ReadOptions {
 /// expires.
 ///
 /// Threading: thread-safe. No call may be in progress when the object is moved or destroyed.
-class Embedded final : public Faults {
+class KLAMM_EXPORT Embedded final : public Faults {
  public:
   /// Starts the nodes and waits until they serve clients. Throws InvalidConfigurationException for a bad setting and
   /// KafkaException for other failures.
@@ -164,5 +164,4 @@ class Embedded final : public Faults {
   std::unique_ptr<State> state_;
 };
 
-}  // namespace broker
-}  // namespace klamm
+}  // namespace klamm::broker

@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/error.h>
 
 #include <chrono>
@@ -10,8 +11,7 @@
 #include <string>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace broker {
+namespace klamm::broker {
 
 /// Pass this instead of a node id to select all clients: `cluster.cut(kClients, 2)`.
 inline constexpr int kClients = -1;
@@ -52,7 +52,7 @@ struct ConnectionFilter {
 /// KafkaException if the state of the cluster does not allow it.
 ///
 /// Threading: any thread.
-class Faults {
+class KLAMM_EXPORT Faults {
  public:
   /// Default limit for the calls that wait.
   static constexpr std::chrono::seconds kTimeout{30};
@@ -140,7 +140,7 @@ class Faults {
 };
 
 /// Injects faults into a cluster in another process, such as `klamm cluster start --fault-port 9000`.
-class RemoteFaults final : public Faults {
+class KLAMM_EXPORT RemoteFaults final : public Faults {
  public:
   /// Takes the URL of the cluster's fault endpoint, such as `http://127.0.0.1:9000`. Does not connect yet.
   explicit RemoteFaults(std::string url);
@@ -151,5 +151,4 @@ class RemoteFaults final : public Faults {
   std::string url_;
 };
 
-}  // namespace broker
-}  // namespace klamm
+}  // namespace klamm::broker

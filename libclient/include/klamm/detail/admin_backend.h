@@ -3,6 +3,7 @@
 
 #include <klamm/admin_types.h>
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/error.h>
 
 #include <functional>
@@ -13,8 +14,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 struct Nothing {};
 
@@ -35,7 +35,7 @@ using OutcomesCallback = std::function<void(Outcomes<Key, T>)>;
 /// See Admin for the methods. Each callback runs exactly once, normally on the I/O thread. It runs inside the call if
 /// the backend is closed or the request is empty. A method that a mock does not override fails with IllegalState.
 /// Threading: thread-safe.
-class AdminBackend {
+class KLAMM_EXPORT AdminBackend {
  public:
   virtual ~AdminBackend() = default;
 
@@ -142,7 +142,6 @@ class AdminBackend {
 };
 
 /// Creates the backend. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<AdminBackend> makeAdminBackend(const Config& config, Error& error);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<AdminBackend> makeAdminBackend(const Config& config, Error& error);
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -21,7 +21,7 @@
 #include <variant>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 namespace detail {
 
 /// The layout and operations of one C++ type. Threading: immutable once described.

@@ -4,6 +4,7 @@
 #include <klamm/assignor.h>
 #include <klamm/bytes.h>
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/detail/fetched_records.h>
 #include <klamm/detail/not_implemented.h>
 #include <klamm/error.h>
@@ -22,7 +23,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 /// Receives the result of a commit. Runs inside poll(), commitSync() or close() on the application's thread.
 using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
@@ -52,7 +53,7 @@ struct CloseOptions {
 namespace detail {
 
 /// Notified when a consumer commits successfully or closes. Threading: called on the application's thread.
-class ConsumerObserver {
+class KLAMM_EXPORT ConsumerObserver {
  public:
   virtual ~ConsumerObserver() = default;
   virtual void onCommit(const OffsetMap& offsets) noexcept = 0;
@@ -77,7 +78,7 @@ struct PollOptions {
 /// Outputs are set only on success (ErrorCode::None).
 /// A method that a mock does not override fails with IllegalState, except close().
 /// Threading: one thread at a time, except for wakeup(). A second thread gets ConcurrentModification.
-class ConsumerBackend {
+class KLAMM_EXPORT ConsumerBackend {
  public:
   using Timeout = std::optional<Millis>;
 
@@ -205,7 +206,7 @@ class ConsumerBackend {
 #pragma GCC diagnostic pop
 
 /// Creates the backend. Returns null and sets `error` if the configuration is invalid.
-[[nodiscard]] std::unique_ptr<ConsumerBackend> makeConsumerBackend(
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<ConsumerBackend> makeConsumerBackend(
     const Config& config, Error& error, std::vector<std::shared_ptr<PartitionAssignor>> assignors = {});
 
 }  // namespace detail

@@ -13,8 +13,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Runs a consumer's interceptors. Threading: the thread that uses the consumer.
 template <class K, class V>
@@ -104,5 +103,4 @@ void ConsumerInterceptors<K, V>::replace(FetchedRecords& fetched, Records& recor
   records = std::move(grouped);
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

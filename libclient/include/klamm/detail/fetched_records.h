@@ -2,6 +2,7 @@
 // The raw result of poll(): runs of validated, encoded records and the memory that holds them.
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 #include <klamm/record.h>
 
 #include <atomic>
@@ -10,8 +11,7 @@
 #include <memory>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Consecutive records from one batch. They are already validated, so decoding needs no checks:
 ///
@@ -52,7 +52,7 @@ struct FetchedRecords {
 };
 
 /// Deserializes records inside poll(), before the position moves past them. Threading: the polling thread.
-class RecordDecoder {
+class KLAMM_EXPORT RecordDecoder {
  public:
   /// Decodes a run and returns the number of records before the first that fails. `index` is the place of the run's
   /// first record in the poll's result. Records that were decoded for that place or a later one are discarded.
@@ -130,5 +130,4 @@ struct RawRecord {
   return record;
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -9,8 +9,7 @@
 #include <type_traits>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 template <class Signature, std::size_t Capacity = 64>
 class InlineFunction;
@@ -102,5 +101,4 @@ class InlineFunction<R(Args...), Capacity> {
   const Table* table_ = nullptr;
 };
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

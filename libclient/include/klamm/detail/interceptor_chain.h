@@ -2,6 +2,7 @@
 // Calls a list of interceptors and catches their exceptions.
 
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 
 #include <memory>
@@ -9,14 +10,13 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Writes the current exception to the client's log. Call it only inside a catch block.
-void logInterceptorException(const Config& config, std::string_view method) noexcept;
+KLAMM_EXPORT void logInterceptorException(const Config& config, std::string_view method) noexcept;
 
 /// Converts the current exception to an error. Call it only inside a catch block.
-[[nodiscard]] Error currentExceptionAsError() noexcept;
+[[nodiscard]] KLAMM_EXPORT Error currentExceptionAsError() noexcept;
 
 /// A client's interceptors, in order. Threading: immutable.
 template <class Interceptor>
@@ -70,5 +70,4 @@ void InterceptorChain<Interceptor>::close() const noexcept {
   forEach("close", [](Interceptor& interceptor) { interceptor.close(); });
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -5,13 +5,11 @@
 
 #include <string>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Inlined, it would make GCC 12 warn falsely about array bounds.
 [[nodiscard, gnu::noinline, gnu::cold]] inline Error notImplemented(const char* method) {
   return {ErrorCode::IllegalState, std::string("the backend does not implement ").append(method).append("()")};
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

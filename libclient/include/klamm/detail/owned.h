@@ -6,8 +6,7 @@
 #include <memory>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Owns a client's implementation. Unlike std::unique_ptr, it throws IllegalStateException if it is used after a move,
 /// and it keeps pointing to the object during its destruction, because the last callbacks may call the client.
@@ -53,5 +52,4 @@ void Owned<T>::throwMovedFrom() {
   throwError({ErrorCode::IllegalState, "this client has been moved from"});
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -4,6 +4,7 @@
 #include <klamm/attempt.h>
 #include <klamm/config.h>
 #include <klamm/consumer_record.h>
+#include <klamm/detail/export.h>
 #include <klamm/metrics.h>
 #include <klamm/parallel_options.h>
 
@@ -14,11 +15,10 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// See ParallelConsumer for the methods. Threading: thread-safe.
-class ParallelBackend {
+class KLAMM_EXPORT ParallelBackend {
  public:
   using Options = ParallelOptions<BytesView, BytesView>;
   using Record = ConsumerRecord<BytesView, BytesView>;
@@ -32,8 +32,8 @@ class ParallelBackend {
 };
 
 /// Creates the backend. Returns null and sets `error` if the configuration or the options are invalid.
-[[nodiscard]] std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config,
-                                                                   ParallelBackend::Options options, Error& error);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config,
+                                                                                ParallelBackend::Options options,
+                                                                                Error& error);
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

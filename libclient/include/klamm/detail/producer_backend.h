@@ -3,6 +3,7 @@
 
 #include <klamm/bytes.h>
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/detail/inline_function.h>
 #include <klamm/detail/not_implemented.h>
 #include <klamm/error.h>
@@ -23,7 +24,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 struct ConsumerGroupMetadata;  // see consumer.h
 
@@ -75,7 +76,7 @@ struct BytesRecord {
 
 /// See Producer for the methods. A method that a mock does not override fails with IllegalState, except close().
 /// Threading: thread-safe.
-class ProducerBackend {
+class KLAMM_EXPORT ProducerBackend {
  public:
   virtual ~ProducerBackend() = default;
   /// Queues a record. If the call is invalid (closed producer, negative partition), returns an error and never calls
@@ -160,8 +161,8 @@ struct SendAccess {
 };
 
 /// Validates the configuration and starts the I/O thread. Sets `backend` on success.
-[[nodiscard]] Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
-                                        std::unique_ptr<ProducerBackend>& backend);
+[[nodiscard]] KLAMM_EXPORT Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
+                                                     std::unique_ptr<ProducerBackend>& backend);
 
 }  // namespace detail
 }  // namespace klamm

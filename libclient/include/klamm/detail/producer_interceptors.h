@@ -1,6 +1,7 @@
 #pragma once
 // Passes records through a producer's interceptors.
 
+#include <klamm/detail/export.h>
 #include <klamm/detail/interceptor_chain.h>
 #include <klamm/detail/producer_backend.h>
 #include <klamm/interceptor.h>
@@ -13,12 +14,11 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Logs the failure of a record that has no callback, unless `logged` is set. Then sets `logged`.
-void logUnobservedFailure(const Config& config, std::string_view topic, const Error& error,
-                          std::atomic<bool>& logged) noexcept;
+KLAMM_EXPORT void logUnobservedFailure(const Config& config, std::string_view topic, const Error& error,
+                                       std::atomic<bool>& logged) noexcept;
 
 /// Runs a producer's interceptors. Threading: thread-safe.
 template <class K, class V>
@@ -113,5 +113,4 @@ void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sen
   chain.reset();
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -17,8 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Types whose decoding cannot fail, and may therefore wait until the application looks at the record.
 template <class T>
@@ -261,5 +260,4 @@ inline void LazyIterator<K, V>::enterRun() noexcept {
   leftInRun_ = runs_[run_].count;
 }
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -3,6 +3,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/serdes/schema_registry.h>
 
 #include <cstdint>
@@ -12,11 +13,10 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Threading: thread-safe.
-class UntypedSerializer {
+class KLAMM_EXPORT UntypedSerializer {
  public:
   virtual ~UntypedSerializer() = default;
   virtual void prepare(std::string_view topic, SerializationRole role) = 0;
@@ -24,7 +24,7 @@ class UntypedSerializer {
 };
 
 /// Threading: thread-safe.
-class UntypedDeserializer {
+class KLAMM_EXPORT UntypedDeserializer {
  public:
   virtual ~UntypedDeserializer() = default;
   /// Returns the payload. For Avro, also decodes it into `value`.
@@ -68,15 +68,17 @@ struct ProtobufFile {
 using FindProtobufMessage = std::vector<std::int32_t> (*)(const std::string& descriptor, const std::string& fullName);
 
 /// Writes everything but the payload. Each file follows its imports, and the last one has the message.
-[[nodiscard]] std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry, const Config& overrides,
-                                                                const std::vector<ProtobufFile>& files,
-                                                                const std::string& message,
-                                                                FindProtobufMessage findMessage);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry,
+                                                                             const Config& overrides,
+                                                                             const std::vector<ProtobufFile>& files,
+                                                                             const std::string& message,
+                                                                             FindProtobufMessage findMessage);
 /// Takes each value as a std::string.
-[[nodiscard]] std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& registry,
-                                                                    const Schema& schema, const Config& overrides);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& registry,
+                                                                                 const Schema& schema,
+                                                                                 const Config& overrides);
 /// Checks that each record's schema exists and has this type.
-[[nodiscard]] std::unique_ptr<UntypedDeserializer> payloadFinder(const SchemaRegistry& registry, SchemaType type);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> payloadFinder(const SchemaRegistry& registry,
+                                                                              SchemaType type);
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -7,8 +7,7 @@
 #include <cstddef>
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Two empty buffers for one send(). They are borrowed from the thread, so that most sends allocate nothing. A send
 /// from inside a serializer or a callback finds none to borrow, and gets its own. Threading: one thread.
@@ -29,5 +28,4 @@ class ScratchBytes {
   ThreadSpare<std::pair<Bytes, Bytes>> buffers_;
 };
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -3,8 +3,7 @@
 
 #include <utility>
 
-namespace [[gnu::visibility("default")]] klamm {
-namespace detail {
+namespace klamm::detail {
 
 /// Borrows the thread's spare T for a scope. Use it instead of a thread_local with a destructor: that would be
 /// destroyed before a global client, whose destructor still does work. If the spare is in use or gone, holds a new T.
@@ -35,5 +34,4 @@ class ThreadSpare {
   T value_ = {};
 };
 
-}  // namespace detail
-}  // namespace klamm
+}  // namespace klamm::detail

@@ -16,6 +16,7 @@
 
 #include <klamm/detail/cxx20.h>
 
+#include <klamm/detail/export.h>
 #include <klamm/detail/schema_serdes.h>
 #include <klamm/serdes/avro_codec.h>
 #include <klamm/serdes/schema_registry.h>
@@ -25,16 +26,18 @@
 #include <string>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 
-[[nodiscard]] std::unique_ptr<UntypedSerializer> untypedAvroSerializer(const SchemaRegistry& registry,
-                                                                       AvroShape::Describe type, const Schema& schema,
-                                                                       const Config& overrides);
-[[nodiscard]] std::unique_ptr<UntypedDeserializer> untypedAvroDeserializer(const SchemaRegistry& registry,
-                                                                           AvroShape::Describe type,
-                                                                           const Schema* schema, AvroLimits limits);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> untypedAvroSerializer(const SchemaRegistry& registry,
+                                                                                    AvroShape::Describe type,
+                                                                                    const Schema& schema,
+                                                                                    const Config& overrides);
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> untypedAvroDeserializer(const SchemaRegistry& registry,
+                                                                                        AvroShape::Describe type,
+                                                                                        const Schema* schema,
+                                                                                        AvroLimits limits);
 
 /// Threading: stateless.
 struct AvroFormat {

@@ -36,6 +36,7 @@
 
 #include <klamm/bytes.h>
 #include <klamm/detail/avro_shape.h>
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/serdes/avro_value.h>
 
@@ -73,7 +74,7 @@
   }                                                                                                     \
   static_assert(::std::is_enum_v<Type>)
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 struct AvroSchemaState;
@@ -88,7 +89,7 @@ enum class AvroValidation : std::uint8_t {
 };
 
 /// A parsed schema. Copies are cheap. Threading: immutable, so thread-safe.
-class AvroSchema {
+class KLAMM_EXPORT AvroSchema {
  public:
   /// Parses a schema. It may use the named types of the schemas in `imports`, and each import may use earlier ones.
   /// Throws IllegalArgumentException with the cause and its place.
@@ -113,9 +114,9 @@ class AvroSchema {
 
 /// Returns the bytes of a decimal: with a scale of 2, 1234 stands for 12.34. Pass `size` for a fixed type. Throws
 /// IllegalArgumentException if the number needs more bytes than that.
-[[nodiscard]] Bytes toAvroDecimal(std::int64_t unscaled, std::size_t size = 0);
+[[nodiscard]] KLAMM_EXPORT Bytes toAvroDecimal(std::int64_t unscaled, std::size_t size = 0);
 /// Returns a decimal's unscaled value. Throws IllegalArgumentException if it is empty or exceeds 64 bits.
-[[nodiscard]] std::int64_t fromAvroDecimal(BytesView bytes);
+[[nodiscard]] KLAMM_EXPORT std::int64_t fromAvroDecimal(BytesView bytes);
 
 /// Bounds the memory and time for reading one value, because a few bytes can claim a billion items. The value may take
 /// `baseBytes` plus `expansion` times its encoded size. Threading: value type.
@@ -127,7 +128,7 @@ struct AvroLimits {
 namespace detail {
 
 /// AvroWriter without its type. Threading: immutable, so thread-safe.
-class UntypedAvroWriter {
+class KLAMM_EXPORT UntypedAvroWriter {
  public:
   UntypedAvroWriter(AvroShape::Describe type, const AvroSchema& schema);
   void write(const void* value, Bytes& out) const;
@@ -137,7 +138,7 @@ class UntypedAvroWriter {
 };
 
 /// AvroReader without its type. Threading: immutable, so thread-safe.
-class UntypedAvroReader {
+class KLAMM_EXPORT UntypedAvroReader {
  public:
   UntypedAvroReader(AvroShape::Describe type, const AvroSchema& schema, AvroLimits limits = {});
   [[nodiscard]] UntypedAvroReader forWriter(const AvroSchema& writer) const;

@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/bytes.h>
+#include <klamm/detail/export.h>
 
 #include <concepts>
 #include <cstddef>
@@ -16,7 +17,7 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wshadow"  // GCC takes AvroType::Bytes for a second klamm::Bytes
@@ -61,7 +62,7 @@ struct AvroAccess;
 ///
 /// Accessors throw IllegalArgumentException for the wrong type, an unknown key or an index past the end. Lookups by key
 /// take linear time. Nothing blocks. Threading: value type.
-class AvroValue {
+class KLAMM_EXPORT AvroValue {
  public:
   using Entries = std::vector<std::pair<std::string, AvroValue>>;
 
@@ -152,6 +153,6 @@ class AvroValue {
 };
 
 /// Prints toString().
-std::ostream& operator<<(std::ostream& out, const AvroValue& value);
+KLAMM_EXPORT std::ostream& operator<<(std::ostream& out, const AvroValue& value);
 
 }  // namespace klamm

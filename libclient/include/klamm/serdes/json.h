@@ -13,7 +13,7 @@
 #include <string>
 #include <string_view>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 enum class SchemaType : std::uint8_t { Avro, Protobuf, Json };
 

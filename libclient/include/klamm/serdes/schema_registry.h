@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/config.h>
+#include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/serdes/schema.h>
 #include <klamm/serializer.h>
@@ -15,14 +16,14 @@
 #include <utility>
 #include <vector>
 
-namespace [[gnu::visibility("default")]] klamm {
+namespace klamm {
 
 namespace detail {
 struct RegistryState;
 }  // namespace detail
 
 /// The registry understood a request and refused it, like Java's RestClientException. Threading: value type.
-class SchemaRegistryException : public SerializationException {
+class KLAMM_EXPORT SchemaRegistryException : public SerializationException {
  public:
   SchemaRegistryException(Error error, int status, int errorCode)
       : SerializationException(std::move(error)), status_(status), errorCode_(errorCode) {}
@@ -54,7 +55,7 @@ class SchemaRegistryException : public SerializationException {
 /// - RegistryAccessException if TLS or the credentials fail, or if the URL is not a registry's.
 ///
 /// Threading: thread-safe.
-class SchemaRegistry {
+class KLAMM_EXPORT SchemaRegistry {
  public:
   /// Checks the settings and sends nothing. `config` may also hold the keys of a producer or consumer, and the defaults
   /// for serializers. Throws ConfigException.
@@ -112,7 +113,7 @@ class SchemaRegistry {
 /// serializer registers or finds the schema, and throws as SchemaRegistry's methods do. A refused schema, or a value
 /// that does not match it, causes SerializationException. Threading: thread-safe.
 template <class T>
-class SchemaSerializer : public Serializer<T> {
+class KLAMM_EXPORT SchemaSerializer : public Serializer<T> {
  public:
   /// Asks the registry now, so that send() need not. Call it before you send from a callback or an event loop. If
   /// latest.cache.ttl.sec is set, send() asks again after that time.

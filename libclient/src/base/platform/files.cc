@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -42,8 +43,8 @@ int openAnonymousFile([[maybe_unused]] const char* label) noexcept {
 }
 
 void closeFrom(int first) noexcept {
-#ifdef __linux__
-  if (usesLinuxCalls()) return ::closefrom(first);
+#ifdef SYS_close_range  // Linux 5.9; musl and glibc before 2.34 have no function for it
+  if (usesLinuxCalls() && ::syscall(SYS_close_range, first, ~0U, 0) == 0) return;
 #endif
   // The limit can be a billion. The system assigns the lowest free number, so a tool stays far below this one.
   constexpr int kMaxDescriptors = 65536;

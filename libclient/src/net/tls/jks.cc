@@ -46,7 +46,8 @@ constexpr std::uint32_t kTrustedEntry = 2;
   if (!info) return damagedStore("JKS");
   const ASN1_OCTET_STRING* octets = nullptr;
   X509_SIG_get0(info.get(), nullptr, &octets);
-  const std::string_view sealed(reinterpret_cast<const char*>(octets->data), static_cast<std::size_t>(octets->length));
+  const std::string_view sealed(reinterpret_cast<const char*>(ASN1_STRING_get0_data(octets)),
+                                static_cast<std::size_t>(ASN1_STRING_length(octets)));
   if (sealed.size() <= 2 * kSha1Size) return damagedStore("JKS");
 
   const std::string password = utf16Of(access.passwordOfKey());

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "base/buffer.h"
+
 namespace klamm::sim {
 namespace {
 
@@ -49,7 +51,7 @@ PartitionLog::Appended PartitionLog::append(BytesView batch, std::int32_t leader
     if (settled->error == ErrorCode::OutOfOrderSequenceNumber) outOfOrder_.insert(header->crc);
     return *settled;
   }
-  auto memory = std::make_shared_for_overwrite<std::byte[]>(batch.size());
+  auto memory = allocateShared(batch.size());
   std::copy(batch.begin(), batch.end(), memory.get());
   record::stampOffsets(memory.get(), end_, leaderEpoch);
   const BytesView bytes(memory.get(), batch.size());
