@@ -16,6 +16,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 #include <future>
 #include <memory>
 #include <stdexcept>
@@ -35,13 +36,18 @@ constexpr const char* kUsage = R"(usage: klamm-demo [--ui] [FILE]
 
 Sends each line of FILE as a record through three replicated nodes, kills the
 leader halfway, and checks that every record arrived once and in order.
-Without FILE, sends Debian's package database, repeated to 100 MB.
+Without FILE, sends copies of ARCHITECTURE.md from the current folder.
 With --ui, the cluster then keeps running under a light load, with a web console.
 
 example: ./dev demo /etc/services
 )";
 constexpr const char* kTopic = "demo";
-constexpr std::size_t kDefaultBytes = 100'000'000;
+#ifdef __OPTIMIZE__
+constexpr bool kIsOptimized = true;
+#else
+constexpr bool kIsOptimized = false;  // its rates would say nothing about Klamm
+#endif
+constexpr std::size_t kDefaultBytes = kIsOptimized ? 100'000'000 : 5'000'000;
 constexpr std::size_t kMaxBytes = 1'000'000'000;  // the text stays in memory for the comparison
 constexpr std::size_t kMaxRecordBytes = 65'536;   // a binary file may have no line breaks
 
@@ -74,7 +80,7 @@ std::atomic<int> caughtSignal = 0;
 /// Shows the progress on a terminal. Throws after Ctrl-C, so that the cluster's destructor removes its data.
 void progress(const char* verb, std::int64_t done, std::int64_t total) {
   if (caughtSignal != 0) throw std::runtime_error("interrupted");
-  if (isTerminal && done % 50'000 == 0) report(Cyan, verb, std::to_string(100 * done / total) + " %", '\r');
+  if (isTerminal && done % 10'000 == 0) report(Cyan, verb, std::to_string(100 * done / total) + " %", '\r');
 }
 
 // The input.
@@ -203,7 +209,7 @@ int produce(Faults& cluster, const std::string& servers, const Input& input) {
   sender.sendUpTo(half);
   const Clock::duration time = Clock::now() - start;
   const std::string rate = half >= 100'000 ? " (" + number(half * 1s / time) + " records/s)" : "";
-  report(Green, "Sent", "the first half with acks=all in " + milliseconds(time) + rate);
+  report(Green, "Sent", "the first half with acks=all" + (kIsOptimized ? " in " + milliseconds(time) + rate : ""));
 
   cluster.holdResponses("Produce");
   auto killed = std::async(std::launch::async, [&cluster] { return killLeader(cluster); });
@@ -253,6 +259,7 @@ void demo(const Input& input) {
   report(Cyan, "Console", "./dev demo --ui");
   report(Cyan, "Broker", "./dev build klamm-broker && build/release/bin/klamm-broker");
   report(Cyan, "Tests", "./dev test");
+  if (!kIsOptimized) report(Cyan, "Speed", "./dev demo --preset release  (this build is not optimized)");
 }
 
 std::string clusterVariable(const char* name) {
@@ -261,8 +268,8 @@ std::string clusterVariable(const char* name) {
   throw std::runtime_error("--ui must run under 'klamm cluster run --ui-port 0 --fault-port 0': use ./dev demo --ui");
 }
 
-/// Runs on the nodes of `klamm cluster run`, which also serves the console.
-void demoWithConsole(const Input& input) {
+/// Runs on the nodes of `klamm cluster run`, which also serves the console. `tool` is the path of that program.
+void demoWithConsole(const Input& input, const std::string& tool) {
   const std::string link = clusterVariable("KLAMM_UI");
   const std::string servers = clusterVariable("KLAMM_BOOTSTRAP");
   klamm::broker::RemoteFaults cluster(clusterVariable("KLAMM_FAULTS"));
@@ -275,7 +282,7 @@ void demoWithConsole(const Input& input) {
     std::printf(
         "\nA small shop is now using the cluster. Open the topic 'orders' and kill its leader. Ctrl-C stops.\n\n");
     report(Cyan, "Console", link);
-    report(Cyan, "Terminal", "build/release/bin/klamm top -b " + servers);
+    report(Cyan, "Terminal", tool + " top -b " + servers);
   };
   runShop(clientConfig(servers, {{"request.timeout.ms", "3000"}}), announce, [] { return caughtSignal != 0; });
 }
@@ -293,10 +300,10 @@ int main(int argc, char** argv) {
     return isHelp ? 0 : 2;
   }
   try {
-    const Input input = argc > 1 ? load(argv[1], 0) : load("/var/lib/dpkg/status", kDefaultBytes);
+    const Input input = argc > 1 ? load(argv[1], 0) : load("ARCHITECTURE.md", kDefaultBytes);
     for (const int signal : {SIGINT, SIGTERM, SIGHUP}) std::signal(signal, [](int caught) { caughtSignal = caught; });
     std::signal(SIGPIPE, SIG_IGN);  // a closed pipe must not skip the cleanup either
-    hasConsole ? demoWithConsole(input) : demo(input);
+    hasConsole ? demoWithConsole(input, std::filesystem::path(argv[0]).replace_filename("klamm")) : demo(input);
   } catch (const std::exception& failure) {
     std::fputs(clearLine, stdout);
     std::fflush(stdout);
