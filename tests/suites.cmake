@@ -13,7 +13,7 @@ set(python ${Python3_EXECUTABLE} -B)
 # The options of klamm_test and klamm_cases:
 #   TIER tier
 #   TARGETS targets...  what must be built
-#   NEEDS names...      what must be installed or fetched; the keys of `packages` in ./dev
+#   NEEDS names...      what must be installed or fetched; the keys of debian_packages in support/dev/install.sh
 #   REQUIRES fixtures..., PROVIDES fixture  CTest's fixtures. A suite also needs whatever their providers need.
 #   SANITIZED           the suite also runs under the sanitizers, as the quick tier always does
 #   SINGLE_THREADED     the thread sanitizer has nothing to check

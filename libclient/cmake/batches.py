@@ -21,6 +21,7 @@ import math
 import os
 import pathlib
 import re
+import shutil
 import subprocess
 import sys
 
@@ -177,6 +178,8 @@ class Batches:
 
 
 def edited_files():
+    if not shutil.which("git"):
+        return set()
     command = ["git", "status", "--porcelain", "-z", "--no-renames", "--untracked-files=all"]
     status = subprocess.run(command, cwd=ROOT, capture_output=True, text=True).stdout  # empty outside a repository
     return {str(ROOT / entry[3:]) for entry in status.split("\0") if entry}

@@ -69,7 +69,7 @@ def main():
         *unbuilt(files("*.cc"), pathlib.Path(sys.argv[1]).resolve()),
         *complaints(peers.black(), "--check", *python),
         *complaints("flake8", *python),
-        *complaints("shellcheck", "--format=gcc", *shell),
+        *complaints("shellcheck", "--format=gcc", "--external-sources", *shell),
     ]
     print(
         *problems,

@@ -1,4 +1,5 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
+klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
 klamm_test(package.recipes TIER full COMMAND ${python} ${here}/recipes.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   add_subdirectory(docs)

@@ -1,0 +1,160 @@
+"""How ./dev gets a compiler and libraries, on systems that scripts imitate. KLAMM_TEST_BASH names another Bash."""
+import os
+import pathlib
+import pty
+import re
+import shutil
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+SCRIPTS = ["dev", "tests/support/dev/install.sh", "packaging/conda/create"]
+POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh touch".split()
+# Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing, until something has been installed.
+IMITATIONS = {
+    "cmake": """[ "$1" = --preset ] || exit 0
+        tree=build/${2%-without-clang}
+        case $CMAKE_PREFIX_PATH in */env/dev) ;; *) cat "$HOME/missing" ;; esac >$tree/missing.txt
+        ! grep -q ^required $tree/missing.txt""",
+    "apt-get": '[ "$1" = update ] || : >"$HOME/missing"',
+    "brew": '[ "$1" != install ] || : >"$HOME/missing"',
+    "dpkg-query": "exit 1",
+    "sudo": 'exec "$@"',
+    "micromamba": 'while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2"',
+    "pixi": 'while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2"',
+    "conda": 'while [ "$1" != --prefix ]; do shift; done; mkdir -p "$2"',
+    "id": "echo 1000",
+    "uname": "echo Linux",
+}
+BASH_4_OR_GNU = re.compile(
+    r"\b(declare|local) -\w*[Ang]|\b(mapfile|readarray|coproc|nproc|realpath|timeout) |\$\{\w+(,,?|\^\^?|@\w)\}|\|&|&>>|;;?&|"
+    r"\[-\d+\]|\[\[ -v |\bwait -n|\bsed -i|\breadlink -f|\bgrep -\w*P|\bstat -c|\bdate -d|\bxargs -r|\bfind .*-printf"
+)
+
+
+class DevTest(unittest.TestCase):
+    def setUp(self):
+        self.home = pathlib.Path(tempfile.mkdtemp())
+        self.addCleanup(shutil.rmtree, self.home)
+        self.clone, self.bin = self.home / "clone", self.home / "bin"
+        for name in [*SCRIPTS, "packaging/conda/dev.txt"]:
+            (self.clone / name).parent.mkdir(parents=True, exist_ok=True)
+            shutil.copy(ROOT / name, self.clone / name)
+        self.bin.mkdir()
+        for tool in POSIX_TOOLS:
+            (self.bin / tool).symlink_to(shutil.which(tool))
+        (self.bin / "bash").symlink_to(os.environ.get("KLAMM_TEST_BASH") or shutil.which("bash"))
+        self.imitate("cmake", "ninja", "python3", "c++", "g++", "id", "uname")
+        self.lack("required")
+
+    def imitate(self, *names, script=None):
+        for name in names:
+            body = script or IMITATIONS.get(name, "")
+            (self.bin / name).write_text(f'#!/bin/sh\necho "{name} $*" >>"$HOME/calls"\n{body}\n')
+            (self.bin / name).chmod(0o755)
+
+    def lack(self, kind):
+        (self.home / "missing").write_text(f"{kind}\tRE2\tlibre2-dev\n" if kind else "")
+
+    def build(self, typed=None, **environment):
+        """Returns whether Ninja was reached. With `typed`, ./dev has a terminal."""
+        (self.home / "calls").write_text("")
+        keyboard, terminal = pty.openpty()
+        os.write(keyboard, (typed or "").encode())
+        done = subprocess.run(
+            [self.clone / "dev", "build", "--preset", "debug"],
+            env={"PATH": str(self.bin), "HOME": str(self.home), **environment},
+            stdin=terminal if typed else subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            timeout=60,
+        )
+        os.close(keyboard)
+        os.close(terminal)
+        self.said, self.calls = done.stderr, (self.home / "calls").read_text()
+        return done.returncode == 0 and "ninja -C build/debug -k 1 programs" in self.calls
+
+    def test_builds_without_a_package_manager_if_cmake_misses_nothing(self):
+        self.lack(None)
+        self.assertTrue(self.build(), self.said)
+
+    def test_installs_nothing_if_only_dpkg_misses_something(self):
+        self.imitate("apt-get", "dpkg-query")
+        self.imitate("id", script="echo 0")
+        self.lack(None)
+        self.assertTrue(self.build(), self.said)
+        self.assertNotIn("apt-get", self.calls)
+
+    def test_root_uses_apt(self):
+        self.imitate("apt-get", "dpkg-query", "micromamba")
+        self.imitate("id", script="echo 0")
+        self.assertTrue(self.build(), self.said)
+        self.assertRegex(self.calls, "apt-get install .* libre2-dev")
+        self.assertNotIn("micromamba", self.calls)
+
+    def test_uses_sudo_only_if_the_user_agrees(self):
+        self.imitate("apt-get", "dpkg-query", "sudo", "micromamba")
+        for typed, agrees in (None, False), ("n\n", False), ("y\n", True):
+            shutil.rmtree(self.clone / "build", ignore_errors=True)
+            self.assertTrue(self.build(typed), self.said)
+            self.assertEqual(("sudo" in self.calls, "micromamba" in self.calls), (agrees, not agrees))
+
+    def test_uses_conda_forge_if_apt_fails_or_has_too_old_versions(self):
+        self.imitate("dpkg-query", "micromamba")
+        self.imitate("id", script="echo 0")
+        for code in 100, 0:
+            shutil.rmtree(self.clone / "build", ignore_errors=True)
+            self.imitate("apt-get", script=f"exit {code}")
+            self.assertTrue(self.build(), self.said)
+            self.assertRegex(self.calls, "(?s)apt-get .*micromamba create")
+
+    def test_each_manager_creates_the_environment_once(self):
+        for manager in "conda", "pixi", "micromamba":
+            shutil.rmtree(self.clone / "build", ignore_errors=True)
+            self.imitate(manager)
+            self.assertTrue(self.build(), self.said)
+            self.assertRegex(self.calls, f"{manager} .*--prefix .*/clone/build/env/dev ")
+            self.assertTrue(self.build(), self.said)
+            self.assertNotIn("--prefix", self.calls)
+
+    def test_without_a_manager_prints_the_line_that_installs_one(self):
+        self.assertFalse(self.build())
+        self.assertRegex(self.said, r"(?s)lacks RE2.*\n  curl .*pixi.* \| sh\n$")
+
+    def test_a_missing_optional_library_only_causes_a_message(self):
+        self.imitate("micromamba")
+        self.lack("optional")
+        self.assertTrue(self.build(), self.said)
+        self.assertRegex(self.said, "features are off.* RE2")
+        self.assertNotIn("micromamba", self.calls)
+
+    def test_returns_to_the_system_with_an_empty_tree(self):
+        self.imitate("micromamba")
+        self.assertTrue(self.build(), self.said)
+        (self.clone / "build/debug/old.o").touch()
+        self.assertFalse(self.build(KLAMM_ENV="system"))
+        self.assertIn("cannot build without RE2", self.said)
+        self.assertFalse((self.clone / "build/debug/old.o").exists())
+
+    def test_another_error_of_cmake_is_shown_and_installs_nothing(self):
+        self.imitate("micromamba")
+        self.imitate("cmake", script='[ "$1" != --preset ] || { echo Parse error; exit 1; }')
+        self.assertFalse(self.build())
+        self.assertIn("Parse error", self.said)
+        self.assertNotIn("micromamba", self.calls)
+
+    def test_macos_uses_homebrew(self):
+        self.imitate("brew")
+        self.imitate("uname", script="echo Darwin")
+        self.assertTrue(self.build(), self.said)
+        self.assertRegex(self.calls, "brew install .* re2 ")
+
+    def test_scripts_avoid_what_macos_lacks(self):
+        for name in SCRIPTS:
+            for line in (ROOT / name).read_text().splitlines():
+                self.assertNotRegex(line, BASH_4_OR_GNU, name)
+
+
+if __name__ == "__main__":
+    unittest.main()

@@ -1,0 +1,202 @@
+# shellcheck shell=bash
+# The part of ./dev that installs tools and libraries: with apt, with Homebrew, or from conda-forge into build/env/dev.
+
+# debian_packages NEED: a test's NEEDS name these keys. COMMAND=PACKAGE is satisfied if the command exists.
+debian_packages() {
+  local java='javac=default-jdk-headless mvn=maven ca-certificates' pip='python3-venv ca-certificates'
+  local go='go=golang-go ca-certificates'
+  case $1 in
+    build)
+      echo cmake=cmake ninja=ninja-build pkg-config=pkg-config python3=python3 ccache=ccache git=git libasio-dev libssl-dev \
+        libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
+        libgmock-dev nlohmann-json3-dev libcpp-httplib-dev prometheus-cpp-dev libxxhash-dev \
+        libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev ;;
+    gcc) echo g++=g++ ;;
+    clang) echo clang++=clang ld.lld=lld ;;
+    tidy) echo clang-tidy=clang-tidy ;;
+    qemu) echo qemu-aarch64=qemu-user ;;
+    sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
+    kafka | streams | spring | parallelconsumer | avro) echo "python3=python3 $java" ;;
+    confluent | aiokafka | kafkapython | schemas | zig) echo "$pip" ;;
+    pytest) echo "python3-dev $pip" ;;
+    packers) echo "python3-dev $pip strip=binutils" ;;
+    linters) echo "python3=python3 $pip flake8=flake8 shellcheck=shellcheck" ;;
+    chromium) echo "chromium=chromium $pip" ;;
+    go | franz | franzsr) echo "$go" ;;
+    confluentgo) echo "$go gcc=gcc" ;;
+    kafkajs | platformatic | oidc) echo node=nodejs npm=npm ;;
+    libavro) echo libavro-dev gcc=gcc ;;
+    kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
+    namespaces) echo unshare=util-linux ip=iproute2 ;;
+    doxygen) echo python3=python3 doxygen=doxygen ;;
+    sqlite) echo libsqlite3-dev ;;
+    benchmark) echo libbenchmark-dev ;;
+    libuv) echo libuv1-dev ;;
+    plots) echo python3-matplotlib ;;
+    fonts) echo fonts-inter fonts-jetbrains-mono ;;
+    debugger) echo procps gdb=gdb-minimal ;;
+    prometheus) echo promtool=prometheus curl=curl ;;
+    deb) echo dpkg-shlibdeps=dpkg-dev lintian=lintian ;;
+    curl | jq | tmux | kcat | openssl | buildah | debootstrap) echo "$1=$1" ;;
+    *) die "no packages are listed for '$1'" ;;
+  esac
+}
+homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
+  nlohmann-json cpp-httplib prometheus-cpp xxhash krb5 cjose protobuf valijson)
+downloads=' kafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest packers franz franzsr kafkajs platformatic oidc chromium linters '  # these also fetch programs into build/peers
+
+has() { command -v "$1" >/dev/null 2>&1; }
+
+# confirm QUESTION: without a terminal, the answer is yes.
+confirm() {
+  local answer=y
+  [ ! -t 0 ] || read -r -p "dev: $1 [Y/n] " answer || return 1
+  [[ ${answer:-y} == [yY]* ]]
+}
+
+# find_absent NEEDS...: sets `absent` to the Debian packages that are not installed. Without dpkg, it can only check commands.
+find_absent() {
+  local need entries entry seen=' '
+  absent=()
+  for need in "$@"; do
+    entries=$(debian_packages "$need") || exit
+    for entry in $entries; do
+      [[ $seen != *" $entry "* ]] || continue
+      seen+="$entry "
+      case $entry in
+        *=*) has "${entry%%=*}" ;;
+        *) ! has dpkg-query || [[ $(dpkg-query -W -f='${Status}' "$entry" 2>/dev/null) == *'ok installed'* ]] ;;
+      esac || absent+=("${entry##*=}")
+    done
+  done
+}
+
+# apt_install PACKAGES...: as root, or through sudo if the user agrees. Fails if it may not, or if apt does.
+apt_install() {
+  local sudo=()
+  has apt-get || return 1
+  if [ "$(id -u)" -ne 0 ]; then
+    has sudo && [ -t 0 ] || return 1
+    sudo=(sudo)
+  fi
+  say "these Debian packages are not installed: $*"
+  confirm "install them with ${sudo:+sudo }apt-get?" || return 1
+  "${sudo[@]}" apt-get update -qq || return 1
+  say "installing"
+  "${sudo[@]}" env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq --no-install-recommends "$@" >/dev/null || return 1
+  rm -f build/*/build.ninja  # makes configure() search for the new packages
+}
+
+# install_packages NEEDS...: installs what other commands than the build need, or prints how to.
+install_packages() {
+  find_absent "$@"
+  if [ ${#absent[@]} -eq 0 ] || apt_install "${absent[@]}"; then return 0; fi
+  has apt-get || die "install what Debian calls ${absent[*]}, then try again"
+  die "run this, then try again:  sudo sh -c 'apt-get update && apt-get install -y --no-install-recommends ${absent[*]}'"
+}
+
+# fetch NEEDS...: downloads those that are not Debian packages.
+fetch() {
+  local names=() need
+  for need in "$@"; do
+    if [[ $downloads == *" $need "* ]]; then names+=("$need"); fi
+  done
+  [ ${#names[@]} -eq 0 ] || python3 -m klammtest.peers "${names[@]}"
+}
+
+provide() { install_packages "$@"; fetch "$@"; }
+
+# install_build_packages COMPILER: installs the build's tools and libraries on the system. Fails if it has installed nothing.
+install_build_packages() {
+  if [ "$(uname)" = Darwin ]; then
+    has brew && confirm "run brew install ${homebrew_packages[*]}?" && brew install --quiet "${homebrew_packages[@]}" >&2
+  else
+    find_absent build "$1"
+    [ ${#absent[@]} -gt 0 ] && apt_install "${absent[@]}"
+  fi
+}
+
+# use_conda: takes the compiler, the tools and the libraries from build/env/dev.
+use_conda() {
+  local prefix=$PWD/build/env/dev
+  packaging/conda/create dev || exit
+  toolchain="conda-forge $(cksum <"$prefix/list.txt")"
+  export PATH=$prefix/bin:$PATH
+  toolchain_variables=("CMAKE_PREFIX_PATH=$prefix" "PKG_CONFIG_PATH=$prefix/lib/pkgconfig:$prefix/share/pkgconfig" CC=gcc CXX=g++)
+}
+
+# select_toolchain: once build/env/dev exists, it stays in use until it is deleted, unless KLAMM_ENV says otherwise.
+select_toolchain() {
+  toolchain=system toolchain_variables=()
+  case ${KLAMM_ENV:-} in
+    conda) use_conda ;;
+    '') [ ! -f build/env/dev/list.txt ] || use_conda ;;
+    system) ;;
+    *) die "KLAMM_ENV must be system or conda, not '$KLAMM_ENV'" ;;
+  esac
+  if [ "$(uname)" = Darwin ] && has brew; then  # macOS has an older Kerberos, so Homebrew keeps its own out of the search path
+    toolchain_variables=("CMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH:+$CMAKE_PREFIX_PATH:}$(brew --prefix)/opt/krb5")
+  fi
+}
+
+# uses_clang: Clang compiles the unoptimized tree in half of GCC's time. It must be able to link with this system's libstdc++.
+uses_clang() {
+  [[ $toolchain == system && -z ${CXX:-} ]] &&
+    printf '#include <chrono>\nint main() {}\n' | clang++ -std=c++20 -fuse-ld=lld -x c++ - -o /dev/null 2>/dev/null
+}
+
+# run_cmake PRESET: configures build/PRESET. Returns 1 if a tool or a required library is missing or too old, and says which in
+# build/PRESET/missing.txt. Other errors end ./dev.
+run_cmake() {
+  local name=$1 tree=build/$1 compiler=${CXX:-c++} options=() tool
+  case $name in
+    debug) if uses_clang; then compiler=clang++; else name=debug-without-clang; fi ;;
+    asan | tsan | fuzz) compiler=clang++ ;;
+  esac
+  mkdir -p "$tree"
+  for tool in cmake ninja python3 "${compiler%% *}"; do
+    has "$tool" || printf 'required\t%s\n' "$tool"
+  done >"$tree/missing.txt"
+  if has cmake && ! cmake --list-presets >/dev/null 2>&1; then printf 'required\tCMake 3.25 or later\n' >>"$tree/missing.txt"; fi
+  [ ! -s "$tree/missing.txt" ] || return 1
+  # CMake keeps the compiler that it has found first.
+  [ "$(cat "$tree/preset.txt" 2>/dev/null || echo "$name")" = "$name" ] || options+=(--fresh)
+  echo "$name" >"$tree/preset.txt"
+  if has ccache; then options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
+  say "configuring $tree"
+  if cmake --preset "$name" "${options[@]}" >"$tree/configure.log" 2>&1; then
+    touch "$tree/CMakeCache.txt" "$tree/build.ninja"
+  elif grep -q ^required "$tree/missing.txt"; then
+    return 1
+  else
+    cat "$tree/configure.log" >&2
+    die "CMake could not configure $tree"
+  fi
+}
+
+# missing_names TREE KIND: prints the required or the optional dependencies that the tree lacks.
+missing_names() { awk -F '\t' -v kind="$2" '$1 == kind { printf "%s%s", n++ ? ", " : "", $2 }' "$1/missing.txt"; }
+
+# configure_or_install PRESET COMPILER: CMake decides what is missing. That comes from the system's package manager where ./dev may
+# use it, and otherwise from conda-forge. An optional library alone is no reason for the latter.
+configure_or_install() {
+  local tree=build/$1
+  if run_cmake "$1" && [ ! -s "$tree/missing.txt" ]; then return; fi
+  if [ "$toolchain" = system ] && install_build_packages "$2"; then run_cmake "$1" || true; fi
+  if [[ -n $(missing_names "$tree" required) && $toolchain == system && -z ${KLAMM_ENV:-} && $(uname) == Linux ]]; then
+    say "this system lacks $(missing_names "$tree" required)"
+    use_conda
+    enter_tree "$tree"
+    run_cmake "$1" || true
+  fi
+  [ -z "$(missing_names "$tree" required)" ] || die "cannot build without $(missing_names "$tree" required); see docs/guide/install.md"
+  [ ! -s "$tree/missing.txt" ] || say "some features are off, and their tests are skipped, for lack of $(missing_names "$tree" optional)"
+}
+
+# enter_tree TREE: exports the toolchain's variables, and empties TREE if it was built with another toolchain.
+enter_tree() {
+  [ ${#toolchain_variables[@]} -eq 0 ] || export "${toolchain_variables[@]}"
+  [ "$(cat "$1/toolchain.txt" 2>/dev/null || echo system)" = "$toolchain" ] || rm -rf "$1"
+  mkdir -p "$1"
+  echo "$toolchain" >"$1/toolchain.txt"
+}
