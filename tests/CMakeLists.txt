@@ -12,8 +12,10 @@ set(gcc_release $<AND:$<CXX_COMPILER_ID:GNU>,$<CONFIG:RelWithDebInfo>>)
 set(compile_quickly $<${gcc_release}:-Og> $<${gcc_release}:-Wno-maybe-uninitialized>)
 add_compile_options($<${gcc_release}:-g0>)
 # gold links the test programs in a fraction of the default linker's time.
-include(CheckLinkerFlag)
-check_linker_flag(CXX -fuse-ld=gold KLAMM_HAS_GOLD)
+if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld=")
+  include(CheckLinkerFlag)
+  check_linker_flag(CXX -fuse-ld=gold KLAMM_HAS_GOLD)
+endif()
 add_link_options($<$<AND:${gcc_release},$<BOOL:${KLAMM_HAS_GOLD}>>:-fuse-ld=gold>)
 
 # Settings for simulators, fuzzers and other optimized test code. They reuse the libraries' precompiled headers.

@@ -116,13 +116,15 @@ install_build_packages() {
   fi
 }
 
-# use_conda: takes the compiler, the tools and the libraries from build/env/dev.
+# use_conda [NAME LIST]: takes the compiler, the tools and the libraries from build/env/dev, or from build/env/NAME.
 use_conda() {
-  local prefix=$PWD/build/env/dev
-  packaging/conda/create dev || exit
+  local prefix=$PWD/build/env/${1:-dev}
+  packaging/conda/create "${2:-dev}" || exit
+  unset PREFIX CONDA_PREFIX  # conda-forge's pkg-config would search there
   toolchain="conda-forge $(cksum <"$prefix/list.txt")"
   export PATH=$prefix/bin:$PATH
-  toolchain_variables=("CMAKE_PREFIX_PATH=$prefix" "PKG_CONFIG_PATH=$prefix/lib/pkgconfig:$prefix/share/pkgconfig" CC=gcc CXX=g++)
+  toolchain_variables=("CMAKE_PREFIX_PATH=$prefix" "PKG_CONFIG_PATH=$prefix/lib/pkgconfig:$prefix/share/pkgconfig" CC=gcc CXX=g++
+    LDFLAGS=-fuse-ld=mold "CMAKE_TOOLCHAIN_FILE=$PWD/packaging/conda/toolchain.cmake")
 }
 
 # select_toolchain: once build/env/dev exists, it stays in use until it is deleted, unless KLAMM_ENV says otherwise.
