@@ -124,7 +124,7 @@ use_conda() {
   toolchain="conda-forge $(cksum <"$prefix/list.txt")"
   export PATH=$prefix/bin:$PATH
   toolchain_variables=("CMAKE_PREFIX_PATH=$prefix" "PKG_CONFIG_PATH=$prefix/lib/pkgconfig:$prefix/share/pkgconfig" CC=gcc CXX=g++
-    LDFLAGS=-fuse-ld=mold "CMAKE_TOOLCHAIN_FILE=$PWD/packaging/conda/toolchain.cmake")
+    LDFLAGS=-fuse-ld=lld "CMAKE_TOOLCHAIN_FILE=$PWD/packaging/conda/toolchain.cmake")
 }
 
 # select_toolchain: once build/env/dev exists, it stays in use until it is deleted, unless KLAMM_ENV says otherwise.
