@@ -1,5 +1,12 @@
 cmake_minimum_required(VERSION 3.25)
-project(klamm VERSION 0.1.0 LANGUAGES CXX C DESCRIPTION "A native C++20 Kafka client suite and a compact Kafka broker")
+file(WRITE ${CMAKE_CURRENT_BINARY_DIR}/missing.txt "required\ta C++ compiler\tg++\n")  # stays if project() fails
+set(parent_version "${CMAKE_PROJECT_VERSION}")
+project(klamm VERSION 0.1.0 LANGUAGES CXX DESCRIPTION "A native C++20 Kafka client suite and a compact Kafka broker")
+if(NOT PROJECT_IS_TOP_LEVEL AND parent_version STREQUAL "")  # project() gives our version to a parent that has none
+  foreach(part "" _MAJOR _MINOR _PATCH _TWEAK)
+    unset(CMAKE_PROJECT_VERSION${part} CACHE)
+  endforeach()
+endif()
 
 # When Klamm is part of another project only the library is built.
 option(KLAMM_BUILD_BROKER "Build klamm-broker and the embeddable broker" ${PROJECT_IS_TOP_LEVEL})
@@ -10,6 +17,9 @@ option(KLAMM_BUILD_TESTS "Build the tests" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_BUILD_EXAMPLES "Build the examples" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_INSTALL "Build the libraries, headers and programs for cmake --install" ${PROJECT_IS_TOP_LEVEL})
 option(KLAMM_WITH_PROTOBUF "Support Protobuf in the registry and the tools, if libprotobuf is installed" ON)
+option(KLAMM_WITH_RE2 "Match patterns in the client, if RE2 is installed" ON)
+option(KLAMM_WITH_LIBDEFLATE "Use libdeflate for faster gzip, if it is installed" ON)
+option(KLAMM_REQUIRE_FEATURES "Fail if an optional library is missing" OFF)
 option(KLAMM_WERROR "Treat warnings as errors" OFF)
 option(KLAMM_THREADS_ONLY "Skip single-threaded tests, for the thread sanitizer" OFF)
 option(KLAMM_MUTANTS "Build the simulations with mutants of the client and the broker" OFF)
@@ -22,10 +32,14 @@ if(KLAMM_BUILD_TOOLS)
   set(KLAMM_BUILD_SERDES ON)
 endif()
 
+if(KLAMM_BUILD_BINDINGS OR KLAMM_BUILD_TESTS)
+  enable_language(C)
+endif()
+
 string(TOUPPER "${CMAKE_BUILD_TYPE}" build_type)
 string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" sanitizers)  # -1: none
 
-list(APPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
+list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
 include(klamm_dependencies)
 include(klamm_layer)
 include(klamm_namespaces)

@@ -22,7 +22,7 @@ add_link_options($<$<AND:${gcc_release},$<BOOL:${KLAMM_HAS_GOLD}>>:-fuse-ld=gold
 function(klamm_harness_settings target)
   klamm_compile_settings(${target})
   target_compile_options(${target} PRIVATE -fPIC)  # must match the precompiled headers
-  target_link_libraries(${target} PRIVATE fmt::fmt)
+  target_link_libraries(${target} PRIVATE klamm_dep::fmt $<LINK_ONLY:klamm_base>)  # which has the compiled part of fmt
   klamm_precompile(${target})
 endfunction()
 
@@ -75,8 +75,7 @@ function(klamm_unit_tests name)
 endfunction()
 
 # klamm_protobuf_sources(TARGET DIRECTORY NAMES...): compiles DIRECTORY/NAME.proto into a target. Needs `has_protobuf`.
-find_program(KLAMM_PROTOC protoc)
-if(KLAMM_PROTOC AND TARGET PkgConfig::KLAMM_PROTOBUF)
+if(KLAMM_PROTOC AND KLAMM_HAS_PROTOBUF)
   set(has_protobuf TRUE)
 endif()
 function(klamm_protobuf_sources target directory)
@@ -89,7 +88,7 @@ function(klamm_protobuf_sources target directory)
     target_sources(${target} PRIVATE ${generated})
   endforeach()
   target_include_directories(${target} SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR})
-  target_link_libraries(${target} PRIVATE PkgConfig::KLAMM_PROTOBUF)
+  target_link_libraries(${target} PRIVATE klamm_dep::protobuf)
 endfunction()
 
 add_subdirectory(support)
@@ -100,7 +99,7 @@ endforeach()
 if(KLAMM_BUILD_SERDES)
   klamm_unit_tests(avro klamm_avro)
 endif()
-klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates OpenSSL::SSL)
+klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates klamm_dep::openssl)
 target_compile_definitions(unit_net PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 klamm_unit_tests(client klamm_client klamm_test_support)
 target_link_libraries(unit_client PRIVATE klamm_producer klamm_consumer klamm_admin)  # for the settings of each

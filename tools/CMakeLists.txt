@@ -12,7 +12,7 @@ klamm_compile_settings(klamm_tools)
 klamm_precompile(klamm_tools)
 target_include_directories(klamm_tools PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(klamm_tools PUBLIC KLAMM_VERSION="${PROJECT_VERSION}")
-target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing CLI11::CLI11 nlohmann_json::nlohmann_json PkgConfig::RE2)
+target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing klamm_dep::cli11 klamm_dep::json klamm_dep::re2)
 
 if(KLAMM_BUILD_BROKER)
   target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
@@ -24,11 +24,11 @@ target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their 
 
 # The schema formats.
 klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
-            PRIVATE klamm_security nlohmann_json::nlohmann_json PkgConfig::RE2)
+            PRIVATE klamm_security klamm_dep::json klamm_dep::re2)
 klamm_optimize_less(klamm_formats)
-if(TARGET PkgConfig::KLAMM_PROTOBUF)
-  target_compile_definitions(klamm_formats PUBLIC KLAMM_WITH_PROTOBUF)
-  target_link_libraries(klamm_formats PRIVATE PkgConfig::KLAMM_PROTOBUF)
+if(KLAMM_HAS_PROTOBUF)
+  target_compile_definitions(klamm_formats PUBLIC KLAMM_HAS_PROTOBUF)
+  target_link_libraries(klamm_formats PRIVATE klamm_dep::protobuf)
 else()
   get_target_property(format_sources klamm_formats SOURCES)
   list(FILTER format_sources EXCLUDE REGEX "/protobuf_[^/]*$")
@@ -37,7 +37,7 @@ endif()
 
 # The schema registry, which is also a library for tests.
 klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/include DEPENDS klamm_formats
-            PRIVATE klamm klamm_security klamm_http nlohmann_json::nlohmann_json)
+            PRIVATE klamm klamm_security klamm_http klamm_dep::json)
 klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/libclient/include"
                     klamm_registry)
 target_link_libraries(klamm_tools PRIVATE klamm_registry)

@@ -1,16 +1,14 @@
 # The Python package. The target klamm-python assembles it from links in <build>/python, which works as PYTHONPATH.
-find_package(Python3 3.11 QUIET COMPONENTS Interpreter Development.Module)
-if(NOT Python3_Development.Module_FOUND)
-  message(STATUS "Not building the Python package: it needs the headers of Python 3.11 or later")
+if(NOT TARGET klamm_dep::python)
   return()
 endif()
 
-set(package ${CMAKE_BINARY_DIR}/python/klamm)
+set(package ${PROJECT_BINARY_DIR}/python/klamm)
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.c)
 add_library(klamm-python MODULE EXCLUDE_FROM_ALL ${sources})
 target_compile_definitions(klamm-python PRIVATE Py_LIMITED_API=0x030B0000)
 target_compile_options(klamm-python PRIVATE -Wall -Wextra -fno-plt)
-target_link_libraries(klamm-python PRIVATE klamm::c Python3::Module Threads::Threads)
+target_link_libraries(klamm-python PRIVATE klamm::c klamm_dep::python Threads::Threads)
 set_target_properties(klamm-python PROPERTIES C_STANDARD 11 C_VISIBILITY_PRESET hidden OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so
                                               LIBRARY_OUTPUT_DIRECTORY ${package})
 

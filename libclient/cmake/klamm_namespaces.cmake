@@ -1,5 +1,5 @@
 # A header-only library is compiled into our objects as weak symbols. If a program links us statically and uses another version of
-# that library, the linker mixes the two. So our copy gets other names. fmt and nlohmann-json already have a namespace per version.
+# that library, the linker mixes the two. So our copy gets other names. nlohmann-json already has a namespace per version.
 # package.symbols checks the result.
 
 # klamm_rename(SCOPE NAMES...): compiles each NAME as klamm_NAME, in one target or, if SCOPE is DIRECTORY, in all of ours.
@@ -12,7 +12,7 @@ function(klamm_rename scope)
   endif()
 endfunction()
 
-klamm_rename(DIRECTORY asio tl)  # our private headers name these two
+klamm_rename(DIRECTORY asio fmt tl)  # our private headers name these
 
 # What Asio defines outside its namespace.
 set(klamm_asio_globals asio_detail_posix_thread_function asio_signal_handler)
@@ -28,7 +28,7 @@ endforeach()
 
 # klamm_use_application_asio(TARGET): lets a test or example use Asio under its real name, as an application does.
 function(klamm_use_application_asio target)
-  target_link_libraries(${target} PRIVATE asio::asio)
+  target_link_libraries(${target} PRIVATE klamm_dep::asio)
   target_compile_options(${target} PRIVATE -Uasio)
   # Asio 1.22 does not detect Clang's coroutines.
   target_compile_definitions(${target} PRIVATE ASIO_HAS_CO_AWAIT=1 ASIO_HAS_STD_COROUTINE=1)

@@ -26,10 +26,10 @@ if(KLAMM_LIBFUZZER)
     endif()
   endforeach()
   # Optimize only the code where the targets spend their time. It cannot use headers precompiled without -O1.
-  add_library(klamm_precompiled_optimised OBJECT ${CMAKE_BINARY_DIR}/precompiled.cc)
+  add_library(klamm_precompiled_optimised OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
   klamm_compile_settings(klamm_precompiled_optimised)
   target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
-  target_link_libraries(klamm_precompiled_optimised PRIVATE fmt::fmt tl::expected)
+  target_link_libraries(klamm_precompiled_optimised PRIVATE klamm_dep::fmt klamm_dep::expected)
   klamm_precompiled_headers(klamm_precompiled_optimised)
   foreach(layer base compress record log config)
     if(TARGET klamm_${layer})
@@ -59,7 +59,7 @@ function(klamm_fuzz_target name)
   endif()
   klamm_test(fuzz.${name} TIER full SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}> --seeds ${seeds}
-                     --golden ${CMAKE_BINARY_DIR}/golden/seeds)
+                     --golden ${PROJECT_BINARY_DIR}/golden/seeds)
 endfunction()
 
 if(KLAMM_BUILD_SERDES)

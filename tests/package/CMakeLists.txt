@@ -15,7 +15,7 @@ endif()
 # Each public header must compile on its own.
 foreach(include libclient/include broker-ref/include tools/include)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/${include} ${PROJECT_SOURCE_DIR}/${include}/*.h)
-  if(NOT TARGET PkgConfig::KLAMM_PROTOBUF)
+  if(NOT KLAMM_HAS_PROTOBUF)
     list(REMOVE_ITEM headers klamm/serdes/protobuf.h)
   endif()
   foreach(header ${headers})

@@ -259,8 +259,8 @@ def symbols(library, *flags):
             yield match.group(1), match.group(2)
 
 
-# The global names of the header-only libraries that have no namespace per version (klamm_namespaces.cmake).
-HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|tl::|valijson::)")
+# The global names of the libraries that are compiled in and renamed (klamm_namespaces.cmake).
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|fmt::|tl::|valijson::)")
 
 
 def check_symbols(installed, work):
@@ -303,17 +303,19 @@ LOUD = re.compile(
     r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
     r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
     r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|"
-    r"fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
+    r"klamm_fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # httplib.h includes <iostream>, and the HTTP server restores the SIGPIPE handler that httplib replaces.
 # A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
 # libprotobuf and valijson include <iostream> too, and valijson reports an exception in one of its destructors.
+# fmt_library defines fmt::print, which no other object may call.
 IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {
     "server": (IOSTREAM, "sigaction"),
     "check": ("abort", "stderr"),
+    "fmt_library": ("abort", "stderr", "stdout"),
     "json_validator": (IOSTREAM, "stderr"),
     "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
 }

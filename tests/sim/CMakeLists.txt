@@ -1,7 +1,7 @@
 # The seed runner of all simulations.
 add_library(klamm_sim_runner STATIC core/command_line.cc core/runner.cc core/workers.cc)
 klamm_harness_settings(klamm_sim_runner)
-target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol CLI11::CLI11)
+target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol klamm_dep::cli11)
 set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
@@ -52,6 +52,7 @@ function(klamm_mutants target folder sources)
   add_executable(${target} ${folder}/main.cc ${changed})
   klamm_harness_settings(${target})
   klamm_optimize_less(${target})
+  klamm_use_features(${target} RE2)  # as in the sources that it replaces
   target_link_libraries(${target} PRIVATE klamm_sim_search ${ARGN})
 endfunction()
 

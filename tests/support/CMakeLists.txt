@@ -1,7 +1,7 @@
 # TLS certificates, generated at test time. The program writes them to files for tests in other languages.
 add_library(klamm_test_certificates STATIC net/certificates.cc)
 klamm_compile_settings(klamm_test_certificates)
-target_link_libraries(klamm_test_certificates PRIVATE OpenSSL::Crypto)
+target_link_libraries(klamm_test_certificates PRIVATE klamm_dep::openssl)
 add_executable(klamm-test-certificates net/make_certificates.cc)
 klamm_compile_settings(klamm-test-certificates)
 target_link_libraries(klamm-test-certificates PRIVATE klamm_test_certificates)
@@ -34,7 +34,7 @@ if(has_protobuf)
   add_executable(klamm-schema-peer peers/schemas/schema_peer.cc)
   klamm_compile_settings(klamm-schema-peer)
   target_compile_options(klamm-schema-peer PRIVATE -O0)
-  target_link_libraries(klamm-schema-peer PRIVATE klamm::serdes nlohmann_json::nlohmann_json)
+  target_link_libraries(klamm-schema-peer PRIVATE klamm::serdes klamm_dep::json)
   klamm_protobuf_sources(klamm-schema-peer peers/schemas order price)
 endif()
 

@@ -58,7 +58,7 @@ ParseResult parseAnyFormat(const serdes::SchemaSource& source, AvroValidation va
 
 }  // namespace
 
-#ifndef KLAMM_WITH_PROTOBUF
+#ifndef KLAMM_HAS_PROTOBUF
 ParseResult parseProtobuf(const serdes::SchemaSource& /*source*/) {
   return invalidSchema(
       "this build of Klamm has no Protobuf support: install libprotobuf-dev and libprotoc-dev, and build it again");

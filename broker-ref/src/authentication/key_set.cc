@@ -1,6 +1,6 @@
 #include "authentication/key_set.h"
 
-#if __has_include(<cjose/jws.h>)
+#ifdef KLAMM_HAS_CJOSE
 #include <cjose/jws.h>
 #endif
 
@@ -13,7 +13,7 @@
 namespace klamm::broker::authentication {
 namespace {
 
-#if __has_include(<cjose/jws.h>)
+#ifdef KLAMM_HAS_CJOSE
 
 struct Cjose {
   decltype(&::cjose_jwk_import) importKey = nullptr;

@@ -2,7 +2,7 @@
 
 #include "base/platform/system.h"
 
-#if __has_include(<curl/curl.h>)
+#ifdef KLAMM_HAS_CURL
 
 #include <curl/curl.h>
 #include <fmt/format.h>

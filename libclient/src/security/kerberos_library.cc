@@ -5,7 +5,7 @@
 #include "security/kerberos.h"
 #include "security/shared_library.h"
 
-#ifdef KLAMM_HAS_KERBEROS
+#ifdef KLAMM_HAS_GSSAPI
 
 namespace klamm::security::kerberos {
 namespace {

@@ -1,8 +1,7 @@
 #pragma once
 // The functions of MIT Kerberos, and owners for its objects. Private to the kerberos_*.cc files.
 
-#if __has_include(<gssapi/gssapi_ext.h>) && __has_include(<krb5.h>)
-#define KLAMM_HAS_KERBEROS 1
+#ifdef KLAMM_HAS_GSSAPI
 
 #include <gssapi/gssapi.h>
 #include <gssapi/gssapi_ext.h>

@@ -6,7 +6,7 @@
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
 
-#ifdef KLAMM_HAS_KERBEROS
+#ifdef KLAMM_HAS_GSSAPI
 
 namespace klamm::security {
 namespace kerberos {

@@ -5,13 +5,13 @@ list(FILTER sources EXCLUDE REGEX "(/main|_test)[.]cc$")
 add_library(klamm_differential STATIC ${sources})
 klamm_harness_settings(klamm_differential)
 target_compile_options(klamm_differential PRIVATE ${compile_quickly})
-target_link_libraries(klamm_differential PUBLIC klamm_test_support klamm_record klamm_protocol nlohmann_json::nlohmann_json)
+target_link_libraries(klamm_differential PUBLIC klamm_test_support klamm_record klamm_protocol klamm_dep::json)
 
 add_executable(klamm-differential main.cc)
 klamm_harness_settings(klamm-differential)
 target_compile_options(klamm-differential PRIVATE ${compile_quickly})
 target_compile_definitions(klamm-differential PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(klamm-differential PRIVATE klamm_differential CLI11::CLI11)
+target_link_libraries(klamm-differential PRIVATE klamm_differential klamm_dep::cli11)
 add_dependencies(klamm-differential klamm-broker)
 # Starts its own Apache Kafka after the shared clusters have stopped.
 klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka TIMEOUT 300

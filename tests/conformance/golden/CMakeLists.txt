@@ -6,7 +6,7 @@ function(golden_program name)
   add_executable(${name} ${arg_UNPARSED_ARGUMENTS})
   klamm_harness_settings(${name})
   target_compile_options(${name} PRIVATE ${compile_quickly})
-  target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} fmt::fmt nlohmann_json::nlohmann_json)
+  target_link_libraries(${name} PRIVATE ${arg_LIBRARIES} klamm_base klamm_dep::json)
 endfunction()
 
 golden_program(golden_messages golden_messages.cc pairs.cc json_message.cc LIBRARIES klamm_protocol)

@@ -4,8 +4,8 @@ if(NOT KLAMM_THREADS_ONLY)
   klamm_cases(serializers.allocations PROGRAM serializers_allocations TIER full)
 endif()
 
-if(KLAMM_VALIJSON_INCLUDE)
-  klamm_gtest_program(serializers_json json_test.cc klamm_serdes nlohmann_json::nlohmann_json)
+if(KLAMM_HAS_VALIJSON)
+  klamm_gtest_program(serializers_json json_test.cc klamm_serdes klamm_dep::json)
   klamm_cases(serializers.json PROGRAM serializers_json TIER full SANITIZED SINGLE_THREADED)
 endif()
 

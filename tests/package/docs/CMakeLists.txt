@@ -58,7 +58,7 @@ klamm_test(docs.harness TIER full COMMAND ${python} ${pages}/test_pages.py)
 # The configuration tables must match the code.
 add_executable(klamm-config-tables config_tables.cc)
 klamm_compile_settings(klamm-config-tables)
-target_link_libraries(klamm-config-tables PRIVATE klamm_client klamm_config fmt::fmt)
+target_link_libraries(klamm-config-tables PRIVATE klamm_client klamm_config)
 klamm_test(docs.config_tables TIER full TARGETS klamm-config-tables COMMAND klamm-config-tables --check ${PROJECT_SOURCE_DIR}/docs/config)
 
 klamm_test_program(byte_formats . klamm_consumer klamm_coordinator klamm_log)

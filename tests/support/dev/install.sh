@@ -10,7 +10,8 @@ debian_packages() {
       echo cmake=cmake ninja=ninja-build pkg-config=pkg-config python3=python3 ccache=ccache git=git libasio-dev libssl-dev \
         libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libcpp-httplib-dev prometheus-cpp-dev libxxhash-dev \
-        libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev ;;
+        libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev \
+        libsqlite3-dev python3-dev ;;
     gcc) echo g++=g++ ;;
     clang) echo clang++=clang ld.lld=lld ;;
     tidy) echo clang-tidy=clang-tidy ;;

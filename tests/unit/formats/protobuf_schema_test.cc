@@ -4,7 +4,7 @@
 namespace klamm::formats::test {
 namespace {
 
-#ifdef KLAMM_WITH_PROTOBUF
+#ifdef KLAMM_HAS_PROTOBUF
 
 using namespace std::string_literals;
 

@@ -48,7 +48,7 @@ TEST_F(RegistryApi, GivesASchemaOneIdAndAStableGuid) {
   EXPECT_EQ(state_.sequence, 2);
 }
 
-#ifdef KLAMM_WITH_PROTOBUF
+#ifdef KLAMM_HAS_PROTOBUF
 TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
   const std::string type = R"(,"schemaType":"PROTOBUF")";
   const std::string text = bodyOf("syntax = 'proto3'; message M {}", type);
