@@ -14,6 +14,8 @@ set(python ${Python3_EXECUTABLE} -B)
 #   TIER tier
 #   TARGETS targets...  what must be built
 #   NEEDS names...      what must be installed or fetched; the keys of debian_packages in support/dev/install.sh
+#   FEATURES names...   optional libraries, as in KLAMM_HAS_<name>. Without one, the suite is a single skipped test, and its TARGETS
+#                       need not exist. The target klamm-python implies PYTHON.
 #   REQUIRES fixtures..., PROVIDES fixture  CTest's fixtures. A suite also needs whatever their providers need.
 #   SANITIZED           the suite also runs under the sanitizers, as the quick tier always does
 #   SINGLE_THREADED     the thread sanitizer has nothing to check
@@ -21,13 +23,24 @@ set(python ${Python3_EXECUTABLE} -B)
 # Returns from the calling function if this tree does not run the suite.
 macro(klamm_parse_suite)
   cmake_parse_arguments(PARSE_ARGV 1 arg "SANITIZED;SINGLE_THREADED" "TIER;TIMEOUT;PROVIDES;PROGRAM"
-                        "TARGETS;NEEDS;REQUIRES;ENVIRONMENT;PROPERTIES;COMMAND;DISCOVERY")
+                        "TARGETS;NEEDS;FEATURES;REQUIRES;ENVIRONMENT;PROPERTIES;COMMAND;DISCOVERY")
   if(NOT arg_TIER MATCHES "^(quick|full|bench|mutants)$" OR DEFINED arg_UNPARSED_ARGUMENTS)
     message(FATAL_ERROR "the test ${name} needs a TIER, and only the options that tests/suites.cmake lists")
   endif()
   if((NOT sanitizers EQUAL -1 AND NOT (arg_SANITIZED OR arg_TIER STREQUAL quick)) OR (KLAMM_THREADS_ONLY AND arg_SINGLE_THREADED))
     return()
   endif()
+  if(klamm-python IN_LIST arg_TARGETS)
+    list(APPEND arg_FEATURES PYTHON)
+  endif()
+  foreach(feature ${arg_FEATURES})
+    if(NOT KLAMM_HAS_${feature})
+      add_test(NAME ${name} COMMAND sh -c "echo Klamm is built without ${feature} && exit 77")
+      set_tests_properties(${name} PROPERTIES LABELS ${name} SKIP_RETURN_CODE 77)
+      file(APPEND ${klamm_suites} "${name}\t${arg_TIER}\t\t\t\t\t\n")
+      return()
+    endif()
+  endforeach()
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 120)
   endif()

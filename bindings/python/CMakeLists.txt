@@ -1,5 +1,5 @@
 # The Python package. The target klamm-python assembles it from links in <build>/python, which works as PYTHONPATH.
-if(NOT TARGET klamm_dep::python)
+if(NOT KLAMM_HAS_PYTHON)
   return()
 endif()
 

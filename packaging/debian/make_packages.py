@@ -18,7 +18,7 @@ CHANGELOG = (HERE / "changelog").read_text()
 VERSION = re.match(r"klamm \((.*)\)", CHANGELOG).group(1)
 MAINTAINER = re.search(r"^ -- (.*)  ", CHANGELOG, re.M).group(1)
 
-# libklamm-dev depends on the libraries that klamm.pc and the static libraries require.
+# libklamm-dev depends on the libraries that the static libraries require.
 PACKAGES = {
     "libklamm1": {
         "Section": "libs",
@@ -41,7 +41,7 @@ PACKAGES = {
         "Multi-Arch": "same",
         "Recommends": "pkgconf | pkg-config",
         "Depends": (
-            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, "
+            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libssl-dev, libzstd-dev, "
             "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev, libprotobuf-dev, "
             "nlohmann-json3-dev"
         ),

@@ -57,7 +57,7 @@ function(klamm_fuzz_target name)
   if(name MATCHES "^(request|response|stored|batch)$" AND NOT KLAMM_LIBFUZZER)  # a sanitized tree reads the release tree's seeds
     list(APPEND seed_makers golden_seeds)
   endif()
-  klamm_test(fuzz.${name} TIER full SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300
+  klamm_test(fuzz.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}> --seeds ${seeds}
                      --golden ${PROJECT_BINARY_DIR}/golden/seeds)
 endfunction()
@@ -79,6 +79,7 @@ if(KLAMM_BUILD_BROKER)
   klamm_fuzz_target(records klamm_record klamm_log)
   klamm_fuzz_target(segment klamm_log)
   klamm_fuzz_target(properties klamm_producer klamm_consumer klamm_config)
+  set(features_of_oauth CJOSE)
   klamm_fuzz_target(oauth klamm_authentication)
 endif()
 if(KLAMM_BUILD_TOOLS)

@@ -1,10 +1,10 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
-klamm_test(package.recipes TIER full COMMAND ${python} ${here}/recipes.py)
+klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   add_subdirectory(docs)
   if(sanitizers EQUAL -1)
-    klamm_test(package.dist TIER full TIMEOUT 600 NEEDS packers pytest openssl TARGETS klamm-python klamm-cli klamm-broker
+    klamm_test(package.dist TIER full FEATURES CURL TIMEOUT 600 NEEDS packers pytest openssl TARGETS klamm-python klamm-cli klamm-broker
                COMMAND ${python} ${here}/test_dist.py local ${CMAKE_BINARY_DIR} PROPERTIES COST 50)
   endif()
 endif()
@@ -30,8 +30,7 @@ klamm_use_application_asio(package_headers)
 target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
-add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
-            ${PROJECT_SOURCE_DIR}/packaging/conan/test_package/first.cc)
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc)
 target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.
@@ -47,7 +46,10 @@ if(NOT "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" MATCHES "-DNDEBUG")
   list(APPEND common --debug)
 endif()
 set(options_headers TARGETS package_headers)
-set(options_examples NEEDS sqlite)
+set(options_examples FEATURES SQLITE)
+foreach(check find_package find_package_static pkg_config)
+  set(options_${check} FEATURES CURL)  # they talk to a schema registry
+endforeach()
 set(options_fetch_content PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
               fetch_content)

@@ -54,7 +54,7 @@ set -eu
 trap 'kill $(jobs -p) 2>/dev/null || true' EXIT
 apt-get install -y -qq --no-install-recommends g++ cmake ninja-build pkg-config libgtest-dev >/dev/null
 cp -r /debs/downstream /tmp/downstream
-test -z "$(pkg-config --cflags klamm klamm_broker klamm-c | sed 's/-pthread//; s/ //g')"  # re2 adds -pthread
+test -z "$(pkg-config --cflags klamm klamm_broker klamm-c | tr -d ' ')"
 test -e /usr/share/doc/libklamm-dev/guide/producer.md
 test -e /usr/share/doc/libklamm-dev/examples/simple-producer/main.cc
 klamm-broker --port 0 > /tmp/ready 2>/dev/null & broker=$!

@@ -18,7 +18,7 @@ function(klamm_pytest_on_both name)
   klamm_on_kafka(python.${name} kafka ${ARGN} ${pytest_options})
 endfunction()
 
-klamm_pytest(login NEEDS oidc kafka openssl kerberos TARGETS klamm-test-certificates)
+klamm_pytest(login FEATURES CURL CJOSE GSSAPI NEEDS oidc kafka openssl kerberos TARGETS klamm-test-certificates)
 klamm_pytest(admin)
 klamm_pytest_options(test_admin.py)  # starts its own Kafka, because the shared one has no authorizer
 klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAMM_TEST_CLUSTER=kafka

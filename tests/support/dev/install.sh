@@ -30,7 +30,6 @@ debian_packages() {
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     doxygen) echo python3=python3 doxygen=doxygen ;;
-    sqlite) echo libsqlite3-dev ;;
     benchmark) echo libbenchmark-dev ;;
     libuv) echo libuv1-dev ;;
     plots) echo python3-matplotlib ;;

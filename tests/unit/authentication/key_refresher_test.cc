@@ -5,6 +5,8 @@
 #include <future>
 #include <thread>
 
+#include "support/features.h"
+
 namespace klamm::broker::authentication {
 namespace {
 
@@ -31,6 +33,7 @@ TEST(KeySchedule, UnknownKeysFetchOncePerIntervalAndFailuresBackOff) {
 }
 
 TEST(KeyRefresher, KeepsTheKeysWhileFetchesFailAndCancelsOneThatHangs) {
+  KLAMM_NEEDS_CJOSE;
   std::promise<void> hanging;
   int fetches = 0;
   const auto fetch = [&](const std::atomic<bool>& cancelled) -> Result<std::string> {

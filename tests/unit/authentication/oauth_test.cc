@@ -15,6 +15,7 @@
 #include "security/oauth/bearer.h"
 #include "security/oauth/jwt.h"
 #include "support/fakes/manual_clock.h"
+#include "support/features.h"
 
 namespace klamm::broker::authentication {
 namespace {
@@ -113,6 +114,7 @@ class OAuthBroker : public testing::Test {
 };
 
 TEST_F(OAuthBroker, ChecksTheClaimsOfASignedToken) {
+  KLAMM_NEEDS_CJOSE;
   jwks.push_back(makeKey("rsa", 2048));
   ASSERT_EQ(start(), "");
   EXPECT_EQ(logIn(sign("rsa", R"({"sub": "~~~~~~"})")), "~~~~~~");  // base64 and base64url differ for this name
@@ -135,6 +137,7 @@ TEST_F(OAuthBroker, ChecksTheClaimsOfASignedToken) {
 }
 
 TEST_F(OAuthBroker, ClockSkewExtendsBothEnds) {
+  KLAMM_NEEDS_CJOSE;
   settings["sasl.oauthbearer.clock.skew.seconds"] = "5";
   ASSERT_EQ(start(), "");
   signedAt += 6000;
@@ -149,6 +152,7 @@ TEST_F(OAuthBroker, ClockSkewExtendsBothEnds) {
 }
 
 TEST_F(OAuthBroker, ForgedToken) {
+  KLAMM_NEEDS_CJOSE;
   jwks.push_back(makeKey("rsa-weak", 1024));
   jwks.push_back(makeKey("encrypting"));
   jwks.back()["use"] = "enc";
@@ -182,6 +186,7 @@ TEST_F(OAuthBroker, ForgedToken) {
 }
 
 TEST_F(OAuthBroker, RejectedToken) {
+  KLAMM_NEEDS_CJOSE;
   ASSERT_EQ(start(), "");
   const auto client = security::bearerLogin(sign("ec", R"({"aud": "billing"})"), {});
   const auto server = mechanism->begin();
@@ -196,6 +201,7 @@ TEST_F(OAuthBroker, RejectedToken) {
 }
 
 TEST_F(OAuthBroker, FirstMessageMustBeWellFormedAndNameTheTokensUser) {
+  KLAMM_NEEDS_CJOSE;
   ASSERT_EQ(start(), "");
   const std::string auth = "auth=bEARER  " + sign() + '\1';
   EXPECT_TRUE(mechanism->begin()->evaluate("n,a=ann,\1" + auth + '\1').value().identity);
@@ -205,6 +211,7 @@ TEST_F(OAuthBroker, FirstMessageMustBeWellFormedAndNameTheTokensUser) {
 }
 
 TEST_F(OAuthBroker, DefaultValidatorTakesOnlyUnsignedTokens) {
+  KLAMM_NEEDS_CJOSE;
   settings.erase("sasl.server.callback.handler.class");
   ASSERT_EQ(start(), "");
   EXPECT_EQ(logIn(unsecured(R"({"sub": "ann", "exp": 2e9})")), "has no signature") << "unless there are keys";

@@ -1,10 +1,9 @@
 #include "security/crypto.h"
+#include "support/features.h"
 #include "unit/formats/schemas.h"
 
 namespace klamm::formats::test {
 namespace {
-
-#ifdef KLAMM_HAS_PROTOBUF
 
 using namespace std::string_literals;
 
@@ -13,6 +12,7 @@ Parsed proto(const std::string& text, const Imports& imports = {}) {
 }
 
 TEST(ProtobufFormat, Trap8TextAndDescriptorAreOneSchemaWithTheSameIndexes) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto source = proto(R"(syntax = "proto3"; package shop;  // a comment
     message Order { message A {} map<string, A> by_name = 1; message B {} optional B last_b = 2; })");
   const std::string fromProtoc =
@@ -75,11 +75,13 @@ service S {
 )";
 
 TEST(ProtobufFormat, PrintsEveryDeclaration) {
+  KLAMM_NEEDS_PROTOBUF;
   EXPECT_EQ(proto(kPrintedProto)->text(false), kPrintedProto);
   EXPECT_EQ(proto(proto(kPrintedProto)->serialized())->text(false), kPrintedProto);
 }
 
 TEST(ProtobufFormat, NormalizingSortsFields) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto sorted = proto("message M { optional bool a = 1; optional bool b = 2; } enum E { X = 5; Y = 1; Z = 2; }");
   const auto other = proto("message M { optional bool b = 2; optional bool a = 1; } enum E { X = 5; Z = 2; Y = 1; }");
   EXPECT_NE(other->text(false), sorted->text(false));
@@ -87,6 +89,7 @@ TEST(ProtobufFormat, NormalizingSortsFields) {
 }
 
 TEST(ProtobufFormat, KnowsTheFilesThatClientsNeverRegister) {
+  KLAMM_NEEDS_PROTOBUF;
   std::string text =
       "import 'confluent/types/decimal.proto'; import 'confluent/type/variant.proto'; import "
       "'google/protobuf/api.proto';";
@@ -99,6 +102,7 @@ TEST(ProtobufFormat, KnowsTheFilesThatClientsNeverRegister) {
 }
 
 TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
+  KLAMM_NEEDS_PROTOBUF;
   testing::internal::CaptureStderr();
   for (const auto& [text, error] :
        Table{{" ", "empty"},
@@ -139,6 +143,7 @@ constexpr Change kProtoChanges[] = {
 };
 
 TEST(ProtobufFormat, JudgesChanges) {
+  KLAMM_NEEDS_PROTOBUF;
   for (const Change& change : kProtoChanges)
     expectVerdicts(change, proto("message M {"s + change.before + "}"), proto("message M {"s + change.after + "}"));
   EXPECT_THAT(verdict(proto("package a;"), proto("package b;")), HasSubstr("package: it is 'b' for the writer"));
@@ -159,6 +164,7 @@ constexpr const char* kValuesProto = R"(syntax = "proto3"; import "google/protob
   enum E { A = 0; B = 1; })";
 
 TEST(ProtobufFormat, ConvertsValuesBothWays) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto schema = proto(kValuesProto);
   for (const auto& [json, payload] :
        Table{{"{}", ""},
@@ -179,6 +185,7 @@ TEST(ProtobufFormat, ConvertsValuesBothWays) {
 }
 
 TEST(ProtobufFormat, ConvertsGroupsAndExtensions) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto schema = proto(kPrintedProto);
   const std::string json = R"({"A":"","item":[{}],"[io.confluent.extra]":-1})";
   EXPECT_EQ(encoded(schema, json), "\n\0\x1b\x1c\xa0\6\1"s);
@@ -187,6 +194,7 @@ TEST(ProtobufFormat, ConvertsGroupsAndExtensions) {
 }
 
 TEST(ProtobufFormat, NamesThePathOfABadValue) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto schema = proto(kValuesProto);
   for (const auto& [json, error] : Table{{R"({"list":[{},{"myInt":2147483648}]})", "M.list[1].myInt: expected int32"},
                                          {R"({"m":{"1":{"z":1}}})", R"(M.m["1"].z: M has no such field)"},
@@ -203,6 +211,7 @@ TEST(ProtobufFormat, NamesThePathOfABadValue) {
 }
 
 TEST(ProtobufFormat, OnlyAnOpenEnumTakesUndeclaredNumbers) {
+  KLAMM_NEEDS_PROTOBUF;
   const std::string text = "message M { enum E { A = 0; B = 1; } optional E e = 1; }";
   EXPECT_EQ(encoded(proto(text), R"({"e":1})"), "\x08\x01");
   EXPECT_THAT(encoded(proto(text), R"({"e":99})"), HasSubstr("but found 99"));
@@ -212,6 +221,7 @@ TEST(ProtobufFormat, OnlyAnOpenEnumTakesUndeclaredNumbers) {
 TEST(ProtobufFormat, SkipsAByteOrderMark) { EXPECT_EQ(proto("\xEF\xBB\xBFmessage M {}")->recordName({}), "M"); }
 
 TEST(ProtobufFormat, BoundsDepthAndOutput) {
+  KLAMM_NEEDS_PROTOBUF;
   const auto schema = proto(kValuesProto);
   EXPECT_THAT(decoded(schema, times(100'000, "\x7b")), HasSubstr("100 levels"));
   std::string payload;
@@ -222,7 +232,7 @@ TEST(ProtobufFormat, BoundsDepthAndOutput) {
   EXPECT_THAT(decoded(schema, "\x40\1", 9), HasSubstr("longer than 9 bytes"));
 }
 
-#else
+#ifndef KLAMM_HAS_PROTOBUF
 
 TEST(ProtobufFormat, NamesTheMissingLibrary) {
   EXPECT_THAT(refusal(SchemaType::Protobuf, "message M {}"), HasSubstr("libprotobuf-dev"));

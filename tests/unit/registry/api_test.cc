@@ -6,6 +6,7 @@
 #include <iomanip>
 
 #include "support/fakes/registry_requests.h"
+#include "support/features.h"
 
 namespace klamm::registry {
 namespace {
@@ -48,8 +49,8 @@ TEST_F(RegistryApi, GivesASchemaOneIdAndAStableGuid) {
   EXPECT_EQ(state_.sequence, 2);
 }
 
-#ifdef KLAMM_HAS_PROTOBUF
 TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
+  KLAMM_NEEDS_PROTOBUF;
   const std::string type = R"(,"schemaType":"PROTOBUF")";
   const std::string text = bodyOf("syntax = 'proto3'; message M {}", type);
   const std::string descriptor = bodyOf("CgdtLnByb3RvIgMKAU1iBnByb3RvMw==", type);  // of a file named m.proto
@@ -60,7 +61,6 @@ TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
           {"GET /schemas/ids/1?format=serialized", "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="},
           {"GET /subjects/java/versions/latest?format=serialized", "CgdkZWZhdWx0IgMKAU1iBnByb3RvMw=="}});
 }
-#endif
 
 TEST_F(RegistryApi, DeletesInTwoStepsAndNeverReusesAnId) {
   expect({{"POST /subjects/a/versions" + kInt, "200 "},

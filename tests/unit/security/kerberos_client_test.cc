@@ -6,6 +6,7 @@
 #include <map>
 
 #include "security/kerberos.h"
+#include "support/features.h"
 
 /// MIT Kerberos 1.20 leaks the principal if it cannot read the keytab. The broker then refuses to start.
 extern "C" [[gnu::visibility("default")]] const char* __lsan_default_suppressions() {
@@ -31,11 +32,13 @@ std::string kerberosError(const std::string& jaas, const std::string& service = 
 }
 
 TEST(KerberosSettings, RemindsOfAForgottenMechanism) {
+  KLAMM_NEEDS_GSSAPI;
   EXPECT_THAT(kerberosError(""), HasSubstr("sasl.mechanism is GSSAPI (Kerberos), its default"));
   EXPECT_THAT(kerberosError("a.PlainLoginModule required;"), HasSubstr("set sasl.mechanism to PLAIN"));
 }
 
 TEST(KerberosSettings, SaysWhichOptionIsMissing) {
+  KLAMM_NEEDS_GSSAPI;
   const std::string module = "com.sun.security.auth.module.Krb5LoginModule required ";
   EXPECT_EQ(kerberosError(module + "useTicketCache=true serviceName=kafka;", ""), "accepted");
   EXPECT_THAT(kerberosError(module + "useTicketCache=true;", ""), HasSubstr("set sasl.kerberos.service.name"));
@@ -45,6 +48,7 @@ TEST(KerberosSettings, SaysWhichOptionIsMissing) {
 }
 
 TEST(KerberosSettings, RenewsByTheKerberosKeys) {
+  KLAMM_NEEDS_GSSAPI;
   const auto settings = kerberosSettings("Krb5LoginModule required useTicketCache=true serviceName=kafka;",
                                          {{"sasl.kerberos.ticket.renew.window.factor", "0.6"},
                                           {"sasl.kerberos.ticket.renew.jitter", "0.1"},
@@ -56,6 +60,7 @@ TEST(KerberosSettings, RenewsByTheKerberosKeys) {
 }
 
 TEST(KerberosSettings, ABrokerNeedsItsKeys) {
+  KLAMM_NEEDS_GSSAPI;
   const auto error = [](const std::string& options) {
     return kerberosServer(JaasConfig::parse("Krb5LoginModule required " + options).value(), {}, {}).error().context();
   };

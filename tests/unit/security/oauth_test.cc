@@ -6,6 +6,7 @@
 #include "security/crypto.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/oidc.h"
+#include "support/features.h"
 
 namespace klamm::security {
 namespace {
@@ -73,6 +74,7 @@ TEST_F(OAuthClient, UnsecuredTokenHasTheClaimsOfTheOptions) {
 }
 
 TEST_F(OAuthClient, SecretIsEncodedOnlyOnRequestAndKeysBeatOptions) {
+  KLAMM_NEEDS_CURL;
   setOptions(R"(clientId=app clientSecret="a+b" scope="read&audience=kafka")");
   EXPECT_EQ(logInWithEndpoint(granted), "n,,\1auth=Bearer " + token + "\1\1");
   EXPECT_EQ(expiresAt, 1'700'000'060'500);
@@ -90,6 +92,7 @@ TEST_F(OAuthClient, SecretIsEncodedOnlyOnRequestAndKeysBeatOptions) {
 }
 
 TEST_F(OAuthClient, EndpointErrorsSayWhetherToRetryAndHideTheSecret) {
+  KLAMM_NEEDS_CURL;
   setOptions("clientId=app clientSecret=hunter");
   EXPECT_EQ(logInWithEndpoint({401, R"({"error": "invalid_client", "error_description": "hunter is wrong"})"}),
             "refused: the token endpoint https://idp/token responded with status 401: invalid_client");
@@ -102,6 +105,7 @@ TEST_F(OAuthClient, EndpointErrorsSayWhetherToRetryAndHideTheSecret) {
 }
 
 TEST_F(OAuthClient, AssertionFileReplacesTheSecret) {
+  KLAMM_NEEDS_CURL;
   setOptions("clientId=app clientSecret=unused scope=s");
   keys["sasl.oauthbearer.assertion.file"] = write("assertion", "a.b.c\n");
   logInWithEndpoint(granted);
@@ -127,6 +131,7 @@ TEST_F(OAuthClient, TokenFileIsReadAgainForEachToken) {
 }
 
 TEST_F(OAuthClient, SettingsThatCannotWorkSayWhatToSet) {
+  KLAMM_NEEDS_CURL;
   EXPECT_THAT(logInWithSettings(), StartsWith("OAUTHBEARER needs tokens: set sasl.oauthbearer.token.endpoint.url"));
   keys["sasl.login.callback.handler.class"] = "com.example.OAuthBearerLoginCallbackHandler";
   EXPECT_THAT(logInWithSettings(), HasSubstr("names a Java class that is not built in; remove it"));

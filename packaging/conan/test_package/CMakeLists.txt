@@ -1,6 +1,0 @@
-cmake_minimum_required(VERSION 3.25)
-project(first LANGUAGES CXX)
-find_package(klamm REQUIRED CONFIG)
-add_executable(first first.cc)
-target_compile_features(first PRIVATE cxx_std_20)
-target_link_libraries(first PRIVATE klamm::klamm klamm::broker)
