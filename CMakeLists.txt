@@ -20,6 +20,8 @@ option(KLAMM_WITH_PROTOBUF "Support Protobuf in the registry and the tools, if l
 option(KLAMM_WITH_RE2 "Match patterns in the client, if RE2 is installed" ON)
 option(KLAMM_WITH_LIBDEFLATE "Use libdeflate for faster gzip, if it is installed" ON)
 option(KLAMM_REQUIRE_FEATURES "Fail if an optional library is missing" OFF)
+option(KLAMM_DOWNLOAD_HEADERS "Download missing header libraries, at pinned hashes" OFF)
+set(KLAMM_ARCHIVE_DIR ${PROJECT_BINARY_DIR}/archives CACHE PATH "Where KLAMM_DOWNLOAD_HEADERS looks for archives before it downloads them there")
 option(KLAMM_WERROR "Treat warnings as errors" OFF)
 option(KLAMM_THREADS_ONLY "Skip single-threaded tests, for the thread sanitizer" OFF)
 option(KLAMM_MUTANTS "Build the simulations with mutants of the client and the broker" OFF)
@@ -47,6 +49,7 @@ include(klamm_namespaces)
 # All user-facing programs, built by `./dev build`. Add one with add_dependencies(programs <target>).
 if(PROJECT_IS_TOP_LEVEL OR KLAMM_BUILD_TESTS)  # a parent project may use the name
   add_custom_target(programs)
+  set(klamm_has_programs TRUE)
 endif()
 
 add_subdirectory(libclient)

@@ -48,6 +48,6 @@ klamm_optimize_less(klamm-broker)
 target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11)
 target_link_options(klamm-broker PRIVATE -Wl,--as-needed)  # each library adds to the start time
 target_compile_definitions(klamm-broker PRIVATE KLAMM_VERSION="${PROJECT_VERSION}")
-if(TARGET programs)
+if(klamm_has_programs)
   add_dependencies(programs klamm-broker)
 endif()

@@ -115,7 +115,7 @@ if(KLAMM_BUILD_TOOLS)
   klamm_pkg_config(klamm_registry "A schema registry inside a process" klamm_serdes "${registry_flags}")
 endif()
 
-foreach(target programs klamm_help_files klamm-c)
+foreach(target klamm-broker klamm-cli klamm_help_files klamm-c)
   if(TARGET ${target})
     add_dependencies(installed ${target})
   endif()

@@ -99,6 +99,6 @@ add_custom_command(OUTPUT ${man}/klamm.1.gz COMMAND ${CMAKE_COMMAND} -E rm -rf $
 if(KLAMM_INSTALL)
   add_custom_target(klamm_help_files ALL DEPENDS ${scripts} ${man}/klamm.1.gz)
 endif()
-if(TARGET programs)
+if(klamm_has_programs)
   add_dependencies(programs klamm-cli)
 endif()

@@ -1,5 +1,6 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
+klamm_test(package.dependencies TIER full TIMEOUT 300 COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   add_subdirectory(docs)
@@ -30,7 +31,8 @@ klamm_use_application_asio(package_headers)
 target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
-add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc)
+add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
+            downstream/minimal.cc)
 target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.
@@ -50,7 +52,7 @@ set(options_examples FEATURES SQLITE)
 foreach(check find_package find_package_static pkg_config)
   set(options_${check} FEATURES CURL)  # they talk to a schema registry
 endforeach()
-set(options_fetch_content PROPERTIES COST 150)  # it compiles the library
+set(options_fetch_content NEEDS clang headers PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
               fetch_content)
   klamm_test(package.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}

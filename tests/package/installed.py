@@ -91,7 +91,7 @@ def check_find_package(installed, work):
     expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
     for library in ("libklamm.so", "libklamm_serdes.so"):
         libraries = " ".join(needed(installed.libraries / library))
-        expect(not re.search("protobuf|curl|httplib", libraries), f"{library} needs {libraries}")
+        expect(not re.search("protobuf|curl|httplib|fmt", libraries), f"{library} needs {libraries}")
     missing = work / "missing"
     missing.mkdir()
     (missing / "CMakeLists.txt").write_text(
@@ -408,10 +408,42 @@ def check_add_subdirectory(installed, work):
     run(build / "embedded")
 
 
+# What libklamm.so may load: OpenSSL, the four codecs, and the runtime.
+MINIMAL = re.compile(r"lib(ssl|crypto|z|zstd|lz4|snappy|stdc\+\+|gcc_s|c|m|dl|pthread)\.so|ld-linux")
+
+
 def check_fetch_content(installed, work):
-    """Really compiles the client library inside a parent project, with Klamm's default options and without a cache."""
-    build = inside(installed, work, "-DFETCH=ON", "-DCMAKE_CXX_COMPILER_LAUNCHER=")
+    """Compiles the client with Clang inside a parent project, with downloaded headers and no RE2 or libdeflate."""
+    home = installed.tree / "package" / "fetch_content"  # ccache needs the same path in every run
+    shutil.rmtree(home, ignore_errors=True)
+    os.environ["https_proxy"] = "http://127.0.0.1:1"  # the local archives must do
+    installed.cxx = "clang++"
+    installed.defines = [define for define in installed.defines if "LAUNCHER" in define]
+    build = inside(
+        installed,
+        home,
+        *("-DFETCH=ON", "-DKLAMM_WERROR=ON", "-DKLAMM_WITH_RE2=OFF", "-DKLAMM_WITH_LIBDEFLATE=OFF"),
+        *("-DKLAMM_DOWNLOAD_HEADERS=ON", f"-DKLAMM_ARCHIVE_DIR={ROOT}/build/peers/headers"),
+        *(f"-DKLAMM_{name}_INCLUDE_DIR={work}" for name in ("ASIO", "EXPECTED", "FMT", "JSON")),  # hides the system's
+    )
     expect(not any("klamm" in name for name in needed(build / "client")), "the client needs a shared library of ours")
+    run("ninja", "-C", build, "minimal")
+    with installed.broker() as address:
+        run(build / "minimal", address)
+
+    run("cmake", build, "-DKLAMM_INSTALL=ON", "-DKLAMM_LIBRARIES=shared", "-DCMAKE_INSTALL_LIBDIR=lib")
+    run("ninja", "-C", build, slow_after=900)
+    run("cmake", "--install", build, "--prefix", work)
+    others = [name for name in needed(work / "lib" / "libklamm.so") if not MINIMAL.match(name)]
+    expect(not others, f"libklamm.so needs {others}")
+    only_ours = {**os.environ, "PKG_CONFIG_PATH": "", "PKG_CONFIG_LIBDIR": str(work / "lib" / "pkgconfig")}
+    flags = run("pkg-config", "--cflags", "--libs", "klamm", env=only_ours).split()
+    for name in ("client", "minimal"):
+        (program,) = (build / "CMakeFiles" / f"{name}.dir").rglob("*.o")
+        run("clang++", program, *flags, f"-Wl,-rpath,{work}/lib", "-o", work / name)
+        with installed.broker() as address:
+            run(work / name, address)
+    shutil.rmtree(home)
 
 
 def check_absolute_folders(installed, work):

@@ -14,6 +14,8 @@ add_custom_target(programs)  # Klamm uses this name only in its own build
 add_executable(client ${DOWNSTREAM}/client.cc)
 target_link_libraries(client PRIVATE klamm::klamm)
 install(TARGETS client)
+add_executable(minimal EXCLUDE_FROM_ALL ${DOWNSTREAM}/minimal.cc)
+target_link_libraries(minimal PRIVATE klamm::klamm)
 if(KLAMM_BUILD_BROKER)
   find_package(GTest REQUIRED)
   add_executable(embedded ${DOWNSTREAM}/embedded_test.cc)

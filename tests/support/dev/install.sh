@@ -30,6 +30,7 @@ debian_packages() {
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     doxygen) echo python3=python3 doxygen=doxygen ;;
+    headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;
     libuv) echo libuv1-dev ;;
     plots) echo python3-matplotlib ;;
@@ -43,7 +44,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json cpp-httplib prometheus-cpp xxhash krb5 cjose protobuf valijson)
-downloads=' kafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest packers franz franzsr kafkajs platformatic oidc chromium linters '  # these also fetch programs into build/peers
+downloads=' kafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest packers franz franzsr kafkajs platformatic oidc chromium linters headers '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

@@ -303,6 +303,12 @@ def boost():
     return fetch_once("boost", "Boost", fetch)
 
 
+def header_archives():
+    """Downloads the archives of KLAMM_DOWNLOAD_HEADERS. The script skips those that are there."""
+    script = ROOT / "libclient" / "cmake" / "klamm_download.cmake"
+    run("cmake", f"-DKLAMM_ARCHIVE_DIR={PEERS / 'headers'}", "-P", script)
+
+
 FETCHERS = {
     "kafka": apache_kafka,
     "confluent": confluent,
@@ -323,6 +329,7 @@ FETCHERS = {
     "oidc": oidc,
     "chromium": playwright,
     "boost": boost,
+    "headers": header_archives,
     "linters": formatters,
 }
 

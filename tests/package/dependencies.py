@@ -1,0 +1,135 @@
+#!/usr/bin/env python3
+"""Checks how CMake finds Klamm's dependencies, mostly inside a parent project. It compiles none of Klamm."""
+import json
+import pathlib
+import re
+import subprocess
+import tempfile
+import unittest
+
+ROOT = pathlib.Path(__file__).resolve().parents[2]
+
+PRINT_CACHE = """
+function(print_cache file)
+  get_property(names DIRECTORY PROPERTY CACHE_VARIABLES)
+  foreach(name ${names})
+    file(APPEND ${CMAKE_SOURCE_DIR}/${file} "${name}=$CACHE{${name}}\\n")
+  endforeach()
+endfunction()
+"""
+# Ours, the locations of packages, and the notes of CMake's own modules, which any project that uses them gets.
+MAY_BE_ADDED = re.compile(
+    r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|\w+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_|FIND_PACKAGE_MESSAGE_"
+    r"|CMAKE_HAVE_\w*PTHREAD|THREADS_"
+)
+
+
+class Project(unittest.TestCase):
+    def setUp(self):
+        self.work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())).resolve()
+        self.build = self.work / "build"
+
+    def write(self, name, text):
+        (self.work / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.work / name).write_text(text)
+
+    def cmake(self, source, *options, succeeds=True):
+        """Returns CMake's output in one line."""
+        common = ["-DKLAMM_BATCH=OFF", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON"]
+        done = subprocess.run(
+            ["cmake", "-GNinja", "-S", source, "-B", self.build, *common, *options], capture_output=True, text=True
+        )
+        self.assertEqual(done.returncode == 0, succeeds, done.stdout + done.stderr)
+        return " ".join((done.stdout + done.stderr).split())
+
+    def parent(self, before="", after="", options=(), succeeds=True):
+        """Configures a project that adds Klamm between `before` and `after`."""
+        self.write("empty.cc", "")
+        start = "cmake_minimum_required(VERSION 3.25)\nproject(parent CXX)"
+        self.write("CMakeLists.txt", f'{start}\n{before}\nadd_subdirectory("{ROOT}" klamm)\n{after}\n')
+        return self.cmake(self.work, *options, succeeds=succeeds)
+
+    def missing(self):
+        return (self.build / "klamm" / "missing.txt").read_text().splitlines()
+
+    def command_of(self, source):
+        entries = json.loads((self.build / "compile_commands.json").read_text())
+        return next(entry["command"] for entry in entries if entry["file"].endswith(source))
+
+    def test_uses_the_targets_of_a_parent(self):
+        self.parent(
+            "foreach(name re2 fmt)\n"
+            "  add_library(own_${name} STATIC empty.cc)\n"
+            "  add_library(${name}::${name} ALIAS own_${name})\n"
+            "  target_include_directories(own_${name} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/${name}>)\n"
+            "endforeach()\n"
+            "target_compile_definitions(own_fmt PUBLIC FMT_SHARED)\n"
+            "add_library(libzstd_static STATIC empty.cc)",
+            "add_executable(app empty.cc)\ntarget_link_libraries(app PRIVATE klamm::klamm)",
+        )
+        link = subprocess.check_output(["ninja", "-C", self.build, "-t", "commands", "-s", "app"], text=True)
+        libraries = set(re.findall(r"(?:lib|-l)\w*(?:re2|fmt|zstd)[\w.]*", link))
+        self.assertEqual(libraries, {"libown_re2.a", "liblibzstd_static.a"})
+        self.assertIn(f"{self.work}/re2", self.command_of("subscription_state.cc"))
+        self.assertIn(f"{self.work}/fmt", self.command_of("fmt_library.cc"))
+        self.assertNotIn("FMT_SHARED", self.command_of("fmt_library.cc"))
+
+    def test_leaves_the_cache_of_a_parent_alone(self):
+        own = "".join(f'set({name} mine CACHE STRING "")\n' for name in ("ZSTD_LIBRARIES", "LZ4_INCLUDE_DIRS"))
+        self.parent(f"{PRINT_CACHE}{own}print_cache(before)", "print_cache(after)", ["-DKLAMM_BUILD_BROKER=ON"])
+        before, after = (set((self.work / name).read_text().splitlines()) for name in ("before", "after"))
+        self.assertEqual(before - after, set())
+        self.assertEqual([entry for entry in after - before if not MAY_BE_ADDED.match(entry.split("=")[0])], [])
+
+    def test_an_optional_header_is_used_or_its_feature_is_off(self):
+        self.write("prefix/include/curl/curl.h", "")
+        self.write("prefix/include/gssapi/gssapi_ext.h", "#error this compiler cannot use it\n")
+        options = [f"-DCMAKE_PREFIX_PATH={self.work}/prefix"]
+        said = self.parent(options=options)
+        command = self.command_of("security/curl.cc")
+        self.assertIn(f"{self.work}/prefix/include", command)
+        self.assertIn("-DKLAMM_HAS_CURL", command)
+        self.assertNotIn("KLAMM_HAS_GSSAPI", command)
+        self.assertEqual(said.count("built without Kerberos"), 1)
+        self.assertIn("optional\tMIT Kerberos\tlibkrb5-dev", self.missing())
+
+        said = self.parent(options=["-DKLAMM_REQUIRE_FEATURES=ON"], succeeds=False)
+        self.assertRegex(said, r"cannot find these dependencies:.* MIT Kerberos \(libkrb5-dev\)")
+
+    def test_one_message_names_all_that_is_missing_or_too_old(self):
+        self.write("old/openssl/opensslv.h", "# define OPENSSL_VERSION_NUMBER 0x101010bfL\n")
+        self.write("old/openssl/ssl.h", "")
+        self.write("old/asio/version.hpp", "#define ASIO_VERSION 101801\n")
+        options = [f"-D{name}_INCLUDE_DIR={self.work}/old" for name in ("OPENSSL", "KLAMM_ASIO", "KLAMM_LZ4")]
+        old = "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 10.5)\nset(Python3_EXECUTABLE /no/python)"
+        self.write("old.cmake", old)
+        said = self.parent(options=[*options, f"-DCMAKE_PROJECT_klamm_INCLUDE={self.work}/old.cmake"], succeeds=False)
+        expected = {
+            "GCC 11 or later, not 10.5": "g++",
+            "Python 3.9 or later": "python3",
+            "Asio 1.22 or later": "libasio-dev",
+            "OpenSSL 3 or later, not 1.1.1k": "libssl-dev",
+            "LZ4 1.9 or later": "liblz4-dev",
+        }
+        required = [line for line in self.missing() if line.startswith("required")]
+        self.assertEqual(required, [f"required\t{name}\t{package}" for name, package in expected.items()])
+        self.assertEqual(said.count("CMake Error"), 1, said)
+        self.assertIn(" ".join(f"{name} ({package})" for name, package in expected.items()), said)
+        self.assertIn(f"apt-get install {' '.join(expected.values())}", said)
+
+    def test_an_archive_with_another_hash_is_refused(self):
+        name = re.search(r"asio-\S+", (ROOT / "libclient" / "cmake" / "klamm_download.cmake").read_text())[0]
+        self.write(f"archives/{name}.conda", "forged")
+        options = [f"-DKLAMM_{name}_DIR={self.work}/archives" for name in ("ASIO_INCLUDE", "ARCHIVE")]
+        said = self.parent(options=[*options, "-DKLAMM_DOWNLOAD_HEADERS=ON"], succeeds=False)
+        self.assertRegex(said, rf"refuses \S+/{name}.conda: its SHA-256 is")
+
+    def test_the_tests_of_a_missing_library_are_skipped(self):
+        off = [f"-DKLAMM_BUILD_{part}=OFF" for part in ("BROKER", "TOOLS", "BINDINGS", "EXAMPLES")]
+        self.cmake(ROOT, *off, "-DKLAMM_INSTALL=OFF", f"-DKLAMM_VALIJSON_INCLUDE_DIR={self.work}")
+        said = subprocess.check_output(["ctest", "--test-dir", self.build, "-L", "^serializers.json$"], text=True)
+        self.assertRegex(said, r"serializers.json \.+\*+Skipped")
+
+
+if __name__ == "__main__":
+    unittest.main()
