@@ -19,7 +19,7 @@ endfunction()
 """
 # Ours, the locations of packages, and the notes of CMake's own modules, which any project that uses them gets.
 MAY_BE_ADDED = re.compile(
-    r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|\w+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_|FIND_PACKAGE_MESSAGE_"
+    r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|[\w-]+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_|FIND_PACKAGE_MESSAGE_"
     r"|CMAKE_HAVE_\w*PTHREAD|THREADS_"
 )
 
@@ -59,6 +59,7 @@ class Project(unittest.TestCase):
     def test_uses_the_targets_of_a_parent(self):
         self.parent(
             "foreach(name re2 fmt)\n"
+            "  file(MAKE_DIRECTORY ${CMAKE_SOURCE_DIR}/${name})\n"
             "  add_library(own_${name} STATIC empty.cc)\n"
             "  add_library(${name}::${name} ALIAS own_${name})\n"
             "  target_include_directories(own_${name} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}/${name}>)\n"

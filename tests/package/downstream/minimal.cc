@@ -11,7 +11,8 @@ int main(int count, char** words) {
   using namespace std::chrono_literals;
   if (count != 2) return 9;
   const std::string text(2'000'000, 'x');  // the broker refuses that much unless it is compressed
-  klamm::Producer<std::string, std::string> producer({{"bootstrap.servers", words[1]}, {"compression.type", "gzip"}, {"max.request.size", 3'000'000}});
+  klamm::Producer<std::string, std::string> producer(
+      {{"bootstrap.servers", words[1]}, {"compression.type", "gzip"}, {"max.request.size", 3'000'000}});
   producer.send({.topic = "gzip", .value = text}).get();
 
   const klamm::Config config{{"bootstrap.servers", words[1]}, {"group.id", "g"}, {"auto.offset.reset", "earliest"}};
