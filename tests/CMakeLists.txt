@@ -94,6 +94,13 @@ foreach(layer base compress record protocol security producer consumer admin pro
   klamm_unit_tests(${layer} klamm_${layer})
 endforeach()
 klamm_use_features(unit_security CURL GSSAPI)
+# The codecs as a build without libdeflate has them.
+if(KLAMM_HAS_LIBDEFLATE)
+  file(GLOB codecs CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/libclient/src/compress/*.cc)
+  klamm_gtest_program(unit_compress_zlib "unit/compress/codec_test.cc;${codecs}" klamm_base klamm_dep::zlib klamm_dep::zstd klamm_dep::lz4
+                      klamm_dep::snappy)
+  klamm_cases(unit.compress_zlib PROGRAM unit_compress_zlib TIER quick SINGLE_THREADED DISCOVERY TEST_FILTER "Gzip.*:*/gzip")
+endif()
 if(KLAMM_BUILD_SERDES)
   klamm_unit_tests(avro klamm_avro)
 endif()

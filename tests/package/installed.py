@@ -263,6 +263,21 @@ def symbols(library, *flags):
 HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|fmt::|tl::|valijson::)")
 
 
+# Classes and functions at namespace scope, which clang-format starts in the first column.
+CLASS = re.compile(r"^(?:class|struct) (?:\S+ )*?(\w+)(?: final)? [:{]", re.M)
+FUNCTION = re.compile(r"^(?![#/ ]|using|inline|template)[^(\n]* (\w+|operator\W+?)\([^{;]*;", re.M)
+# A function that is neither inline nor exported, and the name of that function or of its class.
+HIDDEN = re.compile(r"FUNC +GLOBAL +HIDDEN +\d+ (klamm::(?:detail::)?(operator\W+?|\w+)(?:::~?\w+)?[(\[].*)")
+
+
+def expect_public_functions_exported(headers, archives):
+    public = {*CLASS.findall(headers), *FUNCTION.findall(headers)}
+    hidden = HIDDEN.findall(run("readelf", "-sWC", *archives))
+    expect(hidden and {"Admin", "throwError"} <= public, "the patterns no longer fit the headers or readelf's output")
+    missing = [symbol for symbol, name in hidden if name in public]
+    expect(not missing, "these need KLAMM_EXPORT:\n" + "\n".join(missing))
+
+
 def check_symbols(installed, work):
     """The shared libraries export only what public headers declare, and the static ones rename what they embed."""
     headers = "\n".join(
@@ -292,6 +307,7 @@ def check_symbols(installed, work):
                     f"{library.name} exports {name}, but no public header has {word}",
                 )
         print(f"{library.name}: {len(names)} symbols, each of a public header")
+    expect_public_functions_exported(headers, installed.libraries.glob("libklamm*.a"))
     for archive in installed.libraries.glob("libklamm*.a"):
         for _, name in symbols(archive, "-g", "--defined-only"):
             expect(not HEADER_ONLY.search(name), f"{archive.name} defines {name}, and so may a program that links it")

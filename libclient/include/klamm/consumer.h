@@ -86,7 +86,8 @@ class Consumer {
   void subscribe(std::vector<std::string> topics, RebalanceCallbacks callbacks);
 
   /// Subscribes to all current and future topics whose full name matches `regex` (RE2 syntax, so no lookahead). Skips
-  /// internal topics if exclude.internal.topics is true. Throws InvalidRegularExpressionException.
+  /// internal topics if exclude.internal.topics is true. Throws InvalidRegularExpressionException, or
+  /// IllegalStateException if Klamm was built without RE2.
   void subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener = {});
   template <class = void>
   void subscribePattern(std::string regex, RebalanceCallbacks callbacks);

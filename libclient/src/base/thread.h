@@ -1,44 +1,39 @@
 #pragma once
 // The library's thread type.
 
-#include <thread>
+#include <pthread.h>
+
+#include <functional>
+#include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "base/simulation.h"
 
 namespace klamm {
 
-/// A std::thread, or a simulated thread if a Simulation is installed. Threading: value type.
+/// Like std::thread, but with a stack of at least 2 MiB, or simulated if a Simulation is installed.
+/// Threading: value type.
 class Thread {
  public:
   Thread() noexcept = default;
   /// Throws std::system_error as std::thread does.
-  template <class Run>
-  explicit Thread(Run&& run) {
-    if (Simulation* simulation = Simulation::current())
-      simulated_ = simulation->start(std::forward<Run>(run));
-    else
-      thread_ = std::thread(std::forward<Run>(run));
-  }
-  Thread(Thread&& other) noexcept : thread_(std::move(other.thread_)), simulated_(std::exchange(other.simulated_, 0)) {}
+  explicit Thread(std::function<void()> run);
+  Thread(Thread&& other) noexcept { *this = std::move(other); }
   Thread& operator=(Thread&& other) noexcept {
-    thread_ = std::move(other.thread_);
+    KLAMM_CHECK(!thread_);
+    thread_ = std::exchange(other.thread_, std::nullopt);
     simulated_ = std::exchange(other.simulated_, 0);
     return *this;
   }
-  ~Thread() = default;
+  ~Thread() { KLAMM_CHECK(!thread_); }
 
-  [[nodiscard]] bool joinable() const noexcept { return simulated_ != 0 || thread_.joinable(); }
-  void join() {
-    if (simulated_ == 0) return thread_.join();
-    Simulation::current()->join(std::exchange(simulated_, 0));
-  }
-  void detach() {
-    if (std::exchange(simulated_, 0) == 0) thread_.detach();
-  }
+  [[nodiscard]] bool joinable() const noexcept { return simulated_ != 0 || thread_.has_value(); }
+  void join();
+  void detach();
 
  private:
-  std::thread thread_;
+  std::optional<pthread_t> thread_;
   Simulation::ThreadId simulated_ = 0;
 };
 

@@ -1,10 +1,13 @@
-// gzip. One-shot operations use libdeflate, which is twice as fast as zlib. Streaming uses zlib.
+// gzip. One-shot operations use libdeflate if the build has it, because it is twice as fast. All else uses zlib.
 
 #include <klamm/detail/thread_spare.h>
-#include <libdeflate.h>
 #include <zlib.h>
+#ifdef KLAMM_HAS_LIBDEFLATE
+#include <libdeflate.h>
+#endif
 
 #include <algorithm>
+#include <cstring>
 
 #include "compress/codecs.h"
 
@@ -16,26 +19,8 @@ constexpr CompressionType kType = CompressionType::Gzip;
 constexpr int kDefaultLevel = 4;
 /// Deflate can reach 1032:1. Beyond this typical ratio, the buffer grows in steps.
 constexpr std::size_t kUsualRatio = 12;
-constexpr std::size_t kTrailerSize = 8;  // CRC-32, length modulo 2^32, both little-endian
-
-struct FreeCompressor {
-  void operator()(libdeflate_compressor* compressor) const noexcept { libdeflate_free_compressor(compressor); }
-};
-struct FreeDecompressor {
-  void operator()(libdeflate_decompressor* decompressor) const noexcept { libdeflate_free_decompressor(decompressor); }
-};
-
-struct Compressor {
-  std::unique_ptr<libdeflate_compressor, FreeCompressor> state;
-  int level = 0;
-
-  libdeflate_compressor* forLevel(int wanted) {
-    if (state == nullptr || level != wanted) state.reset(libdeflate_alloc_compressor(wanted));
-    if (state == nullptr) throw std::bad_alloc();
-    level = wanted;
-    return state.get();
-  }
-};
+constexpr std::size_t kTrailerSize = 8;   // CRC-32, length modulo 2^32, both little-endian
+constexpr int kGzipWindowBits = 15 + 16;  // for zlib: the largest window, in the gzip format only
 
 /// Returns the size that the last member declares. It is only a hint.
 std::size_t claimedSize(BytesView input) noexcept {
@@ -43,20 +28,6 @@ std::size_t claimedSize(BytesView input) noexcept {
   const auto* at = reinterpret_cast<const unsigned char*>(input.data() + input.size() - 4);
   return static_cast<std::size_t>(at[0]) | static_cast<std::size_t>(at[1]) << 8 |
          static_cast<std::size_t>(at[2]) << 16 | static_cast<std::size_t>(at[3]) << 24;
-}
-
-/// Verifies a member's optional header checksum (RFC 1952), as zlib and Java do. libdeflate skips it.
-bool isHeaderIntact(BytesView member) noexcept {
-  constexpr unsigned kHasChecksum = 2, kHasExtra = 4, kHasName = 8, kHasComment = 16;
-  const auto byteAt = [&](std::size_t at) { return at < member.size() ? std::to_integer<unsigned>(member[at]) : 0U; };
-  const auto shortAt = [&](std::size_t at) { return byteAt(at) | byteAt(at + 1) << 8; };
-  const unsigned flags = byteAt(3);
-  if ((flags & kHasChecksum) == 0) return true;
-  std::size_t end = 10;
-  if ((flags & kHasExtra) != 0) end += 2 + shortAt(end);
-  for (const unsigned text : {kHasName, kHasComment})
-    while ((flags & text) != 0 && byteAt(end++) != 0) continue;
-  return end + 2 <= member.size() && (libdeflate_crc32(0, member.data(), end) & 0xFFFF) == shortAt(end);
 }
 
 /// Inflates concatenated gzip members. Threading: one thread.
@@ -72,8 +43,7 @@ class GzipStream final : public DecompressionStream {
   Result<BytesView> next() override {
     if (failed_) return corrupt(kType, "the stream is damaged");
     if (!open_) {
-      constexpr int gzipOnly = 15 + 16;
-      if (inflateInit2(&zlib_, gzipOnly) != Z_OK) throw std::bad_alloc();
+      if (inflateInit2(&zlib_, kGzipWindowBits) != Z_OK) throw std::bad_alloc();
       open_ = true;
       piece_.resize(kPieceSize);
       feed();
@@ -120,6 +90,47 @@ class GzipStream final : public DecompressionStream {
 
 }  // namespace
 
+std::unique_ptr<DecompressionStream> openGzip(BytesView input) { return std::make_unique<GzipStream>(input); }
+
+#ifdef KLAMM_HAS_LIBDEFLATE
+
+namespace {
+
+struct FreeCompressor {
+  void operator()(libdeflate_compressor* compressor) const noexcept { libdeflate_free_compressor(compressor); }
+};
+struct FreeDecompressor {
+  void operator()(libdeflate_decompressor* decompressor) const noexcept { libdeflate_free_decompressor(decompressor); }
+};
+
+struct Compressor {
+  std::unique_ptr<libdeflate_compressor, FreeCompressor> state;
+  int level = 0;
+
+  libdeflate_compressor* forLevel(int wanted) {
+    if (state == nullptr || level != wanted) state.reset(libdeflate_alloc_compressor(wanted));
+    if (state == nullptr) throw std::bad_alloc();
+    level = wanted;
+    return state.get();
+  }
+};
+
+/// Verifies a member's optional header checksum (RFC 1952), as zlib and Java do. libdeflate skips it.
+bool isHeaderIntact(BytesView member) noexcept {
+  constexpr unsigned kHasChecksum = 2, kHasExtra = 4, kHasName = 8, kHasComment = 16;
+  const auto byteAt = [&](std::size_t at) { return at < member.size() ? std::to_integer<unsigned>(member[at]) : 0U; };
+  const auto shortAt = [&](std::size_t at) { return byteAt(at) | byteAt(at + 1) << 8; };
+  const unsigned flags = byteAt(3);
+  if ((flags & kHasChecksum) == 0) return true;
+  std::size_t end = 10;
+  if ((flags & kHasExtra) != 0) end += 2 + shortAt(end);
+  for (const unsigned text : {kHasName, kHasComment})
+    while ((flags & text) != 0 && byteAt(end++) != 0) continue;
+  return end + 2 <= member.size() && (libdeflate_crc32(0, member.data(), end) & 0xFFFF) == shortAt(end);
+}
+
+}  // namespace
+
 Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
   klamm::detail::ThreadSpare<Compressor> spare;
   libdeflate_compressor* compressor = spare->forLevel(level < 0 ? kDefaultLevel : std::clamp(level, 1, 12));
@@ -154,6 +165,60 @@ Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
   return std::move(output).finish();
 }
 
-std::unique_ptr<DecompressionStream> openGzip(BytesView input) { return std::make_unique<GzipStream>(input); }
+#else
+
+namespace {
+
+/// zlib's state points back to the z_stream, so this cannot move.
+struct Compressor {
+  explicit Compressor(int wanted) : level(wanted) {
+    constexpr int kMemoryLevel = 8;  // zlib's default
+    if (deflateInit2(&zlib, level, Z_DEFLATED, kGzipWindowBits, kMemoryLevel, Z_DEFAULT_STRATEGY) != Z_OK)
+      throw std::bad_alloc();
+  }
+  ~Compressor() { deflateEnd(&zlib); }
+  Compressor(const Compressor&) = delete;
+  Compressor& operator=(const Compressor&) = delete;
+
+  z_stream zlib = {};
+  int level;
+};
+
+}  // namespace
+
+Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
+  // zlib's counters are 32 bits wide, and a batch cannot be longer anyway.
+  constexpr std::size_t kMaxInput = std::numeric_limits<std::int32_t>::max();
+  if (input.size() > kMaxInput) return overLimit(kType, kMaxInput);
+  level = level < 0 ? kDefaultLevel : std::clamp(level, 1, Z_BEST_COMPRESSION);
+  klamm::detail::ThreadSpare<std::unique_ptr<Compressor>> spare;
+  if (*spare == nullptr || (*spare)->level != level) *spare = std::make_unique<Compressor>(level);
+  z_stream& zlib = (*spare)->zlib;
+  deflateReset(&zlib);
+  zlib.next_in = reinterpret_cast<Bytef*>(const_cast<std::byte*>(input.data()));  // zlib only reads it
+  zlib.avail_in = static_cast<uInt>(input.size());
+  zlib.avail_out = static_cast<uInt>(deflateBound(&zlib, zlib.avail_in));
+  zlib.next_out = reinterpret_cast<Bytef*>(extend(out, zlib.avail_out));
+  const int code = deflate(&zlib, Z_FINISH);
+  out.resize(out.size() - zlib.avail_out);
+  if (code != Z_STREAM_END) return corrupt(kType, "zlib cannot compress the data");
+  return {};
+}
+
+Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
+  Output output(claimedSize(input), input.size() * kUsualRatio, limit);
+  GzipStream stream(input);
+  for (;;) {
+    KLAMM_TRY_ASSIGN(const BytesView piece, stream.next());
+    if (piece.empty()) return std::move(output).finish();
+    while (output.room() < piece.size()) {
+      if (!output.grow()) return overLimit(kType, limit);
+    }
+    std::memcpy(output.end(), piece.data(), piece.size());
+    output.added(piece.size());
+  }
+}
+
+#endif
 
 }  // namespace klamm::compress::detail

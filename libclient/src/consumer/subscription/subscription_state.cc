@@ -1,7 +1,5 @@
 #include "consumer/subscription/subscription_state.h"
 
-#include <re2/re2.h>
-
 #include <utility>
 
 #include "base/check.h"
@@ -55,13 +53,9 @@ Status SubscriptionState::subscribe(std::set<std::string> topics) {
 
 Status SubscriptionState::subscribePattern(const std::string& regex) {
   if (type_ != SubscriptionType::None && type_ != SubscriptionType::Pattern) return exclusive("subscribePattern");
-  // RE2 matches in linear time for any pattern. That matters because it runs on every topic in the cluster.
-  const auto pattern = std::make_shared<const re2::RE2>(regex, re2::RE2::Quiet);
-  if (!pattern->ok()) {
-    return klamm::fail(ErrorCode::InvalidRegularExpression,
-                       "'" + regex + "': " + pattern->error() + " (RE2 syntax: no lookahead, no back-references)");
-  }
-  pattern_ = pattern;
+  KLAMM_TRY_ASSIGN(TopicMatcher matches, compileTopicPattern(regex));
+  pattern_ = regex;
+  matches_ = std::move(matches);
   type_ = SubscriptionType::Pattern;
   topics_.clear();
   isNew_ = true;
@@ -86,7 +80,8 @@ Status SubscriptionState::assignByUser(const TopicPartitions& partitions) {
 void SubscriptionState::unsubscribe() {
   type_ = SubscriptionType::None;
   topics_.clear();
-  pattern_.reset();
+  pattern_.clear();
+  matches_ = nullptr;
   brokerPattern_.clear();
   partitions_.clear();
   revoked_.clear();
@@ -110,27 +105,19 @@ void SubscriptionState::suspend(PartitionState& state) noexcept {
   awaitsPoll_ = true;
 }
 
-bool SubscriptionState::isSubscribedTo(const std::string& regex) const {
-  return pattern_ && pattern_->pattern() == regex;
-}
-
-bool SubscriptionState::matches(const std::string& topic) const {
-  return pattern_ && re2::RE2::FullMatch(topic, *pattern_);
-}
+bool SubscriptionState::isSubscribedTo(const std::string& regex) const { return matches_ && pattern_ == regex; }
 
 TopicMatcher SubscriptionState::matcher() const {
-  auto pattern = pattern_;
-  if (!brokerPattern_.empty()) pattern = std::make_shared<const re2::RE2>(brokerPattern_, re2::RE2::Quiet);
-  if (!pattern) return nullptr;
-  // The broker decides whether its own pattern is valid.
-  return [pattern](const std::string& topic) { return !pattern->ok() || re2::RE2::FullMatch(topic, *pattern); };
+  if (brokerPattern_.empty()) return matches_;
+  // The broker decides whether its own pattern is valid, and we trust its assignment if we cannot check it.
+  return compileTopicPattern(brokerPattern_).value_or([](const std::string&) { return true; });
 }
 
 bool SubscriptionState::matchTopics(const std::vector<std::string>& all) {
   if (type_ != SubscriptionType::Pattern) return false;
   std::set<std::string> matched;
   for (const std::string& topic : all) {
-    if (matches(topic)) matched.insert(topic);
+    if (matches_(topic)) matched.insert(topic);
   }
   if (matched == topics_) return false;
   topics_ = std::move(matched);

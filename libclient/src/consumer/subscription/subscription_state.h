@@ -4,7 +4,6 @@
 #include <klamm/record.h>
 
 #include <cstdint>
-#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -21,10 +20,7 @@
 #include "base/uuid.h"
 #include "consumer/subscription/log_identity.h"
 #include "consumer/subscription/reset_policy.h"
-
-namespace re2 {
-class RE2;
-}
+#include "consumer/subscription/topic_pattern.h"
 
 namespace klamm::consumer {
 
@@ -53,9 +49,6 @@ enum class OffsetFate : std::uint8_t {
   Obsolete,   ///< its topic was deleted
   Unknown,    ///< the topic has a new id, and the consumer no longer has the partition
 };
-
-/// Tells whether a topic name matches a pattern. Threading: any thread.
-using TopicMatcher = std::function<bool(const std::string&)>;
 
 /// The next offset to read, with the epochs needed to detect truncation (KIP-320). Threading: value type.
 struct Position {
@@ -171,7 +164,6 @@ class SubscriptionState {
   /// Subscribes to the topics in `all` that match the pattern. Returns true if the subscription changed.
   bool matchTopics(const std::vector<std::string>& all);
   [[nodiscard]] bool isSubscribedTo(const std::string& regex) const;
-  [[nodiscard]] bool matches(const std::string& topic) const;
   /// Returns a matcher for either kind of pattern, or null if the subscription has none.
   [[nodiscard]] TopicMatcher matcher() const;
 
@@ -255,7 +247,8 @@ class SubscriptionState {
 
   SubscriptionType type_ = SubscriptionType::None;
   std::set<std::string> topics_;
-  std::shared_ptr<const re2::RE2> pattern_;
+  std::string pattern_;
+  TopicMatcher matches_;  ///< of pattern_
   std::string brokerPattern_;
   std::map<TopicPartition, PartitionState> partitions_;
   /// Partitions that were read and then revoked. Deleting a topic causes a rebalance, which must not hide the new id.
