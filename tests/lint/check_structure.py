@@ -40,8 +40,11 @@ SEAMS = [
         ["libclient/src/base/clock.cc", "tools/", "examples/", "libclient/src/net/"],
     ),
     (r"\brandom_device\b|\bmt19937|\brand\(\)", ["libclient/src/base/random.cc", "examples/"]),
-    (r"(?<!\w)::(socket|connect|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/", PLATFORM]),
-    (r"\bplatform::(openSocket|acceptSocket|sendSlices|sendFile)\(", ["libclient/src/net/", "broker-ref/src/http/"]),
+    (r"(?<!\w)::(socket|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/", PLATFORM]),
+    (
+        r"((?<!\w)::connect|\bplatform::(openSocket|acceptSocket|sendSlices|sendFile))\(",
+        ["libclient/src/net/", "broker-ref/src/http/"],
+    ),
     (
         r"\bstd::(abort|exit|terminate)\(|\bassert\(",
         ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/check.cc"],

@@ -42,7 +42,7 @@ struct Response {
   int status = 200;
   std::string body = {};
   std::string contentType = "text/plain; charset=utf-8";
-  Fields headers = {};
+  Fields headers = {};  ///< sent unchecked, so they must not hold a client's text
 };
 
 struct ServerOptions {

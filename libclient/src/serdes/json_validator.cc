@@ -64,7 +64,6 @@ thread_local struct {
 [[gnu::constructor(101)]] void createValijsonStatics() {
   static_cast<void>(valijson::adapters::NlohmannJsonArray());
   static_cast<void>(valijson::adapters::NlohmannJsonObject());
-  static_cast<void>(valijson::internal::uri::isUrn(""));
 }
 
 std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }

@@ -1,5 +1,6 @@
 #include "security/crypto.h"
 #include "support/features.h"
+#include "support/process/captured_stderr.h"
 #include "unit/formats/schemas.h"
 
 namespace klamm::formats::test {
@@ -103,7 +104,7 @@ TEST(ProtobufFormat, KnowsTheFilesThatClientsNeverRegister) {
 
 TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
   KLAMM_NEEDS_PROTOBUF;
-  testing::internal::CaptureStderr();
+  const klamm::test::CapturedStderr captured;
   for (const auto& [text, error] :
        Table{{" ", "empty"},
              {"message M {\n optional int32 a; }", "line 2, column 18"},
@@ -119,7 +120,7 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
              {"package a" + times(20'000, ".a") + ";", "longer than"},
              {"option (a) = {};" + times(801, "message M% {}"), "more than 800 messages"}})
     EXPECT_THAT(refusal(SchemaType::Protobuf, text), HasSubstr(error));
-  EXPECT_EQ(testing::internal::GetCapturedStderr(), "");
+  EXPECT_EQ(captured.text(), "");
 }
 
 constexpr Change kProtoChanges[] = {

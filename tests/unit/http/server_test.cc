@@ -11,6 +11,7 @@
 #include <future>
 #include <stdexcept>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "http/host.h"
@@ -114,12 +115,52 @@ TEST_F(HttpServer, RefusesHostileRequestsWithoutWaitingForTheirEnd) {
       {415, head("POST /", "Content-Encoding: gzip\r\nContent-Length: 5\r\n")},
       {415, head("POST /", "content-encoding: br\r\nContent-Length: 5\r\n")},
       {415, head("POST /", "Content-Type: multipart/form-data; boundary=b\r\nContent-Length: 5\r\n")},
+      {431, head("GET /", "a: " + std::string(9000, 'a') + "\r\n")},
+      {431, head("GET /" + std::string(8000, 'a'), "Cookie: " + std::string(25'000, 'c') + "\r\n")},
+      {400, head("POST /", "Content-Length: 1\r\nTransfer-Encoding: chunked\r\n")},
+      {400, head("POST /", "Transfer-Encoding: chunked\r\nContent-Length: 1\r\n")},
+      {400, head("POST /", "Content-Length: 1\r\nContent-Length: 2\r\n")},
+      {400, head("POST /", "Content-Length: -1\r\n")},
+      {400, head("POST /", "Content-Length: 18446744073709551617\r\n")},
+      {400, head("POST /", "Content-Length : 1\r\n")},
+      {400, head("POST /", "Transfer-Encoding: gzip\r\n")},
+      {400, head("POST /", "Transfer-Encoding: gzip, chunked\r\n")},
+      {400, chunked + "10000000000000001\r\na\r\n0\r\n\r\n"},
+      {400, chunked + "1\r\nabc\r\n0\r\n\r\n"},
+      {400, chunked + "0\r\na: " + endless},
+      {413, head("POST /", "Expect: 100-continue\r\nContent-Length: 11\r\n")},
       {400, "\xff\r\n\r\n"}};
   for (const auto& [status, request] : cases) {
     EXPECT_THAT(exchange(request), AllOf(StartsWith(fmt::format("HTTP/1.1 {}", status)), HasSubstr("X-Always: 1")))
         << request.substr(0, 100);
   }
   EXPECT_EQ(handled_, 0);
+}
+
+TEST_F(HttpServer, ReadsARequestThatArrivesByteByByte) {
+  const Socket socket = send(head("POST /", "Expect: 100-continue\r\nTransfer-Encoding: chunked\r\n"));
+  EXPECT_EQ(socket.read(), "HTTP/1.1 100 Continue\r\n\r\n");
+  for (const char byte : std::string_view("0\r\nX-Token: trailer\r\n\r\n")) {
+    EXPECT_TRUE(socket.isSilentFor(Millis(2)));
+    socket.send(std::string(1, byte));
+  }
+  EXPECT_THAT(readAll(socket), EndsWith("POST / ||"));
+}
+
+TEST_F(HttpServer, HandlesOneRequestPerConnection) {
+  const std::string second = head("GET /second");
+  EXPECT_THAT(exchange(head("GET /") + second), AllOf(HasSubstr("Connection: close\r\n"), EndsWith("GET / ||")));
+  EXPECT_THAT(exchange(head("GET /", fmt::format("Content-Length: {}\r\n", second.size())) + second),
+              EndsWith("GET / ||"));
+  EXPECT_EQ(handled_, 2);
+}
+
+TEST_F(HttpServer, AnswersItsOwnClient) {
+  const std::chrono::seconds timeout(30);
+  EXPECT_EQ(post("localhost", port_, "text", timeout).value().body, "POST / ||text");
+  EXPECT_EQ(post("localhost", port_, std::string(kLarge, 'x'), timeout).value().status, 413);
+  const Socket refusing = Socket::reserve();
+  EXPECT_FALSE(post("localhost", refusing.port(), "", timeout));
 }
 
 TEST_F(HttpServer, IgnoresRangesEncodingsAndCookies) {

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <klamm/producer.h>
 
+#include "support/process/captured_stderr.h"
 #include "unit/producer/client_fixture.h"
 #include "unit/producer/sender_harness.h"
 
@@ -72,9 +73,9 @@ TEST_F(SendFutures, LogsAFailureWhenTheFutureIsDiscardedUnread) {
 
 TEST_F(SendFutures, AFutureThatOutlivesItsProducerLogsToStandardError) {
   SendFuture unread = start().send({.topic = "t", .value = huge});
-  testing::internal::CaptureStderr();
+  const test::CapturedStderr captured;
   unread = {};
-  EXPECT_THAT(testing::internal::GetCapturedStderr(), HasSubstr("max.request.size"));
+  EXPECT_THAT(captured.text(), HasSubstr("max.request.size"));
   EXPECT_THAT(errors, ElementsAre());
 }
 

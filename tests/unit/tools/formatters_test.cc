@@ -7,6 +7,8 @@
 
 #include <algorithm>
 
+#include "support/process/captured_stderr.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -94,11 +96,10 @@ TEST(Formatters, RejectBytesThatAreNotAValidRecord) {
 }
 
 TEST(Formatters, LoggingFormatterAlsoWritesToStderr) {
-  testing::internal::CaptureStderr();
+  const test::CapturedStderr captured;
   EXPECT_EQ(printed("LoggingMessageFormatter", fromHex("6b"), fromHex("76")), "v\n");
   EXPECT_EQ(printed("LoggingMessageFormatter", std::nullopt, fromHex("76")), "v\n");
-  EXPECT_EQ(testing::internal::GetCapturedStderr(),
-            "CreateTime:1700000000000, key:k, value:v\nCreateTime:1700000000000, key:null value:v\n");
+  EXPECT_EQ(captured.text(), "CreateTime:1700000000000, key:k, value:v\nCreateTime:1700000000000, key:null value:v\n");
 }
 
 TEST(Formatters, UnknownClassesAreRejected) {
