@@ -37,7 +37,6 @@ klamm_library(xxhash xxHash libxxhash-dev VERSION 0.8 HEADERS_ONLY TARGETS xxHas
               HEADER xxhash.h TEST "XXH_VERSION_NUMBER >= 800")
 klamm_library(beast Boost libboost-dev VERSION 1.74 HEADERS_ONLY TARGETS Boost::beast Boost::headers
               HEADER boost/version.hpp TEST "BOOST_VERSION >= 107400 && __has_include(<boost/beast/version.hpp>)")
-klamm_library(httplib cpp-httplib libcpp-httplib-dev VERSION 0.11 TARGETS httplib::httplib PACKAGE httplib PKG_CONFIG cpp-httplib HEADER httplib.h)
 # Its CMake package is not used, because it also requires the HTTP libraries of parts that we do not link.
 klamm_library(prometheus prometheus-cpp prometheus-cpp-dev VERSION 1.0 TARGETS prometheus-cpp::core PKG_CONFIG prometheus-cpp-core
               HEADER prometheus/text_serializer.h LIBRARY prometheus-cpp-core)

@@ -42,7 +42,7 @@ PACKAGES = {
         "Recommends": "pkgconf | pkg-config",
         "Depends": (
             f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libssl-dev, libzstd-dev, "
-            "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, libcpp-httplib-dev, zlib1g-dev, libprotobuf-dev, "
+            "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, zlib1g-dev, libprotobuf-dev, "
             "nlohmann-json3-dev"
         ),
         "Description": "native C++20 client for Apache Kafka - development files\n"

@@ -9,7 +9,7 @@ debian_packages() {
     build)
       echo cmake=cmake ninja=ninja-build pkg-config=pkg-config python3=python3 ccache=ccache git=git libasio-dev libssl-dev \
         libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
-        libgmock-dev nlohmann-json3-dev libcpp-httplib-dev prometheus-cpp-dev libxxhash-dev \
+        libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev \
         libsqlite3-dev python3-dev ;;
     gcc) echo g++=g++ ;;
@@ -43,7 +43,7 @@ debian_packages() {
   esac
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
-  nlohmann-json cpp-httplib prometheus-cpp xxhash krb5 cjose protobuf valijson)
+  nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf valijson)
 downloads=' kafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest packers franz franzsr kafkajs platformatic oidc chromium linters headers '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
