@@ -4,8 +4,12 @@ block()
   klamm_layer(klamm_http ${src}/http INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_security klamm_dep::beast)
   klamm_optimize_less(klamm_http)
   klamm_rename(klamm_http boost)
-  # The renaming would change the path of the user's configuration. Boost 1.74 has an assertion that a valid request can fail.
-  target_compile_definitions(klamm_http PRIVATE BOOST_NO_USER_CONFIG BOOST_DISABLE_ASSERTS)
+  # Boost includes these headers through macros, so the renaming changes their paths too. Boost 1.83 needs only the first.
+  foreach(header config/user.hpp preprocessor/iteration/detail/iter/forward1.hpp utility/detail/result_of_iterate.hpp)
+    file(CONFIGURE OUTPUT renamed/klamm_boost/${header} CONTENT "#include <boost/${header}>\n")
+  endforeach()
+  target_include_directories(klamm_http SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/renamed)
+  target_compile_definitions(klamm_http PRIVATE BOOST_DISABLE_ASSERTS)  # in 1.74, a valid last chunk that arrives in pieces fails one
 
   klamm_layer(klamm_exposition ${src}/exposition INCLUDES ${src} DEPENDS klamm_base klamm_dep::prometheus)
 endblock()

@@ -2,7 +2,7 @@
 # batch of sources pays that once. CMake's own unity builds are not used, because their absolute paths defeat ccache in a second clone.
 
 set(klamm_unbatched_targets
-    klamm_broker         # klamm-broker must link only the objects that need no HTTP library
+    klamm_broker         # klamm-broker links only the objects that it needs
     package_headers      # each header must compile alone
     package_downstream)  # separate programs
 set(klamm_unbatched_sources
