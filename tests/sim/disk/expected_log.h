@@ -1,6 +1,7 @@
 #pragma once
 // The expected contents of a partition's log.
 
+#include <algorithm>
 #include <cstdint>
 #include <map>
 #include <optional>
