@@ -8,7 +8,7 @@
 
 #include <locale>
 
-// The templates that format.h declares and only format-inl.h defines.
+// The templates that format.h leaves to the library.
 namespace fmt {
 
 using namespace detail;  // locale_ref moved out of it in fmt 12
@@ -18,6 +18,9 @@ template dragonbox::decimal_fp<double> dragonbox::to_decimal<double>(double) noe
 template std::locale locale_ref::get<std::locale>() const;
 template thousands_sep_result<char> detail::thousands_sep_impl<char>(locale_ref);
 template char detail::decimal_point_impl<char>(locale_ref);
+#if FMT_VERSION < 110100
+template void detail::vformat_to<char>(buffer<char>&, string_view, format_args, locale_ref);
+#endif
 #if FMT_VERSION < 120000
 template locale_ref::locale_ref(const std::locale&);
 #endif
