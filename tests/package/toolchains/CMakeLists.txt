@@ -3,7 +3,7 @@ cmake_minimum_required(VERSION 3.25)
 project(toolchains LANGUAGES CXX)
 cmake_path(SET root NORMALIZE ${PROJECT_SOURCE_DIR}/../../..)
 find_package(GTest CONFIG REQUIRED)
-find_package(OpenSSL REQUIRED)
+set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # the tests link internal layers, which name Klamm's dependencies
 add_subdirectory(${root} klamm)
 
 add_executable(certificate certificate.cc)

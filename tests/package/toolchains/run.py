@@ -28,8 +28,8 @@ def build(source, tree, *options):
 
 
 def gcc11(environment, tree):
-    """Returns the C and C++ compilers, and the prefixes of the libraries."""
-    return environment / "bin" / "gcc", environment / "bin" / "g++", [environment]
+    """Returns the compiler and the prefixes of the libraries."""
+    return environment / "bin" / "g++", [environment]
 
 
 def musl(environment, tree):
@@ -50,7 +50,7 @@ def musl(environment, tree):
         f"-DCMAKE_C_COMPILER={cc}",
         f"-DCMAKE_CXX_COMPILER={cxx}",
     )
-    return cc, cxx, [prefix, environment]
+    return cxx, [prefix, environment]
 
 
 def test(tree, broker):
@@ -77,12 +77,11 @@ def main(name, broker):
     run(ROOT / "packaging" / "conda" / "create", name)
     tree.mkdir(exist_ok=True)
     os.environ["PATH"] = f"{environment / 'bin'}:{os.environ['PATH']}"
-    cc, cxx, prefixes = TOOLCHAINS[name](environment, tree)
+    cxx, prefixes = TOOLCHAINS[name](environment, tree)
     os.environ.update(PKG_CONFIG_PATH="", PKG_CONFIG_LIBDIR=str(prefixes[0] / "lib" / "pkgconfig"))
     build(
         HERE,
         tree / "client",
-        f"-DCMAKE_C_COMPILER={cc}",
         f"-DCMAKE_CXX_COMPILER={cxx}",
         f"-DCMAKE_PREFIX_PATH={';'.join(map(str, prefixes))}",
         "-DCMAKE_IGNORE_PREFIX_PATH=/usr;/usr/local;/",
