@@ -102,6 +102,9 @@ function(klamm_compile_settings target)
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND KLAMM_PRECOMPILE)  # GCC then collects its garbage less often
     target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=700000)
   endif()
+  if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)  # for KLAMM_CHECK
+    target_compile_definitions(${target} PRIVATE __FILE_NAME__=__FILE__)
+  endif()
   if(KLAMM_WERROR)
     target_compile_options(${target} PRIVATE -Werror)
   endif()

@@ -71,9 +71,10 @@ Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsCont
     return fail(ErrorCode::TlsFailed, fmt::format("{}: the host name cannot be sent in a TLS handshake", peer));
   }
   if (context->checksHost()) {
-    X509_VERIFY_PARAM_set_hostflags(SSL_get0_param(ssl), X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
-    const bool set = isNumeric(host) ? X509_VERIFY_PARAM_set1_ip_asc(SSL_get0_param(ssl), address.c_str()) == 1
-                                     : SSL_set1_host(ssl, name.c_str()) == 1;
+    X509_VERIFY_PARAM* expected = SSL_get0_param(ssl);
+    X509_VERIFY_PARAM_set_hostflags(expected, X509_CHECK_FLAG_NO_PARTIAL_WILDCARDS);
+    const bool set = isNumeric(host) ? X509_VERIFY_PARAM_set1_ip_asc(expected, address.c_str()) == 1
+                                     : X509_VERIFY_PARAM_set1_host(expected, name.c_str(), 0) == 1;
     if (!set)
       return fail(ErrorCode::TlsFailed, fmt::format("{}: the host name cannot be compared with a certificate", peer));
   }
@@ -83,7 +84,7 @@ Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsCont
 Status TlsEngine::tryHandshake(std::shared_ptr<const TlsContext> client, std::shared_ptr<const TlsContext> server) {
   KLAMM_TRY_ASSIGN(auto sender, make(std::move(client), "localhost", "TLS handshake"));
   KLAMM_TRY_ASSIGN(auto receiver, make(std::move(server), {}, "TLS handshake"));
-  SSL_set1_host(sender->session_->ssl.get(), nullptr);
+  X509_VERIFY_PARAM_set1_host(SSL_get0_param(sender->session_->ssl.get()), nullptr, 0);
   KLAMM_TRY(sender->handshake());
   for (; !sender->toSend().empty(); std::swap(sender, receiver)) {
     KLAMM_TRY(receiver->received(sender->toSend()));

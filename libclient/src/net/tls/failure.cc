@@ -33,8 +33,9 @@ void freeCertificate(void*, void* certificate, CRYPTO_EX_DATA*, int, long, void*
   if (X509_check_host(certificate, host, 0, kFlags | X509_CHECK_FLAG_NEVER_CHECK_SUBJECT, nullptr) == 1) return true;
   for (int next = last; next >= 0; next = X509_NAME_get_index_by_NID(subject, NID_commonName, next)) last = next;
   const CertificateOwner reduced(X509_new());
-  return reduced &&
-         X509_NAME_add_entry(X509_get_subject_name(reduced.get()), X509_NAME_get_entry(subject, last), -1, 0) == 1 &&
+  const Owner<X509_NAME, &X509_NAME_free> name(X509_NAME_new());
+  return reduced && name && X509_NAME_add_entry(name.get(), X509_NAME_get_entry(subject, last), -1, 0) == 1 &&
+         X509_set_subject_name(reduced.get(), name.get()) == 1 &&
          X509_check_host(reduced.get(), host, 0, kFlags, nullptr) == 1;
 }
 
