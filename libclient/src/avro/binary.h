@@ -8,7 +8,7 @@
 //     bytes, string   [long size][bytes]          array, map   blocks, then 00
 //     block           [long count][items], or [long -count][long size][items]; a map's item is [string][value]
 
-#include <fmt/core.h>
+#include <fmt/format.h>
 
 #include <bit>
 #include <cstddef>
@@ -77,7 +77,7 @@ class Walk {
 
   template <class... Arguments>
   [[gnu::cold, gnu::noinline]] bool refuse(fmt::format_string<const Arguments&...> format, Arguments... arguments) {
-    problem_ = {"", fmt::vformat(format, fmt::make_format_args(arguments...))};
+    problem_ = {"", fmt::format(format, std::as_const(arguments)...)};
     return false;
   }
   [[gnu::cold, gnu::noinline]] bool expected(const Node& node, std::string_view found);
