@@ -62,8 +62,9 @@ thread_local struct {
 
 /// Creates valijson's static objects before any global serializer, so that they are destroyed after it.
 [[gnu::constructor(101)]] void createValijsonStatics() {
-  static_cast<void>(valijson::adapters::NlohmannJsonArray());
-  static_cast<void>(valijson::adapters::NlohmannJsonObject());
+  using Adapter = valijson::adapters::NlohmannJsonAdapter;  // the names of these types depend on the version
+  static_cast<void>(decltype(Adapter().getArray())());
+  static_cast<void>(decltype(Adapter().getObject())());
 }
 
 std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }
