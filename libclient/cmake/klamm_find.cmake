@@ -149,6 +149,7 @@ function(klamm_find name)
   endif()
   set(klamm_version_found "${version}" PARENT_SCOPE)
   if(version AND lib_VERSION AND version VERSION_LESS lib_VERSION)
+    unset(${prefix}_PC_FOUND CACHE)  # the next run asks pkg-config again
     return()
   endif()
   if(found AND check)
