@@ -283,10 +283,12 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
   client::CallOptions options;
   options.timeout = settings_.group.requestTimeout;
   options.deadline = deadline;
+  // libc++ aligns a std::function too strictly for an InlineFunction.
+  auto callback = std::make_unique<decltype(done)>(std::move(done));
   parts_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
-      [done = std::move(done), isStrict = only.has_value()](Result<protocol::MetadataResponse> response) {
-        done(response ? partitionsIn(*response, isStrict) : klamm::fail(response.error()));
+      [callback = std::move(callback), isStrict = only.has_value()](Result<protocol::MetadataResponse> response) {
+        (*callback)(response ? partitionsIn(*response, isStrict) : klamm::fail(response.error()));
       });
 }
 

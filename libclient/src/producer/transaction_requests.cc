@@ -166,12 +166,14 @@ struct Exchange {
   template <class Message, class Read>
   void send(Message message, Read read) {
     options.timeout = settings.requestTimeout;
+    // libc++ aligns a std::function too strictly for an InlineFunction.
+    auto callback = std::make_unique<decltype(done)>(std::move(done));
     network.send(
         node, client::Channel::General, std::move(message), options,
-        [read, callback = std::move(done)](Result<typename Message::Response> result) {
-          if (result) return callback(read(*result));
+        [read, callback = std::move(callback)](Result<typename Message::Response> result) {
+          if (result) return (*callback)(read(*result));
           const Error& error = result.error();
-          callback({.error = error.code() == ErrorCode::MalformedResponse ? unusable(error.context()) : error});
+          (*callback)({.error = error.code() == ErrorCode::MalformedResponse ? unusable(error.context()) : error});
         });
   }
 };

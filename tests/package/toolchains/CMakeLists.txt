@@ -7,7 +7,7 @@ set(CMAKE_FIND_PACKAGE_TARGETS_GLOBAL ON)  # the tests link internal layers, whi
 add_subdirectory(${root} klamm)
 
 add_executable(certificate certificate.cc)
-target_link_libraries(certificate PRIVATE klamm_security)
+target_link_libraries(certificate PRIVATE klamm::klamm klamm_security)
 
 set(unit ${root}/tests/unit)
 add_executable(tests client_test.cc ${unit}/base/text_test.cc ${unit}/base/thread_test.cc ${unit}/compress/codec_test.cc

@@ -28,8 +28,8 @@ def build(source, tree, *options):
 
 
 def gcc11(environment, tree):
-    """Returns the compiler and the prefixes of the libraries."""
-    return environment / "bin" / "g++", [environment]
+    """Returns the compiler, the prefixes of the libraries, and more options for CMake."""
+    return environment / "bin" / "g++", [environment], []
 
 
 def musl(environment, tree):
@@ -37,10 +37,11 @@ def musl(environment, tree):
     os.environ["ZIG_GLOBAL_CACHE_DIR"] = os.environ["ZIG_LOCAL_CACHE_DIR"] = str(tree / "zig")
     zig, target = shlex.quote(str(environment / "bin" / "zig")), f"{os.uname().machine}-linux-musl"
     cc, cxx, prefix = tree / "cc", tree / "c++", tree / "prefix"
+    options = "-O0 -g0 -fno-sanitize=undefined"
+    if target.startswith("x86_64"):  # unlike Clang, zig denies these to functions that ask for SSE 4.2 or AVX-512
+        options += " -Xclang -target-feature -Xclang +crc32 -Xclang -target-feature -Xclang +evex512"
     for script in cc, cxx:
-        script.write_text(
-            f'#!/bin/sh\nexec {zig} {script.name} -target {target} "$@" -O0 -g0 -fno-sanitize=undefined\n'
-        )
+        script.write_text(f'#!/bin/sh\nexec {zig} {script.name} -target {target} "$@" {options}\n')
         script.chmod(0o755)
     build(
         ROOT / "packaging" / "third_party",
@@ -50,7 +51,8 @@ def musl(environment, tree):
         f"-DCMAKE_C_COMPILER={cc}",
         f"-DCMAKE_CXX_COMPILER={cxx}",
     )
-    return cxx, [prefix, environment]
+    libgcc = next(environment.glob("lib/gcc/*/*/libgcc.a"))
+    return cxx, [prefix, environment], [f"-DCMAKE_CXX_STANDARD_LIBRARIES={libgcc}"]
 
 
 def test(tree, broker):
@@ -77,7 +79,7 @@ def main(name, broker):
     run(ROOT / "packaging" / "conda" / "create", name)
     tree.mkdir(exist_ok=True)
     os.environ["PATH"] = f"{environment / 'bin'}:{os.environ['PATH']}"
-    cxx, prefixes = TOOLCHAINS[name](environment, tree)
+    cxx, prefixes, options = TOOLCHAINS[name](environment, tree)
     os.environ.update(PKG_CONFIG_PATH="", PKG_CONFIG_LIBDIR=str(prefixes[0] / "lib" / "pkgconfig"))
     build(
         HERE,
@@ -86,6 +88,7 @@ def main(name, broker):
         f"-DCMAKE_PREFIX_PATH={';'.join(map(str, prefixes))}",
         "-DCMAKE_IGNORE_PREFIX_PATH=/usr;/usr/local;/",
         *("-DKLAMM_WERROR=ON", "-DKLAMM_WITH_RE2=OFF", "-DKLAMM_WITH_LIBDEFLATE=OFF"),
+        *options,
     )
     test(tree / "client", os.path.abspath(broker))
 

@@ -94,15 +94,17 @@ Certificate unsignedCertificate(const CertificateRequest& request, EVP_PKEY* key
   ASN1_INTEGER_set_int64(X509_get_serialNumber(certificate.get()), serial & 0x7fffffffffffffff);
   X509_time_adj_ex(X509_getm_notBefore(certificate.get()), request.validFromDays, 0, nullptr);
   X509_time_adj_ex(X509_getm_notAfter(certificate.get()), request.validToDays, 0, nullptr);
-  X509_NAME* name = X509_get_subject_name(certificate.get());
-  const auto add = [name](const char* field, const std::string& value) {
-    need(X509_NAME_add_entry_by_txt(name, field, MBSTRING_UTF8, reinterpret_cast<const unsigned char*>(value.data()),
+  const std::unique_ptr<X509_NAME, Release<&X509_NAME_free>> name(X509_NAME_new());
+  const auto add = [&name](const char* field, const std::string& value) {
+    need(X509_NAME_add_entry_by_txt(name.get(), field, MBSTRING_UTF8,
+                                    reinterpret_cast<const unsigned char*>(value.data()),
                                     static_cast<int>(value.size()), -1, 0) == 1,
          field);
   };
   if (!request.organization.empty()) add("O", request.organization);
   if (!request.outerCommonName.empty()) add("CN", request.outerCommonName);
   add("CN", request.commonName);
+  need(X509_set_subject_name(certificate.get(), name.get()) == 1, "the subject");
   need(X509_set_pubkey(certificate.get(), key) == 1, "the public key");
   return certificate;
 }
