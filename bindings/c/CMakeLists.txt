@@ -11,6 +11,9 @@ target_link_libraries(klamm-c PRIVATE klamm::klamm klamm_base)
 set(map ${CMAKE_CURRENT_SOURCE_DIR}/klamm.map)
 # Never unloaded: an abandoned name lookup keeps running library code until the resolver returns.
 target_link_options(klamm-c PRIVATE LINKER:--version-script=${map} LINKER:--exclude-libs,ALL LINKER:-z,nodelete)
+if(CMAKE_EXE_LINKER_FLAGS MATCHES "-static-libstdc[+][+]")  # as in a program, no C++ crosses this library's boundary
+  target_link_options(klamm-c PRIVATE -static-libstdc++)
+endif()
 if(sanitizers EQUAL -1)  # the sanitizer runtime is linked into the program
   target_link_options(klamm-c PRIVATE LINKER:--no-undefined)
 endif()

@@ -3,7 +3,8 @@
 
 usage: make_dist.py BUILD_TREE OUTPUT_FOLDER
 
-Both have the programs in bin and the libraries in lib. The licences come from Debian's packages.
+Both have the programs in bin and the libraries in lib. The archive is a whole installation, without static libraries.
+Only the tree of the preset portable gives files to hand out. Other trees serve to test this script.
 """
 import contextlib
 import json
@@ -20,8 +21,10 @@ from scikit_build_core.build import prepare_metadata_for_build_wheel
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 TOOLS = pathlib.Path(sys.executable).parent
 PROGRAMS = ["bin/klamm", "bin/klamm-broker"]
+C_LIBRARY = "lib/libklamm-c.so.1"
 EXTENSION = "_native.abi3.so"
-ON_EVERY_SYSTEM = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|z))\.so")  # by manylinux's rules
+CONDA = ROOT / "build" / "env" / "dist"
+NOT_BUNDLED = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|klamm.*))\.so")
 
 
 def run(*command):
@@ -31,79 +34,112 @@ def run(*command):
     return done.stdout
 
 
+def cached(tree, name):
+    """Returns a variable of the tree's CMake cache."""
+    return re.search(rf"^{name}:\w+=(.*)", (tree / "CMakeCache.txt").read_text(), re.M)[1]
+
+
 def libraries_of(files):
-    """Returns {soname: path} for the libraries to bundle."""
-    found = dict(re.findall(r"(\S+) => (/.*) \(0x", run("ldd", *files)))
-    return {name: pathlib.Path(path).resolve() for name, path in found.items() if not ON_EVERY_SYSTEM.match(name)}
+    """Returns {soname: path} for the libraries that `files` load."""
+    return {name: pathlib.Path(path) for name, path in re.findall(r"(\S+) => (/.*) \(0x", run("ldd", *files))}
+
+
+def binaries_in(top):
+    return [path for path in (*top.glob("bin/*"), *top.glob("lib/*.so*")) if path.is_file() and not path.is_symlink()]
+
+
+def install(tree, top):
+    """Installs the shared libraries, which need no other packages, and the rest."""
+    run(cached(tree, "CMAKE_COMMAND"), "--install", tree, "--strip", "--prefix", top)
+    for path in [*top.glob("lib/*.a"), *top.glob("lib/cmake/klamm/*-static*")]:
+        path.unlink()
+    for path in top.glob("lib/pkgconfig/*.pc"):
+        path.write_text(re.sub(r"^(#|\w+\.private:).*\n", "", path.read_text(), flags=re.M))
+    (top / "bin" / "kafka").symlink_to("../libexec/klamm/kafka")
 
 
 def private_name(soname):
     """The loader keeps one library per name, and the rest of the process may need another version."""
-    return re.sub("^lib(?!klamm)", "libklamm-", soname)
+    return re.sub("^lib", "libklamm-", soname)
 
 
-def private_symbols(libraries):
-    """Returns patchelf's list of new names for the symbols of OpenSSL.
+def private_symbols(tree, libraries):
+    """Returns patchelf's list of new names for the C symbols of the libraries.
 
-    The system's libcurl and cjose load the system's OpenSSL. With equal names, they would get the functions that ours
-    has from ours, and newer ones from theirs.
+    A process may load other versions, such as the system's OpenSSL for libcurl. With equal names, each user would get
+    some functions from one version and the rest from the other.
     """
-    symbols = run("nm", "--dynamic", "--defined-only", libraries["libssl.so.3"], libraries["libcrypto.so.3"])
-    return "".join(f"{name} klamm_{name}\n" for name in re.findall(r"^\w+ [^A] (\w+)", symbols, re.M))
+    symbols = run(cached(tree, "CMAKE_NM"), "--dynamic", "--defined-only", *libraries)
+    names = set(re.findall(r"^\w+ [^A] (?!_Z|_init$|_fini$)(\w+)", symbols, re.M))
+    return "".join(f"{name} klamm_bundled_{name}\n" for name in sorted(names))
 
 
-def copy_binaries(tree, package, work):
-    """Copies the stripped binaries and their libraries into `package`. Returns the system's files among them."""
-    files = {name: tree / name for name in PROGRAMS} | {EXTENSION: tree / "python" / "klamm" / EXTENSION}
-    libraries = libraries_of(files.values())
-    files |= {f"lib/{private_name(name)}": path for name, path in libraries.items()}
-    files["lib/legacy.so"] = libraries["libcrypto.so.3"].parent / "ossl-modules" / "legacy.so"  # for old PKCS12 stores
-    (work / "symbols").write_text(private_symbols(libraries))
-    for name, source in files.items():
-        copy = package / name
-        copy.parent.mkdir(parents=True, exist_ok=True)
-        run("strip", "--strip-unneeded", "-o", copy, source)  # first, because strip can damage a patched file
+def forget_conda(library):
+    """Replaces the environment's path, which conda writes into OpenSSL, with /usr/lib.
+
+    OpenSSL then looks for settings and certificates in /usr/lib/ssl, as on Debian. Other systems lack that folder, and
+    Klamm then tries their usual files (net/tls/context.cc).
+    """
+    prefix = bytes(CONDA)
+
+    def shorten(string):
+        return string[0].replace(prefix, b"/usr/lib").ljust(len(string[0]), b"\0")
+
+    library.write_bytes(re.sub(re.escape(prefix) + b"[^\0]*", shorten, library.read_bytes()))
+
+
+def bundle(tree, top, extension):
+    """Adds the libraries that the binaries load, under private names, and makes every file find them in lib."""
+    built = [*(tree / name for name in PROGRAMS), *tree.glob("lib/*.so")]
+    libraries = {name: path for name, path in libraries_of(built).items() if not NOT_BUNDLED.match(name)}
+    copies = {top / "lib" / private_name(name): path for name, path in libraries.items()}
+    for copy, source in {**copies, extension: tree / "python" / "klamm" / EXTENSION}.items():
+        run(cached(tree, "CMAKE_STRIP"), "--strip-unneeded", "-o", copy, source)  # strip can damage a patched file
         copy.chmod(0o755)
-        needed = [one for one in run(TOOLS / "patchelf", "--print-needed", copy).split() if one in libraries]
-        options = [word for one in needed for word in ("--replace-needed", one, private_name(one))]
-        if name.startswith("lib/"):
-            options += ["--set-soname", copy.name]
-        if "libcrypto.so.3" in (source.name, *needed):
-            run(TOOLS / "patchelf", "--rename-dynamic-symbols", work / "symbols", copy)
-        run(TOOLS / "patchelf", *options, copy)
-        rpath = {"bin": "$ORIGIN/../lib", "lib": "$ORIGIN"}.get(copy.parent.name, "$ORIGIN/lib")
-        run(TOOLS / "patchelf", "--set-rpath", rpath, copy)
-    return [path for path in files.values() if tree not in path.parents]
+    for copy in copies:
+        forget_conda(copy)
+        run(TOOLS / "patchelf", "--set-soname", copy.name, copy)
+    symbols = top.parent / "symbols"
+    symbols.write_text(private_symbols(tree, libraries.values()))
+    renames = [word for name in libraries for word in ("--replace-needed", name, private_name(name))]
+    for path in binaries_in(top):
+        run(TOOLS / "patchelf", "--rename-dynamic-symbols", symbols, path)
+        run(TOOLS / "patchelf", *renames, path)
+        run(TOOLS / "patchelf", "--set-rpath", "$ORIGIN/../lib" if path.parent.name == "bin" else "$ORIGIN", path)
+    run(TOOLS / "patchelf", "--set-rpath", "$ORIGIN/lib", extension)
 
 
-def write_licences(folder, libraries):
-    """Adds the notices of the libraries, with their versions in the names, and the licences that they refer to."""
+def write_licences(tree, folder):
+    """Adds the licence of each library in the binaries, in a folder that names its version."""
     shutil.copy(ROOT / "packaging" / "debian" / "copyright", folder / "klamm.copyright")
-    owners = run("dpkg-query", "--search", *(f"*/{path.parent.name}/{path.name}" for path in libraries))
-    packages = {line.split(": ")[0] for line in owners.splitlines()} | {"libxxhash-dev"}  # its header is compiled in
-    for line in run("dpkg-query", "--show", "--showformat=${Package} ${Version}\n", *packages).splitlines():
-        name, version = line.split()
-        shutil.copy(f"/usr/share/doc/{name}/copyright", folder / f"{name}_{version.split(':')[-1]}.copyright")
-    notices = "".join(path.read_text() for path in folder.glob("*.copyright"))
-    for path in set(re.findall(r"/usr/share/common-licenses/[\w.-]*\w", notices)):
-        shutil.copy(path, folder)
+    if not pathlib.Path(cached(tree, "CMAKE_AR")).is_relative_to(CONDA):
+        return
+    shutil.copytree(tree / "third_party" / "prefix" / "share" / "licenses", folder, dirs_exist_ok=True)
+    shutil.copytree(CONDA / "share" / "licenses" / "libstdc++", folder / "libstdc++")
+    for package in (ROOT / "packaging" / "conda" / "dist.txt").read_text().split("below this line.")[1].split():
+        name = package.replace("=", "-")
+        record = json.loads(next(CONDA.glob(f"conda-meta/{name}-*.json")).read_text())
+        licences = pathlib.Path(record["extracted_package_dir"]) / "info" / "licenses"
+        if not licences.is_dir():
+            sys.exit(f"conda's cache no longer has the licence of {name}; delete {CONDA} and try again")
+        shutil.copytree(licences, folder / name)
 
 
-def make_archive(tree, package, info, work):
-    top = work / f"{info.stem}-linux-{platform.machine()}"
-    for folder in (package / "bin", package / "lib", info / "licenses"):
-        shutil.copytree(folder, top / folder.name, ignore=shutil.ignore_patterns("libklamm-c.so*"))
-    shutil.copytree(tree / "bin" / "kafka", top / "bin" / "kafka", symlinks=True)
-    for link in (tree / "bin").glob("klamm-*"):
-        if link.is_symlink():
-            shutil.copy(link, top / "bin", follow_symlinks=False)
-    archive = work / f"{top.name}.tar.gz"
-    run("tar", "--sort=name", "--owner=0", "--group=0", "--mode=a+rX", "-czf", archive, "-C", work, top.name)
+def make_archive(top, info):
+    shutil.copytree(info / "licenses", top / "licenses")
+    named = top.rename(top.with_name(f"{info.stem}-linux-{platform.machine()}"))
+    archive = top.with_name(f"{named.name}.tar.gz")
+    run("tar", "--sort=name", "--owner=0", "--group=0", "--mode=a+rX", "-czf", archive, "-C", top.parent, named.name)
     return archive
 
 
-def make_wheel(package, info, work):
+def make_wheel(top, package, info):
     """Packs the wheel, and gives it the platform tag that auditwheel derives from its symbols."""
+    work, files = top.parent, [top / name for name in (*PROGRAMS, C_LIBRARY)]
+    files += [top / "lib" / name for name in libraries_of(files) if name.startswith("libklamm-")]
+    for path in files:
+        (package / path.parent.name).mkdir(exist_ok=True)
+        shutil.copy(path, package / path.parent.name)
     sources = ROOT / "bindings" / "python" / "klamm"
     shutil.copytree(sources, package, ignore=shutil.ignore_patterns("__pycache__", ".*"), dirs_exist_ok=True)
     run(TOOLS / "wheel", "pack", "--dest-dir", work, info.parent)
@@ -124,13 +160,14 @@ def main():
     for old in [*output.glob("klamm-*.whl"), *output.glob("klamm-*.tar.gz")]:
         old.unlink()
     with tempfile.TemporaryDirectory() as folder, contextlib.chdir(ROOT):
-        work = pathlib.Path(folder)
-        package = work / "wheel" / "klamm"
-        libraries = copy_binaries(tree, package, work)
+        top, package = pathlib.Path(folder, "top"), pathlib.Path(folder, "wheel", "klamm")
+        package.mkdir(parents=True)
+        install(tree, top)
+        bundle(tree, top, package / EXTENSION)
         with contextlib.redirect_stdout(None):
             info = package.parent / prepare_metadata_for_build_wheel(str(package.parent))
-        write_licences(info / "licenses", libraries)
-        for made in (make_archive(tree, package, info, work), make_wheel(package, info, work)):
+        write_licences(tree, info / "licenses")
+        for made in (make_wheel(top, package, info), make_archive(top, info)):
             print(f"{made.stat().st_size / 1e6:5.1f} MB  {pathlib.Path(sys.argv[2]) / made.name}")
             shutil.move(made, output)
 

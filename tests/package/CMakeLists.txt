@@ -4,8 +4,8 @@ klamm_test(package.dependencies TIER full TIMEOUT 300 COMMAND ${python} ${here}/
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   add_subdirectory(docs)
-  if(sanitizers EQUAL -1)
-    klamm_test(package.dist TIER full FEATURES CURL TIMEOUT 600 NEEDS packers pytest openssl TARGETS klamm-python klamm-cli klamm-broker
+  if(KLAMM_INSTALL AND LINUX AND sanitizers EQUAL -1)
+    klamm_test(package.dist TIER full FEATURES CURL TIMEOUT 600 NEEDS packers pytest openssl TARGETS installed klamm-python
                COMMAND ${python} ${here}/test_dist.py local ${CMAKE_BINARY_DIR} PROPERTIES COST 50)
   endif()
 endif()
@@ -32,7 +32,7 @@ target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
 add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
-            downstream/minimal.cc)
+            downstream/minimal.cc neighbours.cc)
 target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.

@@ -2,42 +2,51 @@
 """Uses the wheel, the archive and the container image as a new user would.
 
 usage: test_dist.py local BUILD_TREE   packs the build, and uses the wheel and the archive on this machine
-       test_dist.py bare FOLDER        uses those in FOLDER on a bare Debian 12 and 13, then builds and runs the image
+       test_dist.py oldest FOLDER      checks the symbols of those in FOLDER, and uses them with glibc 2.28 and GCC 11
+       test_dist.py bare FOLDER        uses them on a bare Debian 12 and 13, then builds and runs the image
        test_dist.py image FOLDER       only builds and runs the image
 
 The last two need root, debootstrap, mounts and Debian's mirror; otherwise they exit with 77.
 """
 import os
 import pathlib
+import re
 import shutil
 import sys
 import tempfile
 
+from commands import expect
 from klammtest import peers
 from klammtest.run import ROOT, sandbox
 from test_debs import ENVIRONMENT, inside, machine, run
 
-# Each script starts in a folder with the wheel, the archive and wheel_smoke.py.
+# Each script starts in a folder with the wheel, the archive and the files of copy_sources().
 PRELUDE = r"""
 set -euo pipefail
 trap 'kill $(jobs -p) 2>/dev/null || true; wait' EXIT
 trap 'echo "failed: $BASH_COMMAND"; tail -n 20 *.log' ERR
+install_packages() { apt-get install -y -qq --no-install-recommends "$@" &>apt.log; }
 only_bundled() {
-  ldd "$@" | awk -v own="$(pwd -P)/" '/=>/ && index($3, own) != 1 && $1 !~ /^lib(c|m|z|gcc_s|stdc\+\+)\.so/ { exit 1 }'
+  ldd "$@" | awk -v own="$(pwd -P)/" \
+    '/=>/ && index($3, own) != 1 && $1 !~ /^lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+)\.so/ { exit 1 }'
 }
 """
 
-# The store's certificate is encrypted with RC2, and OPENSSL_MODULES hides the system's provider of that cipher.
-ARCHIVE = r"""
-mkdir "moved here"; tar -xzf klamm-*.tar.gz -C "moved here" --strip-components 1
-PATH="$PWD/moved here/bin:$PWD/moved here/bin/kafka:$PATH"
-cp -a "moved here" copy; only_bundled copy/bin/klamm copy/bin/klamm-broker copy/lib/*
-ls copy/licenses/LICENSE copy/licenses/libssl*.copyright copy/licenses/Apache-2.0 >/dev/null
+# The store's certificate is encrypted with RC2, which only OpenSSL's legacy provider has.
+UNPACK = r"""
+mkdir "moved here" sdk
+for folder in "moved here" sdk; do tar -xzf klamm-*.tar.gz -C "$folder" --strip-components 1; done
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out certificate.pem \
   -subj /CN=test -addext subjectAltName=IP:127.0.0.1 2>openssl.log
 openssl pkcs12 -export -legacy -in certificate.pem -inkey key.pem -passout pass:secret -out old.p12
 printf '%s\n' listeners=SSL://127.0.0.1:0 ssl.keystore.location=old.p12 ssl.keystore.password=secret >tls.properties
-mkfifo ready; OPENSSL_MODULES=/absent klamm broker tls.properties >ready 2>broker.log &
+mkfifo ready
+"""
+
+ARCHIVE = r"""
+PATH="$PWD/moved here/bin:$PWD/moved here/bin/kafka:$PATH"
+only_bundled sdk/bin/klamm sdk/bin/klamm-broker sdk/lib/*.so*
+klamm broker tls.properties >ready 2>broker.log &
 read -r -t 120 _ address <ready
 topic=(--bootstrap-server "$address" --topic orders --command-property security.protocol=SSL)
 echo tea | SSL_CERT_FILE=certificate.pem klamm-console-producer "${topic[@]}"
@@ -45,22 +54,64 @@ consume() { kafka-console-consumer.sh "${topic[@]}" --partition 0 --offset 0 --m
 test "$(SSL_CERT_FILE=certificate.pem consume)" = tea
 """
 
-# Continues ARCHIVE. The second half arranges the trusted certificates as Fedora does.
+# Continues ARCHIVE. pkg-config sees only the archive's files, so they must require no other package.
+SDK = r"""
+flags() { PKG_CONFIG_LIBDIR=sdk/lib/pkgconfig pkg-config --cflags --libs "$@"; echo "-Wl,-rpath,$PWD/sdk/lib"; }
+flags klamm klamm_broker klamm_serdes klamm_registry >/dev/null
+cmake -S c-producer -B c-build "-DCMAKE_PREFIX_PATH=$PWD/moved here" >cmake.log; cmake --build c-build >cmake.log
+cc c-producer/main.c $(flags klamm-c) -o c-program
+klamm broker --port 0 >ready 2>plain.log &
+read -r -t 120 _ plain <ready
+for program in c-build/c-producer ./c-program; do echo tea | $program "$plain" drinks >c.log; done
+test "$(klamm get-offsets --bootstrap-server "$plain" --topic drinks)" = drinks:0:2
+"""
+
+# The limit is on processor time, which other jobs do not stretch.
+CXX_ON_BARE = r"""
+install_packages g++ make cmake libgtest-dev
+for header in openssl/ssl.h fmt/core.h zlib.h zstd.h; do test ! -e /usr/include/$header; done
+TIMEFORMAT='%0R %0U %0S'
+{ time {
+  cmake -S downstream -B cxx-build "-DCMAKE_PREFIX_PATH=$PWD/moved here" &>cmake.log
+  cmake --build cxx-build --target client embedded &>cmake.log
+}; } 2>seconds
+read -r real user system <seconds
+echo "a C++ program and a GoogleTest were built in $real s ($((user + system)) s of processor time)"
+test $((user + system)) -lt 60
+cmake --build cxx-build --target schemas &>cmake.log
+ctest --test-dir cxx-build --output-on-failure --no-tests=error >ctest.log
+install_packages pkg-config
+"""
+
+# Continues SDK. The second build exports the program's static OpenSSL, which would replace symbols of the same names.
+NEIGHBOURS_ON_BARE = r"""
+cxx-build/client "$plain" >client.log
+install_packages libssl-dev libfmt-dev
+c++ -std=c++20 -c neighbours.cc -Isdk/include
+for own in '-lssl -lcrypto' '-rdynamic -l:libssl.a -l:libcrypto.a -l:libz.so.1 -l:libzstd.so.1'; do
+  c++ neighbours.o $(flags klamm) $own -lfmt -o neighbours
+  SSL_CERT_FILE=certificate.pem ./neighbours "$address" >neighbours.log
+done
+"""
+
+# Continues ARCHIVE. The second half arranges the trusted certificates as Debian and then as RHEL does.
 ARCHIVE_ON_BARE = r"""
 test -z "$(command -v cc gcc clang python3)"
 printf '%s\n' listeners=SASL_PLAINTEXT://:0 sasl.enabled.mechanisms=OAUTHBEARER \
   sasl.oauthbearer.{jwks.endpoint.url=https://localhost/,expected.audience=a,expected.issuer=b} >oauth.properties
 klamm-broker oauth.properties 2>oauth.log && false
 grep -q 'install the package lib' oauth.log
-mv /usr/lib/ssl{,.away}; mv /etc/ssl{,.away}
 test -z "$(consume || true)"
+cp -a /etc/ssl{,.away}; cp certificate.pem /usr/local/share/ca-certificates/test.crt; update-ca-certificates &>ca.log
+test "$(consume)" = tea
+rm -r /etc/ssl; mv /usr/lib/ssl{,.away}
 install -D certificate.pem /etc/pki/tls/certs/ca-bundle.crt
 test "$(consume)" = tea
 mv /usr/lib/ssl{.away,}; mv /etc/ssl{.away,}
 """
 
 PYTHON_ON_BARE = r"""
-apt-get install -y -qq --no-install-recommends python3-venv python3-pytest libcurl4 >apt.log 2>&1
+install_packages python3-venv python3-pytest libcurl4
 test -z "$(command -v cc gcc clang)"
 python3 -m venv --system-site-packages venv
 """
@@ -69,6 +120,34 @@ WHEEL = r"""
 venv/bin/python3 -m pip install -q --no-index klamm-*-cp311-abi3-manylinux_*.whl
 only_bundled venv/lib/*/site-packages/klamm/{_native.abi3.so,bin/*}
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
+"""
+
+# Runs everything with the loader and the libraries of the compiler's sysroot. Only C++ programs get a libstdc++.
+OLDEST = r"""
+sysroot=$(g++ -print-sysroot)
+mkdir runtime; cp "$sysroot"/../lib/libgcc_s.so.1 runtime
+loader=("$sysroot"/lib64/ld-2.28.so --inhibit-cache --library-path "$sysroot/lib64:$PWD/runtime")
+old() { "${loader[@]}" "$@"; }
+only_old() { old --list "$1" | tee libraries.log | awk '/=>/ && $3 !~ /sysroot|runtime|sdk/ { exit 1 }'; }
+for file in sdk/bin/klamm sdk/bin/klamm-broker sdk/lib/libklamm-c.so; do only_old $file; done
+"${loader[@]}" sdk/bin/klamm-broker tls.properties >ready 2>broker.log &
+read -r -t 120 _ address <ready
+echo tea | SSL_CERT_FILE=certificate.pem old sdk/bin/klamm console-producer --bootstrap-server "$address" \
+  --topic orders --command-property security.protocol=SSL
+"${loader[@]}" sdk/bin/klamm-broker --port 0 >ready 2>plain.log &
+read -r -t 120 _ plain <ready
+gcc c-producer/main.c -Isdk/include -Lsdk/lib -lklamm-c -o c-program
+unset_rpath() { patchelf --set-rpath "$PWD/sdk/lib" "$1"; }  # the compiler adds the environment's libraries
+unset_rpath c-program; only_old ./c-program; echo tea | old ./c-program "$plain" drinks >c.log
+python3 -m zipfile -e klamm-*-manylinux_2_28_*.whl wheel
+PYTHONPATH=wheel old "$(command -v python3)" -c "import klamm
+with klamm.Producer({'bootstrap.servers': '$plain'}) as producer: producer.send('drinks', b'tea')"
+test "$(old sdk/bin/klamm get-offsets --bootstrap-server "$plain" --topic drinks)" = drinks:0:2
+
+cp "$sysroot"/../lib/libstdc++.so.6.0.29 runtime/libstdc++.so.6
+for file in sdk/lib/*.so; do only_old "$file"; done
+g++ -std=c++20 -pthread downstream/client.cc -Isdk/include "-L$sysroot/../lib" -Lsdk/lib -lklamm -o client
+unset_rpath client; only_old ./client; old ./client "$plain" >client.log
 """
 
 # Runs inside the image. Node 1 starts with a peer whose name does not resolve, as happens with compose.
@@ -96,24 +175,60 @@ await 9091; await 9092; echo tea | tool console-producer --topic orders
 [[ $(tool topics --describe) == *"ReplicationFactor: 2"* ]]
 """
 
-SMOKE = ROOT / "tests" / "package" / "wheel_smoke.py"
+CONDA = ROOT / "build" / "env" / "dist"
+
+
+def copy_sources(folder):
+    for name in ("wheel_smoke.py", "neighbours.cc"):
+        shutil.copy(ROOT / "tests" / "package" / name, folder)
+    for source in (ROOT / "tests" / "package" / "downstream", ROOT / "examples" / "c-producer"):
+        shutil.copytree(source, folder / source.name)
+
+
+def run_script(script, work):
+    (work / "script").write_text(PRELUDE + UNPACK + script)
+    run("bash", "script", cwd=work, env={"PATH": os.environ["PATH"], "TMPDIR": work})
 
 
 def local(tree, work):
     run(peers.packers(), ROOT / "packaging" / "dist" / "make_dist.py", tree, work)
-    shutil.copy(SMOKE, work)
+    copy_sources(work)
     run(peers.pytest(), "-m", "venv", "--without-pip", work / "venv")
     own, with_pytest = (next(venv.glob("lib/*/site-packages")) for venv in (work / "venv", peers.pytest().parents[1]))
     (own / "pytest.pth").write_text(str(with_pytest))
-    (work / "script").write_text(PRELUDE + ARCHIVE + WHEEL)
-    run("bash", "script", cwd=work, env={"PATH": os.environ["PATH"], "TMPDIR": work})
+    run_script(ARCHIVE + SDK + WHEEL, work)
+
+
+def check_binary(path):
+    """A binary must exchange only Klamm's own symbols and the runtime's with the process, and know no build folder."""
+    expect(bytes(ROOT) not in path.read_bytes(), f"{path.name} names {ROOT}")
+    nm = next(CONDA.glob("bin/*-linux-gnu-nm"))
+    symbols = run(nm, "--dynamic", "--with-symbol-versions", path, capture_output=True).stdout
+    kinds = re.findall(r"^.{16} ([^Aw]) (?!\S*klamm|\S+@(?:GLIBC|GCC|CXXABI)|_init$|_fini$)(\S+)", symbols, re.M)
+    foreign = [name for kind, name in kinds if not (kind == "U" and name.lstrip("_").startswith("Py"))]
+    expect(not foreign, f"{path.name} shares symbols with other libraries: {foreign[:20]}")
+
+
+def oldest(folder, work):
+    shutil.copytree(folder, work, dirs_exist_ok=True)
+    copy_sources(work)
+    run_script(OLDEST, work)
+    for top in (work / "sdk", work / "wheel" / "klamm"):
+        for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
+            check_binary(path)
+    for licences in (work / "sdk" / "licenses", *work.glob("wheel/*.dist-info/licenses")):
+        for name in "openssl zlib zstd lz4 libdeflate snappy re2 protobuf prometheus valijson fmt libstdc++".split():
+            expect(any(licences.glob(f"{name}*/*")), f"{licences} lacks {name}")
+    print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
 
 
 def bare(folder, work):
+    script = UNPACK + ARCHIVE + ARCHIVE_ON_BARE + CXX_ON_BARE + SDK + NEIGHBOURS_ON_BARE
     for suite in ("bookworm", "trixie"):
-        with machine(suite) as root:
-            shutil.copy(SMOKE, shutil.copytree(folder, root / "dist"))
-            inside(root, "cd /dist" + PRELUDE + ARCHIVE + ARCHIVE_ON_BARE + PYTHON_ON_BARE + WHEEL)
+        for part in (script, UNPACK + PYTHON_ON_BARE + WHEEL):
+            with machine(suite) as root:
+                copy_sources(shutil.copytree(folder, root / "dist"))
+                inside(root, "cd /dist" + PRELUDE + part)
         print(f"used the archive and the wheel on a bare Debian ({suite})", flush=True)
     image(folder, work)
 
@@ -140,7 +255,7 @@ def image(folder, work):
 
 
 def main():
-    modes = {"local": local, "bare": bare, "image": image}
+    modes = {"local": local, "oldest": oldest, "bare": bare, "image": image}
     if len(sys.argv) != 3 or sys.argv[1] not in modes:
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory(prefix="klamm-dist-") as work:

@@ -128,6 +128,20 @@ use_conda() {
     LDFLAGS=-fuse-ld=lld "CMAKE_TOOLCHAIN_FILE=$PWD/packaging/conda/toolchain.cmake")
 }
 
+# use_portable_toolchain: prepares build/portable, with the libraries that conda-forge lacks or builds for a newer libstdc++.
+use_portable_toolchain() {
+  local tree=build/portable/third_party
+  packaging/conda/create dist || exit
+  toolchain="conda-forge $(cksum <build/env/dist/list.txt)" toolchain_variables=()
+  export PATH=$PWD/build/env/dist/bin:$PATH
+  unset CMAKE_PREFIX_PATH CFLAGS CXXFLAGS LDFLAGS CPATH CPLUS_INCLUDE_PATH LIBRARY_PATH LD_LIBRARY_PATH
+  enter_tree build/portable
+  cmake -S packaging/third_party -B $tree -G Ninja --log-level=WARNING --install-prefix "$PWD/$tree/prefix" \
+    --toolchain "$PWD/packaging/dist/toolchain.cmake" -DCMAKE_CXX_COMPILER_LAUNCHER=ccache \
+    -DLIBRARIES='cjose;prometheus-cpp;protobuf;re2;snappy;valijson' >/dev/null
+  python3 tests/support/dev/progress.py "building in $tree" ninja -C $tree
+}
+
 # select_toolchain: once build/env/dev exists, it stays in use until it is deleted, unless KLAMM_ENV says otherwise.
 select_toolchain() {
   toolchain=system toolchain_variables=()

@@ -1,7 +1,6 @@
 // Walks the bags of a PKCS12 file. OpenSSL's PKCS12_parse() will not do: it takes one password for store and key, hides
 // Java's mark on trusted certificates, runs any number of iterations, and finds old ciphers only in the global context.
 
-#include <dlfcn.h>
 #include <fmt/format.h>
 #include <openssl/pkcs12.h>
 #include <openssl/provider.h>
@@ -56,18 +55,6 @@ struct LegacyCiphers {
   LegacyCiphers() {
     if (!context) throw std::bad_alloc();
     standard.reset(OSSL_PROVIDER_load(context.get(), "default"));
-    legacy.reset(OSSL_PROVIDER_load(context.get(), "legacy"));
-    if (!legacy) loadBundled();
-  }
-  /// The wheel and the archive have the provider beside their own copy of OpenSSL.
-  void loadBundled() {
-    Dl_info library{};
-    if (::dladdr(OpenSSL_version(OPENSSL_VERSION), &library) == 0) return;
-    const std::string path = library.dli_fname;
-    const std::size_t name = path.rfind("/libklamm-crypto.");
-    if (name == std::string::npos) return;
-    ERR_clear_error();
-    OSSL_PROVIDER_set_default_search_path(context.get(), path.substr(0, name).c_str());
     legacy.reset(OSSL_PROVIDER_load(context.get(), "legacy"));
   }
   Owner<OSSL_LIB_CTX, &OSSL_LIB_CTX_free> context{OSSL_LIB_CTX_new()};

@@ -18,7 +18,7 @@ SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
-PACKERS = "scikit-build-core==1.2.1 wheel==0.48.0 patchelf==0.19.3.0 auditwheel==6.8.2 abi3audit==0.0.26"
+PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
 PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
