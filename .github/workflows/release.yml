@@ -8,11 +8,23 @@ permissions:
   contents: read
 
 jobs:
-  build:
+  version:
     runs-on: ubuntu-latest
-    timeout-minutes: 60
+    timeout-minutes: 5
+    steps:
+      - uses: actions/checkout@v4
+      - name: Check that the tag is the project's version
+        run: grep -F "project(klamm VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
+
+  linux:
+    needs: version
+    strategy:
+      matrix:
+        runner: [ubuntu-24.04, ubuntu-24.04-arm]
+    runs-on: ${{ matrix.runner }}
+    timeout-minutes: 120
     container:
-      image: debian:12  # the oldest supported system, because it decides which glibc the binaries need
+      image: debian:12
       options: --privileged --init  # the tests mount file systems in a chroot
     env:
       LANG: C.UTF-8
@@ -20,17 +32,34 @@ jobs:
       - name: Install Git
         run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - name: Check that the tag is the project's version
-        run: grep -F "project(klamm VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
+      - run: ./dev test
       - run: ./dev dist test
       - uses: actions/upload-artifact@v4
         with:
-          name: dist
+          name: ${{ matrix.runner }}
+          path: build/dist
+
+  macos:
+    needs: version
+    runs-on: macos-15  # the first whose default Xcode is 16
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v4
+      - name: Add the second loopback address that some tests need
+        run: sudo ifconfig lo0 alias 127.0.0.2
+      - run: ./dev test
+      - run: ./dev dist
+      - uses: actions/upload-artifact@v4
+        with:
+          name: macos
           path: build/dist
 
   draft:
-    needs: build
+    needs: [linux, macos]
     runs-on: ubuntu-latest
     timeout-minutes: 10
     permissions:
@@ -38,7 +67,7 @@ jobs:
     steps:
       - uses: actions/download-artifact@v4
         with:
-          name: dist
+          merge-multiple: true
       - run: sha256sum klamm-* >SHA256SUMS
       - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --generate-notes klamm-* SHA256SUMS
         env:
