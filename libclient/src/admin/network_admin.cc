@@ -23,7 +23,8 @@ Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   settings.allowAutoTopicCreation = false;
   const Duration timeout = settings.apiTimeout;
   KLAMM_TRY_ASSIGN(auto client, client::Client::start(std::move(settings), log));
-  return std::make_unique<NetworkAdmin>(std::move(client), timeout);
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  return std::unique_ptr<NetworkAdmin>(::new NetworkAdmin(std::move(client), timeout));
 }
 
 }  // namespace

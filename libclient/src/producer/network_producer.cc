@@ -553,8 +553,9 @@ Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> par
   if (partitioner == nullptr && settings->roundRobin) partitioner = std::make_shared<RoundRobinPartitioner>();
   auto client = client::Client::start(*std::move(common), log);
   if (!client) return client.error();
-  backend = std::make_unique<producer::NetworkProducer>(*settings, *std::move(client), std::move(partitioner),
-                                                        systemClock(), systemRandom());
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  backend.reset(::new producer::NetworkProducer(*settings, *std::move(client), std::move(partitioner), systemClock(),
+                                                systemRandom()));
   return {};
 }
 

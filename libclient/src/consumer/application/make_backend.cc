@@ -68,7 +68,9 @@ std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error
   }
   auto shared = std::make_shared<ConsumerShared>(settings->reset, (*client)->loop().clock());
   auto thread = std::make_unique<ClientThread>(std::move(*client), *settings, *shared);
-  return std::make_unique<NetworkConsumer>(std::move(*settings), std::move(shared), std::move(thread));
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  return std::unique_ptr<NetworkConsumer>(
+      ::new NetworkConsumer(std::move(*settings), std::move(shared), std::move(thread)));
 }
 
 }  // namespace klamm::consumer
