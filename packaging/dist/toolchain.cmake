@@ -5,6 +5,12 @@ set(klamm_third_party "${klamm_root}build/portable/third_party/prefix")
 
 set(CMAKE_C_COMPILER "${klamm_conda}/bin/gcc")
 set(CMAKE_CXX_COMPILER "${klamm_conda}/bin/g++")
+execute_process(COMMAND "${CMAKE_C_COMPILER}" -dumpmachine OUTPUT_VARIABLE klamm_machine OUTPUT_STRIP_TRAILING_WHITESPACE)
+foreach(klamm_tool ar nm ranlib strip)
+  string(TOUPPER ${klamm_tool} klamm_name)
+  set(CMAKE_${klamm_name} "${klamm_conda}/bin/${klamm_machine}-${klamm_tool}" CACHE FILEPATH "" FORCE)
+endforeach()
+
 set(CMAKE_PREFIX_PATH "${klamm_third_party}" "${klamm_conda}")
 set(CMAKE_IGNORE_PREFIX_PATH /usr /usr/local /)
 set(PKG_CONFIG_EXECUTABLE "${klamm_conda}/bin/pkg-config.bin" CACHE FILEPATH "")  # its wrapper would also search /usr
@@ -16,7 +22,6 @@ set(CMAKE_C_FLAGS_INIT "-pthread \"-ffile-prefix-map=${klamm_root}=\"")
 set(CMAKE_CXX_FLAGS_INIT "${CMAKE_C_FLAGS_INIT}")
 
 # The environment also has a newer libstdc++ for its own programs, which the linker would find before the compiler's.
-execute_process(COMMAND "${CMAKE_C_COMPILER}" -dumpmachine OUTPUT_VARIABLE klamm_machine OUTPUT_STRIP_TRAILING_WHITESPACE)
 set(CMAKE_SHARED_LINKER_FLAGS_INIT "\"-L${klamm_conda}/${klamm_machine}/lib\" -Wl,-z,relro,-z,now")
 set(CMAKE_MODULE_LINKER_FLAGS_INIT "${CMAKE_SHARED_LINKER_FLAGS_INIT}")
 set(CMAKE_EXE_LINKER_FLAGS_INIT "${CMAKE_SHARED_LINKER_FLAGS_INIT} -static-libstdc++ -Wl,--exclude-libs,ALL")
