@@ -44,6 +44,7 @@ string(FIND "${CMAKE_CXX_FLAGS} ${CMAKE_CXX_FLAGS_${build_type}}" "-fsanitize=" 
 list(PREPEND CMAKE_MODULE_PATH ${CMAKE_CURRENT_SOURCE_DIR}/libclient/cmake)
 include(klamm_dependencies)
 include(klamm_layer)
+include(klamm_linker)
 include(klamm_namespaces)
 
 # All user-facing programs, built by `./dev build`. Add one with add_dependencies(programs <target>).

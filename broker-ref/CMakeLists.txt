@@ -46,7 +46,7 @@ add_executable(klamm-broker ${src}/main.cc ${src}/environment.cc)
 klamm_compile_settings(klamm-broker)
 klamm_optimize_less(klamm-broker)
 target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11)
-target_link_options(klamm-broker PRIVATE -Wl,--as-needed)  # each library adds to the start time
+klamm_drop_unused_libraries(klamm-broker)
 target_compile_definitions(klamm-broker PRIVATE KLAMM_VERSION="${PROJECT_VERSION}")
 if(klamm_has_programs)
   add_dependencies(programs klamm-broker)

@@ -96,7 +96,7 @@ endforeach()
 set(man ${CMAKE_CURRENT_BINARY_DIR}/man)
 add_custom_command(OUTPUT ${man}/klamm.1.gz COMMAND ${CMAKE_COMMAND} -E rm -rf ${man} COMMAND klamm-manual ${man}
                    COMMAND ${KLAMM_GZIP} -9nr ${man} DEPENDS klamm-manual VERBATIM)
-if(KLAMM_INSTALL)
+if(KLAMM_INSTALL AND (NOT CMAKE_CROSSCOMPILING OR CMAKE_CROSSCOMPILING_EMULATOR))  # the programs must run here
   add_custom_target(klamm_help_files ALL DEPENDS ${scripts} ${man}/klamm.1.gz)
 endif()
 if(klamm_has_programs)

@@ -8,16 +8,11 @@ klamm_precompile(klamm-c)
 set_property(SOURCE src/error.cc APPEND PROPERTY COMPILE_DEFINITIONS KLAMM_VERSION="${PROJECT_VERSION}")
 target_include_directories(klamm-c PUBLIC $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 target_link_libraries(klamm-c PRIVATE klamm::klamm klamm_base)
-set(map ${CMAKE_CURRENT_SOURCE_DIR}/klamm.map)
-# Never unloaded: an abandoned name lookup keeps running library code until the resolver returns.
-target_link_options(klamm-c PRIVATE LINKER:--version-script=${map} LINKER:--exclude-libs,ALL LINKER:-z,nodelete)
+klamm_limit_exports(klamm-c ${CMAKE_CURRENT_SOURCE_DIR}/klamm.map)
 if(CMAKE_EXE_LINKER_FLAGS MATCHES "-static-libstdc[+][+]")  # as in a program, no C++ crosses this library's boundary
   target_link_options(klamm-c PRIVATE -static-libstdc++)
 endif()
-if(sanitizers EQUAL -1)  # the sanitizer runtime is linked into the program
-  target_link_options(klamm-c PRIVATE LINKER:--no-undefined)
-endif()
-set_target_properties(klamm-c PROPERTIES LINK_DEPENDS ${map} SOVERSION 1 VERSION 1.${PROJECT_VERSION} EXPORT_NAME c
+set_target_properties(klamm-c PROPERTIES SOVERSION 1 VERSION 1.${PROJECT_VERSION} EXPORT_NAME c
                                          LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
 
 if(KLAMM_INSTALL)

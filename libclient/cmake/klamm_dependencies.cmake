@@ -79,6 +79,7 @@ endfunction()
 
 klamm_need_compiler(GNU GCC 11 g++)
 klamm_need_compiler(Clang Clang 14 clang)
+klamm_need_compiler(AppleClang Xcode 16 clang)
 set(klamm_oldest_python 3.9)
 if(KLAMM_BUILD_TESTS)
   set(klamm_oldest_python 3.11)

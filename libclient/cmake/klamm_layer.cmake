@@ -68,14 +68,14 @@ endfunction()
 function(klamm_precompiled_headers target)
   target_precompile_headers(${target} PRIVATE <algorithm> <atomic> <chrono> <cstring> <deque> <functional> <map> <memory> <mutex> <optional> <set>
                             <span> <string> <thread> <unordered_map> <variant> <vector> <fmt/format.h> <tl/expected.hpp> ${ARGN})
-  if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
+  if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
     # Clang stores absolute paths in the result, so another clone must not get it from ccache. For the sources that use it, ccache
     # hashes this constant file instead (pch_external_checksum), and the headers themselves, which Clang lists as dependencies.
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")
     file(CONFIGURE OUTPUT CMakeFiles/${target}.dir/cmake_pch.hxx.pch.sum CONTENT "${target}\n")
   endif()
 endfunction()
-if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID STREQUAL "Clang")  # CMake also names the header, by a path that ccache leaves absolute
+if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")  # CMake also names the header, by a path that ccache leaves absolute
   set(CMAKE_CXX_COMPILE_OPTIONS_USE_PCH -Xclang -include-pch -Xclang <PCH_FILE>)
 endif()
 

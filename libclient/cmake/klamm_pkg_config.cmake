@@ -14,6 +14,10 @@ function(klamm_pkg_config name description requires_private libs_private)
     set(${folder} "\${prefix}")
     cmake_path(APPEND ${folder} "${CMAKE_INSTALL_${variable}}")  # an absolute path replaces the prefix
   endforeach()
+  set(rpath "")
+  if(APPLE)  # macOS has no directory that it searches by default
+    set(rpath " -Wl,-rpath,\${libdir}")
+  endif()
   configure_file(${PROJECT_SOURCE_DIR}/packaging/klamm.pc.in ${CMAKE_CURRENT_BINARY_DIR}/${name}.pc @ONLY)
   install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libklamm-dev)
 endfunction()

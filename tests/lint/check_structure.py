@@ -25,9 +25,9 @@ PLATFORM = "libclient/src/base/platform/"
 # `./dev cross macos` finds the names that this list lacks.
 LINUX_ONLY = re.compile(
     r"\b(eventfd|timerfd_\w+|signalfd|epoll_\w+|inotify_\w+|pidfd_\w+|memfd_create|sendfile|copy_file_range|ppoll|"
-    r"(posix_)?fallocate|posix_fadvise|fdatasync|syncfs|sync_file_range|renameat2|pipe2|accept4|dup3|closefrom|"
+    r"(posix_)?fallocate|posix_fadvise|f(data)?sync|syncfs|sync_file_range|renameat2|pipe2|accept4|dup3|closefrom|"
     r"close_range|prctl|syscall|gettid|getauxval|getrandom|secure_getenv|execvpe|sigtimedwait|sigwaitinfo|mremap|"
-    r"sched_[gs]etaffinity|pthread_\w+_np)\(|"
+    r"sched_[gs]etaffinity|pthread_\w+_np|dlopen)\(|"
     r"\b(SOCK_(CLOEXEC|NONBLOCK)|MSG_MORE|POLLRDHUP|TCP_(INFO|CONGESTION|CORK|QUICKACK)|O_(DIRECT|PATH|TMPFILE)|"
     r"CLOCK_(\w+_COARSE|BOOTTIME)|st_[amc]tim|environ|__linux__|__APPLE__)\b|"
     r'"/(proc|sys|dev/shm)\b|<linux/|<sys/(\w+fd|epoll|inotify|sendfile|prctl|auxv|syscall)\.h>'

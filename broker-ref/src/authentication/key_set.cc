@@ -23,7 +23,7 @@ struct Cjose {
   decltype(&::cjose_jws_release) releaseToken = nullptr;
 
   static Result<Cjose> load() {
-    KLAMM_TRY_ASSIGN(const auto library, security::SharedLibrary::load("libcjose.so.0", "libcjose0", "checking JWTs"));
+    KLAMM_TRY_ASSIGN(const auto library, security::SharedLibrary::load(platform::kCjose, "checking JWTs"));
     Cjose cjose;
     KLAMM_TRY(library.bind("cjose_jwk_import", cjose.importKey));
     KLAMM_TRY(library.bind("cjose_jwk_release", cjose.releaseKey));

@@ -194,7 +194,7 @@ class SystemDisk final : public Disk {
       struct stat info{};
       // file timestamps need not be synced
       const bool isFile = ::fstat(descriptor, &info) == 0 && S_ISREG(info.st_mode);
-      if ((isFile ? platform::syncData(descriptor) : ::fsync(descriptor)) == 0) continue;
+      if ((isFile ? platform::syncData(descriptor) : platform::syncFile(descriptor)) == 0) continue;
       // Some file systems, such as those that a VM shares with its host, cannot sync a directory.
       if (isFile || errno != EINVAL) return watch_->failed("cannot sync", path, errno, false);
     }

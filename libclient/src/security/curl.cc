@@ -34,7 +34,7 @@ struct Curl {
 };
 
 Result<Curl> bindCurl() {
-  KLAMM_TRY_ASSIGN(const SharedLibrary library, SharedLibrary::load("libcurl.so.4", "libcurl4", "HTTP"));
+  KLAMM_TRY_ASSIGN(const SharedLibrary library, SharedLibrary::load(platform::kCurl, "HTTP"));
   Curl curl;
 #define KLAMM_BIND(name) KLAMM_TRY(library.bind("curl_" #name, curl.name));
   KLAMM_CURL_FUNCTIONS(KLAMM_BIND)

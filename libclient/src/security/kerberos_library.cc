@@ -12,7 +12,7 @@ namespace {
 
 [[nodiscard]] Result<Library> bindAll() {
   // The krb5_* functions are found through this library's dependencies.
-  KLAMM_TRY_ASSIGN(const SharedLibrary file, SharedLibrary::load("libgssapi_krb5.so.2", "libgssapi-krb5-2", "GSSAPI"));
+  KLAMM_TRY_ASSIGN(const SharedLibrary file, SharedLibrary::load(platform::kGssapi, "GSSAPI"));
   Library functions;
 #define KLAMM_KERBEROS_BIND(name) KLAMM_TRY(file.bind(#name, functions.name));
   KLAMM_KERBEROS_FUNCTIONS(KLAMM_KERBEROS_BIND)

@@ -5,10 +5,10 @@
 
 namespace klamm::security {
 
-Result<SharedLibrary> SharedLibrary::load(const char* file, std::string_view package, std::string_view purpose) {
-  if (void* handle = ::dlopen(file, RTLD_NOW | RTLD_LOCAL | RTLD_NODELETE)) return SharedLibrary(handle, file);
-  return fail(ErrorCode::InvalidClientConfig,
-              fmt::format("{} needs {}, which cannot be loaded; install the package {}", purpose, file, package));
+Result<SharedLibrary> SharedLibrary::load(const platform::LibraryName& name, std::string_view purpose) {
+  if (void* handle = platform::loadLibrary(name)) return SharedLibrary(handle, name.file);
+  return fail(ErrorCode::InvalidClientConfig, fmt::format("{} needs {}, which cannot be loaded; install the package {}",
+                                                          purpose, name.file, name.package));
 }
 
 Result<void*> SharedLibrary::find(const char* symbol) const {

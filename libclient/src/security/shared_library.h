@@ -3,6 +3,7 @@
 
 #include <string_view>
 
+#include "base/platform/libraries.h"
 #include "base/result.h"
 
 namespace klamm::security {
@@ -11,7 +12,7 @@ namespace klamm::security {
 class SharedLibrary {
  public:
   /// Fails with InvalidClientConfig: "`purpose` needs `file`, ...; install the package `package`".
-  [[nodiscard]] static Result<SharedLibrary> load(const char* file, std::string_view package, std::string_view purpose);
+  [[nodiscard]] static Result<SharedLibrary> load(const platform::LibraryName& name, std::string_view purpose);
 
   /// Sets `function` to the symbol. Fails if the library lacks it.
   template <class Function>

@@ -14,6 +14,7 @@
 #include <stdexcept>
 
 #include "base/clock.h"
+#include "base/platform/system.h"
 #include "conformance/differential/runner.h"
 #include "support/process/broker_process.h"
 
@@ -160,7 +161,7 @@ int compare(const Arguments& arguments) {
 
 int main(int argc, char** argv) {
   Arguments arguments;
-  arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
+  arguments.broker = (std::filesystem::path(klamm::platform::programPath()).parent_path() / "klamm-broker").string();
   CLI::App app("Sends random sequences of requests to klamm-broker and to Apache Kafka and compares the responses.",
                "klamm-differential");
   app.add_option("what", arguments.what,

@@ -5,7 +5,6 @@
 #include <klamm/exceptions.h>
 #include <klamm/producer.h>
 #include <stdlib.h>
-#include <sys/syscall.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -84,6 +83,9 @@ TEST_F(EmbeddedTest, PicksAFreePortAndRemovesItsTemporaryDirectory) {
 std::atomic<int> syncs = 0;
 
 TEST_F(EmbeddedTest, SyncsPersistentDirectoriesButNotTemporaryOnes) {
+#ifndef __linux__
+  GTEST_SKIP() << "only Linux has fdatasync()";
+#endif
   syncs = 0;
   (void)Embedded::start();
   EXPECT_EQ(syncs, 0) << "a temporary directory should not be synced";
@@ -254,8 +256,12 @@ TEST_F(EmbeddedTest, DeletesATopicWithItsDirectory) {
 }  // namespace
 }  // namespace klamm::broker
 
+#ifdef __linux__
+#include <sys/syscall.h>
+
 /// Overrides the system's function, because syncs cannot be observed in any other way.
 extern "C" int fdatasync(int descriptor) {
   ++klamm::broker::syncs;
   return static_cast<int>(::syscall(SYS_fdatasync, descriptor));
 }
+#endif

@@ -10,9 +10,11 @@ import shlex
 import socket
 import subprocess
 import tempfile
+import threading
 import unittest
 
-from klammtest.run import reserve_ports
+from klammtest.harness import need_address
+from klammtest.run import command_line, reserve_ports
 
 BIN = pathlib.Path(os.environ["KLAMM_BIN"])
 ROOT = pathlib.Path(__file__).resolve().parents[3]
@@ -25,10 +27,13 @@ class ClusterTool(unittest.TestCase):
             file = self.enterContext(tempfile.NamedTemporaryFile("w"))
             print(scenario, file=file, flush=True)
             options += ("--scenario", file.name)
-        command = ["timeout", "--foreground", "-k", "10", "60", BIN / "klamm", "cluster", verb, *nodes, *options]
-        self.tool = self.enterContext(
-            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True)
-        )
+        command = [BIN / "klamm", "cluster", verb, *nodes, *options]
+        pipes = dict(stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.PIPE)
+        self.tool = subprocess.Popen(command, text=True, **pipes)
+        watchdog = threading.Timer(60, self.tool.kill)
+        watchdog.start()
+        self.addCleanup(watchdog.cancel)
+        self.enterContext(self.tool)
         self.addCleanup(self.tool.terminate)
 
     def printed(self, word):
@@ -75,7 +80,8 @@ class ClusterTool(unittest.TestCase):
             )
             self.printed("scenario done")
             self.assertEqual(subprocess.check_output([*topics, bob, "--list"]).strip(), b"")
-            self.assertNotIn(b"hunter2", pathlib.Path(f"/proc/{node}/cmdline").read_bytes())
+            self.assertIn(b"klamm-broker", command_line(node))
+            self.assertNotIn(b"hunter2", command_line(node))
             self.assertEqual({file.stat().st_mode & 0o77 for file in data.iterdir()}, {0})
             self.tool.terminate()
             self.assertEqual(self.tool.wait(20), 0)
@@ -84,7 +90,7 @@ class ClusterTool(unittest.TestCase):
         self.start("--json", "--stop-on-eof", "--fault-port", "0", scenario="controller\nsleep 600s")
         ready = json.loads(self.tool.stdout.readline())
         self.assertEqual([node["address"] for node in ready["nodes"]], [ready["bootstrap"]])
-        self.assertIn(ready["directory"], pathlib.Path(f"/proc/{ready['nodes'][0]['pid']}/cmdline").read_text())
+        self.assertIn(ready["directory"], command_line(ready["nodes"][0]["pid"]).decode())
         print("input does not stop it", file=self.tool.stdin, flush=True)
         self.port = int(ready["faults"].rsplit(":", 1)[1])
         self.assertEqual(self.request("POST", "restart 1"), (200, ""))
@@ -93,14 +99,14 @@ class ClusterTool(unittest.TestCase):
 
     def two_adjacent_ports(self):
         for _ in range(100):
-            [first], second = reserve_ports(1), self.enterContext(socket.socket())
+            [first] = reserve_ports(1)
             with contextlib.suppress(OSError):
-                second.bind(("127.0.0.1", first + 1))
-                second.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+                reserve_ports(1, first + 1)
                 return first
         self.fail("there are no two adjacent free ports")
 
     def test_run_passes_on_ports_host_and_settings_and_replicates_new_topics(self):
+        need_address("127.0.0.2")
         port, data = self.two_adjacent_ports(), self.enterContext(tempfile.TemporaryDirectory())
         busy = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         self.assertIn("in use", self.rejection(f"--data={data}", f"--port={busy}", "-n", "1"))
@@ -198,6 +204,7 @@ class ClusterTool(unittest.TestCase):
         self.assertEqual(self.tool.wait(20), 0)
 
     def test_the_endpoint_survives_bad_requests(self):
+        need_address("127.0.0.2")
         self.start("--fault-port", "0")
         self.port = int(self.printed("faults").rsplit(":", 1)[1])
         self.assertRaises(ConnectionRefusedError, socket.create_connection, ("127.0.0.2", self.port))

@@ -3,10 +3,12 @@
 #include <fmt/format.h>
 #include <poll.h>
 #include <sys/mman.h>
-#include <sys/prctl.h>
 #include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
 
 #include <csignal>
 #include <cstring>
@@ -92,7 +94,9 @@ class Workers {
   void start(std::size_t at) {
     processes_[at] = ::fork();
     if (processes_[at] == 0) {
+#ifdef __linux__
       ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+#endif
       work(*board_, search_.run, at, end_, pipe_[1]);
       ::_exit(0);
     }

@@ -1,28 +1,31 @@
-"""The steps of `./dev cross`. Each takes the Debian packages of the libraries that Klamm needs.
+"""Prepares the libraries of `./dev cross`, without changing the system's package manager.
 
-sysroot  unpacks their ARM64 builds into build/peers/arm64, without changing the system's package manager
-macos    writes build/macos/objects.ninja, which compiles the sources of that tree for macOS with zig
+usage: cross.py arm64 PACKAGES...  unpack the ARM64 builds of these Debian packages into build/peers/arm64
+       cross.py macos              assemble an SDK in build/peers/macos-sdk, and build what conda-forge lacks
 """
 import json
 import os
 import re
-import shlex
 import shutil
 import subprocess
 import sys
+import zlib
 
-from klammtest.peers import fetch_once, install, run
-from klammtest.run import ROOT
+from klammtest.peers import fetch_once, run
+from klammtest.run import PEERS, ROOT
 
-ZIG = "ziglang==0.15.2"  # has the headers of macOS, and libc++ 20: the first with stop_token and from_chars(double)
-MACOS_FLAGS = "-target aarch64-macos -std=c++20 -O0 -g0 -fno-sanitize=undefined -Wall"
+ENVIRONMENTS = ROOT / "build" / "env"
+MACOS_TOOLS = ENVIRONMENTS / "macos-tools"
+MACOS_TOOLCHAIN = ROOT / "tests" / "support" / "dev" / "macos.cmake"
+HEADER_PACKAGES = "asio", "cli11", "libboost-headers", "nlohmann_json", "xxhash"
+THIRD_PARTY = "cjose;googletest;prometheus-cpp;protobuf;re2;snappy;valijson"
 
 
 def output_of(*command):
     return subprocess.run(command, check=True, stdout=subprocess.PIPE, text=True).stdout
 
 
-def sysroot(packages):
+def unpack_arm64(packages):
     packages = [*packages, f"libstdc++-{output_of('g++', '-dumpversion').strip()}-dev"]
 
     def fetch(root):
@@ -49,44 +52,61 @@ def sysroot(packages):
     fetch_once("arm64", f"{' '.join(packages)} for ARM64", fetch)
 
 
-def link_headers(packages, directory):
-    """Links the headers of `packages` into `directory`. /usr/include itself would also offer the headers of Linux."""
-    for path in output_of("dpkg-query", "--listfiles", *packages).splitlines():
-        header = re.fullmatch(r"/usr/include/(?:\w+-linux-gnu/|mit-krb5/)?(.+)", path)
-        if header and os.path.isfile(path) and not (link := directory / header[1]).is_symlink():
-            link.parent.mkdir(parents=True, exist_ok=True)
-            link.symlink_to(path)
+def link(path, target):
+    path.parent.mkdir(parents=True, exist_ok=True)
+    path.symlink_to(target)
 
 
-def macos(packages):
-    """CMake cannot configure for macOS without its libraries, so this takes the sources and definitions for Linux."""
-    tree = ROOT / "build" / "macos"
-    zig = next(install("zig", ZIG).parent.glob("lib/*/site-packages/ziglang/zig"))
-    link_headers([*packages, "krb5-multidev", "comerr-dev", "libbrotli-dev"], tree / "include")
-    lines = [
-        "builddir = objects",
-        "rule compile",
-        f"  command = ZIG_GLOBAL_CACHE_DIR=cache ZIG_LOCAL_CACHE_DIR=cache {shlex.quote(str(zig))} c++ {MACOS_FLAGS}"
-        " -isystem include $flags -MD -MF $out.d -c $in -o $out",
-        "  description = $in",
-        "  depfile = $out.d",
-        "  deps = gcc",
-    ]
-    for entry in json.loads((tree / "compile_commands.json").read_text()):
-        words, source = shlex.split(entry["command"]), os.path.relpath(entry["file"], tree)
-        flags = [word for word in words if word.startswith(("-D", "-U", f"-I{ROOT}"))]
-        if " -o bindings/python/" in entry["command"]:
-            continue  # needs the headers of a Python for macOS
-        target = f"objects/{words[words.index('-o') + 1]}"
-        if target.endswith(".pch"):
-            target, source = "common.pch", source.removesuffix(".cxx")
-            flags += ["-w", "-fpch-instantiate-templates", "-Xclang", "-fno-pch-timestamp", "-x", "c++-header"]
-        elif "-include-pch" in words:
-            source += " | common.pch"
-            flags += ["-include-pch", "common.pch"]
-        lines += [f"build {target}: compile {source}", f"  flags = {shlex.join(flags)}"]
-    (tree / "objects.ninja").write_text("\n".join(lines) + "\n")
+def add_system(sdk):
+    """Adds the C library of macOS 14. zig has its headers and the list of its symbols."""
+    zig = MACOS_TOOLS / "lib" / "zig" / "libc"
+    link(sdk / "usr" / "include", zig / "include" / "any-macos-any")
+    for name in "System", "c", "dl", "m", "pthread":
+        link(sdk / "usr" / "lib" / f"lib{name}.tbd", zig / "darwin" / "libSystem.tbd")
+    (sdk / "SDKSettings.json").write_text(json.dumps({"Version": "14.0", "MaximumDeploymentTarget": "14.0.99"}))
+
+
+def add_libcxx(sdk):
+    """Adds the libc++ of macOS 14, and makes the headers refuse what that system lacks, as Apple's do."""
+    library = sdk / "usr" / "lib" / "libc++.dylib"
+    shutil.copy(ENVIRONMENTS / "macos-libcxx" / "lib" / "libc++.dylib", library)
+    run("llvm-install-name-tool", "-id", "/usr/lib/libc++.1.dylib", library)
+    config = (MACOS_TOOLS / "include" / "c++" / "v1" / "__config_site").read_text()
+    config, count = re.subn("#define _LIBCPP_HAS_NO_VENDOR_AVAILABILITY_ANNOTATIONS", "", config)
+    if count != 1:
+        sys.exit("dev: cannot turn on the availability markup of this libc++")
+    (sdk / "libcxx-config").mkdir()
+    (sdk / "libcxx-config" / "__config_site").write_text(config)
+
+
+def add_header_libraries(sdk):
+    """Links only these packages' headers, because their directory also has headers for Linux."""
+    for package in HEADER_PACKAGES:
+        record = json.loads(next(MACOS_TOOLS.glob(f"conda-meta/{package}-[0-9]*.json")).read_text())
+        for name in {file.split("/")[1] for file in record["files"] if file.startswith("include/")}:
+            link(sdk / "opt" / "include" / name, MACOS_TOOLS / "include" / name)
+
+
+def prepare_macos():
+    def assemble(sdk):
+        for add in add_system, add_libcxx, add_header_libraries:
+            add(sdk)
+
+    lists = b"".join((ENVIRONMENTS / name / "list.txt").read_bytes() for name in ("macos-tools", "macos-libcxx"))
+    fetch_once("macos-sdk", f"the SDK of macOS 14 ({zlib.crc32(lists):08x})", assemble)
+    prefix = PEERS / "macos-libraries"
+    if not prefix.exists():
+        print(f"dev: building {THIRD_PARTY.replace(';', ', ')} for macOS", file=sys.stderr)
+    options = [f"-DLIBRARIES={THIRD_PARTY}", "-DCMAKE_BUILD_TYPE=None", "-DCMAKE_CXX_COMPILER_LAUNCHER=ccache"]
+    options += ["--toolchain", MACOS_TOOLCHAIN, "--install-prefix", prefix]
+    output_of("cmake", "-S", ROOT / "packaging" / "third_party", "-B", prefix / "build", "-G", "Ninja", *options)
+    run("ninja", "-C", prefix / "build", "--quiet")
 
 
 if __name__ == "__main__":
-    {"sysroot": sysroot, "macos": macos}[sys.argv[1]](sys.argv[2:])
+    if sys.argv[1:2] == ["arm64"]:
+        unpack_arm64(sys.argv[2:])
+    elif sys.argv[1:] == ["macos"]:
+        prepare_macos()
+    else:
+        sys.exit(__doc__)

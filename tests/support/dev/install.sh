@@ -18,7 +18,7 @@ debian_packages() {
     qemu) echo qemu-aarch64=qemu-user ;;
     sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
     kafka | streams | spring | parallelconsumer | avro) echo "python3=python3 $java" ;;
-    confluent | aiokafka | kafkapython | schemas | zig) echo "$pip" ;;
+    confluent | aiokafka | kafkapython | schemas) echo "$pip" ;;
     pytest) echo "python3-dev $pip" ;;
     packers) echo "python3-dev $pip strip=binutils" ;;
     linters) echo "python3=python3 $pip flake8=flake8 shellcheck=shellcheck" ;;
@@ -154,6 +154,7 @@ select_toolchain() {
   if [ "$(uname)" = Darwin ] && has brew; then  # macOS has an older Kerberos, so Homebrew keeps its own out of the search path
     toolchain_variables=("CMAKE_PREFIX_PATH=${CMAKE_PREFIX_PATH:+$CMAKE_PREFIX_PATH:}$(brew --prefix)/opt/krb5")
   fi
+  [ "$(ulimit -n)" != 256 ] || ulimit -Sn 10240  # the default of macOS is too low for a cluster in one process
 }
 
 # uses_clang: Clang compiles the unoptimized tree in half of GCC's time. It must be able to link with this system's libstdc++.
@@ -168,7 +169,7 @@ run_cmake() {
   local name=$1 tree=build/$1 compiler=${CXX:-c++} options=() tool
   case $name in
     debug) if uses_clang; then compiler=clang++; else name=debug-without-clang; fi ;;
-    asan | tsan | fuzz) compiler=clang++ ;;
+    asan | tsan | fuzz | macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
   for tool in cmake ninja python3 "${compiler%% *}"; do

@@ -16,13 +16,13 @@
 #include <variant>
 
 #include "base/bytes.h"
+#include "base/platform/sockets.h"
 
 namespace klamm::test {
 namespace {
 
 /// Exceeds any frame in the tests. A larger frame is treated as a closed connection.
 constexpr std::int32_t kMaxFrameSize = 64 * 1024 * 1024;
-constexpr int kSocketFlags = SOCK_NONBLOCK | SOCK_CLOEXEC;
 
 [[noreturn]] void throwErrno(const char* call) { throw std::system_error(errno, std::generic_category(), call); }
 
@@ -43,9 +43,18 @@ Addresses resolve(const std::string& host, std::uint16_t port) {
 }
 
 Socket startConnectingTo(const addrinfo& address) {
-  Socket socket(::socket(address.ai_family, SOCK_STREAM | kSocketFlags, 0));
+  Socket socket(platform::openSocket(address.ai_family));
   enable(socket, IPPROTO_TCP, TCP_NODELAY);
   if (::connect(socket.get(), address.ai_addr, address.ai_addrlen) != 0 && errno != EINPROGRESS) socket.close();
+  return socket;
+}
+
+Socket bindTo(std::uint16_t port) {
+  Socket socket(platform::openSocket(AF_INET));
+  if (socket.get() < 0) throwErrno("socket");
+  enable(socket, SOL_SOCKET, SO_REUSEADDR);
+  const Addresses local = resolve("127.0.0.1", port);
+  if (::bind(socket.get(), local->ai_addr, local->ai_addrlen) != 0) throwErrno("bind");
   return socket;
 }
 
@@ -64,17 +73,8 @@ bool Descriptor::waitFor(short events, Duration timeout) const noexcept {
   }
 }
 
-Socket Socket::reserve(std::uint16_t port) {
-  Socket socket(::socket(AF_INET, SOCK_STREAM | kSocketFlags, 0));
-  if (socket.get() < 0) throwErrno("socket");
-  enable(socket, SOL_SOCKET, SO_REUSEADDR);
-  const Addresses local = resolve("127.0.0.1", port);
-  if (::bind(socket.get(), local->ai_addr, local->ai_addrlen) != 0) throwErrno("bind");
-  return socket;
-}
-
 Socket Socket::listen(std::uint16_t port) {
-  Socket socket = reserve(port);
+  Socket socket = bindTo(port);
   if (::listen(socket.get(), 128) != 0) throwErrno("listen");
   return socket;
 }
@@ -107,7 +107,7 @@ int Socket::connectError() const noexcept {
 
 std::optional<Socket> Socket::accept(Duration timeout) const {
   if (isSilentFor(timeout)) return std::nullopt;
-  Socket socket(::accept4(get(), nullptr, nullptr, kSocketFlags));
+  Socket socket(platform::acceptSocket(get()));
   if (socket.get() < 0) return std::nullopt;
   enable(socket, IPPROTO_TCP, TCP_NODELAY);
   return socket;
@@ -180,6 +180,12 @@ void Socket::reset() noexcept {
   const linger now{.l_onoff = 1, .l_linger = 0};
   ::setsockopt(get(), SOL_SOCKET, SO_LINGER, &now, sizeof now);
   close();
+}
+
+ReservedPort::ReservedPort(std::uint16_t port) : socket_(bindTo(port)), number_(socket_.port()) {
+#ifndef __linux__
+  socket_.close();
+#endif
 }
 
 Buffer withLength(BytesView frame) {

@@ -51,10 +51,7 @@ class Socket : public Descriptor {
 
   using Descriptor::Descriptor;
 
-  /// Binds 127.0.0.1:`port` (0 picks one) without listening. The system does not hand the port out while the socket
-  /// lives, but another socket with SO_REUSEADDR may listen on it. Throws std::system_error.
-  [[nodiscard]] static Socket reserve(std::uint16_t port = 0);
-  /// Like reserve(), but also listens.
+  /// Listens on 127.0.0.1:`port` (0 picks one). Throws std::system_error.
   [[nodiscard]] static Socket listen(std::uint16_t port = 0);
   /// Waits until it is connected. Throws std::runtime_error if it cannot connect.
   [[nodiscard]] static Socket connect(std::uint16_t port, const std::string& host = "127.0.0.1");
@@ -95,6 +92,21 @@ class Socket : public Descriptor {
   std::array<std::byte, 4> length_ = {};
   std::vector<std::byte> frame_;
   std::size_t received_ = 0;  ///< bytes of length_ and frame_ that have arrived
+};
+
+/// A port of 127.0.0.1 that refuses connections until a socket with SO_REUSEADDR listens on it. Linux does not hand it
+/// out meanwhile. Other systems let nobody listen on a bound port, so there it is only known to have been free.
+///
+/// Threading: immutable.
+class ReservedPort {
+ public:
+  /// 0 picks a port. Throws std::system_error.
+  explicit ReservedPort(std::uint16_t port = 0);
+  [[nodiscard]] std::uint16_t number() const noexcept { return number_; }
+
+ private:
+  Socket socket_;
+  std::uint16_t number_;
 };
 
 /// Adds the length prefix to a frame.

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <poll.h>
-#include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -13,6 +12,8 @@
 #include <stdexcept>
 
 #include "base/clock.h"
+#include "base/platform/children.h"
+#include "base/platform/files.h"
 
 namespace klamm::test {
 namespace {
@@ -21,7 +22,6 @@ constexpr auto kProcessTimeout = std::chrono::seconds(30);
 
 /// Runs between fork and exec, so it must not take any lock.
 [[noreturn]] void becomeBroker(char* const* arguments, int output, int log) {
-  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
   ::dup2(output, STDOUT_FILENO);
   if (log >= 0) ::dup2(log, STDERR_FILENO);
   ::execv(arguments[0], arguments);
@@ -30,8 +30,7 @@ constexpr auto kProcessTimeout = std::chrono::seconds(30);
 
 }  // namespace
 
-BrokerProcess::BrokerProcess(BrokerProcessOptions options)
-    : options_(std::move(options)), reservation_(Socket::reserve()), port_(reservation_.port()) {}
+BrokerProcess::BrokerProcess(BrokerProcessOptions options) : options_(std::move(options)) {}
 
 BrokerProcess::~BrokerProcess() { kill(); }
 
@@ -42,7 +41,7 @@ std::vector<std::string> BrokerProcess::arguments() const {
   const auto set = [&](const std::string& key, const std::string& value) {
     arguments.insert(arguments.end(), {"--override", key + "=" + value});
   };
-  const std::string own = "127.0.0.1:" + std::to_string(port_);
+  const std::string own = "127.0.0.1:" + std::to_string(port());
   set("listeners", "PLAINTEXT://" + own);
   set("advertised.listeners", "PLAINTEXT://" + (options_.advertised.empty() ? own : options_.advertised));
   set("log.dirs", options_.directory);
@@ -52,7 +51,7 @@ std::vector<std::string> BrokerProcess::arguments() const {
 
 void BrokerProcess::start() {
   int pipe[2];
-  if (::pipe2(pipe, O_CLOEXEC) != 0) throw std::runtime_error("no pipe");
+  if (platform::openPipe(pipe) != 0) throw std::runtime_error("no pipe");
   output_ = Descriptor(pipe[0]);
   Descriptor input(pipe[1]);
   Descriptor log;
@@ -62,7 +61,7 @@ void BrokerProcess::start() {
   std::vector<char*> pointers;
   for (std::string& text : texts) pointers.push_back(text.data());
   pointers.push_back(nullptr);
-  pid_ = ::fork();
+  pid_ = platform::forkTiedChild(SIGKILL);
   if (pid_ < 0) throw std::runtime_error("no fork");
   if (pid_ == 0) becomeBroker(pointers.data(), input.get(), log.get());
   input.close();

@@ -41,7 +41,7 @@ class BrokerProcess {
   /// Sends SIGTERM, then SIGKILL after 30 s. Returns the exit code, or 128 + the signal number.
   int stop();
   [[nodiscard]] bool isRunning() const noexcept { return pid_ > 0; }
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
+  [[nodiscard]] std::uint16_t port() const noexcept { return port_.number(); }
   /// Returns the word that followed `key` at the start of a line during startup, such as a cluster's "bootstrap".
   [[nodiscard]] const std::string& printed(const std::string& key) const { return printed_.at(key); }
 
@@ -52,8 +52,7 @@ class BrokerProcess {
   [[nodiscard]] int reap();
 
   const BrokerProcessOptions options_;
-  const Socket reservation_;
-  const std::uint16_t port_;
+  const ReservedPort port_;
   pid_t pid_ = -1;
   Descriptor output_;  ///< stays open, because the process may print more
   std::map<std::string, std::string> printed_;

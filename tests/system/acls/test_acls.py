@@ -130,6 +130,7 @@ class BrokerAndController(harness.SystemTest):
         self.assertEqual(describe(), TOPIC_DENIED)
 
     def test_the_controller_decides_by_the_clients_name_and_address(self):
+        harness.need_address("127.0.0.2")
         self.cluster.set_acls(Acl(CREATE, TOPIC, "auto", PREFIXED, host="127.0.0.2"), Acl(DESCRIBE, TOPIC, "*"))
         for source, expected in [("127.0.0.1", TOPIC_DENIED), ("127.0.0.2", 0)]:
             client = self.cluster.user("alice", source=source)

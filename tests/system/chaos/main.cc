@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/clock.h"
+#include "base/platform/system.h"
 #include "system/chaos/call_runs.h"
 #include "system/chaos/record_run.h"
 #include "system/chaos/watchdog.h"
@@ -159,7 +160,7 @@ int calls(const Arguments& arguments) {
 
 int main(int argc, char** argv) {
   Arguments arguments;
-  arguments.broker = (std::filesystem::read_symlink("/proc/self/exe").parent_path() / "klamm-broker").string();
+  arguments.broker = (std::filesystem::path(klamm::platform::programPath()).parent_path() / "klamm-broker").string();
   arguments.directory = (std::filesystem::temp_directory_path() / fmt::format("klamm-chaos-{}", ::getpid())).string();
   CLI::App app("Seeded faults against client and broker.", "klamm-chaos");
   app.require_subcommand(1);

@@ -61,6 +61,7 @@ class EnvironmentTest(SystemTest):
         self.assertIn("no effect: KAFKA_HEAP_OPTS, KAFKA_JMX_PORT\n", cluster.log_text())
 
     def test_a_broker_listens_on_its_advertised_port_on_all_interfaces(self):
+        harness.need_address("127.0.0.2")
         cluster = self.enterContext(ComposedCluster(1, controllers=1))
         cluster.set(KAFKA_CONTROLLER_QUORUM_VOTERS=f"2@{cluster.controller_address(2)}", KAFKA_ADVERTISED_LISTENERS="")
         del cluster.variables[1]["KAFKA_LISTENERS"]

@@ -2,7 +2,6 @@
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <poll.h>
-#include <sys/epoll.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -15,6 +14,12 @@
 #include "base/platform/event.h"
 #include "base/platform/sockets.h"
 #include "base/ready_signal.h"
+
+#ifdef __linux__
+#include <sys/epoll.h>
+#else
+#include <sys/event.h>
+#endif
 
 namespace klamm::platform {
 namespace {
@@ -74,12 +79,22 @@ TEST(Platform, EachReadyTimeReplacesThePreviousOne) {
 
 TEST(Platform, EachReadyTimeCausesANewEdge) {
   ReadySignal ready;
+#ifdef __linux__
   const FileHandle loop(::epoll_create1(0));
   epoll_event event{EPOLLIN | EPOLLET, {}};
   ASSERT_EQ(::epoll_ctl(loop.descriptor(), EPOLL_CTL_ADD, ready.descriptor(), &event), 0);
+  const auto nextEdge = [&] { return ::epoll_wait(loop.descriptor(), &event, 1, kLongMillis); };
+#else
+  const FileHandle loop(::kqueue());
+  struct kevent event{};
+  EV_SET(&event, ready.descriptor(), EVFILT_READ, EV_ADD | EV_CLEAR, 0, 0, nullptr);
+  ASSERT_EQ(::kevent(loop.descriptor(), &event, 1, nullptr, 0, nullptr), 0);
+  const timespec timeout{kLongMillis / 1000, 0};
+  const auto nextEdge = [&] { return ::kevent(loop.descriptor(), nullptr, 0, &event, 1, &timeout); };
+#endif
   for (int i = 0; i < 3; ++i) {
     ready.readyAt(ReadySignal::kNow);
-    ASSERT_EQ(::epoll_wait(loop.descriptor(), &event, 1, kLongMillis), 1);
+    ASSERT_EQ(nextEdge(), 1);
   }
 }
 

@@ -1,10 +1,14 @@
 // A consumer that is polled only when its descriptor says so, and its calls that never block.
 
 #include <poll.h>
-#include <sys/timerfd.h>
 
 #include "consumer_fixture.h"
 #include "support/fixtures/state_chart.h"
+
+#ifndef __linux__
+TEST(Readiness, NeedsLinux) { GTEST_SKIP() << "these tests read the due time from a timerfd"; }
+#else
+#include <sys/timerfd.h>
 
 namespace klamm::consumer {
 namespace {
@@ -319,3 +323,4 @@ TEST(Readiness, CloseAndFailureEndEachPendingCallOnce) {
 
 }  // namespace
 }  // namespace klamm::consumer
+#endif

@@ -2,8 +2,10 @@
 
 #include <gmock/gmock.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/syscall.h>
+#endif
 
 #include <algorithm>
 #include <cerrno>
@@ -485,6 +487,7 @@ TEST(PartitionDirectory, ParsesTopicAndPartitionFromTheName) {
     EXPECT_FALSE(partitionOfDirectory(name)) << name;
 }
 
+#ifdef __linux__  // these two tests override its system calls
 /// Devices whose file systems were synced since this set was last cleared.
 std::set<dev_t> syncedDevices;
 
@@ -522,6 +525,7 @@ TEST(SystemDisk, ToleratesFileSystemsThatCannotSyncDirectories) {
   directoriesCannotBeSynced = false;
   ASSERT_TRUE(disk.removeAll(directory));
 }
+#endif
 
 TEST(SystemDisk, LocksWritesMapsAndLists) {
   const std::string directory = testing::TempDir() + "klamm_disk_" + std::to_string(systemRandom().next());
@@ -562,6 +566,7 @@ TEST(SystemDisk, LocksWritesMapsAndLists) {
 }  // namespace
 }  // namespace klamm::broker::log
 
+#ifdef __linux__
 /// Overrides the system's function to imitate a file system that cannot sync directories.
 extern "C" int fsync(int descriptor) {
   struct stat info{};
@@ -578,3 +583,4 @@ extern "C" int syncfs(int descriptor) noexcept {
   if (::fstat(descriptor, &info) == 0) klamm::broker::log::syncedDevices.insert(info.st_dev);
   return static_cast<int>(::syscall(SYS_syncfs, descriptor));
 }
+#endif

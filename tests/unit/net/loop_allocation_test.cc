@@ -49,7 +49,8 @@ struct Target final : WatchTarget {
 TEST(LoopAllocations, ADescriptorThatCannotBeWatchedStaysOpen) {
   AsioLoop loop(systemClock());
   int sockets[2];
-  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, sockets), 0);
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_STREAM, 0, sockets), 0);
+  for (const int socket : sockets) ::fcntl(socket, F_SETFL, O_NONBLOCK);
   Target target;
   bool watched = false;
   for (int good = 0; !watched; ++good) {

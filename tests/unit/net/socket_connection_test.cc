@@ -4,7 +4,6 @@
 #include <dlfcn.h>
 #include <fcntl.h>
 #include <gtest/gtest.h>
-#include <sys/epoll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -19,7 +18,10 @@
 #include "support/fixtures/state_chart.h"
 #include "support/net/socket.h"
 
-#ifndef __SANITIZE_THREAD__  // ThreadSanitizer has its own epoll_ctl
+#if defined(__linux__) && !defined(__SANITIZE_THREAD__)  // ThreadSanitizer has its own epoll_ctl
+#define KLAMM_OVERRIDES_EPOLL
+#include <sys/epoll.h>
+
 namespace {
 std::atomic<int> unwatched = 0;  ///< number of EPOLL_CTL_ADD calls to fail
 }
@@ -194,7 +196,7 @@ TEST(Connection, StartsWithRequestedAddress) {
   }
 }
 
-#ifndef __SANITIZE_THREAD__
+#ifdef KLAMM_OVERRIDES_EPOLL
 TEST(Connection, FailureToWatchSocketAffectsOnlyThatConnection) {
   Loopback net;
   const Endpoint at = net.listen([] { return std::make_shared<Recorder>(); });
@@ -511,6 +513,9 @@ TEST(ConnectionPhases, MatchTheChart) {
 }
 
 TEST(ReservedPort, RefusesConnectionsAndOtherSocketsUntilItIsReleased) {
+#ifdef __APPLE__
+  GTEST_SKIP() << "macOS ignores a connection to a port that is only bound";
+#endif
   const auto loop = makeLoop();
   const auto transport = makeTransport(*loop, {});
   const auto accept = [](const std::shared_ptr<Connection>&) { return nullptr; };
@@ -522,7 +527,7 @@ TEST(ReservedPort, RefusesConnectionsAndOtherSocketsUntilItIsReleased) {
     EXPECT_FALSE(transport->listen(at, {}, {}));
     EXPECT_FALSE(transport->listen(at, {}, accept));
     const SocketAddress address = numericAddress(at.host, at.port).front();
-    const int refused = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    const int refused = ::socket(AF_INET, SOCK_STREAM, 0);
     EXPECT_EQ(::connect(refused, address.get(), address.length) == 0 ? 0 : errno, ECONNREFUSED);
     ::close(refused);
     reserved->reset();

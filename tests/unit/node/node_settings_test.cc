@@ -1,10 +1,10 @@
 // The settings for flushing, compression and preallocation, on a complete node.
 
-#include <fcntl.h>
 #include <sys/stat.h>
 
 #include <filesystem>
 
+#include "base/platform/files.h"
 #include "unit/node/running_node.h"
 
 namespace klamm::broker {
@@ -134,7 +134,7 @@ class NodePreallocation : public testing::Test {
 
 TEST_F(NodePreallocation, ReservesSpaceUntilTheSegmentRollsOrCloses) {
   const auto probe = disk_->open(directory_ + "/probe", log::OpenMode::Create).value();
-  if (::fallocate(probe->handle()->descriptor(), FALLOC_FL_KEEP_SIZE, 0, 1) != 0) GTEST_SKIP() << "no fallocate";
+  if (platform::reserveSpace(probe->handle()->descriptor(), 1) != 0) GTEST_SKIP() << "cannot preallocate";
   Running node(*disk_, {{"log.dirs", directory_ + "/data"}, {"log.segment.bytes", std::to_string(kSegmentBytes)}});
   ASSERT_EQ(node.refused, "");
   ASSERT_EQ(node.create("orders"), ErrorCode::None);

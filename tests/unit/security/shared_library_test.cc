@@ -6,7 +6,7 @@ namespace klamm::security {
 namespace {
 
 TEST(SharedLibrary, TheErrorNamesThePackageToInstall) {
-  EXPECT_EQ(SharedLibrary::load("libabsent.so.1", "libabsent1", "OIDC").error().context(),
+  EXPECT_EQ(SharedLibrary::load({"libabsent.so.1", "libabsent1"}, "OIDC").error().context(),
             "OIDC needs libabsent.so.1, which cannot be loaded; install the package libabsent1");
 }
 

@@ -2,7 +2,6 @@
 
 #include <fcntl.h>
 #include <sys/mman.h>
-#include <sys/syscall.h>
 #include <sys/utsname.h>
 #include <unistd.h>
 
@@ -11,6 +10,10 @@
 #include <cstdio>
 
 #include "base/platform/system.h"
+
+#ifdef __linux__
+#include <sys/syscall.h>
+#endif
 
 namespace klamm::platform {
 
@@ -52,9 +55,14 @@ void closeFrom(int first) noexcept {
 }
 
 int syncData(int file) noexcept {
-#if defined(__linux__)
+#ifdef __linux__
   if (usesLinuxCalls()) return ::fdatasync(file);
-#elif defined(__APPLE__)
+#endif
+  return syncFile(file);
+}
+
+int syncFile(int file) noexcept {
+#ifdef __APPLE__
   // Its fsync() leaves the data in the drive's cache, but some file systems offer nothing else.
   if (::fcntl(file, F_FULLFSYNC) != -1) return 0;
   if (errno != ENOTSUP && errno != ENOTTY && errno != EINVAL) return -1;

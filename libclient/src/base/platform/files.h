@@ -20,6 +20,8 @@ void closeFrom(int first) noexcept;
 
 /// Writes a file's data and size to the storage device.
 [[nodiscard]] int syncData(int file) noexcept;
+/// Writes a file or a directory, with all its attributes, to the storage device.
+[[nodiscard]] int syncFile(int file) noexcept;
 /// Returns true if syncFileSystem() works and reports failures.
 [[nodiscard]] bool canSyncFileSystem() noexcept;
 /// Writes the whole file system that holds `file` to the storage device.

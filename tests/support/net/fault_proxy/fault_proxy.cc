@@ -1,7 +1,6 @@
 #include "support/net/fault_proxy/fault_proxy.h"
 
 #include <poll.h>
-#include <sys/eventfd.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -150,11 +149,7 @@ class FaultProxy::Link {
 };
 
 FaultProxy::FaultProxy(const FaultProxyOptions& options)
-    : options_(options),
-      upstreamPort_(options.upstreamPort),
-      reservation_(Socket::reserve(options.port)),
-      port_(reservation_.port()),
-      wake_(::eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK)) {
+    : options_(options), upstreamPort_(options.upstreamPort), port_(options.port) {
   current_.profile = orders_.profile = options.profile;
   current_.mode = Mode::Refusing;
   changeMode(Mode::Passing);
@@ -170,8 +165,7 @@ void FaultProxy::give(const std::function<void(Orders&)>& change) {
   const MutexLock lock(mutex_);
   change(orders_);
   const std::uint64_t mine = ++given_;
-  const std::uint64_t one = 1;
-  [[maybe_unused]] const auto written = ::write(wake_.get(), &one, sizeof one);
+  wake_.signal();
   obeyed_.wait(mutex_, [&]() KLAMM_REQUIRES(mutex_) { return done_ >= mine; });
 }
 
@@ -198,7 +192,7 @@ void FaultProxy::changeMode(Mode mode) {
     listener_.close();
     for (const auto& link : links_) link->end(true);
   } else if (listener_.get() < 0) {
-    listener_ = Socket::listen(port_);
+    listener_ = Socket::listen(port());
   }
   for (const auto& link : links_) {
     if (mode == Mode::Silent)
@@ -210,9 +204,7 @@ void FaultProxy::changeMode(Mode mode) {
 }
 
 bool FaultProxy::takeOrders() {
-  std::uint64_t count = 0;
-  while (::read(wake_.get(), &count, sizeof count) > 0) {
-  }
+  wake_.consume();
   const MutexLock lock(mutex_);
   if (orders_.resets != current_.resets) {
     for (const auto& link : links_) link->end(true);
@@ -246,7 +238,7 @@ void FaultProxy::run() {
   std::vector<pollfd> polls;
   for (;;) {
     std::erase_if(links_, [](const auto& link) { return link->isOver(); });
-    polls.assign({pollfd{wake_.get(), POLLIN, 0}, pollfd{listener_.get(), POLLIN, 0}});
+    polls.assign({pollfd{wake_.descriptor(), POLLIN, 0}, pollfd{listener_.get(), POLLIN, 0}});
     TimePoint now = systemClock().now();
     TimePoint wake = TimePoint::max();
     for (const auto& link : links_) {

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "base/mutex.h"
+#include "base/platform/event.h"
 #include "support/net/fault_proxy/fault_profile.h"
 #include "support/net/socket.h"
 
@@ -54,8 +55,8 @@ class FaultProxy {
   FaultProxy(const FaultProxy&) = delete;
   FaultProxy& operator=(const FaultProxy&) = delete;
 
-  [[nodiscard]] std::uint16_t port() const noexcept { return port_; }
-  [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port_); }
+  [[nodiscard]] std::uint16_t port() const noexcept { return port_.number(); }
+  [[nodiscard]] std::string address() const { return "127.0.0.1:" + std::to_string(port()); }
 
   void setProfile(const FaultProfile& profile);
   /// Returns once the mode is in effect.
@@ -84,9 +85,8 @@ class FaultProxy {
 
   const FaultProxyOptions options_;
   std::atomic<std::uint16_t> upstreamPort_;
-  const Socket reservation_;  ///< bound, never listening: keeps the port while nobody listens
-  const std::uint16_t port_;
-  const Descriptor wake_;
+  const ReservedPort port_;
+  platform::Event wake_;
 
   mutable Mutex mutex_;
   CondVar obeyed_;

@@ -3,6 +3,7 @@ import os
 import pathlib
 import random
 import shutil
+import socket
 import sys
 import unittest
 
@@ -25,6 +26,14 @@ def need(*programs):
         raise RuntimeError(f"CI must have {missing}")
     print(f"SKIPPED: {missing} not found; ./dev test all installs what the tests need", file=sys.stderr)
     raise unittest.SkipTest(f"{missing} not found")
+
+
+def need_address(host):
+    """Skips the test unless this machine has the address. macOS has only one loopback address by default."""
+    try:
+        socket.create_server((host, 0)).close()
+    except OSError:
+        raise unittest.SkipTest(f"this needs the address {host}: sudo ifconfig lo0 alias {host}")
 
 
 def main():

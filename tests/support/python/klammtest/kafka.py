@@ -23,7 +23,7 @@ import subprocess
 import sys
 
 from .cluster import Cluster, ClusterError
-from .run import PEERS, ROOT, port_in_use, run, skip, wait_until
+from .run import PEERS, ROOT, command_line, port_in_use, run, skip, wait_until
 
 POM = ROOT / "tests" / "support" / "peers" / "pom.xml"
 OTHER_VERSION = os.environ.get("KLAMM_KAFKA_VERSION")
@@ -207,7 +207,7 @@ class DetachedKafkaCluster(SmallKafkaCluster):
         """Returns None unless the node runs. Another program may have reused its process id."""
         with contextlib.suppress(OSError):
             pid = int(self.pid_file(node).read_text())
-            return pid if b"kafka.Kafka" in pathlib.Path(f"/proc/{pid}/cmdline").read_bytes() else None
+            return pid if b"kafka.Kafka" in command_line(pid) else None
 
     def start(self, *nodes):
         super().start(*nodes)

@@ -57,6 +57,16 @@ def sandbox():
     return prefix
 
 
+def command_line(pid):
+    """Returns the arguments of a process as other users see them, or nothing if it has ended."""
+    if sys.platform != "linux":
+        return run("ps", "-ww", "-o", "command=", "-p", pid, check=False).stdout
+    try:
+        return pathlib.Path(f"/proc/{pid}/cmdline").read_bytes()
+    except OSError:
+        return b""
+
+
 def port_in_use(port):
     with socket.socket() as probe:
         return probe.connect_ex(("127.0.0.1", port)) == 0
@@ -65,18 +75,22 @@ def port_in_use(port):
 reserved = {}  # port: its socket
 
 
-def reserve_ports(count):
+def reserve_ports(count, first=0):
     """Reserves ports until release_ports() or the end of this process, by binding sockets without listening.
 
-    A broker can still listen on them, even after a kill, because both sides set SO_REUSEADDR.
+    A broker can still listen on them, even after a kill, because both sides set SO_REUSEADDR. Only Linux allows that,
+    so elsewhere the ports are only known to have been free. With `first`, it reserves the ports from that one on.
     """
     ports = []
-    for _ in range(count):
+    for index in range(count):
         holder = socket.socket()
+        holder.bind(("127.0.0.1", first and first + index))
         holder.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
-        holder.bind(("127.0.0.1", 0))
         ports.append(holder.getsockname()[1])
         reserved[ports[-1]] = holder
+    if sys.platform != "linux":
+        for port in ports:
+            reserved[port].close()
     return ports
 
 
