@@ -106,13 +106,18 @@ Status checkExtensions(const Scope& scope) {
   return {};
 }
 
+/// Reads the option by name, because newer versions of libprotobuf deprecate its accessor.
+bool isWeak(const Field& field) {
+  const Field* weak = pb::FieldOptions::descriptor()->FindFieldByName("weak");
+  return weak && pb::FieldOptions::GetReflection()->GetBool(field.options(), weak);
+}
+
 /// Refuses declarations that libprotobuf accepts, but that make its reflection fail.
 Status checkMessage(const pb::Descriptor& type) {
   if (type.options().message_set_wire_format())
     return invalidSchema(fmt::format("{}: message_set_wire_format is not supported", type.full_name()));
   for (const Field* field : fieldsOf(type))
-    if (field->options().weak())
-      return invalidSchema(fmt::format("{}: weak fields are not supported", field->full_name()));
+    if (isWeak(*field)) return invalidSchema(fmt::format("{}: weak fields are not supported", field->full_name()));
   if (type.options().map_entry()) {
     const auto users = type.containing_type() ? fieldsOf(*type.containing_type()) : std::vector<const Field*>();
     const auto isUser = [&](const Field* field) { return field->is_map() && field->message_type() == &type; };
