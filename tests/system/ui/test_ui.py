@@ -8,7 +8,7 @@ import tempfile
 import unittest
 
 from klammtest import harness
-from klammtest.run import BIN, run
+from klammtest.run import BIN, run, wait_until
 from klammtest.ui import Console
 from klammtest.wire import Wire, array, text
 
@@ -105,8 +105,8 @@ class OwnCluster(unittest.TestCase):
         with Console.with_cluster(1) as console, Wire(console.bootstrap) as wire:
             console.create_topic("t")
             for group, topic, kept in (("long", "x" * 32_000, 0), ("many", "x", 1000)):
-                wire.request(10, 0, text(group))
-                wire.committed(group, "t")  # waits for the coordinator
+                wait_until(lambda: wire.request(10, 0, text(group)).take("h") == 0, "the coordinator exists")
+                wire.committed(group, "t")  # waits until it has loaded
                 join = text(group) + struct.pack(">ii", 300_000, 60_000) + text("") + text("consumer")
                 response = wire.request(11, 2, join + array([text("range") + blob(bytes(10))]))
                 _, _, generation, _, _, member = response.take("ihiSSS")
