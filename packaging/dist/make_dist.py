@@ -145,9 +145,10 @@ def make_wheel(top, package, info):
     run(TOOLS / "wheel", "pack", "--dest-dir", work, info.parent)
     (wheel,) = work.glob("*.whl")
     audit = run(TOOLS / "auditwheel", "show", "--json", wheel)
-    tag = json.loads(audit)["overall_tag"]
-    if not tag.startswith("manylinux"):
+    needed = re.fullmatch(r"manylinux_2_(\d+)_(.*)", json.loads(audit)["overall_tag"])
+    if not needed:
         sys.exit(f"the wheel is not portable:\n{audit}")
+    tag = f"manylinux_2_{max(int(needed[1]), 28)}_{needed[2]}"  # nothing older than glibc 2.28 is tested
     run(TOOLS / "abi3audit", "--strict", "--assume-minimum-abi3", "3.11", package / EXTENSION)
     return work / run(TOOLS / "wheel", "tags", "--platform-tag", tag, wheel).strip()
 

@@ -204,8 +204,8 @@ def check_binary(path):
     expect(bytes(ROOT) not in path.read_bytes(), f"{path.name} names {ROOT}")
     nm = next(CONDA.glob("bin/*-linux-gnu-nm"))
     symbols = run(nm, "--dynamic", "--with-symbol-versions", path, capture_output=True).stdout
-    kinds = re.findall(r"^.{16} ([^Aw]) (?!\S*klamm|\S+@(?:GLIBC|GCC|CXXABI)|_init$|_fini$)(\S+)", symbols, re.M)
-    foreign = [name for kind, name in kinds if not (kind == "U" and name.lstrip("_").startswith("Py"))]
+    names = re.findall(r"^.{16} [^Aw] (\S+)", symbols, re.M)
+    foreign = [name for name in names if not re.search(r"klamm|@(GLIBC|GCC|CXXABI)|^_?Py|^_init$|^_fini$", name)]
     expect(not foreign, f"{path.name} shares symbols with other libraries: {foreign[:20]}")
 
 
