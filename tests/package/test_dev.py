@@ -11,7 +11,7 @@ import unittest
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 SCRIPTS = ["dev", "tests/support/dev/install.sh", "packaging/conda/create"]
 POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh touch".split()
-# Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing, until something has been installed.
+# Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing until an installation.
 IMITATIONS = {
     "cmake": """[ "$1" = --preset ] || exit 0
         tree=build/${2%-without-clang}
@@ -28,8 +28,9 @@ IMITATIONS = {
     "uname": "echo Linux",
 }
 BASH_4_OR_GNU = re.compile(
-    r"\b(declare|local) -\w*[Ang]|\b(mapfile|readarray|coproc|nproc|realpath|timeout) |\$\{\w+(,,?|\^\^?|@\w)\}|\|&|&>>|;;?&|"
-    r"\[-\d+\]|\[\[ -v |\bwait -n|\bsed -i|\breadlink -f|\bgrep -\w*P|\bstat -c|\bdate -d|\bxargs -r|\bfind .*-printf"
+    r"\b(declare|local) -\w*[Ang]|\b(mapfile|readarray|coproc|nproc|realpath|timeout) |\$\{\w+(,,?|\^\^?|@\w)\}|"
+    r"\|&|&>>|;;?&|\[-\d+\]|\[\[ -v |\bwait -n|"
+    r"\bsed -i|\breadlink -f|\bgrep -\w*P|\bstat -c|\bdate -d|\bxargs -r|\bfind .*-printf"
 )
 
 
