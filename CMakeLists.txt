@@ -19,6 +19,7 @@ option(KLAMM_INSTALL "Build the libraries, headers and programs for cmake --inst
 option(KLAMM_WITH_PROTOBUF "Support Protobuf in the registry and the tools, if libprotobuf is installed" ON)
 option(KLAMM_WITH_RE2 "Match patterns in the client, if RE2 is installed" ON)
 option(KLAMM_WITH_LIBDEFLATE "Use libdeflate for faster gzip, if it is installed" ON)
+option(KLAMM_LINK_FMT "Link the fmt library instead of compiling it in, which builds faster" OFF)
 option(KLAMM_REQUIRE_FEATURES "Fail if an optional library is missing" OFF)
 option(KLAMM_DOWNLOAD_HEADERS "Download missing header libraries, at pinned hashes" OFF)
 set(KLAMM_ARCHIVE_DIR ${PROJECT_BINARY_DIR}/archives CACHE PATH "Where KLAMM_DOWNLOAD_HEADERS looks for archives before it downloads them there")

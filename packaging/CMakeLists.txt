@@ -14,6 +14,9 @@ set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm
 set(common_layers klamm_base klamm_compress klamm_record klamm_protocol klamm_net klamm_security klamm_client klamm_producer klamm_consumer klamm_admin)
 # What the client links, as names of klamm_libraries.cmake.
 set(client_needs openssl zlib zstd lz4 snappy)
+if(KLAMM_LINK_FMT)
+  list(APPEND client_needs libfmt)
+endif()
 if(KLAMM_HAS_LIBDEFLATE)
   list(APPEND client_needs deflate)
 endif()

@@ -22,7 +22,7 @@ add_link_options($<$<AND:${gcc_release},$<BOOL:${KLAMM_HAS_GOLD}>>:-fuse-ld=gold
 function(klamm_harness_settings target)
   klamm_compile_settings(${target})
   target_compile_options(${target} PRIVATE -fPIC)  # must match the precompiled headers
-  target_link_libraries(${target} PRIVATE klamm_dep::fmt $<LINK_ONLY:klamm_base>)  # which has the compiled part of fmt
+  target_link_libraries(${target} PRIVATE klamm_dep::fmt)
   klamm_precompile(${target})
 endfunction()
 

@@ -10,7 +10,7 @@ set(klamm_unbatched_sources
     "/consumer/fetch/fetched_partition.cc" "/log/validator.cc" "/producer/(network_producer|accumulator).cc" "/crc32c.cc"
     "/protocol/(decode|encode|frame).cc"
     # package.quiet allows these objects, by name, to use standard error or signals.
-    "/base/(check|fmt_library).cc" "/faults/http.cc"
+    "/base/check.cc" "/faults/http.cc"
     # These define main() or operator new.
     "/main.cc" "memory.cc" "/allocations.cc")
 

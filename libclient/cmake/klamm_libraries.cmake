@@ -11,6 +11,7 @@ klamm_library(json nlohmann-json nlohmann-json3-dev VERSION 3.11 TARGETS nlohman
               HEADER nlohmann/json.hpp TEST "NLOHMANN_JSON_VERSION_MAJOR * 100 + NLOHMANN_JSON_VERSION_MINOR >= 311")
 
 # Linked by the client.
+klamm_library(libfmt fmt libfmt-dev VERSION 9 TARGETS fmt::fmt PACKAGE fmt PKG_CONFIG fmt HEADER fmt/core.h LIBRARY fmt TEST "FMT_VERSION >= 90000")
 klamm_library(openssl OpenSSL libssl-dev VERSION 3 TARGETS OpenSSL::SSL FIND_MODULE OpenSSL PKG_CONFIG openssl)
 klamm_library(zlib zlib zlib1g-dev TARGETS ZLIB::ZLIB zlibstatic FIND_MODULE ZLIB PKG_CONFIG zlib HEADER zlib.h LIBRARY z)
 klamm_library(zstd zstd libzstd-dev VERSION 1.4 TARGETS zstd::libzstd zstd::libzstd_shared zstd::libzstd_static libzstd_shared libzstd_static

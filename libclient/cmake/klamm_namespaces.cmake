@@ -12,7 +12,11 @@ function(klamm_rename scope)
   endif()
 endfunction()
 
-klamm_rename(DIRECTORY asio fmt tl)  # our private headers name these
+klamm_rename(DIRECTORY asio tl)  # our private headers name these, and fmt
+if(NOT KLAMM_LINK_FMT)
+  klamm_rename(DIRECTORY fmt)
+  add_compile_definitions(FMT_HEADER_ONLY=1)
+endif()
 
 # What Asio defines outside its namespace.
 set(klamm_asio_globals asio_detail_posix_thread_function asio_signal_handler)

@@ -41,7 +41,7 @@ PACKAGES = {
         "Multi-Arch": "same",
         "Recommends": "pkgconf | pkg-config",
         "Depends": (
-            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libssl-dev, libzstd-dev, "
+            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, "
             "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, zlib1g-dev, libprotobuf-dev, "
             "nlohmann-json3-dev"
         ),

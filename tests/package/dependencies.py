@@ -72,8 +72,8 @@ class Project(unittest.TestCase):
         libraries = set(re.findall(r"(?:lib|-l)\w*(?:re2|fmt|zstd)[\w.]*", link))
         self.assertEqual(libraries, {"libown_re2.a", "liblibzstd_static.a"})
         self.assertIn(f"{self.work}/re2", self.command_of("subscription_state.cc"))
-        self.assertIn(f"{self.work}/fmt", self.command_of("fmt_library.cc"))
-        self.assertNotIn("FMT_SHARED", self.command_of("fmt_library.cc"))
+        self.assertIn(f"{self.work}/fmt", self.command_of("subscription_state.cc"))
+        self.assertNotIn("FMT_SHARED", self.command_of("subscription_state.cc"))
 
     def test_leaves_the_cache_of_a_parent_alone(self):
         own = "".join(f'set({name} mine CACHE STRING "")\n' for name in ("ZSTD_LIBRARIES", "LZ4_INCLUDE_DIRS"))

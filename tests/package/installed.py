@@ -91,7 +91,7 @@ def check_find_package(installed, work):
     expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
     for library in ("libklamm.so", "libklamm_serdes.so"):
         libraries = " ".join(needed(installed.libraries / library))
-        expect(not re.search("protobuf|curl|fmt", libraries), f"{library} needs {libraries}")
+        expect(not re.search("protobuf|curl", libraries), f"{library} needs {libraries}")
     missing = work / "missing"
     missing.mkdir()
     (missing / "CMakeLists.txt").write_text(
@@ -260,7 +260,7 @@ def symbols(library, *flags):
 
 
 # The global names of the libraries that are compiled in and renamed (klamm_namespaces.cmake).
-HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::|fmt::|tl::|valijson::)")
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::|tl::|valijson::)")
 
 
 # Classes and functions at namespace scope, which clang-format starts in the first column.
@@ -319,17 +319,15 @@ LOUD = re.compile(
     r"^(std::(cout|cerr|clog|wcout|wcerr|wclog)|stdout|stderr|printf|vprintf|puts|putchar|putchar_unlocked|perror|"
     r"__printf_chk|__vprintf_chk|abort|exit|_exit|_Exit|quick_exit|raise|kill|__assert_fail|"
     r"std::ios_base::Init::Init\(\)|signal|sigaction|setlocale|setenv|putenv|"
-    r"klamm_fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
+    r"fmt::v\d+::(v?print|detail::vformat_to_stdout).*)$"
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
 # libprotobuf and valijson include <iostream> too, and valijson reports an exception in one of its destructors.
-# fmt_library defines fmt::print, which no other object may call.
 IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {
     "check": ("abort", "stderr"),
-    "fmt_library": ("abort", "stderr", "stdout"),
     "json_validator": (IOSTREAM, "stderr"),
     "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
 }
