@@ -19,8 +19,8 @@ endfunction()
 """
 # Ours, the locations of packages, and the notes of CMake's own modules, which any project that uses them gets.
 MAY_BE_ADDED = re.compile(
-    r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|[\w-]+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_|FIND_PACKAGE_MESSAGE_"
-    r"|CMAKE_HAVE_\w*PTHREAD|THREADS_"
+    r"KLAMM_|klamm_|(_*pkg_?c\w+|prefix_result$)|[\w-]+_DIR$|_?OPENSSL_|ZLIB_|PKG_CONFIG_|_Python3_"
+    r"|FIND_PACKAGE_MESSAGE_|CMAKE_HAVE_\w*PTHREAD|THREADS_"
 )
 
 
