@@ -32,8 +32,8 @@ target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 
 # The tests build these sources as a project of their own. This target only gives editors their compile commands.
 add_library(package_downstream OBJECT EXCLUDE_FROM_ALL downstream/client.cc downstream/embedded_test.cc downstream/schemas_test.cc
-            downstream/minimal.cc neighbours.cc)
-target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry)
+            downstream/minimal.cc neighbours.cc toolchains/certificate.cc toolchains/client_test.cc)
+target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry klamm_security)
 
 # Tests the package as a new user gets it: installed once, then used from outside the tree.
 set(prefix ${CMAKE_BINARY_DIR}/package/prefix)

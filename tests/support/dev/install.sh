@@ -117,10 +117,10 @@ install_build_packages() {
   fi
 }
 
-# use_conda [NAME LIST]: takes the compiler, the tools and the libraries from build/env/dev, or from build/env/NAME.
+# use_conda NAME [LIST]: takes the compiler, the tools and the libraries from build/env/NAME.
 use_conda() {
-  local prefix=$PWD/build/env/${1:-dev}
-  packaging/conda/create "${2:-dev}" || exit
+  local prefix=$PWD/build/env/$1
+  packaging/conda/create "${2:-$1}" || exit
   unset PREFIX CONDA_PREFIX  # conda-forge's pkg-config would search there
   toolchain="conda-forge $(cksum <"$prefix/list.txt")"
   export PATH=$prefix/bin:$PATH
@@ -146,8 +146,8 @@ use_portable_toolchain() {
 select_toolchain() {
   toolchain=system toolchain_variables=()
   case ${KLAMM_ENV:-} in
-    conda) use_conda ;;
-    '') [ ! -f build/env/dev/list.txt ] || use_conda ;;
+    conda) use_conda dev ;;
+    '') [ ! -f build/env/dev/list.txt ] || use_conda dev ;;
     system) ;;
     *) die "KLAMM_ENV must be system or conda, not '$KLAMM_ENV'" ;;
   esac
@@ -203,7 +203,7 @@ configure_or_install() {
   if [ "$toolchain" = system ] && install_build_packages "$2"; then run_cmake "$1" || true; fi
   if [[ -n $(missing_names "$tree" required) && $toolchain == system && -z ${KLAMM_ENV:-} && $(uname) == Linux ]]; then
     say "this system lacks $(missing_names "$tree" required)"
-    use_conda
+    use_conda dev
     enter_tree "$tree"
     run_cmake "$1" || true
   fi
