@@ -408,12 +408,12 @@ def inside(installed, work, *words):
 def check_add_subdirectory(installed, work):
     """Links the client and the broker into a parent project. To save minutes, it reuses the main build's objects."""
     launcher = f"{sys.executable};-ISB;{HERE / 'reuse_objects.py'};{installed.tree}"
-    build_type = re.search(r"^CMAKE_BUILD_TYPE:\w+=(.*)$", (installed.tree / "CMakeCache.txt").read_text(), re.M)[1]
+    cache = (installed.tree / "CMakeCache.txt").read_text()
     build = inside(
         installed,
         work,
         "-DKLAMM_BUILD_BROKER=ON",
-        f"-DCMAKE_BUILD_TYPE={build_type}",
+        *(f"-D{entry}" for entry in re.findall(r"^(?:CMAKE_BUILD_TYPE|KLAMM_LINK_FMT):.*", cache, re.M)),
         f"-DCMAKE_CXX_COMPILER_LAUNCHER={launcher}",
     )
     run("ninja", "-C", build, "embedded")
