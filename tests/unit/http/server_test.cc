@@ -159,8 +159,8 @@ TEST_F(HttpServer, AnswersItsOwnClient) {
   const std::chrono::seconds timeout(30);
   EXPECT_EQ(post("localhost", port_, "text", timeout).value().body, "POST / ||text");
   EXPECT_EQ(post("localhost", port_, std::string(kLarge, 'x'), timeout).value().status, 413);
-  const Socket refusing = Socket::reserve();
-  EXPECT_FALSE(post("localhost", refusing.port(), "", timeout));
+  const test::ReservedPort refusing;
+  EXPECT_FALSE(post("localhost", refusing.number(), "", timeout));
 }
 
 TEST_F(HttpServer, IgnoresRangesEncodingsAndCookies) {
