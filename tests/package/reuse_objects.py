@@ -36,7 +36,8 @@ def compiled(tree):
         sources = klamm_sources(entry["file"])
         words = shlex.split(entry["command"]) if sources else None
         for position, source in enumerate(sources):
-            found[source] = words, None if position else os.path.join(entry["directory"], words[words.index("-o") + 1])
+            path = None if position else os.path.join(entry["directory"], words[words.index("-o") + 1])
+            found.setdefault(source, (words, path))  # the tests, which come later, compile some sources again
     return found
 
 
