@@ -21,6 +21,12 @@ function(klamm_missing name packages)
   endif()
 endfunction()
 
+# klamm_prefer_headers(TARGET BEFORE|AFTER): searches TARGET's headers before those of linked targets. One of the latter may name a shared
+# prefix, such as Homebrew's, that holds another version of TARGET.
+function(klamm_prefer_headers target place)
+  include_directories(${place} SYSTEM $<TARGET_PROPERTY:${target},INTERFACE_INCLUDE_DIRECTORIES>)
+endfunction()
+
 # klamm_need(NAME [FEATURE]): finds a library of klamm_libraries.cmake, or reports it.
 function(klamm_need name)
   if(ARGN)
@@ -30,6 +36,14 @@ function(klamm_need name)
   endif()
   if(KLAMM_DOWNLOAD_HEADERS AND name IN_LIST klamm_archives AND NOT TARGET klamm_dep::${name})
     klamm_download(${name})
+    klamm_prefer_headers(klamm_dep::${name} BEFORE)
+  elseif(klamm_parent_target AND NOT PROJECT_IS_TOP_LEVEL)
+    get_target_property(imported ${klamm_parent_target} IMPORTED)
+    if(imported)  # it may itself come from a shared prefix
+      klamm_prefer_headers(${klamm_parent_target} AFTER)
+    else()
+      klamm_prefer_headers(${klamm_parent_target} BEFORE)
+    endif()
   endif()
   if(TARGET klamm_dep::${name})
     return()

@@ -32,7 +32,7 @@ function(klamm_try_targets)
       set(package ${lib_PACKAGE}${lib_FIND_MODULE})
       string(TOUPPER "${package}" upper)
       foreach(variable ${upper}_VERSION ${package}_VERSION)
-        if(${variable})
+        if("${${variable}}" MATCHES "^[0-9]")  # a parent may keep a Git tag there
           set(version ${${variable}} PARENT_SCOPE)
         endif()
       endforeach()
@@ -116,7 +116,8 @@ function(klamm_define name includes libraries)
   set_target_properties(klamm_dep::${name} PROPERTIES INTERFACE_INCLUDE_DIRECTORIES "${includes}" INTERFACE_LINK_LIBRARIES "${libraries}")
 endfunction()
 
-# klamm_find(NAME [CHECK]): defines klamm_dep::NAME if the library is there, and sets klamm_version_found. CHECK also compiles its header.
+# klamm_find(NAME [CHECK]): defines klamm_dep::NAME if the library is there. CHECK also compiles its header.
+# Sets klamm_version_found, and klamm_parent_target if the library's target existed before.
 function(klamm_find name)
   if(TARGET klamm_dep::${name})
     return()
@@ -126,6 +127,7 @@ function(klamm_find name)
     set(${variable} "")
   endforeach()
   klamm_try_targets()
+  set(klamm_parent_target "${libraries}" PARENT_SCOPE)
   set(check "")
   if(NOT found)  # a parent's target may not be built yet, so it cannot be checked
     set(check ${ARGN})

@@ -3,7 +3,6 @@
 if(APPLE)
   set(CMAKE_LINK_LIBRARY_USING_KLAMM_HIDDEN "LINKER:-load_hidden,<LIB_ITEM>")
   set(CMAKE_LINK_LIBRARY_USING_KLAMM_HIDDEN_SUPPORTED TRUE)
-  set(CMAKE_POLICY_DEFAULT_CMP0156 NEW)  # Apple's linker warns if an archive is named twice
 endif()
 
 # klamm_drop_unused_libraries(TARGET): leaves out the shared libraries that TARGET does not call. Each adds to the start time.

@@ -112,7 +112,7 @@ def bundle(tree, top, extension):
 def write_licences(tree, folder):
     """Adds the licence of each library in the binaries, in a folder that names its version."""
     shutil.copy(ROOT / "packaging" / "debian" / "copyright", folder / "klamm.copyright")
-    if not pathlib.Path(cached(tree, "CMAKE_AR")).is_relative_to(CONDA):
+    if not pathlib.Path(cached(tree, "CMAKE_AR")).parent.resolve().is_relative_to(CONDA.resolve()):
         return
     shutil.copytree(tree / "third_party" / "prefix" / "share" / "licenses", folder, dirs_exist_ok=True)
     shutil.copytree(CONDA / "share" / "licenses" / "libstdc++", folder / "libstdc++")

@@ -75,6 +75,17 @@ class Project(unittest.TestCase):
         self.assertIn(f"{self.work}/fmt", self.command_of("subscription_state.cc"))
         self.assertNotIn("FMT_SHARED", self.command_of("subscription_state.cc"))
 
+    def test_a_prefix_with_other_copies_does_not_hide_the_headers_of_a_parent(self):
+        self.write("prefix/include/tl/expected.hpp", "#define TL_EXPECTED_VERSION_MAJOR 1\n")
+        self.parent(
+            "set(RE2_VERSION main)\nset(FMT_VERSION master)\n"  # tags for FetchContent, not versions
+            "add_library(fmt::fmt INTERFACE IMPORTED)\n"
+            "add_library(own_re2 STATIC empty.cc)\nadd_library(re2::re2 ALIAS own_re2)\n"
+            "target_include_directories(own_re2 PUBLIC ${CMAKE_SOURCE_DIR}/re2)",
+            options=[f"-DCMAKE_PREFIX_PATH={self.work}/prefix"],
+        )
+        self.assertRegex(self.command_of("topic_pattern.cc"), f"{self.work}/re2 .*{self.work}/prefix/include")
+
     def test_leaves_the_cache_of_a_parent_alone(self):
         own = "".join(f'set({name} mine CACHE STRING "")\n' for name in ("ZSTD_LIBRARIES", "LZ4_INCLUDE_DIRS"))
         self.parent(f"{PRINT_CACHE}{own}print_cache(before)", "print_cache(after)", ["-DKLAMM_BUILD_BROKER=ON"])

@@ -123,6 +123,13 @@ class DevTest(unittest.TestCase):
         self.assertFalse(self.build())
         self.assertRegex(self.said, r"(?s)lacks RE2.*\n  curl .*pixi.* \| sh\n$")
 
+    def test_refuses_conda_forge_before_the_download_if_the_path_has_a_space(self):
+        self.imitate("micromamba")
+        self.clone = self.clone.rename(self.home / "my clone")
+        self.assertFalse(self.build())
+        self.assertIn("without spaces", self.said)
+        self.assertNotIn("micromamba", self.calls)
+
     def test_a_missing_optional_library_only_causes_a_message(self):
         self.imitate("micromamba")
         self.lack("optional")

@@ -13,7 +13,7 @@ debian_packages() {
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev \
         libsqlite3-dev python3-dev ;;
     gcc) echo g++=g++ ;;
-    clang) echo clang++=clang ld.lld=lld ;;
+    clang) echo clang++=clang ld.lld=lld g++=g++ ;;  # otherwise c++ is Clang, until something else installs g++
     tidy) echo clang-tidy=clang-tidy ;;
     qemu) echo qemu-aarch64=qemu-user ;;
     sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
@@ -172,6 +172,7 @@ run_cmake() {
     asan | tsan | fuzz | macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
+  : >"$tree/configure.log"
   for tool in cmake ninja python3 "${compiler%% *}"; do
     has "$tool" || printf 'required\t%s\n' "$tool"
   done >"$tree/missing.txt"
@@ -207,7 +208,8 @@ configure_or_install() {
     enter_tree "$tree"
     run_cmake "$1" || true
   fi
-  [ -z "$(missing_names "$tree" required)" ] || die "cannot build without $(missing_names "$tree" required); see docs/guide/install.md"
+  [ -z "$(missing_names "$tree" required)" ] ||
+    die "cannot build without $(missing_names "$tree" required); see $tree/configure.log and docs/guide/install.md"
   [ ! -s "$tree/missing.txt" ] || say "some features are off, and their tests are skipped, for lack of $(missing_names "$tree" optional)"
 }
 
