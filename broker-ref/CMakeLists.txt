@@ -35,6 +35,15 @@ target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
 
+# Each batch of the top layers includes most headers of the layers below, which is a third of its time.
+if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+  klamm_add_precompiled(klamm_precompiled_broker <node/node_parts.h>)
+  target_include_directories(klamm_precompiled_broker PRIVATE ${src} ${public})
+  foreach(layer handlers replication node broker)
+    klamm_use_precompiled(klamm_${layer} klamm_precompiled_broker)
+  endforeach()
+endif()
+
 # Only the program serves metrics, so that the library needs no prometheus-cpp.
 add_library(klamm_broker_metrics STATIC ${src}/metrics_endpoint.cc)
 klamm_compile_settings(klamm_broker_metrics)

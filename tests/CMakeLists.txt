@@ -104,7 +104,7 @@ endif()
 if(KLAMM_BUILD_SERDES)
   klamm_unit_tests(avro klamm_avro)
 endif()
-klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates klamm_dep::openssl)
+klamm_unit_tests(net klamm_net klamm_test_support klamm_test_certificates klamm_dep::openssl ${CMAKE_DL_LIBS})
 target_compile_definitions(unit_net PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 klamm_unit_tests(client klamm_client klamm_test_support)
 target_link_libraries(unit_client PRIVATE klamm_producer klamm_consumer klamm_admin)  # for the settings of each

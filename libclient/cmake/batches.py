@@ -33,7 +33,7 @@ INCLUDE_FOLDERS = [
 MAX_LINES = 4000  # bounds the compiler's memory, and the time to rebuild after an edit
 GENERATED_PER_BATCH = 24
 SOURCE_WEIGHT = 100  # in lines; even a short source instantiates templates of its own
-MAX_PART_WEIGHT = 2500
+MAX_PART_WEIGHT = 4000
 PRECOMPILED_HEADER = re.compile(
     r" -Winvalid-pch|(?: -Xclang)? -include(?:-pch)?(?: -Xclang)? (?:\"[^\"]*|\S*)cmake_pch\S*"
 )

@@ -53,22 +53,36 @@ endfunction()
 function(klamm_precompile target)
   if(KLAMM_PRECOMPILE)
     if(NOT TARGET klamm_precompiled)
-      file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "")
-      add_library(klamm_precompiled OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
-      klamm_compile_settings(klamm_precompiled)
-      target_link_libraries(klamm_precompiled PRIVATE klamm_dep::fmt klamm_dep::expected Threads::Threads)
-      klamm_precompiled_headers(klamm_precompiled)
+      klamm_add_precompiled(klamm_precompiled)
     endif()
     target_link_libraries(${target} PRIVATE Threads::Threads)  # before glibc 2.34 this adds -pthread, which must match
     klamm_use_precompiled(${target} klamm_precompiled)
   endif()
 endfunction()
 
-# klamm_precompiled_headers(TARGET HEADERS...): precompiles HEADERS in TARGET, for reuse by other targets.
+# klamm_add_precompiled(OWNER HEADERS...): a target that only precompiles headers, for libraries.
+function(klamm_add_precompiled owner)
+  file(CONFIGURE OUTPUT ${PROJECT_BINARY_DIR}/precompiled.cc CONTENT "")
+  add_library(${owner} OBJECT ${PROJECT_BINARY_DIR}/precompiled.cc)
+  klamm_compile_settings(${owner})
+  target_link_libraries(${owner} PRIVATE klamm_dep::fmt klamm_dep::expected Threads::Threads)
+  klamm_precompiled_headers(${owner} ${ARGN})
+endfunction()
+
+# klamm_precompiled_headers(TARGET HEADERS...): precompiles the common headers and HEADERS in TARGET, for reuse by other targets.
 function(klamm_precompiled_headers target)
   target_precompile_headers(${target} PRIVATE <algorithm> <atomic> <chrono> <cstring> <deque> <functional> <map> <memory> <mutex> <optional> <set>
                             <span> <string> <thread> <unordered_map> <variant> <vector> <fmt/format.h> <tl/expected.hpp> ${ARGN})
   if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
+    # Clang loads only the declarations that a source uses. So add the messages, and those of our headers that most sources include.
+    set(client ${PROJECT_SOURCE_DIR}/libclient)
+    set(messages ${PROJECT_BINARY_DIR}/libclient/generated)
+    file(GLOB own RELATIVE ${messages} ${messages}/protocol/[0-9]*.h)
+    list(APPEND own base/buffer.h base/check.h base/clock.h base/logging.h base/mutex.h base/parts.h base/random.h base/result.h
+         base/state_table.h base/thread.h klamm/record.h net/loop.h net/transport.h protocol/codec.h record/batch.h filesystem future list)
+    list(TRANSFORM own REPLACE ".+" "<\\0>")
+    target_precompile_headers(${target} PRIVATE ${own})
+    target_include_directories(${target} PRIVATE ${client}/include ${client}/src ${messages})
     # Clang stores absolute paths in the result, so another clone must not get it from ccache. For the sources that use it, ccache
     # hashes this constant file instead (pch_external_checksum), and the headers themselves, which Clang lists as dependencies.
     set_target_properties(${target} PROPERTIES CXX_COMPILER_LAUNCHER "")

@@ -226,7 +226,8 @@ TEST_F(StaticMembershipTest, RejoinsAfterARestartOnlyIfAPartitionHasNoOwner) {
     (void)expect<protocol::DescribeGroupsRequest>();
     EXPECT_EQ(takeEvents(), (std::vector<Kind>{Kind::Assign}));
     DescribeGroupsResponse::DescribedGroup group{.groupState = "Stable"};
-    const TopicPartitions claims = isClaimed ? TopicPartitions{{"t", 3}} : TopicPartitions();
+    TopicPartitions claims;
+    if (isClaimed) claims = {{"t", 3}};
     for (const TopicPartitions& share : {TopicPartitions{{"t", 0}}, TopicPartitions{{"t", 1}, {"t", 2}}}) {
       group.members.push_back({.memberMetadata = *encodeSubscription({.topics = {"t"}, .ownedPartitions = claims}),
                                .memberAssignment = *encodeAssignment({share})});
