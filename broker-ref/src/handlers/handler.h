@@ -44,6 +44,12 @@ struct Context {
   [[nodiscard]] std::int16_t version() const noexcept { return request.apiVersion; }
 };
 
+using OwnedMessage = std::unique_ptr<void, void (*)(void*)>;
+
+/// Encodes, sends and frees a response of type `info` on `worker`.
+void respondOnWorker(Executor& worker, server::ResponseSlot slot, const protocol::MessageInfo& info,
+                     OwnedMessage response, std::int16_t version);
+
 /// Sends the response to one request. Move-only and single-use. Destroying it unused closes the connection. Threading:
 /// any thread.
 template <class Response>
@@ -63,19 +69,8 @@ class Reply {
   void operator()(Response&& response) {
     if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.settleThrottle(response.throttleTimeMs);
     if (encoder_ == nullptr) return slot_.handOver(response, version_);
-    struct Large {
-      server::ResponseSlot slot;
-      Response response;
-      std::int16_t version;
-    };
-    const auto large = std::make_shared<Large>(Large{std::move(slot_), std::move(response), version_});
-    encoder_->run(
-        [large]() -> Status {
-          large->slot.respond(large->response, large->version);
-          large->response = {};
-          return {};
-        },
-        [](const Status&) {});
+    respondOnWorker(*encoder_, std::move(slot_), Response::kInfo,
+                    OwnedMessage(new Response(std::move(response)), Response::kInfo.destroy), version_);
   }
   /// Only for Produce with acks=0.
   void skipResponse() { slot_.skipResponse(); }
@@ -195,30 +190,22 @@ template <class Request>
 inline constexpr std::size_t kDecodedInPlace =
     (Request::kApiKey == protocol::ApiKey::Produce ? std::size_t{2048} : std::size_t{256}) * 1024;
 
-template <class H>
-void serveLarge(BrokerContext& broker, const server::RequestContext& request, const Buffer& body,
-                server::ResponseSlot slot) {
-  struct Large {
-    BrokerContext& broker;
-    const server::RequestContext& request;
-    Buffer body;
-    std::shared_ptr<const void> held;  ///< keeps the request context alive
-    server::ResponseSlot slot;
-    typename H::Request message = {};
-  };
-  auto held = slot.target();
-  const auto large = std::make_shared<Large>(Large{broker, request, body, std::move(held), std::move(slot)});
-  broker.compute.run(
-      [large]() -> Status {
-        KLAMM_TRY(protocol::decodeInto({&large->message, &H::Request::kInfo}, large->body, large->request.apiVersion));
-        prepare<H>(large->message);
-        return {};
-      },
-      [large](const Status& decoded) {
-        if (!decoded) return large->slot.close(decoded.error());
-        call<H>({large->broker, large->request}, std::move(large->message), large->slot, &large->broker.compute);
-      });
-}
+/// A handler, independent of its type. The pointers are to its request.
+struct AnyHandler {
+  const protocol::MessageInfo& request;
+  void (*prepare)(void* message);
+  void (*call)(Context context, void* message, server::ResponseSlot& slot, Executor* encoder);
+};
+
+template <class H, class Request = typename H::Request>
+inline constexpr AnyHandler kAnyHandler{
+    Request::kInfo, [](void* message) { prepare<H>(*static_cast<Request*>(message)); },
+    [](Context context, void* message, server::ResponseSlot& slot, Executor* encoder) {
+      call<H>(context, std::move(*static_cast<Request*>(message)), slot, encoder);
+    }};
+
+/// Decodes and prepares the request on the compute worker, then calls the handler on the loop.
+void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, server::ResponseSlot slot);
 
 /// Decodes the request, calls the handler and sends the response.
 template <class H>
@@ -232,7 +219,7 @@ Status serve(BrokerContext& broker, const server::RequestContext& request, const
       protocol::decodeInto({&message, &H::Request::kInfo}, body, request.apiVersion, isShort ? kEntriesInPlace : 0);
   if (!decoded) {
     if (body.size() <= kEntriesInPlace) return fail(decoded.error());  // too short to exceed the entry limit
-    serveLarge<H>(broker, request, body, std::move(slot));
+    serveLarge(kAnyHandler<H>, {broker, request}, body, std::move(slot));
     return {};
   }
   prepare<H>(message);

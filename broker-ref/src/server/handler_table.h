@@ -59,9 +59,12 @@ class ResponseSlot {
   }
   ~ResponseSlot() { drop(); }
 
+  void respond(protocol::ConstMessage response, std::int16_t version) {
+    if (const auto target = std::move(target_)) target->respond(response, version);
+  }
   template <class Response>
   void respond(const Response& response, std::int16_t version) {
-    if (const auto target = std::move(target_)) target->respond(protocol::asMessage(response), version);
+    respond(protocol::asMessage(response), version);
   }
   template <class Response>
   void handOver(Response& response, std::int16_t version) {
