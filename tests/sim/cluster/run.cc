@@ -89,8 +89,9 @@ class Run {
   bool start() {
     if (!expect("the cluster does not start", [this] { return invariants_.isSettled(); })) return false;
     Requests::createTopic(cluster_.node(1)->context(), Workload::kTopic, Workload::kPartitions);
-    Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1,
-                          table_ ? Requests::Configs{{"retention.ms", "1500"}} : Requests::Configs());
+    Requests::Configs configs;
+    if (table_) configs = {{"retention.ms", "1500"}};
+    Requests::createTopic(cluster_.node(1)->context(), Requests::kTopic, 1, configs);
     if (table_) table_->create();
     return expect("the topics are not created", [this] {
       return cluster_.image()->topics().size() == (table_ ? 3U : 2U) && invariants_.isSettled();
