@@ -23,6 +23,8 @@ constexpr std::size_t kMaxFullName = 500;
 constexpr int kMaxMessagesWithOptions = 800;
 constexpr int kMaxMembers = 20'000;  // fields or enum values
 constexpr int kMaxOtherEntries = 2000;
+/// The parser's name for the option map_entry. It has the same length, so that errors keep their columns.
+constexpr const char* kHiddenMapEntry = "map_entr_";
 
 /// Keeps the first error of the parser or the pool.
 struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorCollector {
@@ -34,7 +36,8 @@ struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorColle
   using Text = absl::string_view;
 #endif
   void KLAMM_ON_ERROR(int line, int column, Text what) override {
-    if (message.empty()) message = fmt::format("line {}, column {}: {}", line + 1, column + 1, std::string(what));
+    if (message.empty())
+      message = fmt::format("line {}, column {}: {}", line + firstLine, column + 1, std::string(what));
   }
   void KLAMM_ON_ERROR(Text /*file*/, Text element, const pb::Message* /*descriptor*/, ErrorLocation /*location*/,
                       Text what) override {
@@ -43,6 +46,7 @@ struct FirstError final : pb::io::ErrorCollector, pb::DescriptorPool::ErrorColle
 #undef KLAMM_ON_ERROR
 
   std::string message;
+  int firstLine = 1;
 };
 
 /// Tokenizes a text, and ends soon after the first error. The parser's recovery skips closing braces, so it could
@@ -80,6 +84,28 @@ Status checkNesting(std::string_view text) {
   return {};
 }
 
+/// Returns the same tokens at the same columns, one line further down, in a form that all versions of the parser take.
+/// From libprotobuf 22 on, it logs a missing syntax. It also refuses the option map_entry, which Java's clients write.
+std::string forParser(std::string_view text) {
+  ProtoTokens tokens(text);
+  std::string out;
+  int line = -1;
+  int column = 0;
+  bool followsOption = false;
+  for (bool startsStatement = true; tokens.tokenizer.Next();) {
+    const auto& token = tokens.tokenizer.current();
+    if (line < 0 && token.text != "syntax" && token.text != "edition") out = "syntax = 'proto2';";
+    if (token.line > line) column = 0;
+    out.append(token.line - line, '\n').append(token.column - column, ' ');
+    out += followsOption && token.text == "map_entry" ? kHiddenMapEntry : token.text;
+    followsOption = startsStatement && token.text == "option";
+    startsStatement = token.text == "{" || token.text == "}" || token.text == ";";
+    line = token.line;
+    column = token.end_column;
+  }
+  return out.empty() ? "syntax = 'proto2';" : out;
+}
+
 Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
   if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
@@ -88,7 +114,9 @@ Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
     if (!file.ParseFromString(*bytes)) return invalidSchema("it is neither a .proto file nor a descriptor in base64");
   } else {
     KLAMM_TRY(checkNesting(text));
-    ProtoTokens tokens(text);
+    const std::string parsable = forParser(text);
+    ProtoTokens tokens(parsable);
+    tokens.error.firstLine = 0;
     pb::compiler::Parser parser;
     parser.RecordErrorsTo(&tokens.error);
     if (!parser.Parse(&tokens.tokenizer, &file)) return invalidSchema(tokens.error.message);
@@ -126,6 +154,19 @@ Status checkMessage(const pb::Descriptor& type) {
   }
   for (int i = 0; i < type.nested_type_count(); ++i) KLAMM_TRY(checkMessage(*type.nested_type(i)));
   return checkExtensions(type);
+}
+
+bool namesMapEntry(const pb::UninterpretedOption::NamePart& name) {
+  return name.is_extension() ? name.name_part().ends_with("MessageOptions.map_entry") : name.name_part() == "map_entry";
+}
+
+/// Newer versions of libprotobuf decide which fields are maps before they interpret options, and abort on a mismatch.
+Status setMapEntry(pb::MessageOptions& options, const pb::UninterpretedOption& option) {
+  const std::string& value = option.identifier_value();
+  if (option.name_size() != 1 || options.has_map_entry() || (value != "true" && value != "false"))
+    return invalidSchema("the option map_entry must be set once, to true or false");
+  options.set_map_entry(value == "true");
+  return {};
 }
 
 /// Builds files in a new pool. A pool that keeps undeclared options also accepts undeclared types. So a strict pass
@@ -218,19 +259,23 @@ class ProtoLoader {
 
   Status prepareOption(pb::Message& options, const Field& list, int index) {
     const pb::Reflection& reflection = *options.GetReflection();
-    const auto& option =
-        static_cast<const pb::UninterpretedOption&>(reflection.GetRepeatedMessage(options, &list, index));
+    auto& option = static_cast<pb::UninterpretedOption&>(*reflection.MutableRepeatedMessage(&options, &list, index));
     if (option.name().empty() || option.name_size() > kMaxProtoNesting)
       return invalidSchema(fmt::format("an option's name must have 1 to {} parts", kMaxProtoNesting));
     KLAMM_TRY(checkNesting(option.aggregate_value()));
     hasCustomOptions_ |= option.has_aggregate_value();
-    const auto& name = option.name(0);
-    if (isStrict_ && (name.is_extension() || option.has_aggregate_value() ||
-                      !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
-      reflection.SwapElements(&options, &list, index, reflection.FieldSize(options, &list) - 1);
-      reflection.RemoveLast(&options, &list);
+    auto& name = *option.mutable_name(0);
+    if (name.name_part() == kHiddenMapEntry) name.set_name_part("map_entry");
+    if (options.GetDescriptor() == pb::MessageOptions::descriptor() && namesMapEntry(name)) {
+      KLAMM_TRY(setMapEntry(static_cast<pb::MessageOptions&>(options), option));
+    } else if (isStrict_ && (name.is_extension() || option.has_aggregate_value() ||
+                             !options.GetDescriptor()->FindFieldByName(name.name_part()))) {
       droppedOptions_ = true;
+    } else {
+      return {};
     }
+    reflection.SwapElements(&options, &list, index, reflection.FieldSize(options, &list) - 1);
+    reflection.RemoveLast(&options, &list);
     return {};
   }
 

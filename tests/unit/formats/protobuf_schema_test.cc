@@ -110,7 +110,10 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
              {"message M {\n optional int32 a; }", "line 2, column 18"},
              {"message M { optional N a = 1 [(x) = 1]; }", "M.a: \"N\" is not defined"},
              {"import 'a.proto';", "imports 'a.proto', but has no reference"},
-             {"message M { optional group G = 1 { option map_entry = true; } }", "not a map's entry"},
+             {"message M { optional group G = 1 { option map_entry = true; } }", "map_entry"},
+             {"import 'google/protobuf/descriptor.proto';"
+              "message M { optional group G = 1 { option (google.protobuf.MessageOptions.map_entry) = true; } }",
+              "map_entry"},
              {"message M { optional M a = 1 [weak = true]; }", "weak fields"},
              {"abcd", "neither"},
              {security::toBase64("\x58\x05"), "import's index"},
