@@ -58,21 +58,27 @@ class DevTest(unittest.TestCase):
     def lack(self, kind):
         (self.home / "missing").write_text(f"{kind}\tRE2\tlibre2-dev\n" if kind else "")
 
+    def terminal(self, typed):
+        try:
+            keyboard, terminal = pty.openpty()
+        except OSError as error:  # a chroot without /dev/pts
+            self.skipTest(str(error))
+        self.addCleanup(os.close, keyboard)
+        self.addCleanup(os.close, terminal)
+        os.write(keyboard, typed.encode())
+        return terminal
+
     def build(self, typed=None, **environment):
         """Returns whether Ninja was reached. With `typed`, ./dev has a terminal."""
         (self.home / "calls").write_text("")
-        keyboard, terminal = pty.openpty()
-        os.write(keyboard, (typed or "").encode())
         done = subprocess.run(
             [self.clone / "dev", "build", "--preset", "debug"],
             env={"PATH": str(self.bin), "HOME": str(self.home), **environment},
-            stdin=terminal if typed else subprocess.DEVNULL,
+            stdin=self.terminal(typed) if typed else subprocess.DEVNULL,
             capture_output=True,
             text=True,
             timeout=60,
         )
-        os.close(keyboard)
-        os.close(terminal)
         self.said, self.calls = done.stderr, (self.home / "calls").read_text()
         return done.returncode == 0 and "ninja -C build/debug -k 1 programs" in self.calls
 
