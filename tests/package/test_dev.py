@@ -125,6 +125,13 @@ class DevTest(unittest.TestCase):
             self.assertTrue(self.build(), self.said)
             self.assertNotIn("--prefix", self.calls)
 
+    def test_an_interrupted_installation_starts_again(self):
+        self.imitate("micromamba", script=f'{IMITATIONS["micromamba"]}; kill -INT $PPID')  # and reports success
+        self.assertFalse(self.build())
+        self.imitate("micromamba")
+        self.assertTrue(self.build(), self.said)
+        self.assertIn("micromamba create", self.calls)
+
     def test_without_a_manager_prints_the_line_that_installs_one(self):
         self.assertFalse(self.build())
         self.assertRegex(self.said, r"(?s)lacks RE2.*\n  curl .*pixi.* \| sh\n$")

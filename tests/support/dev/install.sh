@@ -172,7 +172,7 @@ run_cmake() {
     asan | tsan | fuzz | macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
-  : >"$tree/configure.log"
+  rm -f "$tree/configure.log"
   for tool in cmake ninja python3 "${compiler%% *}"; do
     has "$tool" || printf 'required\t%s\n' "$tool"
   done >"$tree/missing.txt"
@@ -199,7 +199,7 @@ missing_names() { awk -F '\t' -v kind="$2" '$1 == kind { printf "%s%s", n++ ? ",
 # configure_or_install PRESET COMPILER: CMake decides what is missing. That comes from the system's package manager where ./dev may
 # use it, and otherwise from conda-forge. An optional library alone is no reason for the latter.
 configure_or_install() {
-  local tree=build/$1
+  local tree=build/$1 details=docs/guide/install.md
   if run_cmake "$1" && [ ! -s "$tree/missing.txt" ]; then return; fi
   if [ "$toolchain" = system ] && install_build_packages "$2"; then run_cmake "$1" || true; fi
   if [[ -n $(missing_names "$tree" required) && $toolchain == system && -z ${KLAMM_ENV:-} && $(uname) == Linux ]]; then
@@ -208,8 +208,8 @@ configure_or_install() {
     enter_tree "$tree"
     run_cmake "$1" || true
   fi
-  [ -z "$(missing_names "$tree" required)" ] ||
-    die "cannot build without $(missing_names "$tree" required); see $tree/configure.log and docs/guide/install.md"
+  [ ! -f "$tree/configure.log" ] || details="$tree/configure.log and $details"
+  [ -z "$(missing_names "$tree" required)" ] || die "cannot build without $(missing_names "$tree" required); see $details"
   [ ! -s "$tree/missing.txt" ] || say "some features are off, and their tests are skipped, for lack of $(missing_names "$tree" optional)"
 }
 
