@@ -91,6 +91,7 @@ std::string forParser(std::string_view text) {
   std::string out;
   int line = -1;
   int column = 0;
+  int valueDepth = 0;  // in the braces of an option's value
   bool followsOption = false;
   for (bool startsStatement = true; tokens.tokenizer.Next();) {
     const auto& token = tokens.tokenizer.current();
@@ -99,7 +100,9 @@ std::string forParser(std::string_view text) {
     out.append(token.line - line, '\n').append(token.column - column, ' ');
     out += followsOption && token.text == "map_entry" ? kHiddenMapEntry : token.text;
     followsOption = startsStatement && token.text == "option";
-    startsStatement = token.text == "{" || token.text == "}" || token.text == ";";
+    if (token.text == "{" && (valueDepth > 0 || tokens.tokenizer.previous().text == "=")) ++valueDepth;
+    if (token.text == "}" && valueDepth > 0) --valueDepth;
+    startsStatement = valueDepth == 0 && (token.text == "{" || token.text == "}" || token.text == ";");
     line = token.line;
     column = token.end_column;
   }
@@ -157,7 +160,10 @@ Status checkMessage(const pb::Descriptor& type) {
 }
 
 bool namesMapEntry(const pb::UninterpretedOption::NamePart& name) {
-  return name.is_extension() ? name.name_part().ends_with("MessageOptions.map_entry") : name.name_part() == "map_entry";
+  const std::string& text = name.name_part();
+  if (!name.is_extension()) return text == "map_entry";
+  return text == ".google.protobuf.MessageOptions.map_entry" || text == "google.protobuf.MessageOptions.map_entry" ||
+         text == "protobuf.MessageOptions.map_entry" || text == "MessageOptions.map_entry";
 }
 
 /// Newer versions of libprotobuf decide which fields are maps before they interpret options, and abort on a mismatch.

@@ -37,6 +37,12 @@ TEST(ProtobufFormat, Trap8TextAndDescriptorAreOneSchemaWithTheSameIndexes) {
   EXPECT_FALSE(source->findMessage("Order.ByNameEntry"));
 }
 
+TEST(ProtobufFormat, KeepsCustomOptionsThatResembleMapEntry) {
+  KLAMM_NEEDS_PROTOBUF;
+  for (const std::string option : {"(my.FooMessageOptions.map_entry) = true", "(x) = { a: 1; option map_entry: 1 }"})
+    EXPECT_THAT(proto("message A { option " + option + "; }")->text(false), HasSubstr("map_entry"));
+}
+
 // A registry compares new schemas with the stored text, so this form must not change.
 constexpr const char* kPrintedProto = R"(syntax = "proto2";
 package io.confluent;
