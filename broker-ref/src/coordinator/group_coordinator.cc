@@ -59,19 +59,36 @@ GroupCoordinator::GroupCoordinator(std::int32_t brokerId, const GroupConfig& con
     : config_(config),
       host_(brokerId, config_, std::move(writer), loop, random, std::move(log),
             [this](Runtime& runtime) { prepare(runtime); }),
-      resolver_(loop, compute) {}
+      resolver_(loop, compute),
+      loop_(loop),
+      compute_(compute) {}
 
 void GroupCoordinator::prepare(Runtime& runtime) {
   runtime.shard().onTopics(topics_, {}, runtime.moment());
-  runtime.onEffect([this](PatternQuery query) { resolve(std::move(query)); });
+  runtime.onEffect(
+      [this](Step::Effect effect) { std::visit([this](auto& query) { this->compute(std::move(query)); }, effect); });
 }
 
-void GroupCoordinator::resolve(PatternQuery query) {
+void GroupCoordinator::compute(PatternQuery query) {
   resolver_.resolve(std::move(query), topics_, [this](const PatternQuery& resolved, const ResolvedPattern& result) {
     Runtime* shard = nullptr;
     if (host_.find(resolved.groupId, shard) != ErrorCode::None) return;
     host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.onResolved(resolved, result); });
   });
+}
+
+void GroupCoordinator::compute(AssignmentQuery query) {
+  const auto store = [this, query] {
+    Runtime* shard = nullptr;
+    if (host_.find(query->groupId(), shard) != ErrorCode::None) return;
+    host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.onAssigned(query, now); });
+  };
+  compute_.run(
+      [query]() -> Status {
+        query->run();
+        return {};
+      },
+      lifetime_.guard([this, store](const Status&) { (void)loop_.post(lifetime_.guard(store)); }));
 }
 
 void GroupCoordinator::setAssignmentInterval(Millis interval) noexcept {

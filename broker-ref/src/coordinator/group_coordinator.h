@@ -78,7 +78,8 @@ class GroupCoordinator {
   template <class Part, class Group, class Query>
   void queryEach(std::vector<Group> groups, Respond<std::vector<Part>> respond, Query query);
   void prepare(Runtime& runtime);
-  void resolve(PatternQuery query);
+  void compute(PatternQuery query);
+  void compute(AssignmentQuery query);
   void route(const std::shared_ptr<ConsumerHeartbeat>& call);
   struct Listing;
   [[nodiscard]] bool listMore(const std::shared_ptr<Listing>& listing);
@@ -87,6 +88,9 @@ class GroupCoordinator {
   std::shared_ptr<const image::ClusterImage> topics_;  ///< the previous image, to detect deletions
   ShardHost<GroupShard> host_;
   RegexResolver resolver_;
+  net::Loop& loop_;
+  Executor& compute_;
+  Lifetime lifetime_;
 };
 
 }  // namespace klamm::broker::coordinator

@@ -15,6 +15,13 @@ class ConsumerGroups : public ConsumerFixture {
     ASSERT_EQ(beat(a_), ErrorCode::None);
     ASSERT_EQ(beat(b_), ErrorCode::None);
   }
+  /// Runs the oldest AssignmentQuery, as the compute thread would.
+  void finishAssignment() {
+    const AssignmentQuery query = assignments_.at(0);
+    assignments_.erase(assignments_.begin());
+    query->run();
+    runtime_->run([&](GroupShard& shard, Moment now) { return shard.onAssigned(query, now); });
+  }
   ErrorCode fetchAs(std::optional<std::string> member, std::int32_t epoch) {
     Call<FetchedGroup> call;
     runtime_->run([&](GroupShard& shard, Moment) {
@@ -312,6 +319,62 @@ TEST_F(ConsumerGroups, ALargeGroupWaitsLongerAndItsTargetsMayExceedOneBatch) {
   EXPECT_EQ(consumers().member("199")->metadata.topics.list().data(),
             consumers().member("0")->metadata.topics.list().data())
       << "equal subscriptions share their memory";
+}
+
+TEST_F(ConsumerGroups, ARejectedTargetIsComputedOnlyOncePerInterval) {
+  config_.assignmentInterval.value = 100ms;
+  secondMemberJoins();
+  advance(100ms);
+  writer_.refuseWith = ErrorCode::NotEnoughReplicas;
+  EXPECT_EQ(beat(a_), ErrorCode::CoordinatorNotAvailable);
+  writer_.refuseWith.reset();
+  advance(99ms);
+  EXPECT_EQ(beat(a_), ErrorCode::None);
+  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning);
+  advance(1ms);
+  settle({&a_, &b_});
+  EXPECT_EQ(b_.owned.size(), 2U);
+}
+
+TEST_F(ConsumerGroups, ALargeGroupIsAssignedOffTheLoopWhileMembersComeAndGo) {
+  config_.maxAssignedOnLoop = 0;
+  secondMemberJoins();
+  EXPECT_EQ(assignments_.size(), 1U) << "one at a time";
+  finishAssignment();
+  beat(a_);
+  EXPECT_EQ(a_.owned.size(), 4U) << "a result counts although b has joined since";
+  quit(a_);
+  finishAssignment();
+  EXPECT_EQ(consumers().member("a"), nullptr);
+  beat(b_);
+  EXPECT_EQ(b_.owned.size(), 2U);
+  finishAssignment();
+  beat(b_);
+  EXPECT_EQ(b_.owned.size(), 4U);
+  EXPECT_THAT(assignments_, IsEmpty());
+}
+
+TEST_F(ConsumerGroups, AnOutdatedAssignmentIsComputedAgain) {
+  config_.maxAssignedOnLoop = 0;
+  a_.instance = "i";
+  beat(a_);
+  quit(a_, kStaticLeaveEpoch);
+  Peer second{.id = "a2", .instance = "i"};
+  beat(second);
+  finishAssignment();
+  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning) << "the member has another id";
+  beat(second);
+  restart();
+  finishAssignment();
+  EXPECT_EQ(consumers().state(), ConsumerGroupState::Assigning) << "the shard was loaded again";
+  beat(second);
+  quit(second);
+  finishAssignment();
+  EXPECT_EQ(consumers().target().epoch, consumers().epoch().epoch) << "the empty group has a newer target";
+  beat(b_);
+  finishAssignment();
+  beat(b_);
+  EXPECT_EQ(b_.owned.size(), 4U);
 }
 
 }  // namespace

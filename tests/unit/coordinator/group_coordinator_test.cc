@@ -191,6 +191,30 @@ TEST_F(Coordinator, ListsThousandsOfGroupsWithoutOmissionsOrDuplicates) {
   EXPECT_EQ(listed.size(), kGroups);
 }
 
+TEST_F(Coordinator, ALargeGroupGetsItsAssignmentFromTheComputeThread) {
+  std::vector<std::string> topics = {"t"};
+  while (topics.size() < config_.maxAssignedOnLoop) topics.push_back(std::to_string(topics.size()));
+  lead();
+  const auto partitionsOf = [&](const std::string& member) {
+    std::size_t count = 0;
+    coordinator_->consumerHeartbeat(std::make_shared<ConsumerHeartbeat>(ConsumerHeartbeat{
+        .request = {.groupId = "g",
+                    .memberId = member,
+                    .rebalanceTimeoutMs = 1'000,
+                    .subscribedTopicNames = member == "reader" ? topics : std::vector<std::string>(),
+                    .topicPartitions = std::vector<protocol::ConsumerGroupHeartbeatRequest::TopicPartitions>()},
+        .respond = [&](const protocol::ConsumerGroupHeartbeatResponse& response) {
+          count = flattened(response.assignment.value().topicPartitions).size();
+        }}));
+    return count;
+  };
+  EXPECT_EQ(partitionsOf("idle"), 0U);
+  loop_.advance(config_.assignmentInterval.value);
+  EXPECT_EQ(partitionsOf("reader"), 0U);
+  loop_.runPosted();
+  EXPECT_EQ(partitionsOf("reader"), 1U);
+}
+
 TEST_F(Coordinator, ConsumerGroupsNeedTheFeatureAndTheProtocol) {
   publish();
   EXPECT_FALSE(coordinator_->servesConsumerGroups());

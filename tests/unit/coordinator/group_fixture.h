@@ -71,7 +71,10 @@ class GroupFixture : public ::testing::Test {
   /// Starts a broker, keeping only the log from any previous run.
   void start() {
     runtime_ = std::make_unique<ShardRuntime<GroupShard>>(kPartition, writer_, config_, clock_, *random_, Log());
-    runtime_->onEffect([this](PatternQuery query) { queries_.push_back(std::move(query)); });
+    runtime_->onEffect([this](Step::Effect effect) {
+      if (const auto* query = std::get_if<AssignmentQuery>(&effect)) return assignments_.push_back(*query);
+      queries_.push_back(std::get<PatternQuery>(effect));
+    });
     runtime_->shard().onTopics(initialTopics_, {}, runtime_->moment());
     runtime_->elect();
     while (runtime_->load()) {
@@ -233,6 +236,7 @@ class GroupFixture : public ::testing::Test {
   test::MemoryPartitionWriter writer_;
   std::shared_ptr<const image::ClusterImage> initialTopics_;  ///< what the next start() knows
   std::vector<PatternQuery> queries_;
+  std::vector<AssignmentQuery> assignments_;
   std::unique_ptr<ShardRuntime<GroupShard>> runtime_;
 };
 

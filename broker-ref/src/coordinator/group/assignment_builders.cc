@@ -1,6 +1,6 @@
 #include "coordinator/group/assignment_builders.h"
 
-#include "coordinator/group/assignors.h"
+#include <algorithm>
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -15,32 +15,6 @@ std::vector<const ConsumerMember*> inAssignmentOrder(const ConsumerGroup& group)
     return a->metadata.instanceId < b->metadata.instanceId;
   });
   return members;
-}
-
-GroupSpec specOf(const ConsumerGroup& group, const std::vector<const ConsumerMember*>& members,
-                 const image::ClusterImage& image) {
-  GroupSpec spec;
-  std::map<std::pair<TopicNames, std::string_view>, std::size_t> numbers;
-  std::map<Uuid, GroupSpec::Topic> topics;
-  for (const ConsumerMember* member : members) {
-    const MemberMetadata& metadata = member->metadata;
-    const auto [it, isNew] = numbers.try_emplace({metadata.topics, metadata.pattern}, numbers.size());
-    const std::size_t number = it->second;
-    spec.members.push_back({number, &member->target});
-    if (!isNew) continue;
-    for (const TopicNames& names : {metadata.topics, group.matchesOf(metadata.pattern)}) {
-      for (const std::string& name : names.list()) {
-        const image::TopicImage* found = image.topic(name);
-        if (found == nullptr) continue;
-        GroupSpec::Topic& topic = topics[found->id];
-        topic.id = found->id;
-        topic.partitions = static_cast<std::int32_t>(found->partitions.size());
-        if (topic.subscriptions.empty() || topic.subscriptions.back() != number) topic.subscriptions.push_back(number);
-      }
-    }
-  }
-  for (auto& [id, topic] : topics) spec.topics.push_back(std::move(topic));
-  return spec;
 }
 
 bool mayOwnAny(const MemberReport& report, const OwnedPartitions& partitions) {
@@ -60,15 +34,53 @@ void revokeUnless(CurrentAssignment& current, const Keeps& keeps) {
 
 }  // namespace
 
-void buildTargetAssignment(const ConsumerGroup& group, const image::ClusterImage& image, std::string_view assignor,
-                           std::int64_t wallMillis, std::vector<CoordinatorRecord>& out) {
-  const std::vector<const ConsumerMember*> members = inAssignmentOrder(group);
-  const GroupSpec spec = specOf(group, members, image);
-  std::vector<Assignment> targets = assignor == "range" ? assignRanges(spec) : assignUniformly(spec);
-  for (std::size_t i = 0; i < members.size(); ++i)
-    if (targets[i] != members[i]->target)
-      out.emplace_back(ConsumerRecord::of(group.groupId(), members[i]->id, std::move(targets[i])));
-  out.emplace_back(ConsumerRecord::of(group.groupId(), {}, TargetEpoch{group.epoch().epoch, wallMillis}));
+TargetAssignmentBuilder::TargetAssignmentBuilder(const ConsumerGroup& group,
+                                                 std::shared_ptr<const image::ClusterImage> image, std::string assignor)
+    : groupId_(group.groupId()), epoch_(group.epoch().epoch), image_(std::move(image)), assignor_(std::move(assignor)) {
+  for (const ConsumerMember* member : inAssignmentOrder(group))
+    members_.push_back(
+        {member->id, member->metadata.topics, group.matchesOf(member->metadata.pattern), member->target});
+}
+
+GroupSpec TargetAssignmentBuilder::spec() const {
+  GroupSpec spec;
+  std::map<std::pair<TopicNames, TopicNames>, std::size_t> numbers;
+  std::map<Uuid, GroupSpec::Topic> topics;
+  for (const Member& member : members_) {
+    const auto [it, isNew] = numbers.try_emplace({member.topics, member.matches}, numbers.size());
+    const std::size_t number = it->second;
+    spec.members.push_back({number, &member.target});
+    if (!isNew) continue;
+    for (const TopicNames& names : {member.topics, member.matches}) {
+      for (const std::string& name : names.list()) {
+        const image::TopicImage* found = image_->topic(name);
+        if (found == nullptr) continue;
+        GroupSpec::Topic& topic = topics[found->id];
+        topic.id = found->id;
+        topic.partitions = static_cast<std::int32_t>(found->partitions.size());
+        if (topic.subscriptions.empty() || topic.subscriptions.back() != number) topic.subscriptions.push_back(number);
+      }
+    }
+  }
+  for (auto& [id, topic] : topics) spec.topics.push_back(std::move(topic));
+  return spec;
+}
+
+void TargetAssignmentBuilder::run() {
+  std::vector<Assignment> targets = assignor_ == "range" ? assignRanges(spec()) : assignUniformly(spec());
+  for (std::size_t i = 0; i < members_.size(); ++i) members_[i].target = std::move(targets[i]);
+}
+
+void TargetAssignmentBuilder::collect(const ConsumerGroup& group, std::int64_t wallMillis,
+                                      std::vector<CoordinatorRecord>& out) {
+  // A static member changes its id without a new epoch, so no later assignment would give it its share.
+  const bool isReplaced = group.epoch().epoch == epoch_ &&
+                          std::ranges::any_of(members_, [&](const Member& one) { return !group.member(one.id); });
+  if (isReplaced || group.target().epoch >= epoch_) return;
+  for (Member& member : members_)
+    if (const ConsumerMember* now = group.member(member.id); now != nullptr && now->target != member.target)
+      out.emplace_back(ConsumerRecord::of(groupId_, member.id, std::move(member.target)));
+  out.emplace_back(ConsumerRecord::of(groupId_, {}, TargetEpoch{epoch_, wallMillis}));
 }
 
 std::optional<CurrentAssignment> buildCurrentAssignment(const ConsumerGroup& group, const ConsumerMember& member,

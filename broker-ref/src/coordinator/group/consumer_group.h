@@ -37,8 +37,14 @@ struct ConsumerMember {
   friend bool operator==(const ConsumerMember&, const ConsumerMember&) = default;
 };
 
-/// Only apply() changes the group, and records hold all of its state. It keeps running totals, so that a heartbeat need
-/// not visit the other members.
+/// The latest attempt to compute a group's target. No record holds it. Threading: the shard's thread.
+struct AssignmentAttempt {
+  std::weak_ptr<TargetAssignmentBuilder> running = {};
+  std::int64_t rejectedAt = 0;  ///< when the log last rejected a target, in Unix ms
+};
+
+/// Only apply() changes the group, and records hold all of its state except attempt(). It keeps running totals, so that
+/// a heartbeat need not visit the other members.
 ///
 /// Threading: the shard's thread.
 class ConsumerGroup {
@@ -59,6 +65,7 @@ class ConsumerGroup {
   [[nodiscard]] const std::string& groupId() const noexcept { return groupId_; }
   [[nodiscard]] const GroupEpoch& epoch() const noexcept { return epoch_; }
   [[nodiscard]] const TargetEpoch& target() const noexcept { return target_; }
+  [[nodiscard]] AssignmentAttempt& attempt() const noexcept { return attempt_; }
   /// Visits all members.
   [[nodiscard]] ConsumerGroupState state() const;
 
@@ -121,6 +128,7 @@ class ConsumerGroup {
   std::map<std::string, int> classicProtocols_;
   std::size_t classicMembers_ = 0;
   std::size_t subscribedNames_ = 0;
+  mutable AssignmentAttempt attempt_;
   /// Caches the hash of topics_ for the image with this offset.
   mutable std::optional<std::int64_t> hashedOffset_;
   mutable std::uint64_t hash_ = 0;

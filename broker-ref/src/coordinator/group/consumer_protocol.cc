@@ -81,11 +81,13 @@ MemberMetadata updatedBy(const ConsumerHeartbeat& call, MemberMetadata metadata)
 /// A very large group waits longer. If assigning took as long as the interval, every join would run the assignor.
 bool isAssignmentDue(const ConsumerGroup& group, Millis interval, Moment now) {
   constexpr std::int64_t kMembersPerMillisecond = 20;
+  if (!group.attempt().running.expired()) return false;
   if (interval == Millis(0)) return true;
   const std::int64_t wait =
       std::max<std::int64_t>(interval.count(), std::ssize(group.members()) / kMembersPerMillisecond);
   // A timestamp in the future comes from a clock that was set back, or from another broker's.
-  return group.target().timestamp > now.wallMillis || group.target().timestamp <= now.wallMillis - wait;
+  const auto isRecent = [&](std::int64_t at) { return at <= now.wallMillis && at > now.wallMillis - wait; };
+  return !isRecent(group.target().timestamp) && !isRecent(group.attempt().rejectedAt);
 }
 
 void addChanges(ConsumerGroup::TopicChanges& changes, const TopicNames& topics, int change) {
@@ -305,12 +307,28 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
   if (group.target().epoch < group.epoch().epoch &&
       isAssignmentDue(group, setting(group.groupId(), "consumer.assignment.interval.ms", config_.assignmentInterval),
                       now)) {
-    // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
-    step.atomic = false;
-    buildTargetAssignment(group, *image_, group.assignor(config_.assignors), now.wallMillis, step.records);
-    log_.info("group {}: epoch {}, {} members", shown(group.groupId()), group.epoch().epoch, group.members().size());
+    const auto query = std::make_shared<TargetAssignmentBuilder>(group, image_, group.assignor(config_.assignors));
+    group.attempt().running = query;
+    if (group.members().size() * group.topics().size() > config_.maxAssignedOnLoop) {
+      step.effects.emplace_back(query);
+    } else {
+      query->run();
+      onAssigned(query, now, step);
+    }
   }
   afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, step);
+}
+
+void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, Step& step) {
+  const ConsumerGroup* group = find(query->groupId());
+  if (group == nullptr || group->attempt().running.lock() != query) return;  // it was deleted, converted or reloaded
+  group->attempt().running.reset();
+  query->collect(*group, now.wallMillis, step.records);
+  if (step.records.empty()) return;
+  // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
+  step.atomic = false;
+  step.ifRejected = [group](Step&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
+  log_.info("group {}: epoch {}, {} members", shown(group->groupId()), group->epoch().epoch, group->members().size());
 }
 
 void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
@@ -420,7 +438,7 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
   const TimerKey running{Kind::Pattern, group.groupId(), pattern};
   if (timers_.isScheduled(running)) return;
   timers_.schedule(running, now.at + kResolveTimeout);
-  step.effects.push_back({group.groupId(), pattern, mayDescribe});
+  step.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
 }
 
 void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step) {

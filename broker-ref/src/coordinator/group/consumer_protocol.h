@@ -59,6 +59,8 @@ class ConsumerProtocol {
   void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
   /// Stores the result of a PatternQuery, unless it is out of date.
   void onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step);
+  /// Stores the result of an AssignmentQuery, unless it is out of date.
+  void onAssigned(const AssignmentQuery& query, Moment now, Step& step);
   [[nodiscard]] protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(const ConsumerGroup& group) const;
   [[nodiscard]] static ErrorCode validateCommit(const ConsumerGroup& group, const RequestInfo& info,
                                                 const protocol::OffsetCommitRequest& request);
@@ -115,7 +117,8 @@ class ConsumerProtocol {
                    bool needsAssignment, Step& step);
   /// Runs `stage` once the step's records are replayed. Ends the update if `stage` is null or they are rejected.
   void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step);
-  /// Computes the target assignment if it is out of date and the assignment interval has passed.
+  /// Computes the target assignment if it is out of date and the assignment interval has passed. In a large group it
+  /// only starts that, and a later request finds the result.
   void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);
   /// Moves the member towards its target.
   void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);

@@ -52,7 +52,9 @@ struct GroupConfig {
   std::size_t maxHeartbeatEntries = 200'000;     ///< topics and partitions per heartbeat; more gives INVALID_REQUEST
   std::size_t maxMemberTopics = 20'000;  ///< names per member of a consumer group; more gives GROUP_MAX_SIZE_REACHED
   std::size_t maxGroupTopics = 500'000;  ///< the same for its distinct subscriptions together
-  std::size_t maxLoggedBytes = 255;      ///< maximum length of a group id, member id or reason in a log line
+  std::size_t maxAssignedOnLoop =
+      20'000;                        ///< members times topics; a larger group's assignor runs on the compute thread
+  std::size_t maxLoggedBytes = 255;  ///< maximum length of a group id, member id or reason in a log line
 
   [[nodiscard]] static GroupConfig from(const config::BrokerConfig& config);
 };

@@ -3,6 +3,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -54,8 +55,12 @@ struct PatternQuery {
   TopicPermission mayDescribe = {};
 };
 
+class TargetAssignmentBuilder;
+/// Asks the shard's driver to run a large group's assignor on the compute thread.
+using AssignmentQuery = std::shared_ptr<TargetAssignmentBuilder>;
+
 using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord, ConsumerRecord>;
-using Step = BasicStep<CoordinatorRecord, PatternQuery>;
+using Step = BasicStep<CoordinatorRecord, std::variant<PatternQuery, AssignmentQuery>>;
 
 /// key:    | int16 type: 1 offset, 2 group | fields of OffsetCommitKey or GroupMetadataKey |
 /// value:  | int16 version                 | fields of OffsetCommitValue or GroupMetadataValue |

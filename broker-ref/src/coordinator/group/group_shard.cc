@@ -30,6 +30,12 @@ Step GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& re
   return step;
 }
 
+Step GroupShard::onAssigned(const AssignmentQuery& query, Moment now) {
+  Step step;
+  consumers_.onAssigned(query, now, step);
+  return step;
+}
+
 Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
                       Respond<protocol::JoinGroupResponse> respond, Moment now) {
   Step step;

@@ -75,6 +75,8 @@ class GroupShard {
   void onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now);
   /// Takes the result of a PatternQuery among an earlier Step's effects.
   [[nodiscard]] Step onResolved(const PatternQuery& query, const ResolvedPattern& result);
+  /// Takes an AssignmentQuery among an earlier Step's effects, after it has run.
+  [[nodiscard]] Step onAssigned(const AssignmentQuery& query, Moment now);
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
   [[nodiscard]] std::optional<Step> onTimer(Moment now);
   /// Returns when to call onTimer() next.
