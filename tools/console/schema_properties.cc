@@ -49,7 +49,8 @@ std::optional<schemas::SchemaChoice> takeChoice(PropertyMap& properties, const s
   if (count > 1) throw UsageError(fmt::format("Set only one of {0}.schema, {0}.schema.file and {0}.schema.id", role));
   if (count == 0 && !usesLatest) return std::nullopt;
   schemas::SchemaChoice choice{.id = parseDecimal<std::int32_t>(id.value_or("")),
-                               .message = takeProperty(properties, role + ".schema.full.name").value_or("")};
+                               .message = takeProperty(properties, role + ".schema.full.name").value_or(""),
+                               .style = formats::AvroStyle::Standard};
   if (id && !choice.id) throw UsageError(role + ".schema.id must be an integer");
   if (file && !type) type = schemas::schemaTypeOfFile(*file);
   if (text || file)
@@ -70,7 +71,8 @@ std::optional<SchemaType> schemaTypeOfClass(std::string_view className, std::str
 
 std::unique_ptr<schemas::Decoder> takeDecoder(std::string_view formatter, PropertyMap& properties) {
   if (!schemaTypeOfClass(formatter, "Formatter") && !properties.contains(schemas::kRegistryUrl)) return nullptr;
-  return std::make_unique<schemas::Decoder>(schemas::openRegistry(takeRegistryProperties(properties)));
+  return std::make_unique<schemas::Decoder>(schemas::openRegistry(takeRegistryProperties(properties)),
+                                            formats::AvroStyle::Standard);
 }
 
 std::unique_ptr<schemas::Encoder> takeEncoder(std::string_view reader, PropertyMap& properties,

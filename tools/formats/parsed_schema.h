@@ -11,6 +11,7 @@
 #include <string_view>
 #include <vector>
 
+#include "avro/json.h"
 #include "base/result.h"
 #include "serdes/schema_source.h"
 
@@ -18,6 +19,8 @@ namespace klamm::formats {
 
 /// The position of a Protobuf message in its file, such as {0} for the first. Empty for the other formats.
 using MessagePath = std::vector<std::int32_t>;
+
+using AvroStyle = avro::JsonStyle;
 
 /// Threading: immutable, so thread-safe.
 class ParsedSchema {
@@ -47,6 +50,7 @@ class ParsedSchema {
 /// Fails with IllegalArgument if the schema is invalid, or if Klamm was built without its format.
 [[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseSchema(const serdes::SchemaSource& source);
 /// Parses a schema that a registry has accepted. Some registries do not check Avro's names and defaults.
-[[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseRegisteredSchema(const serdes::SchemaSource& source);
+[[nodiscard]] Result<std::shared_ptr<const ParsedSchema>> parseRegisteredSchema(const serdes::SchemaSource& source,
+                                                                                AvroStyle style = AvroStyle::Readable);
 
 }  // namespace klamm::formats

@@ -5,8 +5,11 @@
 #include <cmath>
 #include <limits>
 #include <map>
+#include <set>
 
+#include "avro/decimal.h"
 #include "avro/json.h"
+#include "avro/logical.h"
 #include "base/text.h"
 #include "formats/protobuf_json.h"
 #include "security/crypto.h"
@@ -44,11 +47,7 @@ double realOf(const Field& field, const JsonTree& json) {
 template <class Integer>
 std::uint64_t integerOf(const Field& field, const JsonTree& json) {
   auto value = parseDecimal<Integer>(json.text);
-  if (!value) {  // such as 1e3
-    const double real = realOf(field, json);
-    if (std::abs(real) < 0x1p53 && real == std::trunc(real))
-      value = parseDecimal<Integer>(std::to_string(static_cast<std::int64_t>(real)));
-  }
+  if (!value) value = parseDecimal<Integer>(avro::unscaledText(json.text, 20, 0).value_or(""));  // such as 1e3
   if (!value) refuse(typeOf(field), json);
   return static_cast<std::uint64_t>(*value);
 }
@@ -96,8 +95,32 @@ std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
   }
 }
 
+/// Reads {"$raw": bytes}, for a string that is not UTF-8 or for a NaN with a payload.
+std::string rawBytes(const Field& field, const JsonTree& json) {
+  const JsonTree* raw = json.items.size() == 1 ? json.find(avro::kRawTag) : nullptr;
+  const auto bytes = raw && raw->type == JsonType::String ? avro::bytesOfJson(raw->text) : std::nullopt;
+  if (bytes && (field.type() == Field::TYPE_STRING || (field.type() == Field::TYPE_FLOAT && bytes->size() == 4) ||
+                (field.type() == Field::TYPE_DOUBLE && bytes->size() == 8)))
+    return *bytes;
+  refuse(typeOf(field), json);
+}
+
+/// A Value holds every number as a double, which a writer of JSON may not expect.
+void requireDouble(const JsonTree& json) {
+  const std::string_view mantissa = std::string_view(json.text).substr(0, json.text.find_first_of("eE"));
+  std::string digits(mantissa);
+  std::erase(digits, '.');
+  digits.erase(0, digits.find_first_not_of("-0"));
+  digits.erase(digits.find_last_not_of('0') + 1);
+  const bool isInteger = json.text.find_first_of(".eE") == std::string::npos;
+  if (isInteger ? fmt::format("{:.0f}", json.number) != json.text
+                : std::ssize(digits) > std::numeric_limits<double>::max_digits10)
+    refuse("a number that a double can hold", json);
+}
+
 std::string scalarBytes(const Field& field, const JsonTree& json) {
   const WireType type = wireTypeOf(field);
+  if (json.type == JsonType::Object) return rawBytes(field, json);
   if (type == WireType::Sized) {
     if (json.type != JsonType::String) refuse("a string", json);
     if (field.type() == Field::TYPE_STRING) return json.text;
@@ -158,6 +181,7 @@ class ProtoEncoder {
         out = member(*type.field(0), json);
         break;
       case JsonForm::Value:
+        if (json.type == JsonType::Number) requireDouble(json);
         out = member(*type.FindFieldByName(valueFieldFor(json.type)), json);
         break;
       case JsonForm::Any:
@@ -176,6 +200,11 @@ class ProtoEncoder {
     std::string literal;
     std::string printed;  // only printing checks the range
     avro::appendJsonText(literal, json.text);
+    // libprotobuf would drop the digits after the nanoseconds.
+    const std::string_view fraction = std::string_view(json.text).substr(json.text.find('.') + 1);
+    if (type.name() != "FieldMask" && json.text.find('.') != std::string::npos &&
+        fraction.substr(0, fraction.find_first_not_of("0123456789")).find_first_not_of('0', 9) != std::string::npos)
+      refuse("at most 9 digits after the point", json);
     // libprotobuf would expand the mask "a(b,c)" to "a.b,a.c", without a limit.
     if (json.type != JsonType::String || json.text.find('(') != std::string::npos ||
         !pb::util::JsonStringToMessage(literal, compiled.get()).ok() ||
@@ -206,12 +235,19 @@ class ProtoEncoder {
   /// Writes fields in the order of their numbers, so that equal keys go to the same partition.
   std::string object(const pb::Descriptor& type, const JsonTree& json, const JsonTree* skipped) {
     if (json.type != JsonType::Object) refuse("an object", json);
+    if (const JsonTree* item = json.repeatedItem()) throw BadField{"the field appears twice", '.' + item->key};
     std::map<int, std::string> members;
     std::map<int, std::string> chosen;
     for (const JsonTree& item : json.items) {
       if (&item == skipped) continue;
       try {
         const Field* field = fieldNamed(type, item.key);
+        if (!field && item.key == "@bytes") {
+          const auto bytes = item.type == JsonType::String ? security::fromBase64(item.text) : std::nullopt;
+          if (!bytes) refuse("base64", item);
+          members[std::numeric_limits<int>::max()] = *bytes;
+          continue;
+        }
         if (!field) throw BadField{fmt::format("{} has no such field", type.full_name())};
         if (item.type == JsonType::Null && (field->is_repeated() || !takesNull(*field))) continue;
         if (!members.emplace(field->number(), member(*field, item)).second) throw BadField{"the field appears twice"};
@@ -247,8 +283,10 @@ class ProtoEncoder {
       refuse(field.is_map() ? "an object" : "an array", json);
     std::string out;
     std::string packed;
+    std::set<std::string> keys;
     for (const JsonTree& item : json.items) {
       try {
+        if (field.is_map() && !keys.insert(keyOf(field, item)).second) throw BadField{"the key appears twice"};
         if (field.is_packed())
           packed += single(field, item);
         else
@@ -267,8 +305,11 @@ class ProtoEncoder {
     const pb::Descriptor* type = field.message_type();
     if (!type) return scalarBytes(field, json);
     if (!field.is_map()) return message(*type, json);
-    const std::string key = member(*type->field(0), {.type = JsonType::String, .text = json.key});
-    return key + member(*type->field(1), json);
+    return keyOf(field, json) + member(*type->field(1), json);
+  }
+
+  std::string keyOf(const Field& map, const JsonTree& entry) {
+    return member(*map.message_type()->field(0), {.type = JsonType::String, .text = entry.key});
   }
 
   const pb::Descriptor& root_;

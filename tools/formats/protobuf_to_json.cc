@@ -11,6 +11,8 @@
 #include <map>
 
 #include "avro/json.h"
+#include "avro/logical.h"
+#include "base/utf8.h"
 #include "formats/protobuf_json.h"
 #include "security/crypto.h"
 
@@ -28,6 +30,7 @@ class WireReader {
   explicit WireReader(std::string_view bytes)
       : bytes_(bytes), stream_(reinterpret_cast<const std::uint8_t*>(bytes.data()), static_cast<int>(bytes.size())) {}
 
+  [[nodiscard]] std::size_t position() const { return stream_.CurrentPosition(); }
   [[nodiscard]] bool atEnd() const { return position() == bytes_.size(); }
 
   std::uint32_t tag() {
@@ -69,8 +72,6 @@ class WireReader {
     if (!holds) throw BadField{"the data is truncated, or is not Protobuf"};
   }
 
-  [[nodiscard]] std::size_t position() const { return stream_.CurrentPosition(); }
-
   std::string_view group(std::uint32_t endTag, int depth) {
     checkMessageDepth(depth);
     for (const std::size_t start = position();;) {
@@ -95,11 +96,20 @@ const Field* fieldNumbered(const pb::Descriptor& type, int number) {
   return field ? field : type.file()->pool()->FindExtensionByNumber(&type, number);
 }
 
+std::string rawText(std::string_view bytes) {
+  std::string text = fmt::format("{{\"{}\":", avro::kRawTag);
+  avro::appendJsonBytes(text, bytes);
+  return text + '}';
+}
+
 template <class Real>
 std::string realText(Real value) {
+  if (avro::isUnusualNan(value)) return rawText({reinterpret_cast<const char*>(&value), sizeof value});
   if (std::isnan(value)) return R"("NaN")";
   if (std::isinf(value)) return value > 0 ? R"("Infinity")" : R"("-Infinity")";
-  return value == 0 && std::signbit(value) ? "-0.0" : fmt::format("{}", value);
+  if (value == 0 && std::signbit(value)) return "-0.0";
+  if (std::abs(value) == Real{avro::kTwiceRoundedFloat}) return fmt::format("{}", double{value});
+  return fmt::format("{}", value);
 }
 
 std::string scalarText(const Field& field, const WireValue& value) {
@@ -129,6 +139,7 @@ std::string scalarText(const Field& field, const WireValue& value) {
       break;
   }
   if (field.type() == Field::TYPE_BYTES) return '"' + security::toBase64(value.bytes) + '"';
+  if (!isUtf8(value.bytes)) return rawText(value.bytes);
   std::string text;
   avro::appendJsonText(text, value.bytes);
   return text;
@@ -152,6 +163,7 @@ class ProtoDecoder {
 
  private:
   struct TooLong {};
+  static constexpr int kUnknown = std::numeric_limits<int>::max();
   using Members = std::map<int, std::vector<WireValue>>;
 
   void put(std::string_view text) {
@@ -162,17 +174,21 @@ class ProtoDecoder {
     if (out_.back() != '{' && out_.back() != '[') put(",");
   }
 
-  /// Drops unknown fields, and all but the last field of each oneof.
+  /// Drops all but the last field of each oneof. Unknown fields get the number kUnknown, and keep their tags.
   [[nodiscard]] Members split(const pb::Descriptor& type, WireValues parts) const {
     Members members;
     std::map<int, int> chosen;
     for (const WireValue& part : parts) {
       for (WireReader reader(part.bytes); !reader.atEnd();) {
+        const std::size_t start = reader.position();
         const std::uint32_t tag = reader.tag();
         const Field* field = fieldNumbered(type, static_cast<int>(tag >> 3));
         try {
           const WireValue value = reader.value(tag, depth_);
-          if (!field) continue;
+          if (!field) {
+            members[kUnknown].push_back({.bytes = part.bytes.substr(start, reader.position() - start)});
+            continue;
+          }
           if (value.type != wireTypeOf(*field) && !(field->is_packable() && value.type == WireType::Sized))
             throw BadField{fmt::format("the data has wire type {}, which does not fit {}", tag & 7, typeOf(*field))};
           members[field->number()].push_back(value);
@@ -191,6 +207,7 @@ class ProtoDecoder {
   void message(const pb::Descriptor& type, WireValues parts) {
     checkMessageDepth(++depth_);
     Members members = split(type, parts);
+    if (jsonFormOf(type) != JsonForm::Object) requireKnown(type, members);
     switch (jsonFormOf(type)) {
       case JsonForm::Text:
         text(type, parts);
@@ -200,7 +217,7 @@ class ProtoDecoder {
         break;
       case JsonForm::Value:
         if (members.empty()) members[1];  // null
-        content(*type.FindFieldByNumber(members.begin()->first), members.begin()->second);
+        anyJson(*type.FindFieldByNumber(members.begin()->first), members.begin()->second);
         break;
       case JsonForm::Any:
         any(type, lastOf(members[1]), lastOf(members[2]));
@@ -213,12 +230,24 @@ class ProtoDecoder {
     --depth_;
   }
 
+  static void requireKnown(const pb::Descriptor& type, const Members& members) {
+    if (members.contains(kUnknown)) throw BadField{fmt::format("the data is not a valid {}", type.name())};
+  }
+
+  /// In a Value, "NaN" would be a string and a raw value a Struct.
+  void anyJson(const Field& field, WireValues values) {
+    const WireValue last = lastOf(values);
+    if ((field.type() == Field::TYPE_DOUBLE && !std::isfinite(std::bit_cast<double>(last.bits))) ||
+        (field.type() == Field::TYPE_STRING && !isUtf8(last.bytes)))
+      throw BadField{"the Value has no form in JSON"};
+    content(field, values);
+  }
+
   void text(const pb::Descriptor& type, WireValues parts) {
     std::string bytes;
     for (const WireValue& part : parts) bytes += part.bytes;
     const auto compiled = newCompiledMessage(type);
     const bool isParsed = compiled->ParseFromString(bytes);
-    compiled->DiscardUnknownFields();
     std::string json;
     if (!isParsed || !pb::util::MessageToJsonString(*compiled, &json).ok())
       throw BadField{fmt::format("the data is not a valid {}", type.name())};
@@ -243,8 +272,14 @@ class ProtoDecoder {
 
   void fields(const pb::Descriptor& type, const Members& members) {
     for (const auto& [number, values] : members) {
-      const Field& field = *fieldNumbered(type, number);
       separate();
+      if (number == kUnknown) {
+        std::string bytes;
+        for (const WireValue& value : values) bytes += value.bytes;
+        put(R"("@bytes":")" + security::toBase64(bytes) + '"');
+        continue;
+      }
+      const Field& field = *fieldNumbered(type, number);
       std::string key;
       avro::appendJsonText(
           key, field.is_extension() ? fmt::format("[{}]", field.full_name()) : std::string(field.json_name()));
@@ -289,6 +324,8 @@ class ProtoDecoder {
     for (const WireValue& value : values) {
       Members members = split(entry, {&value, 1});
       const std::string key = scalarText(*entry.field(0), lastOf(members[1]));
+      requireKnown(entry, members);
+      if (key.starts_with('{')) throw BadField{"a key is not valid UTF-8"};
       entries[key.starts_with('"') ? key : '"' + key + '"'] = std::move(members[2]);
     }
     put("{");

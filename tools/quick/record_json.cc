@@ -86,13 +86,24 @@ std::string messageIn(const nlohmann::json& schema) {
   return schema["message"].get<std::string>();
 }
 
+/// The same text can be two values: the decimal "12" is 12 in one style, and two bytes in the other.
+void requireStyle(const nlohmann::json& schema, const std::string& name, bool isAvroJson) {
+  if (!schema.contains("type") || schema["type"] != "AVRO") return;
+  if ((schema.contains("avroJson") && schema["avroJson"] == true) != isAvroJson)
+    throw std::invalid_argument(
+        fmt::format("klamm tail printed the {} {} --avro-json: give it to both commands, or to neither", name,
+                    isAvroJson ? "without" : "with"));
+}
+
 inspect::StoredRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
-                                        bool isEncoded) {
+                                        EncodedFields encoded) {
+  const bool isEncoded = name == "key" ? encoded.key : encoded.value;
   const bool wasDecoded = record.contains(name == "key" ? "keySchema" : "valueSchema");
   if (wasDecoded && !isEncoded)
     throw std::invalid_argument(
         fmt::format("the {} was decoded: copy its bytes with klamm tail --raw, or encode it again with {}", name,
                     name == "key" ? "--key-schema" : "--schema"));
+  if (wasDecoded) requireStyle(record[name + "Schema"], name, encoded.isAvroJson);
   const nlohmann::json& member = record[name];
   if (!isEncoded || (member.is_null() && !wasDecoded) || holdsBytes(record, name)) return jsonField(member, name);
   const auto tree = avro::JsonTree::parse(line);  // printing `member` would round numbers and reorder keys
@@ -108,6 +119,20 @@ Number jsonNumber(const nlohmann::json& json, std::string_view name) {
   if (json.is_number_unsigned() && json.get<std::uint64_t>() <= kMax) return json.get<Number>();
   if (json.is_null() || (!json.is_number_unsigned() && json == -1)) return -1;
   throw std::invalid_argument(fmt::format("the {} must be an integer from 0 to {}", name, kMax));
+}
+
+/// Counts the keys in the text of a valid object. The parser keeps only the last of equal ones.
+std::size_t countTopKeys(std::string_view object) {
+  std::size_t keys = 0;
+  int depth = 0;
+  for (std::size_t at = 0; at < object.size(); ++at) {
+    const char c = object[at];
+    if (c == '{' || c == '}') depth += c == '{' ? 1 : -1;
+    if (c == ':' && depth == 1) ++keys;
+    if (c != '"') continue;
+    while (object[++at] != '"') at += object[at] == '\\' ? 1 : 0;
+  }
+  return keys;
 }
 
 void readJsonHeaders(const nlohmann::json& json, inspect::StoredRecord& record) {
@@ -142,12 +167,13 @@ JsonRecord parseRecordJson(std::string_view line, EncodedFields encoded, bool dr
     throw std::invalid_argument("invalid JSON; write each record on one line, as jq -c does");
   if (!json.contains("value"))
     throw std::invalid_argument(R"(a record needs a "value"; to send the text itself, leave out --json)");
+  if (countTopKeys(line) > json.size()) throw std::invalid_argument("a field of the record appears twice");
   JsonRecord record{{.partition = -1}};
   for (const auto& [name, member] : json.items()) {
     if (name == "key")
-      record.key = dropsKey ? std::nullopt : keyOrValue(line, json, name, encoded.key);
+      record.key = dropsKey ? std::nullopt : keyOrValue(line, json, name, encoded);
     else if (name == "value")
-      record.value = keyOrValue(line, json, name, encoded.value);
+      record.value = keyOrValue(line, json, name, encoded);
     else if (name == "partition")
       record.partition = jsonNumber<std::int32_t>(member, name);
     else if (name == "timestamp")

@@ -8,7 +8,8 @@
 //
 //     "value":{"item":"tea"},"valueSchema":{"type":"AVRO","id":7}       in the header form, "guid":"..." replaces "id"
 //
-// For Protobuf, that object also has "message", with the full name.
+// For Protobuf, that object also has "message", with the full name. For Avro's own JSON encoding, it has
+// "avroJson":true.
 
 #include <string_view>
 
@@ -24,6 +25,7 @@ namespace klamm::tools {
 struct EncodedFields {
   bool key = false;
   bool value = false;
+  bool isAvroJson = false;
 };
 
 struct JsonRecord : inspect::StoredRecord {

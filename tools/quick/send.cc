@@ -46,6 +46,8 @@ constexpr Option kSendOptions[] = {
     {"key-schema-type", Takes::Value, "TYPE", "Like --schema-type, for keys."},
     {"key-message", Takes::Value, "NAME", "Like --message, for keys."},
     {"key-reference", Takes::Value, "NAME=SUBJECT", "Like --reference, for keys."},
+    {"avro-json", Takes::Nothing, "",
+     "Take Avro's own JSON encoding, in which a decimal is a string of bytes and a date is a number."},
     {"raw", Takes::Nothing, "", "Allow keys and values without a schema, even if the registry has one for the topic."},
     {"timeout", Takes::Value, "DURATION", "Wait this long for an acknowledgement, or for the registry (default 30s)."},
 };
@@ -77,12 +79,14 @@ class SendParser {
         key_(arguments.text("key")),
         separator_(arguments.text("key-separator")),
         partition_(arguments.int32("partition")),
+        encoded_{keyEncoding_.schema.has_value(), valueEncoding_.schema.has_value(), arguments.has("avro-json")},
         isJson_(arguments.has("json")),
         sendsNull_(arguments.has("null")),
         repartitions_(arguments.has("repartition")) {
     if (separator_ && (key_ || isJson_)) throw UsageError("--key-separator cannot be used with --key or --json");
     if (keyEncoding_.schema && !key_ && !separator_ && !isJson_)
       throw UsageError("--key-schema needs --key, --key-separator or --json");
+    if (encoded_.isAvroJson && !hasSchema()) throw UsageError("--avro-json needs --schema or --key-schema");
     if (separator_ == "") throw UsageError("--key-separator must not be empty");
     if (separator_ == "\\t") separator_ = "\t";
     if (partition_.value_or(0) < 0) throw UsageError("--partition must be 0 or more");
@@ -113,8 +117,7 @@ class SendParser {
     std::optional<std::string_view> value = input;
     headers_.clear();
     if (isJson_) {
-      json_ = parseRecordJson(input, {keyEncoding_.schema.has_value(), valueEncoding_.schema.has_value()},
-                              key_.has_value());
+      json_ = parseRecordJson(input, encoded_, key_.has_value());
       if (!key) key = json_.key;
       value = json_.value;
       for (const auto& [name, bytes] : json_.headers)
@@ -144,6 +147,7 @@ class SendParser {
   std::optional<std::string> key_;
   std::optional<std::string> separator_;
   std::optional<std::int32_t> partition_;
+  EncodedFields encoded_;
   bool isJson_;
   bool sendsNull_;
   bool repartitions_;

@@ -30,6 +30,7 @@ schemas::FieldEncoding sendEncoding(const Arguments& arguments, const std::strin
   const auto given = arguments.text(prefix + "schema");
   schemas::SchemaChoice choice{.id = parseDecimal<std::int32_t>(given.value_or("")),
                                .message = arguments.textOr(prefix + "message", "")};
+  if (arguments.has("avro-json")) choice.style = formats::AvroStyle::Standard;
   const bool isFile = given && !choice.id && given != "latest";
   for (const char* option : {"schema-type", "reference"})
     if (!isFile && arguments.has(prefix + option))

@@ -47,6 +47,8 @@ constexpr Option kTailOptions[] = {
      "timestamp, %h headers, %t topic, %p partition, %o offset, %%, \\n, \\r, \\t and \\xNN."},
     schemas::kRegistryOption,
     {"raw", Takes::Nothing, "", "Do not decode keys and values, even if there is a registry. Use it to copy records."},
+    {"avro-json", Takes::Nothing, "",
+     "Print Avro's own JSON encoding, in which a decimal is a string of bytes and a date is a number."},
     {"raw-keys", Takes::Nothing, "", "Decode only values. Use it for binary keys, which can seem to have a schema."},
     {"isolation-level", Takes::Value, "LEVEL",
      "read_committed (the default), or read_uncommitted to include open and aborted transactions."},
@@ -159,11 +161,19 @@ Config streamConfig(const Config& config, std::atomic<bool>& hasGap) {
                                                                                                      LogLevel::Info);
 }
 
+std::unique_ptr<schemas::Decoder> tailDecoder(const Arguments& arguments, const schemas::Registry& registry) {
+  const bool isAvroJson = arguments.has("avro-json");
+  if (isAvroJson && !registry) throw UsageError("--avro-json needs a registry, and cannot be used with --raw");
+  if (!registry) return nullptr;
+  using formats::AvroStyle;
+  return std::make_unique<schemas::Decoder>(registry, isAvroJson ? AvroStyle::Standard : AvroStyle::Readable);
+}
+
 /// Threading: one thread.
 class TopicTail {
  public:
   TopicTail(const Arguments& arguments, const Config& config, const schemas::Registry& registry)
-      : decoder_(registry ? std::make_unique<schemas::Decoder>(registry) : nullptr),
+      : decoder_(tailDecoder(arguments, registry)),
         mayHint_(!registry && !arguments.has("raw") && isTerminal(1)),
         search_(tailSearch(arguments, config, decoder_.get())),
         filter_(search_),

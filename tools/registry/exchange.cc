@@ -4,7 +4,10 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <tuple>
+#include <utility>
 
+#include "avro/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
 
@@ -30,6 +33,15 @@ std::string withoutContext(const std::string& subject) {
 bool isBlank(const Json& value) {
   if (value.is_structured()) return std::all_of(value.begin(), value.end(), isBlank);
   return value.is_null() || value == false || value == "" || value == 0 || value == -1;
+}
+
+/// Removes white space and sorts the keys. Returns other text than JSON unchanged.
+std::string sortedJson(const std::string& text) {
+  const auto tree = avro::JsonTree::parse(text, avro::kMaxJsonDepth, /*allowComments=*/true);
+  if (!tree) return text;
+  std::string sorted;
+  tree->print(sorted, true);
+  return sorted;
 }
 
 }  // namespace
@@ -245,6 +257,32 @@ std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schem
   return *parsed;
 }
 
+/// An earlier version of Klamm may have stored a schema with another text, or under several ids. Prefers one that this
+/// subject uses, then one that is spelled like the request, then the oldest.
+const StoredSchema* Exchange::findSame(const Schema& printed, const std::string& givenText) const {
+  const std::string guid = guidOf(printed);
+  std::vector<const StoredSchema*> same;
+  for (const auto& [id, stored] : state_.schemas) {
+    if (stored.schema.type != printed.type || stored.schema.references != printed.references) continue;
+    try {
+      if (stored.printedGuid.empty())
+        stored.printedGuid = guidOf({printed.type, parse(stored.schema)->text(false), printed.references});
+    } catch (const Refusal&) {
+      stored.printedGuid = stored.guid;
+    }
+    if (stored.printedGuid == guid) same.push_back(&stored);
+  }
+  if (same.size() < 2) return same.empty() ? nullptr : same.front();
+  const Numbers live = numbersOf(path_.subject, false);
+  const Numbers all = numbersOf(path_.subject, true);
+  const std::string given = sortedJson(givenText);
+  return std::ranges::max(same, {}, [&](const StoredSchema* stored) {
+    const std::int32_t id = state_.idFor(stored->guid);
+    const bool isSpelledAlike = sortedJson(stored->schema.text) == given;
+    return std::tuple(versionWith(id, flag("deleted") ? all : live).has_value(), isSpelledAlike, -id);
+  });
+}
+
 Exchange::Candidate Exchange::readCandidate(bool isForRegistration) const {
   const Json json = body({"schema", "schemaType", "references", "subject", "version", "id", "guid", "ts", "deleted"});
   if (isForRegistration && !(isBlank(fieldOf(json, "id")) && isBlank(fieldOf(json, "version"))))
@@ -265,8 +303,10 @@ Exchange::Candidate Exchange::readCandidate(bool isForRegistration) const {
   const bool normalizes = flag("normalize") || state_.effectiveSettings(path_.subject).normalizes.value_or(false);
   if (normalizes) std::ranges::sort(schema.references);
   auto parsed = parse(schema);
-  schema.text = parsed->text(normalizes);
+  const std::string givenText = std::exchange(schema.text, parsed->text(normalizes));
   if (!isUtf8(schema.text)) throw Refusal(Code::InvalidSchema, "Invalid schema: its text is not UTF-8");
+  if (const StoredSchema* same = findSame(schema, givenText); same != nullptr && same->guid != guidOf(schema))
+    schema = same->schema;
   const std::string guid = guidOf(schema);
   const std::int32_t id = state_.idFor(guid);
   if (id <= state_.lastId && state_.schemas.at(id).schema != schema)

@@ -77,6 +77,7 @@ class Exchange {
   [[nodiscard]] std::optional<std::int32_t> versionWith(std::int32_t id, const Numbers& numbers) const;
 
   [[nodiscard]] std::shared_ptr<const formats::ParsedSchema> parse(const Schema& schema) const;
+  [[nodiscard]] const StoredSchema* findSame(const Schema& printed, const std::string& givenText) const;
   [[nodiscard]] Candidate readCandidate(bool isForRegistration) const;
   [[nodiscard]] std::vector<std::string> conflictsOf(const Candidate& candidate, Numbers numbers) const;
   [[nodiscard]] Json describe(const Schema& schema, const std::string& guid) const;

@@ -61,6 +61,8 @@ struct StoredSchema {
   Schema schema = {};
   std::string guid = {};
   std::set<Use> uses = {};  ///< never empty
+  /// The GUID of its text as this version prints it; an earlier one may have stored it. Filled in on first use.
+  mutable std::string printedGuid = {};
 };
 
 /// Every id, use and reference in it exists. Threading: value type.

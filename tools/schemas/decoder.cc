@@ -47,9 +47,10 @@ Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
 Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaId& id, const RawField& raw) {
   if (!receivedAt_) receivedAt_ = registry_->connection().now();
   KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, serdes::topicSubject(raw.topic, raw.role), receivedAt_));
-  return std::make_shared<const KnownSchema>(KnownSchema{
-      found->source.type, id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
-      formats::parseRegisteredSchema(found->source)});
+  return std::make_shared<const KnownSchema>(
+      KnownSchema{found->source.type, found->source.type == SchemaType::Avro && style_ == formats::AvroStyle::Standard,
+                  id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
+                  formats::parseRegisteredSchema(found->source, style_)});
 }
 
 void Decoder::cancel() noexcept { registry_->cancel(); }

@@ -39,6 +39,7 @@ struct RawField {
 /// Threading: immutable.
 struct KnownSchema {
   SchemaType type;
+  bool isAvroJson;  ///< its values appear in Avro's own JSON encoding
   bool hasGuid;
   std::string id;  ///< the number or the GUID
   Result<std::shared_ptr<const formats::ParsedSchema>> parsed;
@@ -66,8 +67,8 @@ struct DecodedRecord {
 /// is true. Threading: one thread at a time, except for cancel().
 class Decoder {
  public:
-  explicit Decoder(Registry registry, std::size_t maxJsonBytes = 256 << 20)
-      : registry_(std::move(registry)), maxJsonBytes_(maxJsonBytes) {}
+  Decoder(Registry registry, formats::AvroStyle style, std::size_t maxJsonBytes = 256 << 20)
+      : registry_(std::move(registry)), style_(style), maxJsonBytes_(maxJsonBytes) {}
 
   [[nodiscard]] DecodedField decode(const RawField& raw);
   template <class Record>
@@ -91,6 +92,7 @@ class Decoder {
   Status decodeInto(DecodedField& field, const RawField& raw);
 
   Registry registry_;
+  formats::AvroStyle style_;
   std::size_t maxJsonBytes_;
   bool decodesKeys_ = true;
   serdes::LruCache<KnownSchema> schemas_{kCachedSchemas};

@@ -51,10 +51,10 @@ Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const 
   }
 }
 
-Status Encoder::Field::use(const serdes::SchemaSource& source, const std::string& messageName) {
-  KLAMM_TRY_ASSIGN(schema, formats::parseRegisteredSchema(source));
-  const bool namesRecord = source.type != SchemaType::Protobuf && messageName == schema->recordName({});
-  KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : messageName));
+Status Encoder::Field::use(const serdes::SchemaSource& source, const SchemaChoice& choice) {
+  KLAMM_TRY_ASSIGN(schema, formats::parseRegisteredSchema(source, choice.style));
+  const bool namesRecord = source.type != SchemaType::Protobuf && choice.message == schema->recordName({});
+  KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : choice.message));
   return {};
 }
 
@@ -80,7 +80,7 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
       !choice.message.empty() || (!choice.id && settings.strategy != serdes::SubjectStrategy::TopicName);
   if (choice.own) {
     KLAMM_TRY_ASSIGN(const auto source, pinAndResolve(registry_->call(), *choice.own));
-    KLAMM_TRY(field.use(source, choice.message));
+    KLAMM_TRY(field.use(source, choice));
     choice.message = field.schema->recordName(field.message);
     if (checkTopic) checkTopic();
   } else {
@@ -90,7 +90,7 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
   }
   KLAMM_TRY_ASSIGN(const std::string subject, settings.subject(topic, choice.message));
   KLAMM_TRY_ASSIGN(const auto found, registry_->writerSchema({settings, subject, choice.own}));
-  if (!settings.usesOwnSchema()) KLAMM_TRY(field.use(found->source, choice.message));
+  if (!settings.usesOwnSchema()) KLAMM_TRY(field.use(found->source, choice));
   const SchemaType type = choice.own ? choice.own->type : found->source.type;
   if (type == SchemaType::Json && settings.validateJson && config.has("json.fail.invalid.schema"))
     return fail(ErrorCode::InvalidClientConfig, "the tools do not validate JSON: set json.fail.invalid.schema=false");

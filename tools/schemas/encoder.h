@@ -18,6 +18,7 @@ struct SchemaChoice {
   std::optional<Schema> own = {};  ///< a reference with version -1 means the latest
   std::optional<std::int32_t> id = {};
   std::string message = {};  ///< a Protobuf message, or the record name for a subject strategy
+  formats::AvroStyle style = formats::AvroStyle::Readable;
 };
 
 /// Threading: value type.
@@ -64,7 +65,7 @@ class Encoder {
     serdes::SchemaTag tag = {};
     Bytes bytes = {};
 
-    Status use(const serdes::SchemaSource& source, const std::string& messageName);
+    Status use(const serdes::SchemaSource& source, const SchemaChoice& choice);
     Status selectMessage(std::string_view messageName);
   };
 

@@ -252,7 +252,8 @@ std::optional<std::string> Actions::run(std::string_view name, const std::string
 schemas::Decoder* Actions::decoder() {
   if (!options_.client.contains(schemas::kRegistryUrl)) return nullptr;
   if (const TimePoint now = systemClock().now(); !decoder_ || now >= renewDecoderAt_) {
-    decoder_.emplace(schemas::openRegistry(registryProperties(options_)), kMaxDecodedBytes);
+    decoder_.emplace(schemas::openRegistry(registryProperties(options_)), formats::AvroStyle::Readable,
+                     kMaxDecodedBytes);
     renewDecoderAt_ = now + kDecoderLifetime;
   }
   decoder_->expectNewRecords();

@@ -9,6 +9,7 @@
 #include <string_view>
 #include <vector>
 
+#include "avro/json.h"
 #include "base/result.h"
 
 namespace klamm::avro {
@@ -20,13 +21,17 @@ namespace klamm::avro {
 /// Like AvroSchema::toString(). `normalize` also sorts properties, aliases and the keys in defaults.
 [[nodiscard]] std::string printSchema(const AvroSchema& schema, bool normalize);
 
-/// Converts a value to one line of Avro's JSON encoding. Fails with SerializationFailed if the data is damaged or
-/// continues after the value, or if the line exceeds `maxBytes`.
-[[nodiscard]] Result<std::string> toJson(const AvroSchema& schema, BytesView data, std::size_t maxBytes);
+/// Converts a value to one line of JSON, from which fromJson() restores it exactly. Fails with SerializationFailed if
+/// the data is damaged or continues after the value, or if the line exceeds `maxBytes`.
+///
+/// In both styles, a value without an exact form becomes {"$raw": its number or bytes}. A map or a record that a JSON
+/// object would misrepresent becomes ["$raw", key, value, ...].
+[[nodiscard]] Result<std::string> toJson(const AvroSchema& schema, BytesView data, std::size_t maxBytes,
+                                         JsonStyle style);
 
-/// Appends the binary form of a value in Avro's JSON encoding. A union's value may also omit its branch's name, and
-/// fields with defaults may be missing. A decimal may be a number. Fails with SerializationFailed, and then
-/// leaves `out` unchanged.
-[[nodiscard]] Status fromJson(const AvroSchema& schema, std::string_view json, Bytes& out);
+/// Appends the binary form of a JSON value. Fields with defaults may be missing, and a decimal may be a number. A
+/// union's value may omit the wrapper if only one branch can be meant. Fails with SerializationFailed, also for input
+/// that could mean two things, and then leaves `out` unchanged.
+[[nodiscard]] Status fromJson(const AvroSchema& schema, std::string_view json, JsonStyle style, Bytes& out);
 
 }  // namespace klamm::avro

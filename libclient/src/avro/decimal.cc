@@ -5,13 +5,49 @@
 #include <algorithm>
 #include <cmath>
 #include <cstdint>
+#include <utility>
 
 #include "base/text.h"
 
 namespace klamm::avro {
+namespace {
 
-Result<std::string> unscaledText(const Node& decimal, std::string_view number) {
-  std::int64_t zeros = decimal.scale;
+constexpr int kMaxDecimalDigits = 1000;
+constexpr std::string_view kDecimalDigits = "0123456789";
+
+/// Takes big-endian bytes without a sign. Returns no digits for 0.
+std::string digitsOf(std::string magnitude) {
+  std::string digits;
+  for (std::size_t first = 0; (first = magnitude.find_first_not_of('\0', first)) != kNone;) {
+    unsigned remainder = 0;
+    for (std::size_t i = first; i < magnitude.size(); ++i) {
+      remainder = remainder * 256 + static_cast<unsigned char>(magnitude[i]);
+      magnitude[i] = static_cast<char>(remainder / 10);
+      remainder %= 10;
+    }
+    digits += kDecimalDigits[remainder];
+  }
+  return {digits.rbegin(), digits.rend()};
+}
+
+}  // namespace
+
+bool isNumberText(std::string_view text) {
+  const auto take = [&](std::string_view choices, std::size_t max) {
+    const std::size_t count = std::min({text.find_first_not_of(choices), text.size(), max});
+    text.remove_prefix(count);
+    return count > 0;
+  };
+  take("-", 1);
+  if (!take(kDecimalDigits, kNone) || (take(".", 1) && !take(kDecimalDigits, kNone))) return false;
+  if (!take("eE", 1)) return text.empty();
+  take("+-", 1);
+  return take(kDecimalDigits, kNone) && text.empty();
+}
+
+Result<std::string> unscaledText(std::string_view number, int precision, int scale) {
+  if (!isNumberText(number)) return fail(ErrorCode::IllegalArgument, excerpt(number) + " is not a number");
+  std::int64_t zeros = scale;
   const std::size_t exponent = number.find_first_of("eE");
   if (exponent != kNone)
     zeros +=
@@ -24,10 +60,10 @@ Result<std::string> unscaledText(const Node& decimal, std::string_view number) {
   digits.erase(0, digits.find_first_not_of("-0"));
   if (digits.empty()) return "0";
   for (; digits.back() == '0'; ++zeros) digits.pop_back();
-  const int precision = std::min(decimal.precision, 1000);
+  precision = std::min(precision, kMaxDecimalDigits);
   if (zeros < 0 || std::ssize(digits) + zeros > precision)
-    return fail(ErrorCode::IllegalArgument, fmt::format("{:.40} does not fit a decimal with precision {} and scale {}",
-                                                        number, precision, decimal.scale));
+    return fail(ErrorCode::IllegalArgument,
+                fmt::format("{:.40} does not fit a decimal with precision {} and scale {}", number, precision, scale));
   return fmt::format("{}{}", number[0] == '-' ? "-" : "", digits.append(static_cast<std::size_t>(zeros), '0'));
 }
 
@@ -50,7 +86,28 @@ Result<Bytes> decimalBytes(std::string_view integer, std::size_t size) {
   return Bytes(bytes.rbegin(), bytes.rend());
 }
 
+std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes) {
+  if (bytes.empty() || decimal.scale > kMaxDecimalDigits) return std::nullopt;
+  const auto signOf = [](char byte) { return (byte & 0x80) != 0 ? '\xFF' : '\0'; };
+  for (; bytes.size() > 1 && bytes[0] == signOf(bytes[1]); bytes.remove_prefix(1))
+    if (decimal.type != AvroType::Fixed) return std::nullopt;
+  if (bytes.size() > kMaxDecimalDigits / 2) return std::nullopt;
+  const bool isNegative = signOf(bytes[0]) != 0;
+  std::string magnitude(bytes);
+  unsigned carry = 1;
+  for (auto byte = magnitude.rbegin(); isNegative && byte != magnitude.rend(); ++byte, carry >>= 8) {
+    carry += static_cast<unsigned char>(~*byte);
+    *byte = static_cast<char>(carry);
+  }
+  const std::string digits = digitsOf(std::move(magnitude));
+  if (std::ssize(digits) > std::min(decimal.precision, kMaxDecimalDigits)) return std::nullopt;
+  std::string text = fmt::format("{}{:0>{}}", isNegative ? "-" : "", digits, decimal.scale + 1);
+  if (decimal.scale > 0) text.insert(text.end() - decimal.scale, '.');
+  return text;
+}
+
 bool isMistakenText(const Node& decimal, std::string_view bytes) {
+  if (isNumberText(bytes) && bytes.find('.') != kNone) return true;
   if (bytes.find_first_not_of("+-.,0123456789") != kNone) return false;
   double value = 0;
   for (const char byte : bytes) value = value * 256 + byte;

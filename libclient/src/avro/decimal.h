@@ -2,6 +2,7 @@
 // A decimal is stored as its unscaled integer, in big-endian two's complement. Failures are IllegalArgument.
 
 #include <cstddef>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -10,11 +11,16 @@
 
 namespace klamm::avro {
 
-/// Converts a valid JSON number to the text of its unscaled integer, of up to 1000 digits. Never rounds.
-[[nodiscard]] Result<std::string> unscaledText(const Node& decimal, std::string_view number);
+/// Returns true for text such as "-12.34" or "1e3".
+[[nodiscard]] bool isNumberText(std::string_view text);
+/// Converts a number's text to that of its unscaled integer, of up to 1000 digits. Never rounds.
+[[nodiscard]] Result<std::string> unscaledText(std::string_view number, int precision, int scale);
 /// Encodes the text of an integer in `size` bytes, or in the fewest if that is 0. Takes quadratic time.
 [[nodiscard]] Result<Bytes> decimalBytes(std::string_view integer, std::size_t size);
-/// Returns true if the bytes spell a number, such as "12.34", and are too large to be a value of this type.
+/// Prints a decimal with all digits of its scale. Returns nullopt unless that text gives the same bytes again.
+[[nodiscard]] std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes);
+/// Returns true if the bytes are more likely a typed number: they have a decimal point, as in "12.34", or are digits
+/// and too large to be a value of this type.
 [[nodiscard]] bool isMistakenText(const Node& decimal, std::string_view bytes);
 
 }  // namespace klamm::avro

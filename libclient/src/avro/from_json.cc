@@ -10,6 +10,7 @@
 #include "avro/avro.h"
 #include "avro/binary.h"
 #include "avro/decimal.h"
+#include "avro/logical.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -36,19 +37,43 @@ JsonTree::Type jsonTypeOf(AvroType type) {
   }
 }
 
-/// Encodes input or a default. A default never names a union's branch and, as in Java, may have unknown fields.
+/// Returns the content of {"$raw": ...}, or nullptr.
+const JsonTree* rawContent(const JsonTree& json) { return json.items.size() == 1 ? json.find(kRawTag) : nullptr; }
+
+bool isRawList(const JsonTree& json) {
+  return json.type == JsonTree::Type::Array && json.items.size() % 2 == 1 && json.items[0].text == kRawTag;
+}
+
+/// Encodes input in a style, or a default without one. A default never names a union's branch, is never raw and, as in
+/// Java, may have unknown fields.
 class JsonEncoder : public BinaryOutput {
  public:
-  JsonEncoder(Bytes& out, std::size_t& budget, bool isDefault)
-      : BinaryOutput(out), budget_(budget), isDefault_(isDefault) {}
+  JsonEncoder(Bytes& out, std::size_t& budget, std::optional<JsonStyle> style)
+      : BinaryOutput(out), budget_(budget), isDefault_(!style), isReadable_(style == JsonStyle::Readable) {}
 
   bool field(const Field& each, const JsonTree& json) { return write(*each.type, json) || inField(each.name); }
 
   bool write(const Node& node, const JsonTree& json) {
     if (!spend(kValueCost + json.text.size())) return false;
     if (node.type == AvroType::Union) return branch(node, json);
+    if (isDefault_) return plain(node, json);
+    if (jsonTypeOf(node.type) == Json::Object) {
+      if (isRawList(json)) return enter() && rawList(node, json) && leave();
+      if (const JsonTree* item = json.repeatedItem()) return repeated(item->key);
+    } else if (const JsonTree* content = rawContent(json)) {
+      return raw(node, *content);
+    }
+    if (node.isDecimal() && json.type == Json::Number) return decimal(node, json.text);
+    const LogicalType logical = isReadable_ ? logicalTypeOf(node) : LogicalType();
+    return logical.kind == Kind::None ? plain(node, json) : readable(node, logical, json);
+  }
+
+ private:
+  using Json = JsonTree::Type;
+  using Kind = LogicalType::Kind;
+
+  bool plain(const Node& node, const JsonTree& json) {
     if (node.type == AvroType::Float || node.type == AvroType::Double) return real(node, json);
-    if (isDecimalNumber(node, json)) return decimal(node, json.text);
     if (json.type != jsonTypeOf(node.type)) return mismatch(node, json);
     switch (node.type) {
       case AvroType::Null:
@@ -62,7 +87,7 @@ class JsonEncoder : public BinaryOutput {
       }
       case AvroType::Bytes:
       case AvroType::Fixed:
-        return bytes(node, json.text);
+        return isDefault_ ? defaultBytes(node, json.text) : bytes(node, json.text);
       case AvroType::Record:
         return enter() && record(node, json) && leave();
       case AvroType::Array:
@@ -72,9 +97,6 @@ class JsonEncoder : public BinaryOutput {
         return writeText(node, json.text);
     }
   }
-
- private:
-  using Json = JsonTree::Type;
 
   bool spend(std::size_t cost) {
     budget_ -= std::min(cost, budget_);
@@ -87,8 +109,11 @@ class JsonEncoder : public BinaryOutput {
     return expected(node, json.type == Json::String ? excerpt(json.text) : json.text.substr(0, 40));
   }
 
+  bool repeated(std::string_view key) { return refuse("the key {} appears twice", excerpt(key)); }
+
   bool real(const Node& node, const JsonTree& json) {
     constexpr double kInfinity = std::numeric_limits<double>::infinity();
+    if (isDefault_ && json.type == Json::Number && json.text == "-0") return writeReal(node, 0);  // as in Java
     if (json.type == Json::Number) return writeReal(node, json.number);
     if (json.text == "NaN") return writeReal(node, std::numeric_limits<double>::quiet_NaN());
     if (json.text == "Infinity" || json.text == "-Infinity")
@@ -100,35 +125,86 @@ class JsonEncoder : public BinaryOutput {
     return mismatch(node, json);
   }
 
-  bool isDecimalNumber(const Node& node, const JsonTree& json) const {
-    return node.isDecimal() && json.type == Json::Number && !isDefault_;
+  bool readable(const Node& node, const LogicalType& logical, const JsonTree& json) {
+    if (logical.kind == Kind::Opaque)
+      return refuse(R"(this {} has no readable form; write its bytes as {{"$raw":"..."}})", node.logicalType);
+    if (json.type == Json::String && logical.kind == Kind::Decimal) return decimal(node, json.text);
+    if (json.type == Json::String && logical.kind == Kind::Uuid) {
+      if (const auto uuid = uuidBytes(json.text)) return writeText(node, node.names ? *uuid : json.text);
+    } else if (json.type == Json::String) {
+      if (const auto time = parseTime(logical, json.text)) return writeLong(*time);
+    }
+    std::string found;
+    json.print(found);
+    if (json.type == Json::Number && logical.kind != Kind::Uuid)
+      return refuse(R"(a number has no unit; write a {} such as "{}", or the stored number as {{"$raw":{:.40}}})",
+                    node.logicalType, logical.example, found);
+    return refuse(R"(expected a {} such as "{}", but got {:.100})", node.logicalType, logical.example, found);
+  }
+
+  /// Writes what is stored, without the checks of a logical type or of UTF-8.
+  bool raw(const Node& node, const JsonTree& json) {
+    const bool isReal = node.type == AvroType::Float || node.type == AvroType::Double;
+    if (node.type == AvroType::Int || node.type == AvroType::Long) return plain(node, json);
+    if (!isReal && (jsonTypeOf(node.type) != Json::String || node.type == AvroType::Enum))
+      return expected(node, "an object");
+    const auto content = json.type == Json::String ? bytesOfJson(json.text) : std::nullopt;
+    if (!content) return refuse("a raw value must be a string with one character, U+0000 to U+00FF, for each byte");
+    if (!spend(content->size())) return false;
+    if (!isReal && node.type != AvroType::Fixed) return writeString(*content);
+    const std::size_t size = !isReal ? node.size : node.type == AvroType::Float ? sizeof(float) : sizeof(double);
+    if (content->size() != size) return refuse("expected {} bytes, but got {}", size, content->size());
+    return writeFixed(*content);
+  }
+
+  /// A map keeps its keys as they are. A record has all its fields, in their order.
+  bool rawList(const Node& node, const JsonTree& json) {
+    static const Node keyType = [] {
+      Node string;
+      string.type = AvroType::String;
+      return string;
+    }();
+    const std::size_t count = json.items.size() / 2;
+    const bool isMap = node.type == AvroType::Map;
+    if (!isMap && count != node.fields.size()) return refuse("a raw record must have all its fields");
+    if (isMap && count > 0) writeCount(count);
+    for (std::size_t i = 0; i < count; ++i) {
+      const JsonTree& key = json.items[2 * i + 1];
+      const JsonTree& value = json.items[2 * i + 2];
+      if (isMap && !(write(keyType, key) && write(*node.children[0], value))) return inItem(i);
+      if (!isMap && key.text != node.fields[i].name) return refuse("a raw record must have its fields in order");
+      if (!isMap && !field(node.fields[i], value)) return false;
+    }
+    return !isMap || writeCount(0);
   }
 
   bool decimal(const Node& node, std::string_view number) {
-    const auto digits = unscaledText(node, number);
+    const auto digits = unscaledText(number, node.precision, node.scale);
     if (!digits) return refuse("{}", digits.error().context());
     if (!spend(node.size + digits->size() * digits->size() / 32)) return false;
-    const auto raw = decimalBytes(*digits, node.size);
-    return raw ? writeText(node, asText(*raw)) : refuse("{}", raw.error().context());
+    const auto content = decimalBytes(*digits, node.size);
+    return content ? writeText(node, asText(*content)) : refuse("{}", content.error().context());
   }
 
-  /// Like Java, takes any string as a default: wide characters become '?', and a fixed value is padded or cut.
   bool bytes(const Node& node, std::string_view utf8) {
-    std::string raw;
+    const auto content = bytesOfJson(utf8);
+    if (!content) return refuse("each character stands for one byte, so it must be U+0000 to U+00FF");
+    if (node.isDecimal() && isMistakenText(node, *content))
+      return refuse("a string holds the bytes of a decimal; write {} without quotes", excerpt(*content));
+    return writeText(node, *content);
+  }
+
+  /// Like Java, takes any string: wide characters become '?', and a fixed value is padded or cut.
+  bool defaultBytes(const Node& node, std::string_view utf8) {
+    std::string content;
     for (std::size_t i = 0; i < utf8.size(); ++i) {
       const auto first = static_cast<unsigned char>(utf8[i]);
-      if (first > 0xC3 && !isDefault_)
-        return refuse("each character stands for one byte, so it must be U+0000 to U+00FF");
-      if ((first & 0xC0) == 0x80) continue;
-      raw += static_cast<char>(first < 0x80 ? first : first > 0xC3 ? '?' : first << 6 | (utf8[i + 1] & 0x3F));
+      if ((first & 0xC0) != 0x80) content += first < 0x80 ? utf8[i] : bytesOfJson(utf8.substr(i, 2)).value_or("?")[0];
     }
-    if (!isDefault_ && node.isDecimal() && isMistakenText(node, raw))
-      return refuse("a string holds the bytes of a decimal; write {} without quotes", excerpt(raw));
-    if (!isDefault_) return writeText(node, raw);
-    if (node.type == AvroType::Bytes) return writeString(raw);
+    if (node.type == AvroType::Bytes) return writeString(content);
     if (!spend(node.size)) return false;
-    raw.resize(node.size);
-    return writeFixed(raw);
+    content.resize(node.size);
+    return writeFixed(content);
   }
 
   bool items(const Node& node, const JsonTree& json) {
@@ -164,37 +240,65 @@ class JsonEncoder : public BinaryOutput {
     return true;
   }
 
-  /// Returns the round in which a plain value tries this branch, or -1. Input first tries the types that lose least.
-  int roundOf(const Node& node, const JsonTree& json) const {
-    if (isDecimalNumber(node, json)) return 1;
-    const AvroType type = node.type;
-    const bool isReal = type == AvroType::Float || type == AvroType::Double;
-    if (jsonTypeOf(type) != json.type) return isReal && json.type == Json::String && !isDefault_ ? 2 : -1;
-    if (isDefault_) return 0;
-    if (type == AvroType::Float) return 2;
-    return isReal || type == AvroType::Bytes || type == AvroType::Fixed || type == AvroType::Map ? 1 : 0;
+  bool branch(const Node& node, const JsonTree& json) {
+    if (isDefault_ || json.type == Json::Null) return matchingBranch(node, json);
+    const Node* optional = optionalBranch(node);
+    const JsonTree* content = json.type == Json::Object && json.items.size() == 1 ? json.items.data() : nullptr;
+    const std::size_t index = content != nullptr ? node.find(content->key) : kNone;
+    if (optional != nullptr) {
+      const bool isWrapped = index != kNone && node.children[index] == optional;
+      return optionalValue(node, *optional, json, isWrapped ? content : nullptr);
+    }
+    if (index != kNone) return writeCount(index) && write(*node.children[index], *content);
+    if (json.type != Json::Object && !isRawList(json)) return matchingBranch(node, json);
+    return refuse(R"(an object in the union {} needs its branch's name, as in {{"NAME": value}})", node.describe());
   }
 
-  bool branch(const Node& node, const JsonTree& json) {
+  /// Writes the value of a union of null and `type`. `content` is set if the value may be a wrapper.
+  bool optionalValue(const Node& node, const Node& type, const JsonTree& json, const JsonTree* content) {
+    if (content != nullptr && jsonTypeOf(type.type) == Json::Object) {
+      const bool mayBeMember = type.type == AvroType::Map || type.find(content->key) != kNone;
+      const bool mayBeWrapper = content->type == Json::Object || (!isReadable_ && isRawList(*content));
+      if (isReadable_ && mayBeMember && mayBeWrapper)
+        return refuse(R"({0} could be a union's wrapper or a key; leave out the wrapper, or write ["$raw",{0},...])",
+                      excerpt(content->key));
+      if (!mayBeWrapper) content = nullptr;
+    }
+    const JsonTree& value = content != nullptr ? *content : json;
+    // The wrapper suggests one style and the caller names the other, in which this string is another number.
+    if (type.isDecimal() && value.type == Json::String && isReadable_ == (content != nullptr))
+      return refuse("{} could be a decimal's digits or its bytes; write the number without quotes",
+                    excerpt(value.text));
+    return writeCount(node.find(type.label())) && write(type, value);
+  }
+
+  /// A default takes the first branch that fits. Input must fit only one.
+  bool matchingBranch(const Node& node, const JsonTree& json) {
+    if (!spend(node.children.size())) return false;
     const std::size_t position = mark();
     const std::size_t depth = depth_;
     std::optional<Problem> closest;
-    const auto attempt = [&](std::size_t index, const JsonTree& value) {
-      if (budget_ == 0) return false;
-      if (writeCount(index) && write(*node.children[index], value)) return true;
-      if (!closest || budget_ == 0 || problem_.path.size() > closest->path.size()) closest = problem_;
+    std::size_t match = kNone;
+    for (std::size_t i = 0; i < node.children.size(); ++i) {
+      const Node& type = *node.children[i];
+      const bool hasJsonType = jsonTypeOf(type.type) == json.type;
+      const bool isScalar = json.type == Json::String || json.type == Json::Number;
+      if (!hasJsonType && (isDefault_ || !isScalar)) continue;
+      if (writeCount(i) && write(type, json)) {
+        if (isDefault_ || !isScalar) return true;
+        if (match != kNone)
+          return refuse(R"(the value fits both {0} and {1}; name the branch, as in {{"{0}": value}})",
+                        node.children[match]->label(), type.label());
+        match = i;
+      } else if (budget_ == 0) {
+        return false;
+      } else if (hasJsonType && (!closest || problem_.path.size() > closest->path.size())) {
+        closest = problem_;
+      }
       rewind(position);
       depth_ = depth;
-      return false;
-    };
-    if (!isDefault_ && json.type == Json::Object && json.items.size() == 1) {
-      const std::size_t index = node.find(json.items[0].key);
-      if (index != kNone && attempt(index, json.items[0])) return true;
     }
-    if (!spend(node.children.size())) return false;
-    for (int round = 0; round < 3; ++round)
-      for (std::size_t i = 0; i < node.children.size(); ++i)
-        if (roundOf(*node.children[i], json) == round && attempt(i, json)) return true;
+    if (match != kNone) return writeCount(match) && write(*node.children[match], json);
     if (!closest) return mismatch(node, json);
     problem_ = *closest;
     return false;
@@ -202,20 +306,21 @@ class JsonEncoder : public BinaryOutput {
 
   std::size_t& budget_;
   bool isDefault_;
+  bool isReadable_;
 };
 
 }  // namespace
 
 Status encodeDefault(const Node& record, const Field& field, std::size_t& budget, Bytes& out) {
-  JsonEncoder encoder(out, budget, true);
+  JsonEncoder encoder(out, budget, std::nullopt);
   return encoder.finish(encoder.field(field, *field.defaultJson), record);
 }
 
-Status fromJson(const AvroSchema& schema, std::string_view json, Bytes& out) {
+Status fromJson(const AvroSchema& schema, std::string_view json, JsonStyle style, Bytes& out) {
   const auto tree = JsonTree::parse(json);
   if (!tree) return fail(ErrorCode::SerializationFailed, tree.error().context());
   std::size_t budget = AvroLimits().baseBytes + 64 * json.size();
-  JsonEncoder encoder(out, budget, false);
+  JsonEncoder encoder(out, budget, style);
   return encoder.finish(encoder.write(Access::root(schema), *tree), Access::root(schema));
 }
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <bit>
 #include <cmath>
 #include <nlohmann/json.hpp>
 #include <utility>
@@ -32,6 +33,7 @@ class TreeBuilder {
   bool null() { return add(Type::Null, "null"); }
   bool boolean(bool value) { return add(Type::Boolean, value ? "true" : "false"); }
   bool number_integer(std::int64_t value) {
+    if (value == 0) return add(Type::Number, "-0", -0.0);  // without a sign, it would be unsigned
     return add(Type::Number, std::to_string(value), static_cast<double>(value));
   }
   bool number_unsigned(std::uint64_t value) {
@@ -126,6 +128,13 @@ std::vector<const JsonTree*> JsonTree::ordered(bool sortKeys) const {
   return result;
 }
 
+const JsonTree* JsonTree::repeatedItem() const {
+  if (type != Type::Object) return nullptr;
+  const auto sorted = ordered(true);
+  const auto found = std::ranges::adjacent_find(sorted, {}, &JsonTree::key);
+  return found == sorted.end() ? nullptr : *found;
+}
+
 void JsonTree::print(std::string& out, bool sortKeys) const {
   if (type == Type::String) return appendJsonText(out, text);
   out += text;
@@ -150,10 +159,27 @@ void appendJsonText(std::string& out, std::string_view text) {
 
 void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, true); }
 
+std::optional<std::string> bytesOfJson(std::string_view utf8) {
+  std::string bytes;
+  for (std::size_t i = 0; i < utf8.size(); ++i) {
+    const auto first = static_cast<unsigned char>(utf8[i]);
+    if (first > 0xC3) return std::nullopt;
+    bytes += static_cast<char>(first < 0x80 ? first : first << 6 | (utf8[++i] & 0x3F));
+  }
+  return bytes;
+}
+
+bool isUnusualNan(float value) noexcept {
+  return std::isnan(value) && std::bit_cast<std::uint32_t>(value) != 0x7FC00000U;
+}
+
+bool isUnusualNan(double value) noexcept {
+  return std::isnan(value) && std::bit_cast<std::uint64_t>(value) != 0x7FF8000000000000U;
+}
+
 void appendJsonReal(std::string& out, double value, bool isFloat) {
-  // The shortest digits of this one float become its neighbour when a parser rounds them to a double first.
   const std::string text =
-      isFloat && std::abs(value) != 7.038531e-26F ? floatText(static_cast<float>(value)) : floatText(value);
+      isFloat && std::abs(value) != kTwiceRoundedFloat ? floatText(static_cast<float>(value)) : floatText(value);
   if (!std::isfinite(value)) return appendJsonText(out, text);
   out += text;
 }

@@ -4,6 +4,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <nlohmann/json_fwd.hpp>
+#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
@@ -14,6 +15,12 @@ namespace klamm::avro {
 
 /// Copying, comparing and printing recurse, so the depth must fit a small stack.
 inline constexpr std::size_t kMaxJsonDepth = 256;
+
+/// How Avro values appear in JSON.
+enum class JsonStyle : std::uint8_t {
+  Readable,  ///< logical types as text (avro/logical.h), and a union of null and one type without a wrapper
+  Standard,  ///< the JSON encoding of Avro's specification
+};
 
 [[nodiscard]] Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
 
@@ -34,6 +41,8 @@ struct JsonTree {
   [[nodiscard]] const JsonTree* find(std::string_view name) const noexcept;
   /// Returns the items in their own order, or sorted by key.
   [[nodiscard]] std::vector<const JsonTree*> ordered(bool sortKeys) const;
+  /// Returns an item whose key another item of this object has too, or nullptr.
+  [[nodiscard]] const JsonTree* repeatedItem() const;
   /// Appends the value without white space.
   void print(std::string& out, bool sortKeys = false) const;
 };
@@ -42,6 +51,13 @@ struct JsonTree {
 void appendJsonText(std::string& out, std::string_view text);
 /// Appends a JSON string with one character, U+0000 to U+00FF, for each byte.
 void appendJsonBytes(std::string& out, std::string_view bytes);
+/// Reverses appendJsonBytes() for a string's content. Returns nullopt if a character is above U+00FF.
+[[nodiscard]] std::optional<std::string> bytesOfJson(std::string_view utf8);
+/// Returns true for a NaN whose sign or payload differs from the one that "NaN" stands for.
+[[nodiscard]] bool isUnusualNan(float value) noexcept;
+[[nodiscard]] bool isUnusualNan(double value) noexcept;
+/// The shortest digits of this one float become its neighbour when a parser rounds them to a double first.
+inline constexpr float kTwiceRoundedFloat = 7.038531e-26F;
 /// Appends a number as Java prints it. NaN and the infinities become strings.
 void appendJsonReal(std::string& out, double value, bool isFloat);
 

@@ -104,7 +104,8 @@ Step::Link Plan::resolveBranch(const Node& writer, const Step& step) {
     for (std::size_t i = 0; i < branches.size() && work_ <= kMaxPlanWork; ++i) {
       work_ += 1 + branches[i]->aliases.size();
       const int score = closeness(writer, *branches[i]);
-      if (score > most) best = i;
+      // Among records of the same short name, Java takes the last.
+      if (score > most || (score == most && writer.type == AvroType::Record)) best = i;
       most = std::max(most, score);
     }
     if (most == 0) return {};

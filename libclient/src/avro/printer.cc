@@ -1,7 +1,8 @@
-// Prints a schema with its attributes in the order that Java uses.
+// Prints a schema as Apache Avro's Java library does. A registry compares these texts, and a Java client sends only
+// what that library has printed.
 
 #include <algorithm>
-#include <initializer_list>
+#include <map>
 #include <set>
 #include <string>
 #include <utility>
@@ -14,6 +15,29 @@
 namespace klamm::avro {
 namespace {
 
+/// Java drops these attributes from a type in which they mean nothing.
+constexpr std::string_view kTypeAttributes[] = {"type",   "name",  "namespace", "doc",     "aliases",
+                                                "fields", "items", "values",    "symbols", "size"};
+constexpr std::string_view kFieldAttributes[] = {"name", "type", "doc", "default", "order", "aliases"};
+
+/// Returns the items. A repeated key keeps its first place and its last value.
+std::vector<const JsonTree*> distinctItems(const JsonTree& json, bool sortKeys) {
+  if (json.type != JsonTree::Type::Object) return json.ordered(false);
+  std::vector<const JsonTree*> items;
+  std::map<std::string_view, std::size_t> places;
+  for (const JsonTree* item : json.ordered(sortKeys)) {
+    const auto [place, isNew] = places.emplace(item->key, items.size());
+    (isNew ? items.emplace_back() : items[place->second]) = item;
+  }
+  return items;
+}
+
+bool needsNamespace(std::string_view name, std::string_view space) {
+  for (int type = 0; type <= static_cast<int>(AvroType::Union); ++type)
+    if (shortName(name) == keyword(static_cast<AvroType>(type))) return true;
+  return space.empty() || namespaceOf(name) != space;
+}
+
 /// Defines each type at its first use. The parser has checked how deep that recurses.
 class SchemaPrinter {
  public:
@@ -23,25 +47,24 @@ class SchemaPrinter {
   void type(const Node& node, std::string_view space) {
     if (node.type == AvroType::Union) return list(node.children, [&](const Node* branch) { type(*branch, space); });
     if (node.names && (node.isImported || !defined_.insert(&node).second)) return reference(node.label(), space);
-    const auto& attributes = node.json->items;
-    if (std::all_of(attributes.begin(), attributes.end(), [](const JsonTree& item) { return item.key == "type"; }))
+    const auto isReserved = [](const JsonTree& item) { return std::ranges::count(kTypeAttributes, item.key) > 0; };
+    if (!node.names && node.children.empty() && std::ranges::all_of(node.json->items, isReserved))
       return text(node.label());
     out_ += "{\"type\":";
     text(node.json->find("type")->text);
     if (node.names) {
       definition(node, space);
-    } else if (node.children.empty()) {
-      properties(*node.json, {"type"});
-    } else {
-      const std::string_view name = node.type == AvroType::Array ? "items" : "values";
-      key(name).type(*node.children[0], space);
-      properties(*node.json, {"type", name});
+    } else if (!node.children.empty()) {
+      key(node.type == AvroType::Array ? "items" : "values").type(*node.children[0], space);
     }
+    for (const JsonTree* item : distinctItems(*node.json, normalize_))
+      if (!isReserved(*item) && (node.type != AvroType::Enum || item->key != "default")) copy(item);
+    aliases(node.aliases, namespaceOf(node.label()));
     out_ += '}';
   }
 
  private:
-  void text(std::string_view value) { appendJsonText(out_, value); }
+  void text(std::string_view content) { appendJsonText(out_, content); }
 
   SchemaPrinter& key(std::string_view name) {
     out_ += ',';
@@ -60,35 +83,61 @@ class SchemaPrinter {
     out_ += ']';
   }
 
+  void value(const JsonTree& json) {
+    if (json.type == JsonTree::Type::Array) return list(json.items, [&](const JsonTree& item) { value(item); });
+    if (json.type == JsonTree::Type::Object) {
+      out_ += '{';
+      const char* separator = "";
+      for (const JsonTree* item : distinctItems(json, normalize_)) {
+        out_ += std::exchange(separator, ",");
+        text(item->key);
+        out_ += ':';
+        value(*item);
+      }
+      out_ += '}';
+    } else if (json.type != JsonTree::Type::Number) {
+      json.print(out_);
+    } else if (json.text.find_first_of(".eE") != kNone) {
+      appendJsonReal(out_, json.number, false);
+    } else {
+      out_ += json.text == "-0" ? "0" : json.text;
+    }
+  }
+
   void copy(const JsonTree* attribute) {
-    if (attribute == nullptr) return;
-    key(attribute->key);
-    attribute->print(out_, normalize_);
+    if (attribute != nullptr) key(attribute->key).value(*attribute);
+  }
+
+  /// Java takes a quoted default of a float or a double for a number.
+  void defaultValue(const Field& each) {
+    const JsonTree* json = each.json->find("default");
+    const bool isReal = each.type->type == AvroType::Float || each.type->type == AvroType::Double;
+    if (!isReal || json == nullptr || json->type != JsonTree::Type::String) return copy(json);
+    const auto quoted = JsonTree::parse(json->text, 0);
+    if (!quoted || quoted->type != JsonTree::Type::Number) return copy(json);
+    key("default");
+    appendJsonReal(out_, quoted->number, false);
   }
 
   void doc(const JsonTree& json) {
-    if (const JsonTree* value = json.find("doc"); value != nullptr && value->type == JsonTree::Type::String)
-      copy(value);
-  }
-
-  void properties(const JsonTree& json, std::initializer_list<std::string_view> except) {
-    for (const JsonTree* item : json.ordered(normalize_))
-      if (std::find(except.begin(), except.end(), item->key) == except.end()) copy(item);
+    if (const JsonTree* item = json.find("doc"); item != nullptr && item->type == JsonTree::Type::String) copy(item);
   }
 
   void reference(std::string_view name, std::string_view space) {
-    if (namespaceOf(name) == space && !isPrimitiveName(shortName(name))) return text(shortName(name));
+    if (!needsNamespace(name, space)) return text(shortName(name));
     const std::string dotted = std::string(".").append(name);
     text(namespaceOf(name).empty() && state_.named.contains(std::string(space) + dotted) ? dotted : name);
   }
 
   void aliases(std::vector<std::string> names, std::string_view space) {
+    for (std::string& name : names)  // Java prints ".Old" as "Old", which then names a type of this namespace
+      if (!space.empty() && name.find('.') == kNone) name.insert(0, std::string(space) + '.');
+    if (normalize_) std::ranges::sort(names);
+    std::set<std::string> seen;
+    std::erase_if(names, [&](const std::string& name) { return !seen.insert(name).second; });
     if (names.empty()) return;
-    if (normalize_) std::sort(names.begin(), names.end());
-    key("aliases").list(names, [&](const std::string& name) {
-      if (namespaceOf(name) == space) return text(shortName(name));
-      text(namespaceOf(name).empty() ? '.' + name : name);
-    });
+    key("aliases").list(names,
+                        [&](std::string_view name) { text(needsNamespace(name, space) ? name : shortName(name)); });
   }
 
   void definition(const Node& node, std::string_view outer) {
@@ -98,16 +147,12 @@ class SchemaPrinter {
     doc(*node.json);
     if (node.type == AvroType::Record) {
       key("fields").list(node.fields, [&](const Field& each) { field(each, space); });
-      properties(*node.json, {"type", "name", "namespace", "doc", "aliases", "fields"});
     } else if (node.type == AvroType::Enum) {
       copy(node.json->find("symbols"));
       if (node.defaultSymbol != kNone) copy(node.json->find("default"));
-      properties(*node.json, {"type", "name", "namespace", "doc", "aliases", "symbols", "default"});
     } else {
       copy(node.json->find("size"));
-      properties(*node.json, {"type", "name", "namespace", "doc", "aliases", "size"});
     }
-    aliases(node.aliases, space);
   }
 
   void field(const Field& each, std::string_view space) {
@@ -115,11 +160,15 @@ class SchemaPrinter {
     text(each.name);
     key("type").type(*each.type, space);
     doc(*each.json);
-    copy(each.json->find("default"));
+    defaultValue(each);
     if (const JsonTree* order = each.json->find("order"); order != nullptr && lowerCase(order->text) != "ascending")
       key("order").text(lowerCase(order->text));
-    aliases(each.aliases, "");
-    properties(*each.json, {"name", "type", "doc", "default", "order", "aliases"});
+    std::vector<std::string> names;
+    if (const JsonTree* given = each.json->find("aliases"))
+      for (const JsonTree& alias : given->items) names.push_back(alias.text);
+    aliases(std::move(names), "");
+    for (const JsonTree* item : distinctItems(*each.json, normalize_))
+      if (std::ranges::count(kFieldAttributes, item->key) == 0) copy(item);
     out_ += '}';
   }
 

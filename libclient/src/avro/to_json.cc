@@ -1,22 +1,30 @@
-// Converts binary data to Avro's JSON encoding, without building a value.
+// Converts binary data to JSON, without building a value.
 
+#include <algorithm>
 #include <cstdint>
 #include <string>
+#include <vector>
 
 #include "avro/avro.h"
 #include "avro/binary.h"
+#include "avro/decimal.h"
+#include "avro/logical.h"
+#include "base/utf8.h"
 
 namespace klamm::avro {
 namespace {
 
 class JsonDecoder : public BinaryInput {
  public:
-  JsonDecoder(BytesView data, std::size_t maxBytes, std::string& out)
-      : BinaryInput(data, {}), maxBytes_(maxBytes), out_(out) {}
+  JsonDecoder(BytesView data, std::size_t maxBytes, JsonStyle style, std::string& out)
+      : BinaryInput(data, {}), maxBytes_(maxBytes), isReadable_(style == JsonStyle::Readable), out_(out) {}
 
-  bool print(const Node& node) { return value(node) && fits(0); }
+  /// `isBare` is true for a union's value without a wrapper.
+  bool print(const Node& node, bool isBare = false) { return value(node, isBare) && fits(0); }
 
  private:
+  using Kind = LogicalType::Kind;
+
   bool fits(std::size_t more) {
     return out_.size() + more <= maxBytes_ || refuse("the JSON exceeds {} bytes", maxBytes_);
   }
@@ -32,15 +40,46 @@ class JsonDecoder : public BinaryInput {
     return true;
   }
 
+  bool openRaw() { return put("{") && text(kRawTag) && put(":"); }
+  bool raw(std::string_view bytes) { return openRaw() && text(bytes, true) && put("}"); }
+  bool string(std::string_view bytes) { return isUtf8(bytes) ? text(bytes) : raw(bytes); }
+
   template <class T>
   bool real() {
-    T number = 0;
-    if (!readRaw(number)) return false;
+    std::string_view bytes;
+    if (!readFixed(sizeof(T), bytes)) return false;
+    const auto number = load<T>(bytes.data());
+    if (isUnusualNan(number)) return raw(bytes);
     appendJsonReal(out_, number, sizeof number == sizeof(float));
     return true;
   }
 
-  bool value(const Node& node) {
+  bool integer(const Node& node, std::int64_t number) {
+    const LogicalType logical = isReadable_ ? logicalTypeOf(node) : LogicalType();
+    if (logical.kind == Kind::None) return put(std::to_string(number));
+    const auto time = timeText(logical, number);
+    return time ? text(*time) : openRaw() && put(std::to_string(number)) && put("}");
+  }
+
+  /// Prints a string, bytes or a fixed value.
+  bool sequence(const Node& node, std::string_view bytes) {
+    const bool isString = node.type == AvroType::String;
+    if (!isReadable_ && node.isDecimal() && (bytes.empty() || isMistakenText(node, bytes))) return raw(bytes);
+    switch (isReadable_ ? logicalTypeOf(node).kind : Kind::None) {
+      case Kind::Decimal: {
+        const auto number = decimalText(node, bytes);
+        return number ? fits(number->size()) && put('"' + *number + '"') : raw(bytes);
+      }
+      case Kind::Uuid:
+        return !isString ? text(uuidText(bytes)) : uuidBytes(bytes) ? text(bytes) : raw(bytes);
+      case Kind::Opaque:
+        return raw(bytes);
+      default:
+        return isString ? string(bytes) : text(bytes, true);
+    }
+  }
+
+  bool value(const Node& node, bool isBare) {
     bool flag = false;
     std::int64_t number = 0;
     std::size_t index = 0;
@@ -52,63 +91,96 @@ class JsonDecoder : public BinaryInput {
         return readBool(flag) && put(flag ? "true" : "false");
       case AvroType::Int:
       case AvroType::Long:
-        return readInteger(node.type, number) && put(std::to_string(number));
+        return readInteger(node.type, number) && integer(node, number);
       case AvroType::Float:
         return real<float>();
       case AvroType::Double:
         return real<double>();
       case AvroType::Bytes:
       case AvroType::String:
-        return readString(bytes) && text(bytes, node.type == AvroType::Bytes);
+        return readString(bytes) && sequence(node, bytes);
       case AvroType::Fixed:
-        return readFixed(node.size, bytes) && text(bytes, true);
+        return readFixed(node.size, bytes) && sequence(node, bytes);
       case AvroType::Enum:
         return readIndex(node.names->keys.size(), index) && text(node.names->keys[index]);
       case AvroType::Array:
+        return array(node);
       case AvroType::Map:
-        return items(node);
+        return map(node, isBare);
       case AvroType::Record:
-        return record(node);
+        return record(node, isBare);
       case AvroType::Union:
         break;
     }
-    return readIndex(node.children.size(), index) && branch(*node.children[index]);
+    return readIndex(node.children.size(), index) && branch(node, *node.children[index]);
   }
 
-  bool member(std::string_view key, const Node& node) { return text(key) && put(":") && print(node); }
-
-  bool branch(const Node& node) {
-    return node.type == AvroType::Null ? put("null") : put("{") && member(node.label(), node) && put("}");
+  bool branch(const Node& parent, const Node& node) {
+    if (node.type == AvroType::Null || (isReadable_ && optionalBranch(parent) != nullptr)) return print(node, true);
+    return put("{") && text(node.label()) && put(":") && print(node) && put("}");
   }
 
-  bool items(const Node& node) {
-    const bool isMap = node.type == AvroType::Map;
-    const auto item = [&](std::size_t index, std::string_view key) {
-      if (index > 0) out_ += ',';
-      return isMap ? member(key, *node.children[0]) : print(*node.children[0]);
+  bool array(const Node& node) {
+    const auto item = [&](std::size_t index, std::string_view) {
+      return put(index > 0 ? "," : "") && print(*node.children[0]);
     };
-    return put(isMap ? "{" : "[") && readItems(node, 0, [](std::size_t) {}, item) && put(isMap ? "}" : "]");
+    return put("[") && readItems(node, 0, [](std::size_t) {}, item) && put("]");
   }
 
-  bool record(const Node& node) {
+  bool map(const Node& node, bool isBare) {
+    const std::size_t start = out_.size();
+    std::vector<std::string_view> keys;
+    std::vector<std::size_t> colons;
+    const auto entry = [&](std::size_t index, std::string_view key) {
+      if (!put(index > 0 ? "," : "") || !string(key)) return false;
+      keys.push_back(key);
+      colons.push_back(out_.size());
+      return put(":") && print(*node.children[0]);
+    };
+    if (!put("{") || !readItems(node, 0, [](std::size_t) {}, entry)) return false;
+    std::ranges::sort(keys);
+    if (std::ranges::adjacent_find(keys) != keys.end() || !std::ranges::all_of(keys, isUtf8) ||
+        (isBare && keys.size() == 1 && resemblesWrapper(node, keys[0], colons[0])))
+      return closeAsList(start, colons);
+    return put("}");
+  }
+
+  bool record(const Node& node, bool isBare) {
     if (!enter() || !spend(node.fields.size(), kValueCost)) return false;
+    const std::size_t start = out_.size();
+    std::size_t colon = 0;
     out_ += '{';
     for (const Field& field : node.fields) {
       if (&field != node.fields.data()) out_ += ',';
-      if (!member(field.name, *field.type)) return inField(field.name);
+      if (!text(field.name)) return false;
+      colon = out_.size();
+      if (!put(":") || !print(*field.type)) return inField(field.name);
     }
-    return put("}") && leave();
+    const bool isAmbiguous = isBare && node.fields.size() == 1 && resemblesWrapper(node, node.fields[0].name, colon);
+    return (isAmbiguous ? closeAsList(start, {colon}) : put("}")) && leave();
+  }
+
+  [[nodiscard]] bool resemblesWrapper(const Node& node, std::string_view onlyKey, std::size_t colon) const {
+    return onlyKey == node.label() && out_[colon + 1] == '{';
+  }
+
+  /// Turns the open object at `start` into ["$raw", key, value, ...].
+  bool closeAsList(std::size_t start, const std::vector<std::size_t>& colons) {
+    for (const std::size_t colon : colons) out_[colon] = ',';
+    out_.replace(start, 1, fmt::format("[\"{}\",", kRawTag));
+    return put("]");
   }
 
   std::size_t maxBytes_;
+  bool isReadable_;
   std::string& out_;
 };
 
 }  // namespace
 
-Result<std::string> toJson(const AvroSchema& schema, BytesView data, std::size_t maxBytes) {
+Result<std::string> toJson(const AvroSchema& schema, BytesView data, std::size_t maxBytes, JsonStyle style) {
   std::string out;
-  JsonDecoder decoder(data, maxBytes, out);
+  JsonDecoder decoder(data, maxBytes, style, out);
   if (!decoder.print(Access::root(schema)) || !decoder.finish()) return decoder.failure(Access::root(schema));
   return out;
 }

@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Compares our Avro codec with Apache's Java library and fastavro. Each run is one random pair of schemas.
 
-Printed schemas, verdicts, bytes, JSON and resolved values must equal Java's. Where the other libraries contradict each
-other, the report names and counts the kind of case. Any other difference fails. fastavro gives no verdicts.
+Printed schemas, verdicts, bytes, JSON and resolved values must equal Java's, and readable JSON must agree with Python's
+datetime, decimal and uuid. Where the other libraries contradict each other, the report names and counts the kind of
+case. Any other difference fails. fastavro gives no verdicts.
 """
 # The peers take and print one line for each pair, with a tab after each column. Bytes are hexadecimal. A resolved value
 # is encoded with the reader's schema. An error starts with "!".
 #   in   for Java: writer, reader, renamed types, and fastavro's bytes of each value
-#        for Klamm: writer, reader, and the JSON and Java's `blocks` of each value
+#        for Klamm: writer, reader, the reader as Java prints it, and the JSON and Java's `blocks` of each value
 #   out  printed reader, verdict, and for each value: the columns of Java or Klamm below
 import collections
 import functools
@@ -28,7 +29,7 @@ VALUES, BATCH = 4, 2000
 FAILED = "FAILED"
 # `blocks` splits arrays and maps into blocks with sizes. `aliased` is resolved with an alias for each renamed type.
 Java = collections.namedtuple("Java", "data json blocks resolved aliased")
-Klamm = collections.namedtuple("Klamm", "data json rewritten resolved")
+Klamm = collections.namedtuple("Klamm", "data json restored readable rewritten resolved")
 Output = collections.namedtuple("Output", "schema verdict values")
 
 
@@ -49,7 +50,7 @@ def encoded(case):
 
 
 def ask(command, cases, values, columns):
-    rows = ([json.dumps(case.writer), json.dumps(case.reader), *more] for case, more in zip(cases, values))
+    rows = ([*case.texts, *more] for case, more in zip(cases, values))
     text = "".join("\t".join([*row, "\n"]) for row in rows)
     lines = run(*command, data=text.encode(), timeout=500).stdout.decode().split("\t\n")[:-1]
     width = len(columns._fields)
@@ -81,6 +82,13 @@ def leaves(first, second):
         yield first, second
 
 
+def compare_schemas(java, ours):
+    if java == ours:
+        return "equal to Java's"
+    if outcome(ours) and repr(json.loads(java)) == repr(json.loads(ours)):
+        return "same schema as Java's text; Java before 19 prints more digits"
+
+
 def compare_json(java, ours):
     if java == ours:
         return "equal to Java's"
@@ -93,11 +101,20 @@ def compare_json(java, ours):
         return "same float; Java before 19 prints more digits"
 
 
+def compare_readable(python, ours):
+    different = leaves(python, json.loads(ours))
+    is_same = all(type(a) is type(b) is float and struct.pack("f", a) == struct.pack("f", b) for a, b in different)
+    return is_same and "equal to Python's"
+
+
 def compare_with_java(java, ours, verdict, python):
     if outcome(java.resolved) == outcome(ours):
         return "both refuse" if outcome(ours) is None else "equal"
-    if outcome(java.aliased) == outcome(ours):
-        return "equal once Java has an alias for a type whose name or namespace changed"
+    if outcome(ours) is not None and java.aliased == ours:
+        what = "refuses" if outcome(java.resolved) is None else "ignores the field aliases of"
+        return f"Java {what} a type whose name or namespace changed; equal once it has an alias for the type"
+    if outcome(ours) is None and outcome(java.aliased) is None:
+        return "we refuse a value of a renamed type, as Java does once it has an alias for the type"
     if (
         verdict == "INCOMPATIBLE"
         and isinstance(python, Exception)
@@ -127,13 +144,17 @@ def fastavro_difference(ours, theirs):
 
 def compare(case, java, ours):
     """Yields what was compared, the kind of result (false for a failure), and details."""
-    yield "printed schema", java.schema == ours.schema and "equal to Java's", java.schema, ours.schema
+    yield "printed schema", compare_schemas(java.schema, ours.schema), java.schema, ours.schema
     yield "verdict", java.verdict == ours.verdict and f"both say {java.verdict.lower()}", java.verdict
-    for data, theirs, own in zip(encoded(case), java.values, ours.values, strict=True):
+    for data, readable, theirs, own in zip(encoded(case), case.readable, java.values, ours.values, strict=True):
         python = decoded(data, case.writer, case.reader)
-        is_same = data == theirs.data == own.data == own.rewritten
+        is_same = data == theirs.data == own.data == own.restored == own.rewritten
         yield "bytes", is_same and "equal to Java's and fastavro's", theirs, own
         yield "JSON", compare_json(theirs.json, own.json), theirs.json, own.json
+        yield "readable JSON", compare_readable(readable, own.readable), readable, own.readable
+        if "at least one byte" in own.resolved:
+            yield "resolved", "an empty value became a decimal, which our peer cannot write"
+            continue
         yield "resolved, against Java", compare_with_java(theirs, own.resolved, java.verdict, python), theirs, own
         kind = compare_with_fastavro(case, own.resolved, java.verdict, python)
         yield "resolved, against fastavro", kind, python, own
@@ -148,7 +169,7 @@ def run_batch(seeds):
     inputs = [[",".join(map("=".join, case.renamed.items())), *encoded(case)] for case in cases]
     java = list(ask([*command, pathlib.Path(__file__).with_name("Peer.java")], cases, inputs, Java))
     inputs = [
-        [column for text, value in zip(row, output.values) for column in (text, value.blocks)]
+        [output.schema] + [column for text, value in zip(row, output.values) for column in (text, value.blocks)]
         for row, output in zip(texts, java)
     ]
     counts = collections.Counter()
@@ -157,9 +178,7 @@ def run_batch(seeds):
             counts[subject, kind or FAILED] += 1
             if not kind and counts[subject, FAILED] <= 3:
                 hint = stress.repeat_hint("avro", case.number, False)
-                print(
-                    f"{FAILED}: {subject}", json.dumps(case.writer), json.dumps(case.reader), *details, hint, sep="\n  "
-                )
+                print(f"{FAILED}: {subject}", *case.texts, *details, hint, sep="\n  ")
     return counts
 
 

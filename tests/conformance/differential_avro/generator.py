@@ -3,7 +3,11 @@ import copy
 import json
 import math
 import random
+import re
 import struct
+import uuid
+
+from readable import FRACTION_DIGITS, readable
 
 PRIMITIVES = ["null", "boolean", "int", "long", "float", "double", "bytes", "string"]
 SIMPLE = ["null", "boolean", "int", "long", "string"]
@@ -14,7 +18,15 @@ PROMOTIONS = {
     "bytes": ["string"],
     "string": ["bytes"],
 }
-LOGICAL_TYPES = {"int": ["date", "time-millis"], "long": ["timestamp-millis", "timestamp-micros"], "string": ["custom"]}
+LOGICAL_TYPES = {
+    "int": ["date", "time-millis"],
+    "long": ["time-micros"] + [f"{zone}timestamp-{unit}" for zone in ("", "local-") for unit in FRACTION_DIGITS],
+    "string": ["custom", "uuid"],
+}
+# "BARE(1e3)" becomes 1e3, with that spelling. "QUOTED(1e3)" becomes "1e3", except for fastavro, which refuses it.
+ODD_NUMBERS = "0.00 -0 -0.0 1e3 1E+7 1.50 9999999.0 0.001 9e-4 2e23 5e-324 1e-400 0.1234567890123456789012".split()
+ODD_ATTRIBUTES = [2**63 - 1, "BARE({'k':1,'j':[2.0e0],'k':3})", None, "\x7f\x1f/é", {}]
+RESERVED = ["doc", "fields", "items", "name", "namespace", "size", "symbols", "values", "aliases"]
 NAMESPACES = ["shop", "shop", "org.example"]
 
 
@@ -74,6 +86,11 @@ def as_json(value):
     return value.decode("latin-1") if isinstance(value, bytes) else value
 
 
+def spelled(text):
+    text = re.sub(r'"BARE\((.*?)\)"', lambda match: match[1].replace("'", '"'), text)
+    return re.sub(r"QUOTED\((.*?)\)", r"\1", text)
+
+
 class Case(random.Random):
     def __init__(self, seed, values):
         super().__init__(seed)
@@ -91,7 +108,9 @@ class Case(random.Random):
         # A writer's defaults have no effect, and Java fails on them when it applies aliases.
         for slot in slots_under(writer, set()):
             slot.has_default = False
-        self.writer, self.reader = (self.schema(root.type, "", set()) for root in (writer, reader))
+        texts = [json.dumps(self.schema(root.type, "", set())) for root in (writer, reader)]
+        self.texts = list(map(spelled, texts))
+        self.writer, self.reader = (json.loads(spelled(text.replace("QUOTED", "BARE"))) for text in texts)
         written = {slot.type.first_name: slot.type.name for slot in slots_under(writer, set())}
         types = (slot.type for slot in slots_under(reader, set()))
         self.renamed = {
@@ -100,6 +119,7 @@ class Case(random.Random):
             if written.get(type.first_name, type.name) != type.name
         }
         self.values = [self.value(writer.type, 4) for _ in range(values)]
+        self.readable = [readable(writer.type, value) for value in self.values]
 
     def chance(self, probability):
         return self.random() < probability
@@ -108,11 +128,23 @@ class Case(random.Random):
         self.names += 1
         return f"{prefix}{self.names}"
 
+    def odd_number(self):
+        digits = f"{self.randint(-999, 999)}.{self.getrandbits(self.randint(1, 70))}e{self.randint(-25, 25)}"
+        return f"BARE({self.choice([digits, self.choice(ODD_NUMBERS)])})"
+
+    def odd_attributes(self, type):
+        """Returns custom attributes, and reserved ones that mean nothing in this type."""
+        unused = ["items", "values"] if type.name else RESERVED
+        names = self.sample(["x", "y", "order", *unused] + ["default"] * (type.kind != "enum"), self.randint(1, 3))
+        return {name: self.choice([self.odd_number(), self.choice(ODD_ATTRIBUTES)]) for name in names}
+
     def field(self, depth, named, defaults):
         field = Slot(self.type(depth, named), self.name("f"), self.chance(defaults))
         if self.chance(0.1):
             field.attributes = {
-                "z": [1, {"b": None, "a": True}],
+                "z": [self.odd_number(), {"b": None, "a": True}],
+                "size": self.choice(ODD_ATTRIBUTES),
+                "aliases": self.choices([self.name("g"), self.name("h.g"), self.name(".g")], k=self.randint(0, 3)),
                 "doc": 'a "field"',
                 "order": self.choice(["ascending", "ignore"]),
             }
@@ -126,6 +158,8 @@ class Case(random.Random):
         if type.kind in ("record", "enum", "fixed"):
             type.name = type.first_name = self.name(self.choice(NAMESPACES) + ".T")
             type.attributes = {"owner": "é", "doc": "a\ntype"} if self.chance(0.1) else {}
+            if self.chance(0.1):
+                type.attributes["aliases"] = self.choices([self.name(start) for start in ("A", ".A", "shop.A")], k=3)
             named.append(type)
         if type.kind == "record":
             type.slots = [self.field(depth - 1, named, 0.3) for _ in range(self.randint(depth // 2, 2 * depth))]
@@ -139,11 +173,15 @@ class Case(random.Random):
         elif type.kind == "enum":
             type.attributes["symbols"] = [self.name("S") for _ in range(self.randint(1, 4))]
         elif type.kind == "fixed":
-            type.attributes["size"] = self.randint(0, 5)
-        elif type.kind == "bytes" and self.chance(0.4):
-            # Not "decimal": values are arbitrary bytes, and we refuse to write an empty decimal.
-            type.attributes = {"logicalType": "custom", "precision": 9, "scale": self.randint(0, 3)}
-        elif type.kind in LOGICAL_TYPES and self.chance(0.2):
+            size = type.attributes["size"] = self.choice([0, 1, 2, 3, 4, 5, 16, 16])
+            if size == 16 and self.chance(0.5):
+                type.attributes["logicalType"] = "uuid"
+            elif size > 0 and self.chance(0.5):
+                type.attributes |= {"logicalType": "decimal", "precision": 2 * size, "scale": self.randint(0, 2)}
+        elif type.kind == "bytes" and self.chance(0.5):
+            name = self.choice(["decimal", "decimal", "custom"])
+            type.attributes = {"logicalType": name, "precision": self.choice([9, 400]), "scale": self.randint(0, 9)}
+        elif type.kind in LOGICAL_TYPES and self.chance(0.4):
             type.attributes["logicalType"] = self.choice(LOGICAL_TYPES[type.kind])
         return type
 
@@ -196,7 +234,7 @@ class Case(random.Random):
         """Returns the JSON form, with a random choice among the ways to spell a name."""
         if type.kind == "union":
             return [self.schema(slot.type, outer, defined) for slot in type.slots]
-        result = {**type.attributes, "type": type.kind}
+        result = {**(self.odd_attributes(type) if self.chance(0.1) else {}), **type.attributes, "type": type.kind}
         if type.kind in ("array", "map"):
             result["items" if type.kind == "array" else "values"] = self.schema(type.slots[0].type, outer, defined)
         if not type.name:
@@ -222,6 +260,9 @@ class Case(random.Random):
     def default(self, field, record):
         if not field.has_default:
             return {}
+        if field.type.kind == "double":
+            number = self.odd_number().replace("(-0)", "(-0.0)")
+            return {"default": number if self.chance(0.8) else number.replace("BARE", "QUOTED")}
         try:
             value = as_json(self.value(field.type, 2, True))
         except RecursionError:  # a record is the first branch of its own field
@@ -240,8 +281,9 @@ class Case(random.Random):
         count = self.randint(0, 3) if depth > 0 else 0
         if type.kind == "union":
             slot = self.choice(type.slots) if depth > 0 else min(type.slots, key=lambda slot: height(slot.type))
-            if is_default and any(each.type.kind not in SIMPLE for each in type.slots):
-                slot = type.slots[0]  # Java's reader takes a branch of the other types even if the default does not fit
+            kinds = {each.type.kind for each in type.slots}
+            if is_default and (kinds - set(SIMPLE) or kinds >= {"int", "long"}):
+                slot = type.slots[0]  # Java's reader takes a branch of these types even if the default does not fit
             return inner(slot) if is_default else (slot.type.label, inner(slot))
         if type.kind == "record":
             return {slot.name: inner(slot) for slot in type.slots}
@@ -260,8 +302,17 @@ class Case(random.Random):
             return number if self.chance(0.8) else self.choice([math.nan, math.inf, -math.inf, -0.0])
         if type.kind == "enum":
             return self.choice(type.attributes["symbols"])
+        logical = type.attributes.get("logicalType")
         if type.kind == "fixed":
-            return self.randbytes(type.attributes["size"])
+            value = self.randbytes(type.attributes["size"])
+            if logical == "decimal":  # with some sign bytes, and never the text of a number, which we refuse
+                start = value[: self.randint(1, len(value))].translate(bytes.maketrans(b"+-.,0123456789", bytes(14)))
+                return start.rjust(len(value), b"\xff" if start[0] > 127 else b"\0")
+            return value
+        if logical == "uuid" and self.chance(0.8):
+            return str(uuid.UUID(int=self.getrandbits(128)))
+        if logical == "decimal":
+            return (self.text() or "é").encode()
         # Bytes are valid UTF-8, because they may become a string.
         return {"null": None, "boolean": self.chance(0.5), "string": self.text(), "bytes": self.text().encode()}[
             type.kind

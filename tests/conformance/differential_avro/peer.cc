@@ -38,16 +38,23 @@ void runCase(std::istringstream line) {
   };
   const AvroSchema writer = nextSchema();
   const AvroSchema reader = nextSchema();
-  std::cout << reader.toString() << '\t' << (reader.incompatibilities(writer).empty() ? "COMPATIBLE" : "INCOMPATIBLE")
+  const AvroSchema printedByJava = nextSchema();
+  std::cout << (printedByJava.toString() == reader.toString() ? "" : "!Java's text is another schema: ")
+            << reader.toString() << '\t' << (reader.incompatibilities(writer).empty() ? "COMPATIBLE" : "INCOMPATIBLE")
             << '\t';
   const auto resolver = AvroReader<>(reader).forWriter(writer);
   while (std::getline(line, json, '\t') && std::getline(line, blocks, '\t')) {
     Bytes data;
-    column([&] {
-      if (const Status status = avro::fromJson(writer, json, data); !status) throwError(status.error());
-      return toHex(data);
-    });
-    column([&] { return avro::toJson(writer, fromHex(blocks), SIZE_MAX).value_or("!"); });
+    for (const auto style : {avro::JsonStyle::Standard, avro::JsonStyle::Readable}) {
+      const std::string printed = avro::toJson(writer, fromHex(blocks), SIZE_MAX, style).value_or("!");
+      column([&] {
+        data.clear();
+        const Status status = avro::fromJson(writer, style == avro::JsonStyle::Standard ? json : printed, style, data);
+        if (!status) throwError(status.error());
+        return toHex(data);
+      });
+      std::cout << printed << '\t';
+    }
     column([&] { return toHex(AvroWriter<>(writer).write(AvroReader<>(writer).read(data))); });
     column([&] { return toHex(AvroWriter<>(reader).write(resolver.read(fromHex(blocks)))); });
   }

@@ -1,5 +1,6 @@
 // The input has three lines: a writer's schema, a reader's schema and a JSON value. Binary data follows them.
 
+#include <algorithm>
 #include <map>
 
 #include "avro/avro.h"
@@ -18,6 +19,7 @@ struct R {
 };
 KLAMM_AVRO_FIELDS(R, a, b, c);
 
+constexpr avro::JsonStyle kStyles[] = {avro::JsonStyle::Readable, avro::JsonStyle::Standard};
 constexpr std::size_t kMaxJson = 20'000;
 /// Small limits keep each run short.
 constexpr AvroLimits kLimits = {.baseBytes = 50'000, .expansion = 16};
@@ -28,15 +30,36 @@ std::string_view takeLine(std::string_view& text) {
   return line;
 }
 
+bool mentions(const Error& error, std::initializer_list<std::string_view> causes) {
+  return std::ranges::any_of(causes, [&](auto cause) { return error.context().find(cause) != std::string::npos; });
+}
+
 void demandLimit(const Error& error, std::string_view what) {
-  for (const char* allowed : {"the limit", "levels deep", "JSON exceeds", "UTF-8", "too complex", "a decimal"})
-    if (error.context().find(allowed) != std::string::npos) return;
-  demand(false, what, error.context());
+  demand(mentions(error, {"the limit", "levels deep", "JSON exceeds", "too complex"}), what, error.context());
+}
+
+/// Each style must restore the value that both styles show. The bytes may differ in blocks and in padded numbers.
+void checkRoundTrips(const AvroSchema& schema, BytesView data) {
+  for (const avro::JsonStyle style : kStyles) {
+    const auto json = avro::toJson(schema, data, kMaxJson, style);
+    if (!json) continue;
+    Bytes again;
+    if (const Status status = avro::fromJson(schema, *json, style, again); !status) {
+      demandLimit(status.error(), "our own JSON is refused");
+      continue;
+    }
+    for (const avro::JsonStyle view : kStyles) {
+      const auto before = avro::toJson(schema, data, kMaxJson, view);
+      const auto after = avro::toJson(schema, again, kMaxJson, view);
+      if (!after) demandLimit(after.error(), "our own JSON is written as invalid data");
+      demand(!before || !after || *before == *after, "a round trip changes the value", *json);
+    }
+  }
 }
 
 void checkStruct(const AvroSchema& writer, const AvroSchema& reader, BytesView data) try {
   const R value = AvroReader<R>(reader, kLimits).forWriter(writer).read(data);
-  const auto json = avro::toJson(reader, AvroWriter<R>(reader).write(value), kMaxJson);
+  const auto json = avro::toJson(reader, AvroWriter<R>(reader).write(value), kMaxJson, avro::JsonStyle::Standard);
   if (!json) demandLimit(json.error(), "a struct is written as invalid data");
 } catch (const KafkaException& thrown) {
   demandTyped(thrown.error());
@@ -44,15 +67,9 @@ void checkStruct(const AvroSchema& writer, const AvroSchema& reader, BytesView d
 
 void checkData(const AvroSchema& writer, const AvroSchema& reader, BytesView data, bool isValid) {
   checkStruct(writer, reader, data);
-  const auto json = avro::toJson(writer, data, kMaxJson);
+  const auto json = avro::toJson(writer, data, kMaxJson, avro::JsonStyle::Standard);
   if (!json && isValid) demandLimit(json.error(), "JSON is written as invalid data");
-  if (json && writer.toString().find("decimal") == std::string::npos) {  // invalid decimals are read but not written
-    Bytes again;
-    const Status status = avro::fromJson(writer, *json, again);
-    const auto second = status ? avro::toJson(writer, again, kMaxJson) : fail(status.error());
-    if (!second) demandLimit(second.error(), "our own JSON is refused");
-    demand(!second || *second == *json, "a round trip changes the JSON", *json);
-  }
+  checkRoundTrips(writer, data);
   bool mustSucceed = reader.incompatibilities(writer).empty() && json;
   try {
     const AvroReader<> plain(reader, kLimits);
@@ -60,6 +77,8 @@ void checkData(const AvroSchema& writer, const AvroSchema& reader, BytesView dat
     mustSucceed = true;
     demand(plain.read(AvroWriter<>(reader).write(value)) == value, "a round trip changes", value.toString());
   } catch (const SerializationException& thrown) {
+    // Such strings and decimals are read, but not written.
+    if (mentions(thrown.error(), {"UTF-8", "a decimal"})) return;
     if (mustSucceed) demandLimit(thrown.error(), "valid data of a compatible schema is refused");
   }
 }
@@ -79,8 +98,9 @@ void run(BytesView input) {
 
   auto reader = avro::parseSchema(readerText);
   if (!reader) reader = avro::parseSchema(readerText, {writerText}).value_or(*printed);
-  Bytes data;
-  if (avro::fromJson(*writer, takeLine(rest), data)) checkData(*writer, *reader, data, true);
+  const std::string_view json = takeLine(rest);
+  for (const avro::JsonStyle style : kStyles)
+    if (Bytes data; avro::fromJson(*writer, json, style, data)) checkData(*writer, *reader, data, true);
   checkData(*writer, *reader, asBytes(rest), false);
 }
 

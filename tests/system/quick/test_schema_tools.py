@@ -22,11 +22,11 @@ CENTS = 2**53 + 1
 
 
 def pairs(kind, side):
-    """Returns keys and values as the tools write them, or as the peer takes or prints them."""
+    """Returns keys and values as tail or the console tools write them, or as the peer takes or prints them."""
 
     def order(item):
         cents = str(CENTS) if kind == "protobuf" and side != "takes" else CENTS
-        note = {"string": "hot"} if (kind, side) == ("avro", "tools") else "hot"
+        note = {"string": "hot"} if (kind, side) == ("avro", "console") else "hot"
         return {"item": item, "price": {"cents": cents}, "tags": ["é\n\x7f\x9b"], "note": note}
 
     return [[order("k1"), order("tea")], [order("k2"), None], [None, order("coffee")]]
@@ -98,7 +98,7 @@ class SchemaTools(RecordCommandTest):
                 formatter = f"--formatter=io.confluent.kafka.formatter.{CLASSES[kind]}MessageFormatter"
                 lines = self.output(self.consumer(topic, 3, formatter, **{"print.key": True, "print.schema.ids": True}))
                 rows = [line.decode().split("\t") for line in lines.splitlines()]
-                self.assertEqual([list(map(json.loads, row[::2])) for row in rows], expected)
+                self.assertEqual([list(map(json.loads, row[::2])) for row in rows], pairs(kind, "console"))
                 self.assertEqual(rows[1][1::2], [str(schema), "null"])
 
                 (found,) = self.console.post("search", topic=topic, text='"item":"tea"')["records"]
@@ -132,7 +132,7 @@ class SchemaTools(RecordCommandTest):
             else:
                 reader["value.schema"] = file.read_text()
                 words += ["--line-reader", f"io.confluent.kafka.formatter.{CLASSES[kind]}MessageReader"]
-            lines = "".join("\t".join(map(json.dumps, pair)) + "\n" for pair in pairs(kind, "tools"))
+            lines = "".join("\t".join(map(json.dumps, pair)) + "\n" for pair in pairs(kind, "console"))
             self.output(words + options("reader", reader), lines.encode())
         self.assert_python_reads("console")
 
@@ -167,6 +167,28 @@ class SchemaTools(RecordCommandTest):
         self.send("copy", "--raw", "3")
         self.send("copy", "--key", "k", "--null", "")
         self.assertEqual(self.tail("copy", "--offset", 7), b"3\n\n")
+
+    def test_amounts_and_times_are_typed_and_shown_as_such_and_copied_exactly(self):
+        amount = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
+        instant = {"type": "long", "logicalType": "timestamp-millis"}
+        fields = [{"name": "total", "type": amount}, {"name": "at", "type": ["null", instant], "default": None}]
+        long = "12345678901234567890.12"
+        odd = {"total": {"$raw": "\0a"}, "at": {"$raw": 2**62 + 1}}
+        values = ['{"total":12.34}', '{"total":"12.34"}', f'{{"total":{long}}}', json.dumps(odd)]
+        values.append('{"total":"125.94","at":"1970-01-01T01:00:01+01:00"}')
+        self.send_with({"type": "record", "name": "Pay", "fields": fields}, "pay", *values)
+        expected = [{"total": total, "at": None} for total in ("12.34", "12.34", long)]
+        expected += [odd, {"total": "125.94", "at": "1970-01-01T00:00:01.000Z"}]
+        self.assertEqual(parsed(self.tail("pay")), expected)
+        self.assertEqual(parsed(self.tail("pay", "--avro-json"))[-1], {"total": "12", "at": {"long": 1000}})
+        words = ["--json", "--schema", self.latest("pay-value")["id"], "--repartition"]
+        for index, (style, other) in enumerate(itertools.permutations(([], ["--avro-json"]))):
+            lines, copy = self.tail("pay", "--json", *style), f"pay-{index}"
+            self.send_with({"type": "record", "name": "Pay", "fields": fields}, copy, values[0])
+            self.assert_fails("give it to both commands", "send", copy, *words, *other, data=lines)
+            self.send(copy, *words, *style, data=lines)
+            self.assertEqual(self.tail(copy, "--raw", "--offset", 1), self.tail("pay", "--raw"))
+        self.assert_fails("appears twice", "send", "pay", *words, data=b'{"value":{"total":1},"value":{"total":2}}')
 
     def test_each_line_keeps_its_protobuf_message(self):
         proto = b'syntax = "proto3"; message Created { string id = 1; } message Deleted { string id = 1; }'

@@ -220,6 +220,24 @@ class Schemas(BrowserTest):
             self.see(result)
         self.see_values(['{"id":7}', "{}"])
 
+    def test_the_form_takes_amounts_and_dates_and_the_page_keeps_their_digits(self):
+        total = {"type": "bytes", "logicalType": "decimal", "precision": 30, "scale": 2}
+        day = ["null", {"type": "int", "logicalType": "date"}]
+        fields = [{"name": "total", "type": total}, {"name": "day", "type": day}]
+        schema = json.dumps({"type": "record", "name": "Pay", "fields": fields}).encode()
+        options = ["--registry", self.console.ready["registry"], "--schema=/dev/stdin", "--schema-type=avro"]
+        self.console.create_topic("pay")
+        self.console.send("pay", schema, *options, '{"total":1,"day":null}')
+        self.open(self.console)
+        self.go("records", topic="pay")
+        self.press("Send a record")
+        self.see("pay-value, version 1")
+        for day, result in (("20260131", "a number has no unit"), ('"2026-01-31"', "Stored in")):
+            self.part("Value").fill(f'{{"total":{ABOVE_DOUBLE}.01,"day":{day}}}')
+            self.press("Send")
+            self.see(result)
+        self.see_values([f'{{"total":"{ABOVE_DOUBLE}.01","day":"2026-01-31"}}', '{"total":"1.00","day":null}'])
+
     def test_trap1_a_registry_that_is_down_is_named_and_fails_a_search(self):
         url = f"http://user:secret@127.0.0.1:{reserve_ports(1)[0]}"
         self.open(self.enterContext(Console("ui", "-b", self.console.bootstrap, "--registry", url, "--allow-writes")))

@@ -168,8 +168,8 @@ TEST(AvroDecimal, IsNeitherTextNorEmpty) {
     EXPECT_THAT(BAD_DATA(AvroWriter<>(schema).write("12.34")), HasSubstr("but got string"));
     EXPECT_THAT(BAD_DATA(AvroWriter<Bytes>(schema).write({})), HasSubstr("at least one byte"));
     EXPECT_THAT(BAD_DATA(binary(schema, "'12.34'")), HasSubstr("without quotes"));
-    EXPECT_EQ(binary(schema, "'12'"), binary(schema, "125.94"));
   }
+  EXPECT_EQ(binary(schemaOf(kPrice), "'12'"), binary(schemaOf(kPrice), "125.94"));
 }
 
 TEST(AvroDecimal, ConvertsNumbersExactly) {

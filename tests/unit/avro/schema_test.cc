@@ -44,8 +44,8 @@ TEST(AvroSchema, PrintsImportsByNameAndNormalizesTheOrderOfProperties) {
       "{'type':'record','name':'R','namespace':'a','fields':[{'name':'f','type':['Money','b.Tax','int']}],";
   const auto schema = AvroSchema::parse(text, {money, tax});
   EXPECT_EQ(schema.fullName(), "a.R");
-  EXPECT_EQ(schema.toString(), json(start + "'z':1.50,'y':{'b':1,'a':2},'aliases':['T','S']}"));
-  EXPECT_EQ(printSchema(schema, true), json(start + "'y':{'a':2,'b':1},'z':1.50,'aliases':['S','T']}"));
+  EXPECT_EQ(schema.toString(), json(start + "'z':1.5,'y':{'b':1,'a':2},'aliases':['T','S']}"));
+  EXPECT_EQ(printSchema(schema, true), json(start + "'y':{'a':2,'b':1},'z':1.5,'aliases':['S','T']}"));
   EXPECT_THAT(BAD_ARGUMENT(AvroSchema::parse(text, {json(record("a.Money", "")), tax})), HasSubstr("defined twice"));
 }
 
@@ -101,18 +101,18 @@ TEST(AvroSchema, NamesEachBreakingChangeAndItsPath) {
           "Order.lines[].cents: the writer's long cannot be read as int"}));
 }
 
-TEST(AvroJson, TakesPlainUnionValuesAndFillsDefaults) {
-  const auto schema = schemaOf("['null','float','double','int','long','bytes','string',{'type':'map','values':'int'}," +
+TEST(AvroJson, TakesUnambiguousUnionValuesAndFillsDefaults) {
+  const auto schema = schemaOf("['null','double','int','string',{'type':'map','values':'int'}," +
                                record("R", field("int", "'boolean'") + field("b", "['null','int']", "7")) + "]");
-  const std::string cases[][2] = {{"1", "{'int':1}"},
-                                  {"4294967296", "{'long':4294967296}"},
-                                  {"0.1", "{'double':0.1}"},
-                                  {"'NaN'", "{'string':'NaN'}"},
-                                  {"{'float':'NaN'}", "{'float':'NaN'}"},
+  const std::string cases[][2] = {{"0.1", "{'double':0.1}"},
+                                  {"'a'", "{'string':'a'}"},
+                                  {"{'double':'NaN'}", "{'double':'NaN'}"},
                                   {"{'int':1}", "{'int':1}"},
-                                  {"{'int':true}", "{'R':{'int':true,'b':{'int':7}}}"},
-                                  {"{'z':1,'a':2}", "{'map':{'z':1,'a':2}}"}};
+                                  {"{'R':{'int':true}}", "{'R':{'int':true,'b':{'int':7}}}"},
+                                  {"{'map':{'z':1,'a':2}}", "{'map':{'z':1,'a':2}}"}};
   for (const auto& each : cases) EXPECT_EQ(shown(schema, binary(schema, each[0])), json(each[1]));
+  for (const char* text : {"1", "'NaN'"}) EXPECT_THAT(BAD_DATA(binary(schema, text)), HasSubstr("fits both"));
+  EXPECT_THAT(BAD_DATA(binary(schema, "{'z':1}")), HasSubstr("needs its branch's name"));
 }
 
 TEST(AvroJson, KeepsTheFloatThatRoundingThroughADoubleChanges) {
@@ -132,7 +132,7 @@ TEST(AvroJson, RefusesMismatchesWithTheirPathAndKeepsTheOutput) {
                                   {std::string("{'a':[]}\0x", 10), "zero byte"}};
   for (const auto& each : cases) {
     Bytes out(5);
-    const Status status = fromJson(schema, json(each[0]), out);
+    const Status status = fromJson(schema, json(each[0]), JsonStyle::Standard, out);
     ASSERT_FALSE(status) << each[0];
     EXPECT_THAT(status.error().context(), HasSubstr(json(each[1])));
     EXPECT_EQ(out, Bytes(5));

@@ -31,9 +31,9 @@ inline std::string record(const std::string& name, const std::string& fields) {
 
 inline std::string arrayOf(const std::string& item) { return "{'type':'array','items':" + item + "}"; }
 
-inline Bytes binary(const AvroSchema& schema, const std::string& value) {
+inline Bytes binary(const AvroSchema& schema, const std::string& value, JsonStyle style = JsonStyle::Standard) {
   Bytes out;
-  if (const Status status = fromJson(schema, json(value), out); !status) throwError(status.error());
+  if (const Status status = fromJson(schema, json(value), style, out); !status) throwError(status.error());
   return out;
 }
 
@@ -41,7 +41,7 @@ inline std::string textOf(const Bytes& bytes) { return std::string(asText(bytes)
 
 /// Returns the JSON or the error's message.
 inline std::string shown(const AvroSchema& schema, BytesView data, std::size_t maxBytes = SIZE_MAX) {
-  const auto text = toJson(schema, data, maxBytes);
+  const auto text = toJson(schema, data, maxBytes, JsonStyle::Standard);
   return text ? *text : text.error().context();
 }
 

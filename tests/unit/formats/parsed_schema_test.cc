@@ -22,7 +22,10 @@ TEST(AvroFormat, BytesHaveNoLength) {
   for (const std::string& raw : {std::string(), times(200, "\xff")})
     EXPECT_EQ(encoded(schema, decoded(schema, raw)), raw);
   EXPECT_EQ(decoded(schema, "abc", 5), R"("abc")");
-  EXPECT_THAT(decoded(schema, "abc", 4), HasSubstr("longer than 4 bytes"));
+  EXPECT_THAT(decoded(schema, "abc", 4), HasSubstr("exceeds 4 bytes"));
+  const auto amount = parsed(SchemaType::Avro, R"({"type":"bytes","logicalType":"decimal","precision":5,"scale":2})");
+  EXPECT_EQ(decoded(amount, "12"), R"("125.94")");
+  EXPECT_EQ(encoded(amount, R"("125.94")"), "12");
 }
 
 TEST(AvroFormat, OnlyRegisteredSchemasMayHaveInvalidDefaults) {

@@ -191,7 +191,23 @@ TEST(ProtobufFormat, ConvertsValuesBothWays) {
     EXPECT_EQ(decoded(schema, payload), json);
   }
   EXPECT_EQ(encoded(schema, R"({"s":1,"my_int":"1e1","f":0,"next":null})"), "\x08\n\x10\2");
-  EXPECT_EQ(decoded(schema, "\x40\1\x4a\1z\x72\2\x28\1\x72\2\x28\1\x78\1"), R"({"y":"z","next":{"e":["B","B"]}})");
+  EXPECT_EQ(decoded(schema, "\x40\1\x4a\1z\x72\2\x28\1\x72\2\x28\1\x78\1"),
+            R"({"y":"z","next":{"e":["B","B"]},"@bytes":"eAE="})");
+}
+
+TEST(ProtobufFormat, KeepsEachValueExactlyOrRefusesIt) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto schema = proto(kValuesProto);
+  for (const std::string payload : {"\x4a\1\xff", "\x1d\1\1\xff\xff", "\x1d\xfd\x43\xae\x15", "\x08\1\x78\1"})
+    EXPECT_EQ(encoded(schema, decoded(schema, payload)), payload) << decoded(schema, payload);
+  EXPECT_EQ(decoded(schema, encoded(schema, R"({"s":9007199254740993.0})")), R"({"s":"9007199254740993"})");
+  for (const auto& [json, error] : Table{{R"({"s":4503599627370497.5})", "expected sint64"},
+                                         {R"({"v":9007199254740993})", "a double can hold"},
+                                         {R"({"v":0.12345678901234567891})", "a double can hold"},
+                                         {R"({"t":"1970-01-01T00:00:00.0000000001Z"})", "at most 9 digits"},
+                                         {R"({"m":{"1":{},"1.0":{}}})", "the key appears twice"}})
+    EXPECT_THAT(encoded(schema, json), HasSubstr(error));
+  EXPECT_THAT(decoded(schema, "\x5a\x09\x11" + times(8, "\xff")), HasSubstr("no form in JSON"));
 }
 
 TEST(ProtobufFormat, ConvertsGroupsAndExtensions) {

@@ -49,6 +49,38 @@ TEST_F(RegistryApi, GivesASchemaOneIdAndAStableGuid) {
   EXPECT_EQ(state_.sequence, 2);
 }
 
+TEST_F(RegistryApi, FindsAnAvroSchemaAsJavaPrintsIt) {
+  const auto withField = [](const std::string& type) {
+    return bodyOf(R"({"type":"record","name":"R","fields":[{"name":"a","type":)" + type + "}]}");
+  };
+  for (const auto& [inFile, fromJava] :
+       {std::pair(R"({"type":"array","items":"int","doc":"d","name":"x"})", R"({"type":"array","items":"int"})"),
+        {R"({"type":"string","doc":"d"})", R"("string")"},
+        {R"("double","default":1e3)", R"("double","default":1000.0)"},
+        {R"("float","default":"0.00")", R"("float","default":0.0)"}}) {
+    state_ = {};
+    expect({{"POST /subjects/s/versions" + withField(inFile), R"("id":1)"},
+            {"POST /subjects/s" + withField(fromJava), R"("id":1)"}});
+  }
+}
+
+TEST_F(RegistryApi, KeepsTheIdsOfSchemasThatAnEarlierVersionPrintedDifferently) {
+  const std::string first = R"({"type":"int","doc":"first"})";
+  const std::string second = R"({"type":"int","doc":"second"})";
+  for (const std::string& record :
+       {bodyOf(first, R"(,"sequence":1,"action":"register","subject":"s","version":1,"id":1)"),
+        bodyOf(second, R"(,"sequence":2,"action":"register","subject":"s","version":2,"id":2)"),
+        bodyOf("\"int\"", R"(,"sequence":3,"action":"register","subject":"t","version":1,"id":3)")})
+    ASSERT_TRUE(state_.apply(record)) << record;
+  expect({{"POST /subjects/s" + bodyOf(first), R"("id":1)"},
+          {"POST /subjects/s/versions" + bodyOf(R"({"doc": "second", "type": "int"})"), R"("id":2)"},
+          {"POST /subjects/s" + kInt, R"("id":1)"},
+          {"POST /subjects/t" + bodyOf(first), R"("id":3)"},
+          {"POST /subjects/u/versions" + bodyOf(second), R"("id":2)"},
+          {"GET /schemas/ids/2/schema", second}});
+  EXPECT_EQ(state_.sequence, 4);
+}
+
 TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
   KLAMM_NEEDS_PROTOBUF;
   const std::string type = R"(,"schemaType":"PROTOBUF")";

@@ -68,7 +68,8 @@ function Block({ title, field, format, file }) {
     count(field.size, "byte"),
     isCut && `showing the first ${integer(bytes.length)}${field.decoded && text ? " of the text" : ""}`,
     format === "JSON" && !tokens && !isCut && "not JSON",
-    text == null && bytes.length === 8 && `as int64: ${new DataView(bytes.buffer).getBigInt64(0)}`,
+    // A plain long can look like a schema's id and a short value.
+    (text == null || field.decoded) && field.size === 8 && `as int64: ${new DataView(bytesOf(field).buffer).getBigInt64(0)}`,
   ];
   const name = title.toLowerCase();
   return html`
