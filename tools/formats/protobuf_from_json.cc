@@ -1,10 +1,12 @@
 #include <fmt/format.h>
+#include <google/protobuf/unknown_field_set.h>
 #include <google/protobuf/util/json_util.h>
 
 #include <bit>
 #include <cmath>
 #include <limits>
 #include <map>
+#include <optional>
 #include <set>
 
 #include "avro/decimal.h"
@@ -35,13 +37,17 @@ void putField(std::string& out, std::uint64_t number, WireType type, std::string
 
 /// Numbers may be in quotes.
 double realOf(const Field& field, const JsonTree& json) {
-  if (json.type == JsonType::Number) return json.number;
+  if (json.type == JsonType::Number) {
+    if (avro::changesAsReal(json.text, json.number, field.type() == Field::TYPE_FLOAT))
+      refuse(fmt::format("a number that a {} can hold", typeOf(field)), json);
+    return json.number;
+  }
   if (json.text == "NaN") return std::numeric_limits<double>::quiet_NaN();
   if (json.text == "Infinity") return std::numeric_limits<double>::infinity();
   if (json.text == "-Infinity") return -std::numeric_limits<double>::infinity();
   const auto inner = JsonTree::parse(json.text, 1);
   if (!inner || inner->type != JsonType::Number) refuse(typeOf(field), json);
-  return inner->number;
+  return realOf(field, *inner);
 }
 
 template <class Integer>
@@ -95,10 +101,15 @@ std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
   }
 }
 
-/// Reads {"$raw": bytes}, for a string that is not UTF-8 or for a NaN with a payload.
-std::string rawBytes(const Field& field, const JsonTree& json) {
+/// Reads {"$raw": bytes}.
+std::optional<std::string> rawContent(const JsonTree& json) {
   const JsonTree* raw = json.items.size() == 1 ? json.find(avro::kRawTag) : nullptr;
-  const auto bytes = raw && raw->type == JsonType::String ? avro::bytesOfJson(raw->text) : std::nullopt;
+  return raw && raw->type == JsonType::String ? avro::bytesOfJson(raw->text) : std::nullopt;
+}
+
+/// Reads a string that is not UTF-8, or a NaN with a payload.
+std::string rawBytes(const Field& field, const JsonTree& json) {
+  const auto bytes = rawContent(json);
   if (bytes && (field.type() == Field::TYPE_STRING || (field.type() == Field::TYPE_FLOAT && bytes->size() == 4) ||
                 (field.type() == Field::TYPE_DOUBLE && bytes->size() == 8)))
     return *bytes;
@@ -112,9 +123,8 @@ void requireDouble(const JsonTree& json) {
   std::erase(digits, '.');
   digits.erase(0, digits.find_first_not_of("-0"));
   digits.erase(digits.find_last_not_of('0') + 1);
-  const bool isInteger = json.text.find_first_of(".eE") == std::string::npos;
-  if (isInteger ? fmt::format("{:.0f}", json.number) != json.text
-                : std::ssize(digits) > std::numeric_limits<double>::max_digits10)
+  const bool isInteger = json.text.find_first_of(".eE") == std::string::npos;  // realOf() checks those
+  if (!isInteger && std::ssize(digits) > std::numeric_limits<double>::max_digits10)
     refuse("a number that a double can hold", json);
 }
 
@@ -197,6 +207,8 @@ class ProtoEncoder {
  private:
   static std::string text(const pb::Descriptor& type, const JsonTree& json) {
     const auto compiled = newCompiledMessage(type);
+    if (const auto raw = rawContent(json); raw && type.name() == "FieldMask" && compiled->ParseFromString(*raw))
+      return *raw;
     std::string literal;
     std::string printed;  // only printing checks the range
     avro::appendJsonText(literal, json.text);
@@ -238,13 +250,14 @@ class ProtoEncoder {
     if (const JsonTree* item = json.repeatedItem()) throw BadField{"the field appears twice", '.' + item->key};
     std::map<int, std::string> members;
     std::map<int, std::string> chosen;
+    pb::UnknownFieldSet unknown;
     for (const JsonTree& item : json.items) {
       if (&item == skipped) continue;
       try {
         const Field* field = fieldNamed(type, item.key);
         if (!field && item.key == "@bytes") {
           const auto bytes = item.type == JsonType::String ? security::fromBase64(item.text) : std::nullopt;
-          if (!bytes) refuse("base64", item);
+          if (!bytes || !unknown.ParseFromString(*bytes)) refuse("Protobuf fields in base64", item);
           members[std::numeric_limits<int>::max()] = *bytes;
           continue;
         }
@@ -257,6 +270,13 @@ class ProtoEncoder {
         bad.path = fmt::format(".{}{}", item.key, bad.path);
         throw;
       }
+    }
+    for (int i = 0; i < unknown.field_count(); ++i) {  // a reader would let these replace the named fields
+      const int number = unknown.field(i).number();
+      const Field* field = type.FindFieldByNumber(number);
+      const auto* oneof = field ? field->containing_oneof() : nullptr;
+      if (members.contains(number) || (oneof && chosen.contains(oneof->index())))
+        throw BadField{fmt::format("field {} would replace a field that is given by name", number), ".@bytes"};
     }
     for (const Field* field : fieldsOf(type))
       if (field->is_required() && !members.contains(field->number()))

@@ -102,6 +102,13 @@ std::string rawText(std::string_view bytes) {
   return text + '}';
 }
 
+/// The JSON of a FieldMask is the same for the paths "a_b" and "aB". The encoder refuses parentheses.
+bool restores(const std::string& json, const pb::Message& message) {
+  const auto again = newCompiledMessage(*message.GetDescriptor());
+  return json.find('(') == std::string::npos && pb::util::JsonStringToMessage(json, again.get()).ok() &&
+         again->SerializeAsString() == message.SerializeAsString();
+}
+
 template <class Real>
 std::string realText(Real value) {
   if (avro::isUnusualNan(value)) return rawText({reinterpret_cast<const char*>(&value), sizeof value});
@@ -251,7 +258,7 @@ class ProtoDecoder {
     std::string json;
     if (!isParsed || !pb::util::MessageToJsonString(*compiled, &json).ok())
       throw BadField{fmt::format("the data is not a valid {}", type.name())};
-    put(json);
+    put(type.name() != "FieldMask" || restores(json, *compiled) ? json : rawText(bytes));
   }
 
   /// A value of an unknown type stays in base64, so that the rest of the record is readable.

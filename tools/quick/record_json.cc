@@ -89,7 +89,7 @@ std::string messageIn(const nlohmann::json& schema) {
 /// The same text can be two values: the decimal "12" is 12 in one style, and two bytes in the other.
 void requireStyle(const nlohmann::json& schema, const std::string& name, bool isAvroJson) {
   if (!schema.contains("type") || schema["type"] != "AVRO") return;
-  if ((schema.contains("avroJson") && schema["avroJson"] == true) != isAvroJson)
+  if ((schema.contains("readable") && schema["readable"] == true) == isAvroJson)
     throw std::invalid_argument(
         fmt::format("klamm tail printed the {} {} --avro-json: give it to both commands, or to neither", name,
                     isAvroJson ? "without" : "with"));

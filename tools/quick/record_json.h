@@ -6,10 +6,10 @@
 // A field F is null, a string if its bytes are UTF-8, and otherwise {"base64":"..."}.
 // A key or value that was decoded is any JSON value, and "keySchema" or "valueSchema" follows it:
 //
-//     "value":{"item":"tea"},"valueSchema":{"type":"AVRO","id":7}       in the header form, "guid":"..." replaces "id"
+//     "value":{"item":"tea"},"valueSchema":{"type":"JSON","id":7}       in the header form, "guid":"..." replaces "id"
 //
-// For Protobuf, that object also has "message", with the full name. For Avro's own JSON encoding, it has
-// "avroJson":true.
+// For Protobuf, that object also has "message", with the full name. For Avro, it has "readable":true unless the value
+// is in Avro's own JSON encoding.
 
 #include <string_view>
 

@@ -133,7 +133,7 @@ inline void RecordPrinter::appendJson(Field field, std::string_view name, const 
            ",\"", name, R"(Schema":{"type":")", serdes::schemaTypeName(schema.type),
            schema.hasGuid ? R"(","guid":")" : R"(","id":)", schema.id, schema.hasGuid ? "\"" : ""})
     append(part);
-  if (schema.isAvroJson) append(R"(,"avroJson":true)");
+  if (schema.type == SchemaType::Avro && !schema.isAvroJson) append(R"(,"readable":true)");
   if (!decoded->message.empty()) {
     append(R"(,"message":)");
     appendJson(decoded->message);

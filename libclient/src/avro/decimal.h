@@ -15,6 +15,9 @@ namespace klamm::avro {
 [[nodiscard]] bool isNumberText(std::string_view text);
 /// Converts a number's text to that of its unscaled integer, of up to 1000 digits. Never rounds.
 [[nodiscard]] Result<std::string> unscaledText(std::string_view number, int precision, int scale);
+/// Returns true if a float or a double would store a number as 0, or a whole number without an exponent as another.
+/// `value` is the nearest double. A value's shortest digits, padded with zeros, stand for that value.
+[[nodiscard]] bool changesAsReal(std::string_view number, double value, bool isFloat);
 /// Encodes the text of an integer in `size` bytes, or in the fewest if that is 0. Takes quadratic time.
 [[nodiscard]] Result<Bytes> decimalBytes(std::string_view integer, std::size_t size);
 /// Prints a decimal with all digits of its scale. Returns nullopt unless that text gives the same bytes again.

@@ -114,6 +114,8 @@ class JsonEncoder : public BinaryOutput {
   bool real(const Node& node, const JsonTree& json) {
     constexpr double kInfinity = std::numeric_limits<double>::infinity();
     if (isDefault_ && json.type == Json::Number && json.text == "-0") return writeReal(node, 0);  // as in Java
+    if (!isDefault_ && json.type == Json::Number && changesAsReal(json.text, json.number, node.type == AvroType::Float))
+      return refuse("a {} cannot hold {:.40}", node.label(), json.text);
     if (json.type == Json::Number) return writeReal(node, json.number);
     if (json.text == "NaN") return writeReal(node, std::numeric_limits<double>::quiet_NaN());
     if (json.text == "Infinity" || json.text == "-Infinity")

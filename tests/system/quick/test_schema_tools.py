@@ -90,8 +90,8 @@ class SchemaTools(RecordCommandTest):
                 schema = self.latest(f"{topic}-value")[name]
                 records = self.records(topic)
                 self.assertEqual([[one["key"], one["value"]] for one in records], expected)
-                message = {"message": "shop.Basket.Order"} if kind == "protobuf" else {}
-                self.assertEqual(records[0]["valueSchema"], {"type": kind.upper(), name: schema} | message)
+                more = {"protobuf": {"message": "shop.Basket.Order"}, "avro": {"readable": True}}.get(kind, {})
+                self.assertEqual(records[0]["valueSchema"], {"type": kind.upper(), name: schema} | more)
                 for start in ([], ["--from-beginning"]):
                     self.assertEqual(self.records(topic, "--grep", '"item":"(k2|coffee)"', *start), records[1:])
 
@@ -188,6 +188,8 @@ class SchemaTools(RecordCommandTest):
             self.assert_fails("give it to both commands", "send", copy, *words, *other, data=lines)
             self.send(copy, *words, *style, data=lines)
             self.assertEqual(self.tail(copy, "--raw", "--offset", 1), self.tail("pay", "--raw"))
+        unmarked = b'{"value":{"total":"12"},"valueSchema":{"type":"AVRO","id":1}}'
+        self.assert_fails("give it to both commands", "send", "pay", *words, data=unmarked)
         self.assert_fails("appears twice", "send", "pay", *words, data=b'{"value":{"total":1},"value":{"total":2}}')
 
     def test_each_line_keeps_its_protobuf_message(self):

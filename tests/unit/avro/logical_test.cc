@@ -77,6 +77,7 @@ TEST(AvroReadableJson, TakesOtherExactSpellings) {
                                   {kInstant, "'1970-01-01 01:00:00.5000+01:30'", "{'$raw':-1799500}"},
                                   {kInstant, "'1970-01-01T00:00:00-00:01'", "{'$raw':60000}"},
                                   {orNull("'string'"), "{'string':'a'}", "'a'"},
+                                  {"'float'", "123456790", "123456792"},
                                   {"'double'", "-0", "-0.0"}};
   for (const auto& [type, first, second] : cases)
     EXPECT_EQ(binary(schemaOf(type), first, JsonStyle::Readable), binary(schemaOf(type), second, JsonStyle::Readable))
@@ -104,6 +105,9 @@ TEST(AvroReadableJson, RefusesInputThatIsInexactOrCouldMeanTwoThings) {
                                   {kOwnName, "{'R':{}}", "wrapper or a key"},
                                   {mapOf("'int'"), "{'a':1,'a':2}", "appears twice"},
                                   {record("R", field("a", "'int'")), "{'a':1,'a':2}", "appears twice"},
+                                  {"['float','int']", "3000000001", "a float cannot hold"},
+                                  {"'double'", "9007199254740993", "a double cannot hold"},
+                                  {"'float'", "1e-60", "a float cannot hold"},
                                   {"'float'", "{'$raw':'abc'}", "expected 4 bytes"}};
   for (const auto& each : cases)
     EXPECT_THAT(BAD_DATA(binary(schemaOf(each[0]), each[1], JsonStyle::Readable)), HasSubstr(each[2])) << each[1];

@@ -203,11 +203,25 @@ TEST(ProtobufFormat, KeepsEachValueExactlyOrRefusesIt) {
   EXPECT_EQ(decoded(schema, encoded(schema, R"({"s":9007199254740993.0})")), R"({"s":"9007199254740993"})");
   for (const auto& [json, error] : Table{{R"({"s":4503599627370497.5})", "expected sint64"},
                                          {R"({"v":9007199254740993})", "a double can hold"},
+                                         {R"({"v":1e-400})", "a double can hold"},
+                                         {R"({"f":"16777217"})", "a float can hold"},
+                                         {R"({"myInt":2,"@bytes":"CAE="})", "field 1 would replace"},
+                                         {R"({"y":"z","@bytes":"QAE="})", "field 8 would replace"},
+                                         {R"({"@bytes":"CA=="})", "Protobuf fields"},
                                          {R"({"v":0.12345678901234567891})", "a double can hold"},
                                          {R"({"t":"1970-01-01T00:00:00.0000000001Z"})", "at most 9 digits"},
                                          {R"({"m":{"1":{},"1.0":{}}})", "the key appears twice"}})
     EXPECT_THAT(encoded(schema, json), HasSubstr(error));
   EXPECT_THAT(decoded(schema, "\x5a\x09\x11" + times(8, "\xff")), HasSubstr("no form in JSON"));
+}
+
+TEST(ProtobufFormat, KeepsThePathsOfAFieldMask) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto schema = proto(R"(syntax = "proto3"; import "google/protobuf/field_mask.proto";
+    message M { google.protobuf.FieldMask m = 1; })");
+  EXPECT_EQ(decoded(schema, "\n\5\n\3a_b"), R"({"m":"aB"})");
+  for (const std::string path : {"a_b", "aBc", "a_1", "a,b", "a()"})
+    EXPECT_EQ(encoded(schema, decoded(schema, "\n\5\n\3" + path)), "\n\5\n\3" + path);
 }
 
 TEST(ProtobufFormat, ConvertsGroupsAndExtensions) {
