@@ -2,8 +2,7 @@
 """Checks the `acts` column of the broker's config.def against the code. The broker's warnings depend on that column.
 
 A key has an effect if the code names it, or if it is the synonym of a topic key that has one. A dynamic value has an
-effect only through such a synonym, if the code looks up the key's row to read it from the metadata, or if it belongs to
-a key store.
+effect only through such a synonym, if the code asks a ConfigView for the key, or if it belongs to a key store.
 """
 import pathlib
 import re
@@ -40,7 +39,7 @@ def main():
     assert len(rows) == table.count("\nKLAMM_"), "a row was not understood"
     read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
     dynamic = {synonym for kind, name, _, synonym in rows if kind == "TOPIC" and name in read}
-    dynamic |= set(re.findall(r'(?:findBrokerRow|brokerNumber|brokerReal)\("([^"]+)"\)', code))
+    dynamic |= set(re.findall(r'(?:brokerConfig|brokerNumber|brokerReal)\("([^"]+)"\)', code))
     dynamic |= set(re.findall(r'"(ssl\.[\w.]+)"', (SOURCES / "config" / "store_keys.h").read_text()))
     problems = []
     for kind, name, acts, update in rows:

@@ -65,6 +65,7 @@ set(status TARGETS programs klamm-transaction-peer NEEDS kafka jq)
 klamm_system_test(status TIER full ${status})
 klamm_on_kafka(system.status kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_status.py ${status})
 klamm_system_test(retention TIER full TARGETS programs)
+klamm_system_test(edge_settings TIER full TARGETS programs)
 klamm_system_test(consumer_group_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
 klamm_system_test(compacted_state TIER full TARGETS programs NEEDS kafka streams kcat)
 

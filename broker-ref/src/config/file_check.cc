@@ -6,9 +6,11 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/text.h"
 #include "config/consumer_groups.h"
 #include "config/ignored_keys.h"
 #include "config/node_config.h"
+#include "config/throttle_rates.h"
 
 namespace klamm::broker::config {
 namespace {
@@ -152,15 +154,19 @@ using Warnings = std::vector<std::string>;
   return {};
 }
 
-/// Only the finest unit that is set counts.
-[[nodiscard]] Status checkRetention(const BrokerConfig& config) {
-  for (const BrokerKey key :
-       {BrokerKey("log.retention.ms"), BrokerKey("log.retention.minutes"), BrokerKey("log.retention.hours")}) {
-    if (!config.isSet(key)) continue;
-    if (config.number(key) != 0) break;
-    return invalidValue(config.text(key), key, "it must be 1 or more, or -1 to keep records without a time limit");
-  }
-  return {};
+constexpr std::string_view kRetentionRule = "it must be 1 or more, or -1 to keep records without a time limit";
+
+[[nodiscard]] Status checkLogs(const BrokerConfig& config) {
+  // Only the finest unit that is set counts.
+  const BrokerKey key =
+      config.isSet("log.retention.minutes") ? BrokerKey("log.retention.minutes") : BrokerKey("log.retention.hours");
+  if (!config.isSet("log.retention.ms") && config.number(key) == 0) return invalidValue("0", key, kRetentionRule);
+  constexpr BrokerKey kMinLag("log.cleaner.min.compaction.lag.ms");
+  if (config.number(kMinLag) > config.number("log.cleaner.max.compaction.lag.ms"))
+    return invalidValue(config.text(kMinLag), kMinLag, "it must not exceed log.cleaner.max.compaction.lag.ms");
+  constexpr BrokerKey kBuffer("log.cleaner.dedupe.buffer.size");
+  if (config.number(kBuffer) / std::max<std::int64_t>(config.number("log.cleaner.threads"), 1) > 1 << 20) return {};
+  return invalidValue(config.text(kBuffer), kBuffer, "it must exceed 1 MiB for each of log.cleaner.threads");
 }
 
 [[nodiscard]] Status checkLimits(const BrokerConfig& config, Warnings& warnings) {
@@ -170,10 +176,6 @@ using Warnings = std::vector<std::string>;
       return invalidValue(
           config.text(key), key,
           fmt::format("it must be at least {}, which is {}", kFetchWait.row().name, config.text(kFetchWait)));
-  if (config.isSet("log.roll.ms") && config.number("log.roll.ms") < 1)
-    return invalidValue(config.text("log.roll.ms"), "log.roll.ms", "it must be 1 or more");
-  if (config.number("log.roll.jitter.ms") < 0)
-    return invalidValue(config.text("log.roll.jitter.ms"), "log.roll.jitter.ms", "it must be 0 or more");
   KLAMM_TRY_ASSIGN(const auto overrides, connectionOverridesOf(config));
   if (config.number("max.connections.per.ip") == 0 && overrides.empty())
     return invalidValue("0", "max.connections.per.ip",
@@ -187,7 +189,18 @@ using Warnings = std::vector<std::string>;
 
 }  // namespace
 
+Status checkBrokerValue(std::string_view key, std::string_view value) {
+  if (const ConfigRow* row = findAnyBrokerRow(key)) KLAMM_TRY(checkValue(*row, value));
+  const std::int64_t number = parseDecimal<std::int64_t>(value).value_or(0);
+  if (key == "log.retention.ms" && number == 0) return invalidValue(value, "log.retention.ms", kRetentionRule);
+  if (key == "log.roll.ms" && number < 1) return invalidValue(value, "log.roll.ms", "it must be 1 or more");
+  if (key == "log.roll.jitter.ms" && number < 0)
+    return invalidValue(value, "log.roll.jitter.ms", "it must be 0 or more");
+  return {};
+}
+
 Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& warnings) {
+  for (const auto& [key, value] : config.entries()) KLAMM_TRY(checkBrokerValue(key, value));
   KLAMM_TRY(checkQuorum(config, warnings));
   KLAMM_TRY(checkListeners(config));
   KLAMM_TRY(checkControllerListeners(config, warnings));
@@ -195,7 +208,7 @@ Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& wa
   KLAMM_TRY(checkPeerMechanisms(config));
   if (isBroker(config)) KLAMM_TRY(checkAdvertisedNames(config));
   if (namesOtherNodes(config)) KLAMM_TRY(warnAboutDefaults(config, warnings));
-  KLAMM_TRY(checkRetention(config));
+  KLAMM_TRY(checkLogs(config));
   KLAMM_TRY(checkConsumerGroups(config));
   return checkLimits(config, warnings);
 }

@@ -4,6 +4,7 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
+#include <initializer_list>
 #include <map>
 
 #include "base/text.h"
@@ -62,11 +63,21 @@ using Protocols = std::map<std::string, std::string>;
   return value == "org.apache.kafka.common.security.ssl.DefaultSslEngineFactory";
 }
 
+[[nodiscard]] bool startsWithAny(std::string_view key, std::initializer_list<std::string_view> prefixes) noexcept {
+  return std::ranges::any_of(prefixes, [key](std::string_view prefix) { return key.starts_with(prefix); });
+}
+
 /// Plugins and the broker's internal clients have their own keys, so these are no typos.
 [[nodiscard]] bool isFreeForm(std::string_view key) noexcept {
-  constexpr std::string_view kPrefixes[] = {"listener.name.", "config.providers.", "rlmm.config.", "rsm.config."};
-  return std::any_of(std::begin(kPrefixes), std::end(kPrefixes),
-                     [key](std::string_view prefix) { return key.starts_with(prefix); });
+  return startsWithAny(key, {"listener.name.", "config.providers.", "rlmm.config.", "rsm.config."});
+}
+
+/// A controller checks the settings of topics and groups against its own file, so it reads some of their defaults.
+[[nodiscard]] bool isForBrokers(std::string_view key) noexcept {
+  if (startsWithAny(key, {"log.dir", "log.cleanup.policy"}) || key.ends_with(".compaction.lag.ms")) return false;
+  return startsWithAny(key, {"add.partitions.", "auto.create.", "broker.rack", "compression.", "fetch.",
+                             "group.coordinator.", "group.initial.", "group.max.", "group.min.", "log.", "message.",
+                             "offset", "producer.", "replica", "transaction"});
 }
 
 /// Only the active controller reads these keys from its file.
@@ -127,6 +138,8 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
       ignored.push_back(key);
     } else if (isForControllers(key) && !isController(config)) {
       warnings.push_back(fmt::format("{} has no effect without the controller role: set it on the controllers", key));
+    } else if (isForBrokers(key) && row->acts != Acts::NotNeeded && !isBroker(config)) {
+      warnings.push_back(fmt::format("{} has no effect without the broker role: set it on the brokers", key));
     }
   }
   if (!ignored.empty()) warnings.push_back(fmt::format("these settings have no effect: {}", fmt::join(ignored, ", ")));
@@ -156,9 +169,8 @@ bool isIgnoredGroupKey(std::string_view key) {
 
 bool isIgnoredDynamicKey(std::string_view key) {
   if (isStoreKey(key)) return !isReloadableKey(key);
-  const ConfigRow* row = findBrokerRow(key);
-  if (row == nullptr) row = findThrottleRate(key);
-  return row == nullptr || (row->acts != Acts::Yes && row->acts != Acts::NotNeeded);
+  const ConfigRow* row = findAnyBrokerRow(key);
+  return row == nullptr || row->name != key || (row->acts != Acts::Yes && row->acts != Acts::NotNeeded);
 }
 
 }  // namespace klamm::broker::config

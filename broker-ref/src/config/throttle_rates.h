@@ -1,7 +1,7 @@
 #pragma once
 // Broker keys that exist only as dynamic configuration, so config.def does not list them.
 
-#include "config/config_table.h"
+#include "config/broker_config.h"
 
 namespace klamm::broker::config {
 
@@ -17,8 +17,10 @@ inline constexpr ConfigRow kThrottleRates[] = {
             "Bytes per second for moves between log directories."),
 };
 
-[[nodiscard]] constexpr const ConfigRow* findThrottleRate(std::string_view name) noexcept {
-  return detail::findRow(kThrottleRates, name);
+/// Finds a throttle rate, or a key of config.def with or without a listener's prefix.
+[[nodiscard]] inline const ConfigRow* findAnyBrokerRow(std::string_view key) {
+  const ConfigRow* rate = detail::findRow(kThrottleRates, key);
+  return rate != nullptr ? rate : findBrokerRow(scopeOf(key).key);
 }
 
 }  // namespace klamm::broker::config

@@ -6,8 +6,10 @@
 #include <algorithm>
 #include <charconv>
 #include <set>
+#include <type_traits>
 
 #include "base/text.h"
+#include "config/file_check.h"
 #include "config/group_keys.h"
 #include "config/ignored_keys.h"
 #include "config/store_keys.h"
@@ -24,19 +26,18 @@ namespace {
 
 enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3 };
 
-[[nodiscard]] std::int64_t number(const image::ConfigMap& own, config::TopicKey key) {
-  const auto found = own.find(key.row().name);
-  const std::string text =
-      found == own.end() ? std::string(key.row().defaultValue) : config::plainValue(key.row(), found->second);
-  std::int64_t value = 0;
-  std::from_chars(text.data(), text.data() + text.size(), value);
-  return value;
+using IncrementalResource = protocol::IncrementalAlterConfigsRequest::AlterConfigsResource;
+using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
+
+/// Older versions of DescribeConfigs cannot return a longer value.
+[[nodiscard]] Status checkLength(std::string_view value) {
+  if (value.size() <= INT16_MAX) return {};
+  return fail(ErrorCode::InvalidConfig, "A configuration value must not exceed 32767 bytes.");
 }
 
 [[nodiscard]] Status checkBrokerConfig(const image::ConfigResource& resource, std::string_view name,
                                        std::string_view value) {
-  const bool isReloadable = config::isReloadableKey(name);
-  if (config::isStoreKey(name) && !isReloadable) {
+  if (config::isStoreKey(name) && !config::isReloadableKey(name)) {
     return fail(ErrorCode::InvalidRequest,
                 fmt::format("These security configs can be dynamically updated only per-listener using the listener "
                             "prefix: [{}]",
@@ -48,30 +49,24 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
                             "from its properties file.",
                             shortened(name)));
   }
-  const config::ConfigRow* row = config::findBrokerRow(isReloadable ? config::scopeOf(name).key : name);
-  if (row == nullptr) row = config::findThrottleRate(name);
-  if (row == nullptr) return {};  // Kafka accepts unknown keys here; they may belong to a plugin
-  if (row->update == config::Update::ReadOnly) {
+  const config::ConfigRow* row = config::findAnyBrokerRow(name);
+  if (row != nullptr && row->name == name && row->update == config::Update::ReadOnly) {
     return fail(ErrorCode::InvalidRequest, fmt::format("Cannot update these configs dynamically: [{}]", name));
   }
-  if (row->update == config::Update::PerBroker && resource.name.empty()) {
+  if (row != nullptr && row->update == config::Update::PerBroker && resource.name.empty()) {
     return fail(
         ErrorCode::InvalidRequest,
         fmt::format("Cannot update these configs at default cluster level, broker id must be specified: [{}]", name));
   }
-  const Status valid = config::checkValue(*row, value);
-  return valid ? valid : fail(ErrorCode::InvalidRequest, valid.error().context());
+  const Status valid = config::checkBrokerValue(name, value);
+  return valid ? checkLength(value) : fail(ErrorCode::InvalidRequest, valid.error().context());
 }
 
-/// The resource must exist and be of a type for which this broker stores settings.
-[[nodiscard]] Status checkResource(const ControlContext& context, const image::ConfigResource& resource) {
+/// The resource must have a valid name, and a type for which this broker stores settings.
+[[nodiscard]] Status checkResource(const image::ConfigResource& resource) {
   switch (resource.type) {
     case image::ConfigResourceType::Topic:
-      KLAMM_TRY(checkTopicName(resource.name));
-      if (context.image.topic(resource.name) == nullptr) {
-        return fail(ErrorCode::UnknownTopicOrPartition, fmt::format("The topic '{}' does not exist.", resource.name));
-      }
-      return {};
+      return checkTopicName(resource.name);
     case image::ConfigResourceType::Broker: {
       if (resource.name.empty()) return {};
       std::int32_t id = -1;
@@ -93,19 +88,22 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 [[nodiscard]] Status checkOne(const image::ConfigResource& resource, std::string_view name, std::string_view value) {
   if (resource.type == image::ConfigResourceType::Topic) return checkTopicConfig(name, value);
-  if (resource.type == image::ConfigResourceType::Group) return config::checkGroupConfig(name, value);
-  return checkBrokerConfig(resource, name, value);
+  if (resource.type == image::ConfigResourceType::Broker) return checkBrokerConfig(resource, name, value);
+  KLAMM_TRY(checkLength(value));
+  return config::checkGroupConfig(name, value);
 }
 
+/// A stored value that the request does not name is not checked again, so it blocks no other change.
 [[nodiscard]] Status checkAll(const ControlContext& context, const image::ConfigResource& resource,
-                              const image::ConfigMap& before, const image::ConfigMap& after) {
-  for (const auto& [name, value] : after) {
-    const auto old = before.find(name);
-    if (old == before.end() || old->second != value) KLAMM_TRY(checkOne(resource, name, value));
-  }
+                              const std::set<std::string_view>& requested, const image::ConfigMap& after) {
+  for (const auto& [name, value] : after)
+    if (requested.contains(name)) KLAMM_TRY(checkOne(resource, name, value));
   if (resource.type == image::ConfigResourceType::Group)
     return config::checkGroupConfigsTogether(after, context.config);
-  return resource.type == image::ConfigResourceType::Topic ? checkTopicConfigsTogether(after) : Status();
+  if (resource.type != image::ConfigResourceType::Topic) return {};
+  KLAMM_TRY(checkTopicConfigsTogether(context, after));
+  if (context.image.topic(resource.name) != nullptr) return {};
+  return fail(ErrorCode::UnknownTopicOrPartition, fmt::format("The topic '{}' does not exist.", resource.name));
 }
 
 /// Adds the records that turn `before` into `after`.
@@ -132,19 +130,13 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
   return {};
 }
 
-[[nodiscard]] std::string joined(const std::vector<std::string_view>& items) {
-  std::string text;
-  for (const std::string_view item : items) text.append(text.empty() ? "" : ",").append(item);
-  return text;
-}
-
 /// Returns the items of `held`, followed by any new items from `more`.
 [[nodiscard]] std::string appended(const std::vector<std::string>& held, const std::vector<std::string>& more) {
   std::vector<std::string_view> items(held.begin(), held.end());
   std::set<std::string_view> known(held.begin(), held.end());
   for (const std::string& item : more)
     if (known.insert(item).second) items.push_back(item);
-  return joined(items);
+  return fmt::to_string(fmt::join(items, ","));
 }
 
 /// Returns `held`, minus the first occurrence of each item in `less`.
@@ -157,11 +149,11 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
     else
       items.push_back(item);
   }
-  return joined(items);
+  return fmt::to_string(fmt::join(items, ","));
 }
 
 /// Append and subtract start from the effective value, whatever its source.
-[[nodiscard]] Result<std::string> changedList(const ControlContext& context, const image::ConfigResource& resource,
+[[nodiscard]] Result<std::string> changedList(const ConfigView& view, const image::ConfigResource& resource,
                                               const image::ConfigMap& own, const std::string& name,
                                               std::string_view value, AlterOp op) {
   const bool ofTopic = resource.type == image::ConfigResourceType::Topic;
@@ -171,40 +163,40 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
     return fail(ErrorCode::InvalidConfig, fmt::format("Can't {} to key {} because its type is not LIST.",
                                                       op == AlterOp::Append ? "APPEND" : "SUBTRACT", name));
   }
-  const ConfigView view(context.config, context.image, context.brokerId);
   const auto found = own.find(name);
-  const std::string before = found != own.end() ? found->second
-                             : ofTopic          ? view.topicConfig(*row, own).value().value_or("")
-                                                : view.brokerConfig(*row).value().value_or("");
+  const EffectiveConfig inherited = ofTopic ? view.topicConfig(*row, {}) : view.brokerConfig(name);
   const auto change = op == AlterOp::Append ? appended : subtracted;
-  return change(splitList(before), splitList(value));
+  return change(splitList(found != own.end() ? found->second : inherited.value.value_or("")), splitList(value));
 }
 
-[[nodiscard]] Result<image::ConfigMap> applyChanges(
-    const ControlContext& context, const image::ConfigResource& resource,
-    const protocol::IncrementalAlterConfigsRequest::AlterConfigsResource& requested) {
-  image::ConfigMap after = context.image.configs(resource);
-  std::set<std::string> seen;
+/// Returns the resource's settings after the request. AlterConfigs replaces them all. Only Delete unsets a key: an
+/// empty list is a value like any other.
+template <class Resource>
+[[nodiscard]] Result<image::ConfigMap> applyChanges(const ConfigView& view, const image::ConfigResource& resource,
+                                                    const image::ConfigMap& before, const Resource& requested) {
+  constexpr bool kIsIncremental = std::is_same_v<Resource, IncrementalResource>;
+  if (requested.configs.size() > kMaxConfigs)
+    return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
+  std::map<std::string_view, AlterOp> ops;
   for (const auto& change : requested.configs) {
-    if (!seen.insert(change.name).second) return fail(ErrorCode::InvalidRequest, "Error due to duplicate config keys");
-    const auto op = static_cast<AlterOp>(change.configOperation);
+    AlterOp op = AlterOp::Set;
+    if constexpr (kIsIncremental) op = static_cast<AlterOp>(change.configOperation);
+    if (!ops.emplace(change.name, op).second)
+      return fail(ErrorCode::InvalidRequest, "Error due to duplicate config keys");
+    if (op < AlterOp::Set || op > AlterOp::Subtract)
+      return fail(ErrorCode::InvalidRequest, fmt::format("Unknown operation type {}", static_cast<int>(op)));
+    if (op != AlterOp::Delete && !change.value)
+      return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + change.name);
+  }
+  image::ConfigMap after = kIsIncremental ? before : image::ConfigMap();
+  for (const auto& change : requested.configs) {
+    const AlterOp op = ops[change.name];
     if (op == AlterOp::Delete) {
-      if (const auto at = after.find(change.name); at != after.end()) after.erase(at);
-      continue;
-    }
-    if (!change.value) return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + change.name);
-    if (op == AlterOp::Set) {
-      after.insert_or_assign(change.name, *change.value);
-    } else if (op == AlterOp::Append || op == AlterOp::Subtract) {
-      KLAMM_TRY_ASSIGN(std::string list, changedList(context, resource, after, change.name, *change.value, op));
-      if (list.empty())
-        after.erase(change.name);  // as in Kafka, an empty list restores the default
-      else
-        after.insert_or_assign(change.name, std::move(list));
+      after.erase(change.name);
+    } else if (op == AlterOp::Set) {
+      after[change.name] = *change.value;
     } else {
-      return fail(ErrorCode::InvalidRequest,
-                  fmt::format("Unknown operation type {} in request {}", static_cast<int>(change.configOperation),
-                              requested.resourceName));
+      KLAMM_TRY_ASSIGN(after[change.name], changedList(view, resource, before, change.name, *change.value, op));
     }
   }
   return after;
@@ -212,31 +204,19 @@ enum class AlterOp : std::int8_t { Set = 0, Delete = 1, Append = 2, Subtract = 3
 
 /// Eligible leader replicas require all nodes to agree on min.insync.replicas (KIP-966).
 [[nodiscard]] Status keepElrValid(const ControlContext& context, const image::ConfigResource& resource,
-                                  const image::ConfigMap& after, RecordList& records) {
+                                  bool isRequested, const image::ConfigMap& after, RecordList& records) {
   const auto valueIn = [](const image::ConfigMap& configs) {
     const auto found = configs.find(kMinInSyncReplicas);
     return found == configs.end() ? std::string() : found->second;
   };
-  if (context.image.featureLevel(image::kElrVersion) == 0 || valueIn(context.image.configs(resource)) == valueIn(after))
-    return {};
+  if (context.image.featureLevel(image::kElrVersion) == 0) return {};
+  const bool changes = valueIn(context.image.configs(resource)) != valueIn(after);
   const bool forBroker = resource.type == image::ConfigResourceType::Broker;
-  if (forBroker && !resource.name.empty())
+  if (forBroker && !resource.name.empty() && (changes || isRequested))
     return fail(ErrorCode::InvalidConfig, "Broker-level min.insync.replicas cannot be altered while ELR is enabled.");
-  if (forBroker && valueIn(after).empty())
+  if (forBroker && changes && valueIn(after).empty())
     return fail(ErrorCode::InvalidConfig, "Cluster-level min.insync.replicas cannot be removed while ELR is enabled.");
-  return clearElr(context.image, resource.name, records);
-}
-
-/// AlterConfigs replaces all settings of the resource.
-[[nodiscard]] Result<image::ConfigMap> applyChanges(
-    const ControlContext&, const image::ConfigResource&,
-    const protocol::AlterConfigsRequest::AlterConfigsResource& requested) {
-  image::ConfigMap after;
-  for (const auto& config : requested.configs) {
-    if (!config.value) return fail(ErrorCode::InvalidRequest, "Null value not supported for : " + config.name);
-    after.insert_or_assign(config.name, *config.value);
-  }
-  return after;
+  return changes ? clearElr(context.image, resource.name, records) : Status();
 }
 
 template <class Resource>
@@ -244,25 +224,25 @@ template <class Resource>
                            RecordList& records) {
   const image::ConfigResource resource{static_cast<image::ConfigResourceType>(requested.resourceType),
                                        requested.resourceName};
-  KLAMM_TRY(checkResource(context, resource));
-  if (requested.configs.size() > kMaxConfigs)
-    return fail(ErrorCode::InvalidRequest, "Too many configs for one resource.");
+  KLAMM_TRY(checkResource(resource));
+  const ConfigView view(context.config, context.image, context.brokerId);
   const image::ConfigMap& before = context.image.configs(resource);
-  KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(context, resource, requested));
-  KLAMM_TRY(checkAll(context, resource, before, after));
-  KLAMM_TRY(keepElrValid(context, resource, after, records));
+  KLAMM_TRY_ASSIGN(const image::ConfigMap after, applyChanges(view, resource, before, requested));
   std::set<std::string_view> names;
   for (const auto& config : requested.configs) names.insert(config.name);
+  KLAMM_TRY(checkAll(context, resource, names, after));
+  KLAMM_TRY(keepElrValid(context, resource, names.contains(kMinInSyncReplicas), after, records));
   KLAMM_TRY(addDifference(resource, before, after, names, records));
   if (!validateOnly) warnAboutIgnoredConfigs(context.log, resource, before, after);
   return {};
 }
 
 /// No setting of client metrics has an effect yet. Only Apache Kafka stores them.
-[[nodiscard]] bool isIgnored(const image::ConfigResource& resource, std::string_view key) {
+[[nodiscard]] bool isIgnored(const image::ConfigResource& resource, std::string_view key, std::string_view value) {
   if (resource.type == image::ConfigResourceType::Topic) return config::isIgnoredTopicKey(key);
   if (resource.type == image::ConfigResourceType::Group) return config::isIgnoredGroupKey(key);
-  return resource.type != image::ConfigResourceType::Broker || config::isIgnoredDynamicKey(key);
+  return resource.type != image::ConfigResourceType::Broker || config::isIgnoredDynamicKey(key) ||
+         !config::checkBrokerValue(key, value);
 }
 
 /// Limits a line of the log, because clients choose the keys.
@@ -281,20 +261,20 @@ constexpr std::size_t kMaxListLength = 800;
 Status checkTopicConfig(std::string_view name, std::string_view value) {
   const config::ConfigRow* row = config::findTopicRow(name);
   if (row == nullptr) return fail(ErrorCode::InvalidConfig, fmt::format("Unknown topic config name: {}", name));
+  KLAMM_TRY(checkLength(value));
   return config::checkValue(*row, value);
 }
 
-Status checkTopicConfigsTogether(const image::ConfigMap& own) {
-  const std::int64_t minLag = number(own, "min.compaction.lag.ms");
-  const std::int64_t maxLag = number(own, "max.compaction.lag.ms");
-  if (minLag > maxLag) {
+Status checkTopicConfigsTogether(const ControlContext& context, const image::ConfigMap& own) {
+  const ConfigView view(context.config, context.image, context.brokerId);
+  const std::int64_t minLag = view.topicNumber("min.compaction.lag.ms", own);
+  const std::int64_t maxLag = view.topicNumber("max.compaction.lag.ms", own);
+  if (minLag > maxLag && (own.contains("min.compaction.lag.ms") || own.contains("max.compaction.lag.ms"))) {
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("conflict topic config setting min.compaction.lag.ms ({}) > max.compaction.lag.ms ({})",
                             minLag, maxLag));
   }
-  constexpr config::TopicKey kRemoteStorage("remote.storage.enable");
-  const auto remote = own.find(kRemoteStorage.row().name);
-  if (remote != own.end() && config::plainValue(kRemoteStorage.row(), remote->second) == "true") {
+  if (view.topicText("remote.storage.enable", own) == "true") {
     return fail(
         ErrorCode::InvalidConfig,
         "Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.");
@@ -302,13 +282,39 @@ Status checkTopicConfigsTogether(const image::ConfigMap& own) {
   return {};
 }
 
+template <class Resource>
+Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfig& file, std::int32_t nodeId,
+                     const Resource& requested) {
+  const image::ConfigResource resource{image::ConfigResourceType::Broker, requested.resourceName};
+  const auto mistakeWith = [&](const image::ConfigMap& proposed) {
+    config::BrokerConfig::Entries entries(file.entries().begin(), file.entries().end());
+    for (const image::ConfigResource& level :
+         {image::ConfigResource{resource.type, ""}, {resource.type, std::to_string(nodeId)}})
+      for (const auto& [key, value] : level == resource ? proposed : image.configs(level))
+        if (checkBrokerConfig(level, key, value)) entries.emplace_back(key, value);
+    std::vector<std::string> warnings;
+    const Status valid = config::BrokerConfig::make(entries).and_then(
+        [&](const auto& all) { return config::checkConsistency(all, warnings); });
+    return valid ? std::string() : std::string(valid.error().context());
+  };
+  const auto after = applyChanges(ConfigView(file, image, nodeId), resource, image.configs(resource), requested);
+  const std::string mistake = after ? mistakeWith(*after) : "";
+  // A mistake that was there before must not block other changes.
+  return mistake.empty() || mistake == mistakeWith(image.configs(resource)) ? Status()
+                                                                            : fail(ErrorCode::InvalidRequest, mistake);
+}
+template Status checkWithFile(const image::ClusterImage&, const config::BrokerConfig&, std::int32_t,
+                              const IncrementalResource&);
+template Status checkWithFile(const image::ClusterImage&, const config::BrokerConfig&, std::int32_t,
+                              const LegacyResource&);
+
 void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,
                              const image::ConfigMap& after) {
   const bool isBroker = resource.type == image::ConfigResourceType::Broker;
   std::vector<std::string> ignored;
   for (const auto& [key, value] : after) {
     const auto old = before.find(key);
-    if (!isIgnored(resource, key) || (old != before.end() && old->second == value)) continue;
+    if (!isIgnored(resource, key, value) || (old != before.end() && old->second == value)) continue;
     ignored.push_back(isBroker ? shortened(key) : key + "=" + shortened(value));  // a plugin's value may be a secret
   }
   if (ignored.empty()) return;
@@ -325,7 +331,7 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
   for (const auto& [resource, configs] : image.allConfigs()) {
     if (resource.type == image::ConfigResourceType::Topic && image::isInternalTopic(resource.name)) continue;
     for (const auto& [key, value] : *configs)
-      if (isIgnored(resource, key)) ignored.insert(key);
+      if (isIgnored(resource, key, value)) ignored.insert(key);
   }
   if (!ignored.empty())
     log.warn("these settings in the cluster's metadata have no effect: {}",
@@ -338,7 +344,9 @@ void warnAboutIgnoredMetadata(const Log& log, const image::ClusterImage& image) 
 void warnAboutOverriddenKeys(const Log& log, const image::ClusterImage& image, const config::BrokerConfig& file,
                              std::int32_t nodeId) {
   for (const auto& [key, value] : storedBrokerConfigs(image, nodeId)) {
-    if (config::isIgnoredDynamicKey(key) || !file.entries().contains(key) || file.contains(key, value)) continue;
+    if (isIgnored({image::ConfigResourceType::Broker, ""}, key, value) || !file.entries().contains(key) ||
+        file.contains(key, value))
+      continue;
     log.warn(
         "{0} in the properties file has no effect, because the cluster's metadata sets {0}={1}. Change it there, "
         "with kafka-configs --entity-type brokers --alter",

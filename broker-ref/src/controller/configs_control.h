@@ -16,8 +16,13 @@ inline constexpr std::size_t kMaxConfigs = 10'000;
 
 /// Checks one key and value against Kafka's topic configuration table.
 [[nodiscard]] Status checkTopicConfig(std::string_view name, std::string_view value);
-/// Checks rules that span several keys, such as the consistency of message.timestamp.*.
-[[nodiscard]] Status checkTopicConfigsTogether(const image::ConfigMap& own);
+/// Checks rules that span several keys, such as the order of the compaction lags.
+[[nodiscard]] Status checkTopicConfigsTogether(const ControlContext& context, const image::ConfigMap& own);
+/// Checks the settings that a node would have after a change to the resource of this broker or of all brokers, as if
+/// they were its file. Leaves other mistakes in the request to the controller, which does not know that file.
+template <class Resource>
+[[nodiscard]] Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfig& file,
+                                   std::int32_t nodeId, const Resource& requested);
 
 /// Logs one line with the new or changed settings of a resource that have no effect, if there are any.
 void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resource, const image::ConfigMap& before,

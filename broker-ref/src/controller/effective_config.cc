@@ -1,10 +1,11 @@
 #include "controller/effective_config.h"
 
 #include <array>
-#include <charconv>
 
 #include "base/text.h"
+#include "config/file_check.h"
 #include "config/group_keys.h"
+#include "config/throttle_rates.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -18,67 +19,68 @@ struct Unit {
 constexpr auto kUnits = std::to_array<Unit>({
     {"log.retention.ms", "log.retention.minutes", 60'000},
     {"log.retention.ms", "log.retention.hours", 3'600'000},
+    {"log.retention.minutes", "log.retention.hours", 60},
     {"log.roll.ms", "log.roll.hours", 3'600'000},
     {"log.roll.jitter.ms", "log.roll.jitter.hours", 3'600'000},
     {"log.flush.interval.ms", "log.flush.scheduler.interval.ms", 1},
 });
 
-[[nodiscard]] std::optional<std::string> defaultOf(const config::ConfigRow& row) {
-  if (row.defaultValue == nullptr) return std::nullopt;
-  return std::string(row.defaultValue);
-}
-
-[[nodiscard]] std::string times(const std::string& value, std::int64_t factor) {
-  std::int64_t number = 0;
-  std::from_chars(value.data(), value.data() + value.size(), number);
-  return number < 0 ? value : std::to_string(number * factor);
-}
-
 }  // namespace
 
-/// Adds the sources of broker key `key` under the name `as`, highest precedence first.
-void ConfigView::addBrokerPlaces(std::string_view key, std::string_view as, std::vector<ConfigSynonym>& places) const {
-  const config::ConfigRow* const row = config::findBrokerRow(key);
+/// Adds the sources of a broker key, highest precedence first.
+void ConfigView::addBrokerPlaces(std::string_view key, std::vector<ConfigSynonym>& places) const {
   const auto add = [&](const auto& map, ConfigSource source) {
-    if (const auto found = map.find(key); found != map.end())
-      places.push_back(
-          {std::string(as), row == nullptr ? found->second : config::plainValue(*row, found->second), source});
+    if (const auto found = map.find(key); found != map.end() && config::checkBrokerValue(key, found->second))
+      places.push_back({found->first, found->second, source});
   };
   add(image_.configs({image::ConfigResourceType::Broker, std::to_string(brokerId_)}), ConfigSource::DynamicBroker);
   add(image_.configs({image::ConfigResourceType::Broker, ""}), ConfigSource::DynamicDefaultBroker);
   add(file_.entries(), ConfigSource::StaticBroker);
+  if (const config::ConfigRow* row = config::findBrokerRow(key); row != nullptr && row->defaultValue != nullptr)
+    places.push_back({std::string(key), row->defaultValue, ConfigSource::Default});
+}
+
+EffectiveConfig ConfigView::brokerConfig(std::string_view key) const {
+  EffectiveConfig effective{config::findAnyBrokerRow(key), key};
+  addBrokerPlaces(key, effective.synonyms);
+  if (effective.synonyms.empty()) return effective;
+  const ConfigSynonym& first = effective.synonyms.front();
+  const config::ConfigRow* const row = config::findBrokerRow(key);
+  effective.value = row == nullptr ? first.value : config::plainValue(*row, first.value);
+  effective.source = first.source;
+  if (effective.row != nullptr && effective.row->name != key) addBrokerPlaces(effective.row->name, effective.synonyms);
+  for (const Unit& unit : kUnits)
+    if (unit.of == key) addBrokerPlaces(unit.key, effective.synonyms);
+  return effective;
+}
+
+/// Looks up a topic or group key. `source` names the resource that `own` belongs to.
+EffectiveConfig ConfigView::inherit(const config::ConfigRow& row, const image::ConfigMap& own,
+                                    ConfigSource source) const {
+  EffectiveConfig effective =
+      row.synonym.empty() ? EffectiveConfig{.value = row.defaultValue} : brokerConfig(row.synonym);
+  effective.row = &row;
+  effective.name = row.name;
+  if (row.synonym.empty() && source == ConfigSource::Group)
+    effective.synonyms = {{std::string(row.name), row.defaultValue}};
+  for (const Unit& unit : kUnits) {
+    if (effective.value || unit.of != row.synonym) continue;
+    const EffectiveConfig coarse = brokerConfig(unit.key);
+    if (coarse.value)
+      effective.value = std::to_string(parseDecimal<std::int64_t>(*coarse.value).value_or(0) * unit.factor);
+    effective.source = coarse.source;
+  }
+  if (row.name == "retention.ms" && effective.value->starts_with('-')) effective.value = "-1";
+  if (const auto found = own.find(row.name); found != own.end()) {
+    effective.value = config::plainValue(row, found->second);
+    effective.source = source;
+    effective.synonyms.insert(effective.synonyms.begin(), {found->first, *effective.value, source});
+  }
+  return effective;
 }
 
 EffectiveConfig ConfigView::topicConfig(const config::ConfigRow& row, const image::ConfigMap& own) const {
-  EffectiveConfig effective{&row, {}};
-  if (const auto found = own.find(row.name); found != own.end()) {
-    effective.synonyms.push_back({std::string(row.name), config::plainValue(row, found->second), ConfigSource::Topic});
-  }
-  if (row.synonym.empty()) {
-    effective.synonyms.push_back({std::string(row.name), defaultOf(row), ConfigSource::Default});
-    return effective;
-  }
-  addBrokerPlaces(row.synonym, row.synonym, effective.synonyms);
-  for (const Unit& unit : kUnits) {
-    if (unit.of != row.synonym) continue;
-    std::vector<ConfigSynonym> weaker;
-    addBrokerPlaces(unit.key, unit.key, weaker);
-    for (ConfigSynonym& place : weaker) {
-      if (place.value) place.value = times(*place.value, unit.factor);
-      effective.synonyms.push_back(std::move(place));
-    }
-  }
-  effective.synonyms.push_back({std::string(row.synonym), defaultOf(row), ConfigSource::Default});
-  return effective;
-}
-
-EffectiveConfig ConfigView::brokerConfig(const config::ConfigRow& row) const {
-  EffectiveConfig effective{&row, {}};
-  addBrokerPlaces(row.name, row.name, effective.synonyms);
-  if (effective.synonyms.empty() || row.defaultValue != nullptr) {
-    effective.synonyms.push_back({std::string(row.name), defaultOf(row), ConfigSource::Default});
-  }
-  return effective;
+  return inherit(row, own, ConfigSource::Topic);
 }
 
 std::vector<EffectiveConfig> ConfigView::topicConfigs(const image::ConfigMap& own) const {
@@ -90,41 +92,26 @@ std::vector<EffectiveConfig> ConfigView::topicConfigs(const image::ConfigMap& ow
 
 std::vector<EffectiveConfig> ConfigView::groupConfigs(const image::ConfigMap& own) const {
   std::vector<EffectiveConfig> all;
-  for (const config::ConfigRow& row : config::groupRows()) {
-    const config::ConfigRow* const synonym = config::findBrokerRow(row.synonym);
-    std::vector<ConfigSynonym> places = {{std::string(row.name), defaultOf(row), ConfigSource::Default}};
-    if (synonym != nullptr) places = brokerConfig(*synonym).synonyms;
-    if (const auto found = own.find(row.name); found != own.end())
-      places.insert(places.begin(),
-                    {std::string(row.name), config::plainValue(row, found->second), ConfigSource::Group});
-    all.push_back({&row, std::move(places)});
-  }
+  for (const config::ConfigRow& row : config::groupRows()) all.push_back(inherit(row, own, ConfigSource::Group));
   return all;
 }
 
 std::string ConfigView::topicText(config::TopicKey key, const image::ConfigMap& own) const {
   if (const auto found = own.find(key.row().name); found != own.end())
     return config::plainValue(key.row(), found->second);
-  return topicConfig(key.row(), own).value().value_or("");
+  return topicConfig(key.row(), own).value.value_or("");
 }
 
 std::int64_t ConfigView::topicNumber(config::TopicKey key, const image::ConfigMap& own) const {
-  const std::string text = topicText(key, own);
-  std::int64_t number = 0;
-  std::from_chars(text.data(), text.data() + text.size(), number);
-  return number;
-}
-
-double ConfigView::topicReal(config::TopicKey key, const image::ConfigMap& own) const {
-  return parseDecimal<double>(topicText(key, own)).value_or(0);
+  return parseDecimal<std::int64_t>(topicText(key, own)).value_or(0);
 }
 
 std::int64_t ConfigView::brokerNumber(config::BrokerKey key) const {
-  return parseDecimal<std::int64_t>(brokerConfig(key.row()).value().value_or("")).value_or(0);
+  return parseDecimal<std::int64_t>(brokerConfig(key.row().name).value.value_or("")).value_or(0);
 }
 
 double ConfigView::brokerReal(config::BrokerKey key) const {
-  return parseDecimal<double>(brokerConfig(key.row()).value().value_or("")).value_or(0);
+  return parseDecimal<double>(brokerConfig(key.row().name).value.value_or("")).value_or(0);
 }
 
 }  // namespace klamm::broker::controller

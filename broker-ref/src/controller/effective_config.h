@@ -25,17 +25,18 @@ enum class ConfigSource : std::int8_t {
 /// One source of a value, with the name that the key has in that source. Threading: value type.
 struct ConfigSynonym {
   std::string name = {};
-  std::optional<std::string> value = {};
+  std::string value = {};  ///< as it was written
   ConfigSource source = ConfigSource::Default;
 };
 
-/// A key and its effective value. `synonyms` lists all its sources, highest precedence first.
+/// A key and its effective value, in its normal spelling. Threading: value type.
 struct EffectiveConfig {
-  const config::ConfigRow* row = nullptr;
+  const config::ConfigRow* row = nullptr;  ///< null for an unknown broker key
+  std::string_view name = {};
+  std::optional<std::string> value = {};
+  ConfigSource source = ConfigSource::Default;
+  /// Highest precedence first. As in Kafka, a broker key in a coarser unit is listed only after the key itself.
   std::vector<ConfigSynonym> synonyms = {};
-  [[nodiscard]] const std::optional<std::string>& value() const { return synonyms.front().value; }
-  [[nodiscard]] ConfigSource source() const { return synonyms.front().source; }
-  [[nodiscard]] bool isSensitive() const noexcept { return row->type == config::ConfigType::Password; }
 };
 
 /// Looks up settings in this order:
@@ -44,6 +45,7 @@ struct EffectiveConfig {
 ///     group key:   group's own > broker's dynamic > all brokers' dynamic > file or command line > Kafka's default
 ///     broker key:                broker's dynamic > all brokers' dynamic > file or command line > Kafka's default
 ///
+/// Skips a broker's dynamic value that fails checkBrokerValue(), which an older version may have stored.
 /// Threading: holds references; used on one thread.
 class ConfigView {
  public:
@@ -52,18 +54,19 @@ class ConfigView {
 
   /// `own` holds the topic's current or proposed overrides.
   [[nodiscard]] EffectiveConfig topicConfig(const config::ConfigRow& row, const image::ConfigMap& own) const;
-  [[nodiscard]] EffectiveConfig brokerConfig(const config::ConfigRow& row) const;
+  [[nodiscard]] EffectiveConfig brokerConfig(std::string_view key) const;
   [[nodiscard]] std::vector<EffectiveConfig> topicConfigs(const image::ConfigMap& own) const;
   [[nodiscard]] std::vector<EffectiveConfig> groupConfigs(const image::ConfigMap& own) const;
   /// Faster lookups that return only the value.
   [[nodiscard]] std::int64_t topicNumber(config::TopicKey key, const image::ConfigMap& own) const;
-  [[nodiscard]] double topicReal(config::TopicKey key, const image::ConfigMap& own) const;
   [[nodiscard]] std::int64_t brokerNumber(config::BrokerKey key) const;
   [[nodiscard]] double brokerReal(config::BrokerKey key) const;
   [[nodiscard]] std::string topicText(config::TopicKey key, const image::ConfigMap& own) const;
 
  private:
-  void addBrokerPlaces(std::string_view key, std::string_view as, std::vector<ConfigSynonym>& places) const;
+  void addBrokerPlaces(std::string_view key, std::vector<ConfigSynonym>& places) const;
+  [[nodiscard]] EffectiveConfig inherit(const config::ConfigRow& row, const image::ConfigMap& own,
+                                        ConfigSource source) const;
 
   const config::BrokerConfig& file_;
   const image::ClusterImage& image_;

@@ -29,9 +29,8 @@ std::vector<std::int32_t> without(std::vector<std::int32_t> from, const std::vec
 ElectionRules ElectionRules::of(const ControlContext& context, const image::TopicImage& topic) {
   const ConfigView view(context.config, context.image, context.brokerId);
   const image::ConfigMap& own = context.image.topicConfigs(topic.name);
-  constexpr config::TopicKey kUnclean("unclean.leader.election.enable");
   return {.minInSync = static_cast<std::size_t>(view.topicNumber("min.insync.replicas", own)),
-          .allowsUnclean = config::plainValue(kUnclean.row(), view.topicText(kUnclean, own)) == "true",
+          .allowsUnclean = view.topicText("unclean.leader.election.enable", own) == "true",
           .hasElr = context.image.featureLevel(image::kElrVersion) > 0};
 }
 

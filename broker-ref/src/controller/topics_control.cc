@@ -103,8 +103,8 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
   for (const EffectiveConfig& effective : view.topicConfigs(own)) {
     protocol::CreateTopicsResponse::CreatableTopicConfigs entry;
     entry.name = effective.row->name;
-    entry.value = effective.value();
-    entry.configSource = static_cast<std::int8_t>(effective.source());
+    entry.value = effective.value;
+    entry.configSource = static_cast<std::int8_t>(effective.source);
     configs.push_back(std::move(entry));
   }
   result.configs = std::move(configs);
@@ -121,7 +121,7 @@ void describeNewTopic(const ControlContext& context, const image::ConfigMap& own
     own.insert_or_assign(config.name, *config.value);
   }
   for (const auto& [name, value] : own) KLAMM_TRY(checkTopicConfig(name, value));
-  KLAMM_TRY(checkTopicConfigsTogether(own));
+  KLAMM_TRY(checkTopicConfigsTogether(context, own));
   KLAMM_TRY_ASSIGN(const Replicas replicas, replicasFor(context, topic));
   // Brokers create the internal topics for all clients.
   if (!image::isInternalTopic(topic.name)) KLAMM_TRY(chargeMutations(context, replicas.size()));

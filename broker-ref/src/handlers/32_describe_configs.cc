@@ -13,9 +13,6 @@
 #include <string_view>
 #include <utility>
 
-#include "config/group_keys.h"
-#include "config/store_keys.h"
-#include "config/throttle_rates.h"
 #include "controller/effective_config.h"
 #include "handlers/authorization.h"
 
@@ -42,7 +39,7 @@ struct DescribeConfigs {
       }
       Keys wanted;
       for (const std::string& key : *requested.configurationKeys) {
-        addIfKnown(key, wanted);
+        wanted.insert(key);
         co_yield {};
       }
       response.results.push_back(describe(context, request, requested, &wanted));
@@ -52,14 +49,6 @@ struct DescribeConfigs {
   }
 
  private:
-  /// Stores only known keys, however many the request lists.
-  static void addIfKnown(const std::string& key, Keys& keys) {
-    for (const config::ConfigRow* row : {config::findTopicRow(key), config::findGroupRow(key),
-                                         config::findBrokerRow(key), config::findThrottleRate(key)})
-      if (row != nullptr) keys.insert(row->name);
-    if (config::isReloadableKey(key)) keys.insert(key);
-  }
-
   /// A null `wanted` selects all keys.
   static Described describe(const Context& context, const Request& request, const Requested& requested,
                             const Keys* wanted) {
@@ -74,7 +63,7 @@ struct DescribeConfigs {
     }
     const bool forBroker = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Broker);
     for (const controller::EffectiveConfig& config : *configs) {
-      if (wanted == nullptr || wanted->contains(nameOf(config, forBroker)))
+      if (wanted == nullptr || wanted->contains(config.name))
         described.configs.push_back(show(request, config, forBroker));
     }
     return described;
@@ -119,48 +108,44 @@ struct DescribeConfigs {
       return fail(ErrorCode::InvalidRequest, "Unexpected broker id, expected " + std::to_string(context.broker.nodeId) +
                                                  " or empty string, but received " + name);
     }
+    Keys keys;
+    if (!name.empty())
+      for (const config::ConfigRow& row : config::brokerRows()) keys.insert(row.name);
+    for (const std::string& level : {std::string(), name})
+      for (const auto& entry : context.broker.image->configs({image::ConfigResourceType::Broker, level}))
+        keys.insert(entry.first);
     std::vector<controller::EffectiveConfig> configs;
-    const image::ConfigMap& defaults = context.broker.image->configs({image::ConfigResourceType::Broker, ""});
-    const auto add = [&](const config::ConfigRow& row) {
-      if (!name.empty()) {
-        configs.push_back(view.brokerConfig(row));
-      } else if (const auto set = defaults.find(row.name); set != defaults.end()) {
-        configs.push_back({&row,
-                           {{std::string(row.name), config::plainValue(row, set->second),
-                             controller::ConfigSource::DynamicDefaultBroker}}});
+    for (const std::string_view key : keys) {
+      controller::EffectiveConfig config = view.brokerConfig(key);
+      if (name.empty()) {
+        std::erase_if(config.synonyms,
+                      [](const auto& one) { return one.source != controller::ConfigSource::DynamicDefaultBroker; });
+        if (config.synonyms.empty()) continue;
+        config.value = config.synonyms.front().value;
       }
-    };
-    for (const config::ConfigRow& row : config::brokerRows()) add(row);
-    for (const config::ConfigRow& row : config::kThrottleRates)
-      if (view.brokerConfig(row).value()) add(row);
-    for (const auto& [key, value] : context.broker.image->configs({image::ConfigResourceType::Broker, name})) {
-      if (!config::isReloadableKey(key)) continue;
-      configs.push_back(
-          {config::findBrokerRow(config::scopeOf(key).key), {{key, value, controller::ConfigSource::DynamicBroker}}});
+      configs.push_back(std::move(config));
     }
     return configs;
-  }
-
-  /// A broker's key may have a listener's prefix.
-  static std::string_view nameOf(const controller::EffectiveConfig& config, bool forBroker) {
-    return forBroker ? std::string_view(config.synonyms.front().name) : config.row->name;
   }
 
   static Response::DescribeConfigsResourceResult show(const Request& request, const controller::EffectiveConfig& config,
                                                       bool forBroker) {
     Response::DescribeConfigsResourceResult shown;
-    shown.name = nameOf(config, forBroker);
-    shown.isSensitive = config.isSensitive();
-    if (!shown.isSensitive) shown.value = config.value();
-    shown.readOnly = forBroker && config.row->update == config::Update::ReadOnly;
-    shown.configSource = static_cast<std::int8_t>(config.source());
-    shown.configType = static_cast<std::int8_t>(config.row->type);
-    shown.documentation = request.includeDocumentation ? std::optional<std::string>(config.row->doc) : std::nullopt;
+    constexpr config::ConfigRow kUnknown{{.type = config::ConfigType{}}};  // its value may be a plugin's secret
+    const config::ConfigRow& row = config.row != nullptr ? *config.row : kUnknown;
+    shown.name = config.name;
+    shown.isSensitive = config.row == nullptr || row.type == config::ConfigType::Password;
+    shown.value = shown.isSensitive ? std::nullopt : config.value;
+    shown.readOnly = forBroker && (row.update == config::Update::ReadOnly || row.name != config.name);
+    shown.configSource = static_cast<std::int8_t>(config.synonyms.empty() ? controller::ConfigSource::Default
+                                                                          : config.synonyms.front().source);
+    shown.configType = static_cast<std::int8_t>(row.type);
+    shown.documentation = request.includeDocumentation ? std::optional<std::string>(row.doc) : std::nullopt;
     if (!request.includeSynonyms) return shown;
     for (const controller::ConfigSynonym& place : config.synonyms) {
       Response::DescribeConfigsSynonym synonym;
       synonym.name = place.name;
-      if (!shown.isSensitive) synonym.value = place.value;
+      synonym.value = shown.isSensitive ? std::nullopt : std::optional(place.value);
       synonym.source = static_cast<std::int8_t>(place.source);
       shown.synonyms.push_back(std::move(synonym));
     }

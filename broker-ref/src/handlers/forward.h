@@ -6,8 +6,8 @@
 #include <vector>
 
 #include "controller/control.h"
+#include "handlers/broker_change.h"
 #include "handlers/cluster_view.h"
-#include "handlers/store_change.h"
 #include "work/shortened.h"
 
 namespace klamm::broker::handlers {
@@ -43,10 +43,11 @@ struct ConfigAlteration {
   /// A broker accepts changes to its own settings, but not to another broker's.
   static void forward(Context& context, Request request, Reply<Response> reply) {
     const std::string self = std::to_string(context.broker.nodeId);
-    const Error storeError = checkStoreChange(context, request);
+    const Error ownError = checkBrokerChange(context, request, self);
+    const Error defaultError = checkBrokerChange(context, request, "");
     auto done = rejectWhere(request, std::move(reply), [&](std::int8_t type, const std::string& name) {
-      if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker || name.empty()) return Error();
-      if (name == self) return storeError;
+      if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker) return Error();
+      if (name.empty() || name == self) return name.empty() ? defaultError : ownError;
       return Error(ErrorCode::InvalidRequest,
                    "Unexpected broker id, expected " + self + ", but received " + shortened(name));
     });

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "base/text.h"
 #include "controller/effective_config.h"
 #include "log/log_config.h"
 
@@ -51,7 +52,7 @@ namespace klamm::broker {
   config.retentionMs = number("retention.ms");
   config.retentionBytes = number("retention.bytes");
   config.deleteRetentionMs = number("delete.retention.ms");
-  config.minCleanableDirtyRatio = view.topicReal("min.cleanable.dirty.ratio", own);
+  config.minCleanableDirtyRatio = parseDecimal<double>(view.topicText("min.cleanable.dirty.ratio", own)).value_or(0);
   config.minCompactionLagMs = number("min.compaction.lag.ms");
   config.maxCompactionLagMs = number("max.compaction.lag.ms");
   // The active segment is never compacted.

@@ -1,6 +1,5 @@
 #include "node/transaction_services.h"
 
-#include "base/text.h"
 #include "controller/effective_config.h"
 #include "coordinator/replica_partition_writer.h"
 #include "handlers/transaction_request.h"
@@ -23,9 +22,9 @@ constexpr Millis kPeerTimeout{7'000};
   return {.brokerId = options.brokerId,
           .maxBackoff = Millis(options.config.number("add.partitions.to.txn.retry.backoff.ms")),
           .retryFor = Millis(options.config.number("add.partitions.to.txn.retry.backoff.max.ms")),
-          .verifiesV1 = [&options, row = config::findBrokerRow("transaction.partition.verification.enable")] {
+          .verifiesV1 = [&options] {
             const controller::ConfigView view(options.config, *options.context->image, options.brokerId);
-            return lowerCase(trimmed(view.brokerConfig(*row).value().value_or(""))) != "false";
+            return view.brokerConfig("transaction.partition.verification.enable").value != "false";
           }};
 }
 

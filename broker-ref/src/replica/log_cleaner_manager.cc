@@ -71,8 +71,8 @@ void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) 
                             options_.loop, options_.log, [this](std::uint64_t bytes) { return throttle(bytes); }, done},
       partition.topicPartition(),
       partition.log().planCleaning(endOffset, isFullyReplicated, options_.loop.clock().wallMillis()),
-      log::Cleaner::Options{config_.dedupeBufferBytes / config_.threads, config_.loadFactor, stepBytes,
-                            options_.random.next()});
+      log::Cleaner::Options{std::min<std::size_t>(config_.dedupeBufferBytes / config_.threads, INT32_MAX),
+                            config_.loadFactor, stepBytes, options_.random.next()});
   passes_[thread]->start();
 }
 

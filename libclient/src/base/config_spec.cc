@@ -7,6 +7,7 @@
 #include <cmath>
 #include <vector>
 
+#include "base/java_double.h"
 #include "base/text.h"
 
 namespace klamm {
@@ -92,6 +93,13 @@ bool isIntegerOfAnySize(std::string_view text) {
   return parseDecimal<double>(text) && trimmed(text).find_first_not_of("+-0123456789") == std::string_view::npos;
 }
 
+std::string withTrimmedEntries(std::string_view list) {
+  std::string plain;
+  for (std::size_t comma = 0; (comma = list.find(',')) != std::string_view::npos; list.remove_prefix(comma + 1))
+    plain.append(trimmed(list.substr(0, comma))).append(",");
+  return plain.append(trimmed(list));
+}
+
 }  // namespace
 
 std::optional<ConfigViolation> findViolation(const ConfigSpec& spec, std::string_view value) {
@@ -132,8 +140,10 @@ std::string plainValue(const ConfigSpec& spec, std::string_view value) {
   if (spec.type == ConfigType::Boolean) return lowerCase(value);
   if (spec.type == ConfigType::List && spec.range.entries == Entries::Distinct)
     return fmt::format("{}", fmt::join(splitDistinct(value), ","));
-  const bool isNumber = integerBits(spec.type) > 0 || spec.type == ConfigType::Double;
-  return std::string(isNumber && value.starts_with('+') ? value.substr(1) : value);
+  if (spec.type == ConfigType::List) return withTrimmedEntries(value);
+  const auto integer = integerBits(spec.type) > 0 ? parseDecimal<std::int64_t>(value) : std::nullopt;
+  const auto real = spec.type == ConfigType::Double ? parseDecimal<double>(value) : std::nullopt;
+  return integer ? std::to_string(*integer) : real ? javaDouble(*real) : std::string(value);
 }
 
 std::string allowedText(const ConfigSpec& spec) {

@@ -1,9 +1,8 @@
 #include <fmt/format.h>
 
-#include <array>
-#include <charconv>
 #include <cmath>
 
+#include "base/java_double.h"
 #include "protocol/codec.h"
 
 namespace klamm::protocol {
@@ -83,7 +82,7 @@ class JsonPrinter final : public ConstVisitor {
       fmt::format_to(std::back_inserter(text_), "{}", value);
   }
   void float64(const Field& f, double value) override {
-    if (begin(f, value == 0)) text_ += javaDouble(value);
+    if (begin(f, value == 0)) text_ += std::isfinite(value) ? javaDouble(value) : '"' + javaDouble(value) + '"';
   }
   void uuid(const Field& f, const Uuid& value) override {
     if (begin(f, value.isZero())) appendQuoted(text_, value.toString());
@@ -145,26 +144,6 @@ class JsonPrinter final : public ConstVisitor {
     if (!std::exchange(first_, false)) text_ += ',';
     if (!f.name.empty()) text_.append("\"").append(f.name).append(suffix).append("\":");
     return true;
-  }
-
-  /// Formats like Java's Double.toString: the shortest digits that round-trip, with at least one decimal. Uses an
-  /// exponent from 10^7 up and below 10^-3. Examples: 12.5, 3.0, 1.0E7, -2.5E-4.
-  static std::string javaDouble(double value) {
-    if (std::isnan(value)) return "\"NaN\"";
-    if (std::isinf(value)) return value < 0 ? "\"-Infinity\"" : "\"Infinity\"";
-    const double size = std::abs(value);
-    const bool plain = value == 0 || (size >= 1e-3 && size < 1e7);
-    std::array<char, 64> room;
-    const auto written = std::to_chars(room.data(), room.data() + room.size(), value,
-                                       plain ? std::chars_format::fixed : std::chars_format::scientific);
-    std::string text(room.data(), written.ptr);
-    std::string exponent;
-    if (const auto e = text.find('e'); e != std::string::npos) {
-      exponent = "E" + std::to_string(std::stoi(text.substr(e + 1)));
-      text.resize(e);
-    }
-    if (text.find('.') == std::string::npos) text += ".0";
-    return text + exponent;
   }
 
   std::string text_;

@@ -6,6 +6,8 @@ add_library(klamm_differential STATIC ${sources})
 klamm_harness_settings(klamm_differential)
 target_compile_options(klamm_differential PRIVATE ${compile_quickly})
 target_link_libraries(klamm_differential PUBLIC klamm_test_support klamm_record klamm_protocol klamm_dep::json)
+# For the tables of configuration keys.
+target_include_directories(klamm_differential PRIVATE ${PROJECT_SOURCE_DIR}/broker-ref/src)
 
 add_executable(klamm-differential main.cc)
 klamm_harness_settings(klamm-differential)

@@ -12,10 +12,11 @@ from klammtest.run import BIN
 PROGRAM = BIN / "klamm-differential"
 # Makes Kafka predictable: it handles requests in order, responds immediately, compacts logs at once, and has room for
 # the fetch sessions of earlier runs. Its consumer groups get their assignments at once, from an assignor with only one
-# valid result, and their members do not time out.
+# valid result, and their members do not time out. The last three settings equal the defaults, and appear as synonyms.
 CONFIG = """num.network.threads=1
 num.io.threads=1
 group.coordinator.append.linger.ms=0
+controller.quorum.append.linger.ms=0
 log.cleaner.backoff.ms=50
 log.segment.delete.delay.ms=1000
 max.incremental.fetch.session.cache.slots=1000000
@@ -23,6 +24,9 @@ group.consumer.assignors=range,uniform
 group.consumer.assignment.interval.ms=0
 group.consumer.session.timeout.ms=300000
 group.consumer.max.session.timeout.ms=300000
+group.consumer.heartbeat.interval.ms=5000
+log.retention.minutes=10080
+log.roll.hours=168
 """
 
 

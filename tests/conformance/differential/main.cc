@@ -29,6 +29,7 @@ struct Arguments {
   std::string what = {};  ///< empty: all
   std::uint64_t runs = 300;
   std::uint64_t seed = 1;
+  std::int64_t seconds = 0;  ///< 0: no limit
   std::size_t most = 10;
   std::string broker = {};
   std::string kafkaHome = {};
@@ -73,11 +74,12 @@ struct Directory {
 };
 
 /// klamm-broker's configuration. differential.py has Apache Kafka's.
-std::vector<std::pair<std::string, std::string>> configOf(const Arguments& arguments) {
+std::vector<std::pair<std::string, std::string>> configOf(const Suite& suite, const Arguments& arguments) {
   std::vector<std::pair<std::string, std::string>> config{
       {"max.incremental.fetch.session.cache.slots", "1000000"}, {"group.consumer.assignors", "range,uniform"},
       {"group.consumer.assignment.interval.ms", "0"},           {"group.consumer.heartbeat.interval.ms", "5000"},
       {"group.consumer.session.timeout.ms", "300000"},          {"group.consumer.max.session.timeout.ms", "300000"}};
+  config.insert(config.end(), suite.config.begin(), suite.config.end());
   for (const std::string& setting : arguments.settings) {
     const std::size_t end = setting.find('=');
     if (end == std::string::npos) throw std::runtime_error("--set takes KEY=VALUE, not '" + setting + "'");
@@ -116,6 +118,7 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
         run, arguments.runs, arguments.seed, steps, responses, differences);
   };
   while (run < arguments.runs && differences < arguments.most) {
+    if (arguments.seconds > 0 && systemClock().now() - start >= std::chrono::seconds(arguments.seconds)) break;
     const std::uint64_t seed = arguments.seed + run++;
     const auto random = klamm::seededRandom(seed);
     const std::vector<Step> sequence = suite.makeSteps(*random);
@@ -140,21 +143,18 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
   return differences;
 }
 
-int compare(const Arguments& arguments) {
+/// Runs a suite on a fresh klamm-broker. Returns how many runs found a difference.
+std::size_t compare(const Suite& suite, const Arguments& arguments) {
   const Directory directory;
   klamm::test::BrokerProcess process(
-      {.program = arguments.broker, .directory = directory.path, .config = configOf(arguments)});
+      {.program = arguments.broker, .directory = directory.path, .config = configOf(suite, arguments)});
   process.start();
   const Broker ours{.name = "klamm-broker",
                     .port = process.port(),
                     .directory = directory.path,
                     .kill = [&] { process.kill(); },
                     .start = [&] { process.start(); }};
-  const Broker kafka = findKafka(arguments.kafkaHome);
-  std::size_t differences = 0;
-  for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite(), consumersSuite()})
-    if (arguments.what.empty() || arguments.what == suite.name) differences += runSuite(suite, arguments, ours, kafka);
-  return differences == 0 ? 0 : 1;
+  return runSuite(suite, arguments, ours, findKafka(arguments.kafkaHome));
 }
 
 }  // namespace
@@ -168,10 +168,12 @@ int main(int argc, char** argv) {
                  "groups: members and tools of classic groups\n"
                  "consumers: consumer groups (KIP-848) and migration\n"
                  "sessions: incremental fetches\n"
+                 "settings: changes to the settings of topics, groups and brokers\n"
                  "times: offsets by time\n"
                  "default: all")
-      ->check(CLI::IsMember({"groups", "consumers", "sessions", "times"}));
+      ->check(CLI::IsMember({"groups", "consumers", "sessions", "settings", "times"}));
   app.add_option("--runs", arguments.runs, "sequences of each kind (300)");
+  app.add_option("--seconds", arguments.seconds, "start no sequence of a kind after this long (no limit)");
   app.add_option("--seed", arguments.seed, "seed of the first sequence (1)");
   app.add_option("--jobs", "must be 1")->check([](const std::string& jobs) {
     return std::string(jobs == "1" ? "" : "must be 1, because all sequences share the two brokers");
@@ -184,7 +186,10 @@ int main(int argc, char** argv) {
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   CLI11_PARSE(app, argc, argv);
   try {
-    return compare(arguments);
+    std::size_t differences = 0;
+    for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite(), consumersSuite(), settingsSuite()})
+      if (arguments.what.empty() || arguments.what == suite.name) differences += compare(suite, arguments);
+    return differences == 0 ? 0 : 1;
   } catch (const std::exception& error) {
     std::cerr << "klamm-differential: " << error.what() << std::endl;
     return 2;

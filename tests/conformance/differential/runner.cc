@@ -75,8 +75,10 @@ Outcome Runner::run(const Suite& suite, const std::vector<Step>& steps) {
       break;
     }
   }
-  deleteTopics(ours);
-  deleteTopics(kafka);
+  for (Peer* peer : {&ours, &kafka}) {
+    deleteTopics(*peer);
+    suite.cleanUp(*peer);
+  }
   return outcome;
 }
 

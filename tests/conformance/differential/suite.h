@@ -26,15 +26,20 @@ struct Suite {
   std::function<std::vector<Step>(Random&)> makeSteps = {};
   /// Runs once before all sequences, with separate peers (ours, Kafka's).
   std::function<void(Peer&, Peer&)> prepare = [](Peer&, Peer&) {};
+  /// Runs on both peers after each sequence, however it ends.
+  std::function<void(Peer&)> cleanUp = [](Peer&) {};
   /// Runs on both peers if requests are pending. Returns once each request is answered or blocked on another.
   std::function<void(Peer&)> barrier = [](Peer& peer) { peer.awaitResponses(); };
   /// Checks two responses that differ (ours, Kafka's). Undecided means that both are valid, and ends the run.
   std::function<Verdict(const Json&, const Json&)> check = [](const Json&, const Json&) { return Verdict::Different; };
+  /// Further settings for klamm-broker's file.
+  std::vector<std::pair<std::string, std::string>> config = {};
 };
 
 [[nodiscard]] Suite consumersSuite();
 [[nodiscard]] Suite groupsSuite();
 [[nodiscard]] Suite sessionsSuite();
+[[nodiscard]] Suite settingsSuite();
 [[nodiscard]] Suite timesSuite();
 
 /// Seeded random choices. Threading: one thread.

@@ -10,6 +10,7 @@ import unittest
 import differential
 
 RUNS = 35 if os.environ.get("CI") else 11
+SETTINGS_RUNS = 6  # each step waits for several writes to the metadata log
 
 
 class CompareTest(unittest.TestCase):
@@ -25,13 +26,18 @@ class CompareTest(unittest.TestCase):
         return done
 
     def test_both_brokers_send_the_same_responses(self):
-        self.assertEqual(self.compare("--runs", RUNS).returncode, 0)
+        for kind in "sessions", "times", "groups", "consumers", "settings":
+            with self.subTest(kind):
+                self.assertEqual(
+                    self.compare(kind, "--runs", SETTINGS_RUNS if kind == "settings" else RUNS).returncode, 0
+                )
 
     def test_a_differently_configured_broker_is_detected(self):
         mutants = {
             "groups": "offset.metadata.max.bytes=3",  # commits carry 4 bytes
             "consumers": "group.consumer.heartbeat.interval.ms=6000",
             "sessions": "max.incremental.fetch.session.cache.slots=0",
+            "settings": "log.retention.minutes=10081",
             "times": "log.message.timestamp.before.max.ms=1000",
         }
         for kind, setting in mutants.items():

@@ -118,6 +118,11 @@ TEST(FileCheck, KnowsWhichKeysEachRoleReads) {
   EXPECT_EQ(messages(kMember + protection), Lines());
   EXPECT_EQ(messages(kBrokerOnly + protection),
             Lines{"delete.topic.enable has no effect without the controller role: set it on the controllers"});
+  const Entries controllerOnly =
+      kMember + Entries{{"process.roles", "controller"}, {"listeners", "CONTROLLER://:9093"}};
+  EXPECT_EQ(
+      messages(controllerOnly + Entries{{"log.retention.ms", "-1"}, {"log.dirs", "/data"}, {"num.partitions", "2"}}),
+      Lines{"log.retention.ms has no effect without the broker role: set it on the brokers"});
   EXPECT_EQ(messages(kMember + Entries{{"process.roles", "controller"},
                                        {"listeners", "CONTROLLER://:9093"},
                                        {"inter.broker.listener.name", "INSIDE"},

@@ -38,6 +38,12 @@ class ConfigsControl : public ClusterTest {
   ErrorCode alterTopic(Op op, const std::string& key, std::optional<std::string> value) {
     return alter({image::ConfigResourceType::Topic, "t"}, op, key, std::move(value));
   }
+  /// Stores a broker's setting without any check, as an older version might have.
+  void store(const std::string& broker, const std::string& key, const std::string& value) {
+    RecordList records;
+    ASSERT_TRUE(records.add(protocol::ConfigRecord{4, broker, key, value}, 0));
+    apply(records);
+  }
   EffectiveConfig effective(const char* key) {
     const ConfigView view(config_, *image_, 1);
     return view.topicConfig(*config::findTopicRow(key), image_->topicConfigs("t"));
@@ -46,10 +52,10 @@ class ConfigsControl : public ClusterTest {
 
 TEST_F(ConfigsControl, SetsAndDeletes) {
   ASSERT_EQ(alterTopic(kSet, "segment.ms", "60000"), ErrorCode::None);
-  EXPECT_EQ(effective("segment.ms").value(), "60000");
-  EXPECT_EQ(effective("segment.ms").source(), ConfigSource::Topic);
+  EXPECT_EQ(effective("segment.ms").value, "60000");
+  EXPECT_EQ(effective("segment.ms").source, ConfigSource::Topic);
   ASSERT_EQ(alterTopic(kDelete, "segment.ms", std::nullopt), ErrorCode::None);
-  EXPECT_EQ(effective("segment.ms").source(), ConfigSource::Default);
+  EXPECT_EQ(effective("segment.ms").source, ConfigSource::Default);
 }
 
 TEST_F(ConfigsControl, NamesEachChangeThatHasNoEffectOnce) {
@@ -85,8 +91,8 @@ TEST_F(ConfigsControl, AGroupTakesItsLimitsAndDefaultsFromTheBroker) {
   EXPECT_FALSE(accepts({{"consumer.session.timeout.ms", "6000"}})) << "must exceed the broker's heartbeat interval";
   EXPECT_TRUE(accepts({{"consumer.session.timeout.ms", "6000"}, {"consumer.heartbeat.interval.ms", "5000"}}));
   const EffectiveConfig heartbeat = ConfigView(file, *image_, 1).groupConfigs({}).at(1);
-  EXPECT_EQ(heartbeat.value(), "6000");
-  EXPECT_EQ(heartbeat.source(), ConfigSource::StaticBroker);
+  EXPECT_EQ(heartbeat.value, "6000");
+  EXPECT_EQ(heartbeat.source, ConfigSource::StaticBroker);
 }
 
 TEST_F(ConfigsControl, RejectsDynamicSecuritySettings) {
@@ -99,10 +105,7 @@ TEST_F(ConfigsControl, RejectsDynamicSecuritySettings) {
 
 TEST_F(ConfigsControl, ASecuritySettingThatKafkaStoredMustAlsoBeInTheFile) {
   const std::string key = "listener.name.ssl.ssl.client.auth";
-  RecordList records;
-  ASSERT_TRUE(
-      records.add(protocol::ConfigRecord{.resourceType = 4, .resourceName = "1", .name = key, .value = "required"}, 0));
-  apply(records);
+  store("1", key, "required");
   const auto check = [&](const std::string& value, std::int32_t node) {
     return checkStoredSecurity(*image_, config::BrokerConfig::make({{key, value}}).value(), node).has_value();
   };
@@ -114,9 +117,7 @@ TEST_F(ConfigsControl, ASecuritySettingThatKafkaStoredMustAlsoBeInTheFile) {
 }
 
 TEST_F(ConfigsControl, NamesAKeyOfTheFileThatTheMetadataOverrides) {
-  RecordList records;
-  ASSERT_TRUE(records.add(protocol::ConfigRecord{4, "", "min.insync.replicas", "1"}, 0));
-  apply(records);
+  store("", "min.insync.replicas", "1");
   for (const char* value : {"1", "2"})
     warnAboutOverriddenKeys(log_, *image_, config::BrokerConfig::make({{"min.insync.replicas", value}}).value(), 1);
   EXPECT_EQ(warnings_.size(), 1U);
@@ -137,7 +138,7 @@ TEST_F(ConfigsControl, ValuesAreTrimmed) {
   const ConfigView view(config_, *image_, 1);
   EXPECT_EQ(view.topicNumber("segment.bytes", image_->topicConfigs("t")), 2'000'000);
   EXPECT_EQ(view.topicText("message.timestamp.type", image_->topicConfigs("t")), "LogAppendTime");
-  EXPECT_EQ(effective("segment.bytes").value(), "2000000");
+  EXPECT_EQ(effective("segment.bytes").value, "2000000");
   EXPECT_EQ(alterTopic(kSet, "remote.storage.enable", " True"), ErrorCode::InvalidConfig);
   ASSERT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "message.max.bytes", " 5000"), ErrorCode::None);
   EXPECT_EQ(ConfigView(config_, *image_, 1).topicNumber("max.message.bytes", {}), 5'000);
@@ -145,10 +146,62 @@ TEST_F(ConfigsControl, ValuesAreTrimmed) {
 
 TEST_F(ConfigsControl, AppendAndSubtractApplyToTheEffectiveList) {
   ASSERT_EQ(alterTopic(kAppend, "cleanup.policy", "compact"), ErrorCode::None);
-  EXPECT_EQ(effective("cleanup.policy").value(), "delete,compact");
+  EXPECT_EQ(effective("cleanup.policy").value, "delete,compact");
   ASSERT_EQ(alterTopic(kSubtract, "cleanup.policy", "delete"), ErrorCode::None);
-  EXPECT_EQ(effective("cleanup.policy").value(), "compact");
+  EXPECT_EQ(effective("cleanup.policy").value, "compact");
   EXPECT_EQ(alterTopic(kAppend, "segment.ms", "1"), ErrorCode::InvalidConfig);
+}
+
+TEST_F(ConfigsControl, SubtractingNeverTurnsDeletionOn) {
+  ASSERT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.cleanup.policy", "compact"), ErrorCode::None);
+  ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSubtract, "log.cleanup.policy", "compact"),
+            ErrorCode::None);
+  EXPECT_EQ(effective("cleanup.policy").value, "");
+  ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kDelete, "log.cleanup.policy", {}), ErrorCode::None);
+  for (const char* less : {"compact", "delete"}) {
+    ASSERT_EQ(alterTopic(kSubtract, "cleanup.policy", less), ErrorCode::None);
+    EXPECT_EQ(effective("cleanup.policy").value, "");
+    EXPECT_EQ(effective("cleanup.policy").source, ConfigSource::Topic);
+  }
+  ASSERT_EQ(alterTopic(kSet, "cleanup.policy", "compact, delete"), ErrorCode::None);
+  ASSERT_EQ(alterTopic(kSubtract, "cleanup.policy", "delete"), ErrorCode::None);
+  EXPECT_EQ(effective("cleanup.policy").value, "compact");
+}
+
+TEST_F(ConfigsControl, RejectsTheValuesThatTheFileMayNotHave) {
+  for (const auto& [key, value] :
+       {std::pair("log.retention.ms", " -0"), {"log.roll.ms", "0"}, {"log.roll.jitter.ms", "-1"}})
+    for (const char* broker : {"", "1"})
+      EXPECT_EQ(alter({image::ConfigResourceType::Broker, broker}, kSet, key, value), ErrorCode::InvalidRequest) << key;
+}
+
+TEST_F(ConfigsControl, ABrokerChecksAChangeTogetherWithItsFile) {
+  const auto accepts = [&](const std::string& key, const std::string& value, const std::string& buffer) {
+    const auto file = config::BrokerConfig::make({{"log.cleaner.dedupe.buffer.size", buffer}}).value();
+    const protocol::AlterConfigsRequest::AlterConfigsResource change{4, "", {{key, value}}};
+    return checkWithFile(*image_, file, 1, change).has_value();
+  };
+  EXPECT_TRUE(accepts("log.cleaner.threads", "2", "3000000"));
+  EXPECT_FALSE(accepts("log.cleaner.threads", "2", "2000000"));
+  store("1", "log.cleaner.threads", "2");
+  EXPECT_TRUE(accepts("log.retention.ms", "1000", "2000000")) << "an older mistake must not block other changes";
+}
+
+TEST_F(ConfigsControl, AnInvalidValueThatWasStoredIsIgnoredAndNamed) {
+  store("", "log.retention.ms", "0");
+  EXPECT_EQ(effective("retention.ms").value, "604800000");
+  warnAboutIgnoredMetadata(log_, *image_);
+  EXPECT_EQ(warnings_,
+            std::vector<std::string>{"these settings in the cluster's metadata have no effect: log.retention.ms"});
+  EXPECT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.retention.ms", "0"), ErrorCode::InvalidRequest);
+  EXPECT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.roll.ms", "1"), ErrorCode::None);
+  EXPECT_EQ(alter({image::ConfigResourceType::Broker, ""}, kDelete, "log.retention.ms", {}), ErrorCode::None);
+}
+
+TEST_F(ConfigsControl, AppendingCannotMakeAValueTooLongToDescribe) {
+  const std::string key = "leader.replication.throttled.replicas";
+  ASSERT_EQ(alterTopic(kSet, key, "0:" + std::string(INT16_MAX - 2, '0')), ErrorCode::None);
+  EXPECT_EQ(alterTopic(kAppend, key, "1:1"), ErrorCode::InvalidConfig);
 }
 
 TEST_F(ConfigsControl, AlteringALongListIsNotQuadratic) {
@@ -163,8 +216,7 @@ TEST_F(ConfigsControl, AlteringALongListIsNotQuadratic) {
 TEST_F(ConfigsControl, RefusesTooManySettings) {
   protocol::AlterConfigsRequest request;
   request.resources.push_back({.resourceType = 4, .resourceName = "1"});  // a broker accepts unknown keys
-  request.resources[0].configs.resize(kMaxConfigs + 1);
-  for (auto& config : request.resources[0].configs) config.value = "1";
+  for (std::size_t i = 0; i <= kMaxConfigs; ++i) request.resources[0].configs.push_back({std::to_string(i), "1", {}});
   EXPECT_EQ(alterConfigs(context(), request).response.responses.at(0).errorCode, ErrorCode::InvalidRequest);
   request.resources[0].configs.resize(kMaxConfigs);
   EXPECT_EQ(alterConfigs(context(), request).response.responses.at(0).errorCode, ErrorCode::None);
@@ -172,6 +224,8 @@ TEST_F(ConfigsControl, RefusesTooManySettings) {
 
 TEST_F(ConfigsControl, RejectsBadValuesUnknownKeysAndMissingResources) {
   EXPECT_EQ(alterTopic(kSet, "segment.ms", "0"), ErrorCode::InvalidConfig);
+  for (const char* odd : {"1d", "0x1p-1", "1e-400"})
+    EXPECT_EQ(alterTopic(kSet, "min.cleanable.dirty.ratio", odd), ErrorCode::InvalidConfig) << odd;
   EXPECT_EQ(alterTopic(kSet, "segment.mss", "1"), ErrorCode::InvalidConfig);
   EXPECT_EQ(alterTopic(kSet, "segment.ms", std::nullopt), ErrorCode::InvalidRequest);
   EXPECT_EQ(alterTopic(static_cast<Op>(9), "segment.ms", "1"), ErrorCode::InvalidRequest);
@@ -187,8 +241,8 @@ TEST_F(ConfigsControl, RejectsBadValuesUnknownKeysAndMissingResources) {
 TEST_F(ConfigsControl, AltersOnlyDynamicBrokerConfigs) {
   EXPECT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, "node.id", "2"), ErrorCode::InvalidRequest);
   EXPECT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.segment.bytes", "2097152"), ErrorCode::None);
-  EXPECT_EQ(effective("segment.bytes").value(), "2097152");
-  EXPECT_EQ(effective("segment.bytes").source(), ConfigSource::DynamicDefaultBroker);
+  EXPECT_EQ(effective("segment.bytes").value, "2097152");
+  EXPECT_EQ(effective("segment.bytes").source, ConfigSource::DynamicDefaultBroker);
 }
 
 TEST_F(ConfigsControl, ListsSynonymsInOrderOfPrecedence) {
@@ -197,8 +251,7 @@ TEST_F(ConfigsControl, ListsSynonymsInOrderOfPrecedence) {
   ASSERT_EQ(alter({image::ConfigResourceType::Broker, "1"}, kSet, "log.segment.bytes", "4194304"), ErrorCode::None);
   ASSERT_EQ(alterTopic(kSet, "segment.bytes", "1048576"), ErrorCode::None);
   std::vector<std::string> places;
-  for (const auto& place : effective("segment.bytes").synonyms)
-    places.push_back(place.name + "=" + place.value.value_or("null"));
+  for (const auto& place : effective("segment.bytes").synonyms) places.push_back(place.name + "=" + place.value);
   EXPECT_EQ(places,
             (std::vector<std::string>{"segment.bytes=1048576", "log.segment.bytes=4194304", "log.segment.bytes=2097152",
                                       "log.segment.bytes=3145728", "log.segment.bytes=1073741824"}));
@@ -206,11 +259,11 @@ TEST_F(ConfigsControl, ListsSynonymsInOrderOfPrecedence) {
 
 TEST_F(ConfigsControl, RetentionFallsBackToMinutesThenHours) {
   config_.set("log.retention.hours", "2");
-  EXPECT_EQ(effective("retention.ms").value(), "7200000");
+  EXPECT_EQ(effective("retention.ms").value, "7200000");
   config_.set("log.retention.minutes", "3");
-  EXPECT_EQ(effective("retention.ms").value(), "180000");
+  EXPECT_EQ(effective("retention.ms").value, "180000");
   config_.set("log.retention.ms", "5");
-  EXPECT_EQ(effective("retention.ms").value(), "5");
+  EXPECT_EQ(effective("retention.ms").value, "5");
 }
 
 TEST_F(ConfigsControl, LegacyAlterConfigsReplacesAllOverrides) {

@@ -1,0 +1,45 @@
+#pragma once
+// Checks a change to a broker's settings before it goes to the controller, which cannot read this node's properties
+// file, key stores or trust stores.
+
+#include <algorithm>
+#include <cstdint>
+#include <string>
+#include <type_traits>
+
+#include "config/store_keys.h"
+#include "controller/configs_control.h"
+#include "handlers/authorization.h"
+#include "protocol/44_incremental_alter_configs.h"
+#include "server/certificate_reloader.h"
+
+namespace klamm::broker::handlers {
+
+/// Returns the error for the broker resource `name` in AlterConfigs or IncrementalAlterConfigs, if any. Leaves a
+/// repeated resource and an unauthorized client to the other checks, without reading a file.
+template <class Request>
+[[nodiscard]] Error checkBrokerChange(const Context& context, const Request& request, const std::string& name) {
+  constexpr bool kIsIncremental = std::is_same_v<Request, protocol::IncrementalAlterConfigsRequest>;
+  constexpr std::int8_t kDelete = 1;
+  const auto isNamed = [&](const auto& one) {
+    return image::ConfigResourceType{one.resourceType} == image::ConfigResourceType::Broker && one.resourceName == name;
+  };
+  if (std::ranges::count_if(request.resources, isNamed) != 1 || !holdsOnCluster(context, Operation::AlterConfigs))
+    return {};
+  const auto& resource = *std::ranges::find_if(request.resources, isNamed);
+  const Status valid =
+      controller::checkWithFile(*context.broker.image, context.broker.config, context.broker.nodeId, resource);
+  if (!valid || name.empty() || context.broker.certificates == nullptr) return valid ? Error() : valid.error();
+  server::CertificateReloader::Changes changes;
+  for (const auto& config : resource.configs) {
+    if (!config::isReloadableKey(config.name)) continue;
+    changes[config.name] = config.value;
+    if constexpr (kIsIncremental) {
+      if (config.configOperation == kDelete) changes[config.name].reset();
+    }
+  }
+  const Status checked = context.broker.certificates->check(changes, !kIsIncremental);
+  return checked ? Error() : checked.error();
+}
+
+}  // namespace klamm::broker::handlers
