@@ -30,8 +30,5 @@ if(KLAMM_BUILD_SERDES)
   klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_base PRIVATE klamm_dep::json)
 
   klamm_layer(klamm_serdes ${src}/serdes DEPENDS klamm_avro klamm_client PRIVATE klamm_dep::json klamm_dep::re2)
-  klamm_use_features(klamm_serdes VALIJSON)
-  # The namespace is renamed, so that it cannot clash with an application's own version.
-  set_property(SOURCE ${src}/serdes/json_validator.cc APPEND PROPERTY COMPILE_DEFINITIONS VALIJSON_USE_EXCEPTIONS=1 valijson=klamm_valijson)
   klamm_public_target(klamm_with_serdes klamm::serdes ${public} klamm_serdes klamm)
 endif()

@@ -24,7 +24,7 @@ target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their 
 
 # The schema formats.
 klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
-            PRIVATE klamm_security klamm_dep::json klamm_dep::re2)
+            PRIVATE klamm_security klamm_dep::json)
 klamm_optimize_less(klamm_formats)
 if(KLAMM_HAS_PROTOBUF)
   target_compile_definitions(klamm_formats PUBLIC KLAMM_HAS_PROTOBUF)

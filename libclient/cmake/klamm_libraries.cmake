@@ -31,7 +31,6 @@ klamm_library(gssapi_headers "MIT Kerberos" libkrb5-dev HEADERS_ONLY PKG_CONFIG 
 klamm_library(cjose_headers cjose libcjose-dev HEADERS_ONLY PKG_CONFIG cjose HEADER cjose/jws.h)
 
 # For the serializers, the broker and the tools.
-klamm_library(valijson valijson libvalijson-dev HEADERS_ONLY TARGETS ValiJSON::valijson valijson PACKAGE valijson HEADER valijson/schema.hpp)
 klamm_library(cli11 CLI11 libcli11-dev VERSION 2.1 TARGETS CLI11::CLI11 PACKAGE CLI11
               HEADER CLI/Version.hpp TEST "CLI11_VERSION_MAJOR * 100 + CLI11_VERSION_MINOR >= 201")
 klamm_library(xxhash xxHash libxxhash-dev VERSION 0.8 HEADERS_ONLY TARGETS xxHash::xxhash PKG_CONFIG libxxhash

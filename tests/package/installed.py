@@ -260,7 +260,7 @@ def symbols(library, *flags):
 
 
 # The global names of the libraries that are compiled in and renamed (klamm_namespaces.cmake).
-HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::|tl::|valijson::)")
+HEADER_ONLY = re.compile(r"(?<![\w:])(asio::|asio_|boost::|tl::)")
 
 
 # Classes and functions at namespace scope, which clang-format starts in the first column.
@@ -324,11 +324,10 @@ LOUD = re.compile(
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
 # A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
-# libprotobuf and valijson include <iostream> too, and valijson reports an exception in one of its destructors.
+# libprotobuf includes <iostream> too.
 IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {
     "check": ("abort", "stderr"),
-    "json_validator": (IOSTREAM, "stderr"),
     "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
 }
 

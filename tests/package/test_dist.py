@@ -217,7 +217,7 @@ def oldest(folder, work):
         for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
             check_binary(path)
     for licences in (work / "sdk" / "licenses", *work.glob("wheel/*.dist-info/licenses")):
-        for name in "openssl zlib zstd lz4 libdeflate snappy re2 protobuf prometheus valijson fmt libstdc++".split():
+        for name in "openssl zlib zstd lz4 libdeflate snappy re2 protobuf prometheus fmt libstdc++".split():
             expect(any(licences.glob(f"{name}*/*")), f"{licences} lacks {name}")
     print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
 

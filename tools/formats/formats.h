@@ -5,11 +5,13 @@
 
 #include "avro/json.h"
 #include "formats/parsed_schema.h"
+#include "serdes/json_schema.h"
 
 namespace klamm::formats {
 
 using avro::JsonTree;
-using JsonType = JsonTree::Type;
+using serdes::excerptOf;
+using serdes::JsonType;
 using ParseResult = Result<std::shared_ptr<const ParsedSchema>>;
 
 [[nodiscard]] ParseResult parseJsonSchema(const serdes::SchemaSource& source);
@@ -30,8 +32,6 @@ inline constexpr std::size_t kMaxIncompatibilities = 20;
 
 /// Parses a record's key or value.
 [[nodiscard]] Result<JsonTree> parseValue(std::string_view json);
-/// Returns the start of a value, for a message.
-[[nodiscard]] std::string excerptOf(const JsonTree& value);
 
 inline void appendPayload(std::string_view payload, Bytes& out) {
   const BytesView bytes = asBytes(payload);

@@ -2,231 +2,35 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <charconv>
+#include <map>
 
-#include "base/text.h"
+#include "serdes/json_number.h"
 
 namespace klamm::formats {
 namespace {
 
-constexpr std::size_t kMaxSchemaDepth = 128;
-constexpr std::size_t kMaxUrlSize = 2048;
-
-/// Sorts objects by key, and keeps the last of equal keys.
-void sortMembers(JsonTree& value) {
-  auto& items = value.items;
-  for (JsonTree& item : items) sortMembers(item);
+/// Java's clients send a schema as Jackson prints it. A repeated key keeps its first place and its last value.
+void rewriteAsJackson(JsonTree& value) {
+  if (value.type == JsonType::Number) value.text = serdes::javaSpellingOf(value.text);
+  for (JsonTree& item : value.items) rewriteAsJackson(item);
   if (value.type != JsonType::Object) return;
-  std::map<std::string, JsonTree*> last;
-  for (JsonTree& item : items) last[item.key] = &item;
-  std::vector<JsonTree> sorted;
-  sorted.reserve(last.size());
-  for (const auto& [key, item] : last) sorted.push_back(std::move(*item));
-  items = std::move(sorted);
+  std::map<std::string, std::size_t> places;
+  for (JsonTree& item : value.items) {
+    JsonTree& place = value.items[places.emplace(item.key, places.size()).first->second];
+    if (&place != &item) place = std::move(item);
+  }
+  value.items.resize(places.size());
 }
-
-bool isNameList(const JsonTree& value) {
-  return value.type == JsonType::Array && std::all_of(value.items.begin(), value.items.end(), [](const JsonTree& item) {
-           return item.type == JsonType::String;
-         });
-}
-
-/// Returns what the value should have been, or null if it is well-formed.
-const char* malformed(KeywordKind kind, const JsonTree& value) {
-  const auto unless = [&](JsonType type, const char* name) { return value.type == type ? nullptr : name; };
-  switch (kind) {
-    case KeywordKind::Definitions:
-    case KeywordKind::SchemaMap:
-    case KeywordKind::Dependencies:
-      return unless(JsonType::Object, "an object");
-    case KeywordKind::SchemaList:
-    case KeywordKind::List:
-      return unless(JsonType::Array, "an array");
-    case KeywordKind::Types:
-      return typeBitsOf(value) != 0 ? nullptr : "null, boolean, integer, number, string, array or object, in quotes";
-    case KeywordKind::Names:
-      return isNameList(value) ? nullptr : "an array of strings";
-    case KeywordKind::NumberOrFlag:
-      return value.type == JsonType::Boolean ? nullptr : unless(JsonType::Number, "a number");
-    case KeywordKind::Number:
-      return unless(JsonType::Number, "a number");
-    case KeywordKind::Flag:
-      return unless(JsonType::Boolean, "true or false");
-    case KeywordKind::Text:
-      return unless(JsonType::String, "a string");
-    default:
-      return nullptr;
-  }
-}
-
-/// Resolves a URL without a fragment. `base` may be relative too.
-std::string resolveUrl(std::string base, std::string_view url) {
-  if (url.empty()) return base;
-  if (url.find(':') < url.find('/')) return std::string(url);
-  const std::size_t scheme = base.find("://");
-  const std::size_t root = scheme == std::string::npos ? 0 : std::min(base.find('/', scheme + 3), base.size());
-  if (url.starts_with('/')) return base.substr(0, root).append(url);
-  if (root != 0 && root == base.size()) base += '/';
-  base.erase(base.rfind('/') + 1);
-  for (; url.starts_with("./") || url.starts_with("../"); url.remove_prefix(url.find('/') + 1))
-    if (url[1] == '.' && base.size() > root + 1) base.erase(base.rfind('/', base.size() - 2) + 1);
-  return base.append(url);
-}
-
-/// Follows a JSON pointer in a URL's fragment.
-const JsonTree* followPointer(const JsonTree* node, std::string_view pointer) {
-  while (node && !pointer.empty()) {
-    std::string key;
-    for (pointer.remove_prefix(1); !pointer.empty() && pointer[0] != '/'; pointer.remove_prefix(1)) {
-      unsigned char c = pointer[0];
-      if (pointer.starts_with("~0") || pointer.starts_with("~1")) {
-        c = pointer[1] == '0' ? '~' : '/';
-        pointer.remove_prefix(1);
-      } else if (c == '%' && pointer.size() > 2 &&
-                 std::from_chars(&pointer[1], &pointer[2] + 1, c, 16).ec == std::errc()) {
-        pointer.remove_prefix(2);
-      }
-      key += static_cast<char>(c);
-    }
-    const std::size_t index = parseDecimal<std::size_t>(key).value_or(node->items.size());
-    node = node->type == JsonType::Array && index < node->items.size() ? &node->items[index] : memberOf(node, key);
-  }
-  return node;
-}
-
-/// Returns true if a schema declares draft 7 or older, and `inherited` if it declares none.
-bool isOldDraft(const JsonTree& schema, bool inherited) {
-  const JsonTree* draft = memberOf(&schema, "$schema");
-  return draft ? draft->text.find("/draft/") == std::string::npos : inherited;
-}
-
-/// Checks that documents are well-formed, and finds the targets of their "$ref".
-class SchemaLinker {
- public:
-  explicit SchemaLinker(JsonSchemaGraph& graph) : graph_(graph) {}
-
-  Status add(JsonTree& document, const std::string& name) {
-    sortMembers(document);
-    named_[name] = &document;
-    path_ = name + '#';
-    return visit(document, &named_.find(name)->first);
-  }
-
-  Status link() {
-    while (!pending_.empty()) {
-      const JsonTree& schema = *pending_.back();
-      pending_.pop_back();
-      KLAMM_TRY(resolve(*memberOf(&schema, "$ref"), *bases_[&schema]));
-    }
-    return {};
-  }
-
-  /// Up to draft 7, the keywords next to "$ref" have no effect. Call it after link(), because they may hold targets.
-  void disableSiblingsOfRefs(JsonTree& node, bool isOld) {
-    const bool isSchema = bases_.contains(&node);
-    if (isSchema) isOld = isOldDraft(node, isOld);
-    const JsonTree* ref = isSchema && isOld ? memberOf(&node, "$ref") : nullptr;
-    for (JsonTree& item : node.items) {
-      if (ref && &item != ref && kindOfKeyword(item.key) > KeywordKind::Definitions) item.key += '\0';
-      disableSiblingsOfRefs(item, isOld);
-    }
-  }
-
- private:
-  Status resolve(const JsonTree& ref, const std::string& base) {
-    const std::string name = ref.text.substr(0, ref.text.find('#'));
-    const std::string fragment = ref.text.substr(std::min(name.size() + 1, ref.text.size()));
-    const JsonTree* document = find(resolveUrl(base, name));
-    if (!document) document = find(name);
-    if (!document) document = find(resolveUrl("", name));
-    if (!document && name.find("://") != std::string::npos) return {};  // other registries download it
-    if (!document)
-      return invalidSchema(fmt::format("it has \"$ref\": {}, but no reference with that name", excerptOf(ref)));
-    const std::string* targetBase = bases_[document];
-    const JsonTree* target =
-        fragment.empty() || fragment[0] == '/' ? followPointer(document, fragment) : find(*targetBase + '#' + fragment);
-    if (!target) return invalidSchema(fmt::format("the target of \"$ref\": {} does not exist", excerptOf(ref)));
-    graph_.targets[&ref] = target;
-    path_ = ref.text;
-    return visit(*target, targetBase);  // it may be under an unknown keyword
-  }
-
-  const JsonTree* find(const std::string& url) {
-    const auto found = named_.find(url);
-    return found == named_.end() ? nullptr : found->second;
-  }
-
-  /// Notes the names of a schema, and returns its base URL.
-  const std::string* identify(const JsonTree& schema, const std::string* base) {
-    for (const std::string_view keyword : {"id", "$id", "$anchor", "$dynamicAnchor"}) {
-      const JsonTree* id = memberOf(&schema, keyword);
-      if (!id || id->type != JsonType::String || id->text.empty()) continue;
-      if (!keyword.ends_with("id") || id->text[0] == '#') {
-        named_[*base + (id->text[0] == '#' ? "" : "#") + id->text] = &schema;
-      } else if (const std::string url = resolveUrl(*base, id->text.substr(0, id->text.find('#'))); url != *base) {
-        // If two documents have one id, each must still find its own definitions.
-        base = &named_.emplace(find(url) ? fmt::format("{}?{}", url, named_.size()) : url, &schema).first->first;
-      }
-    }
-    return base;
-  }
-
-  Status visit(const JsonTree& schema, const std::string* base) {
-    if (schema.type != JsonType::Object && schema.type != JsonType::Boolean)
-      return invalidSchema(fmt::format("{} must be an object, true or false, but is {}", path_, excerptOf(schema)));
-    if (bases_.contains(&schema)) return {};
-    base = bases_[&schema] = identify(schema, base);
-    if (base->size() > kMaxUrlSize) return invalidSchema(fmt::format("an id is longer than {} bytes", kMaxUrlSize));
-    const std::size_t pathSize = path_.size();
-    for (const JsonTree& keyword : schema.items) {
-      path_.erase(pathSize).append("/").append(keyword.key);
-      KLAMM_TRY(visitKeyword(keyword, base));
-      if (keyword.key == "$ref") pending_.push_back(&schema);
-    }
-    return {};
-  }
-
-  Status visitKeyword(const JsonTree& value, const std::string* base) {
-    const KeywordKind kind = kindOfKeyword(value.key);
-    if (const char* wanted = malformed(kind, value))
-      return invalidSchema(fmt::format("{} must be {}, but is {}", path_, wanted, excerptOf(value)));
-    if (isSubschema(kind, value)) return visit(value, base);
-    if (!hasSubschemas(kind)) return {};
-    const std::size_t pathSize = path_.size();
-    for (const JsonTree& item : value.items) {
-      if (kind == KeywordKind::Dependencies && isNameList(item)) continue;
-      path_.erase(pathSize).append("/").append(
-          value.type == JsonType::Array ? std::to_string(&item - value.items.data()) : item.key);
-      KLAMM_TRY(visit(item, base));
-    }
-    return {};
-  }
-
-  JsonSchemaGraph& graph_;
-  std::map<std::string, const JsonTree*> named_;
-  std::map<const JsonTree*, const std::string*> bases_;
-  std::vector<const JsonTree*> pending_;
-  std::string path_;
-};
 
 class JsonFormat final : public SingleTypeSchema {
  public:
   Status load(const serdes::SchemaSource& source) {
-    SchemaLinker linker(graph_);
-    graph_.documents.reserve(source.imports.size() + 1);  // the linker points to them
-    for (const auto& [name, imported] : source.imports) {
-      auto document = JsonTree::parse(imported, kMaxSchemaDepth);
-      if (!document) return invalidSchema(fmt::format("reference '{}': {}", name, document.error().context()));
-      KLAMM_TRY(linker.add(graph_.documents.emplace_back(*std::move(document)), name));
-    }
-    KLAMM_TRY_ASSIGN(JsonTree document, JsonTree::parse(source.text, kMaxSchemaDepth));
+    KLAMM_TRY_ASSIGN(JsonTree document, JsonTree::parse(source.text, serdes::kMaxJsonSchemaDepth));
+    rewriteAsJackson(document);
     document.print(text_);
-    KLAMM_TRY(linker.add(graph_.documents.emplace_back(std::move(document)), ""));
-    KLAMM_TRY(linker.link());
-    graph_.documents.back().print(sortedText_);
-    for (JsonTree& one : graph_.documents) linker.disableSiblingsOfRefs(one, isOldDraft(graph_.documents.back(), true));
-    return {};
+    serdes::sortMembers(document);
+    document.print(sortedText_);
+    return graph_.load(std::move(document), source.imports);
   }
 
   [[nodiscard]] std::string text(bool normalize) const override { return normalize ? sortedText_ : text_; }
@@ -272,54 +76,6 @@ class JsonFormat final : public SingleTypeSchema {
 };
 
 }  // namespace
-
-KeywordKind kindOfKeyword(std::string_view keyword) {
-  using enum KeywordKind;
-  static const auto& kKinds = *[] {
-    auto* kinds = new std::map<std::string_view, KeywordKind>();  // a registry's threads may outlive main()
-    const auto add = [&](KeywordKind kind, std::initializer_list<std::string_view> keywords) {
-      for (const std::string_view name : keywords) (*kinds)[name] = kind;
-    };
-    add(Definitions, {"definitions", "$defs"});
-    add(Subschema, {"additionalProperties", "additionalItems", "propertyNames", "contains", "not", "if", "then", "else",
-                    "unevaluatedProperties", "unevaluatedItems"});
-    add(SchemaList, {"allOf", "anyOf", "oneOf", "prefixItems"});
-    add(SchemaOrList, {"items"});
-    add(SchemaMap, {"properties", "patternProperties"});
-    add(Dependencies, {"dependencies", "dependentRequired", "dependentSchemas"});
-    add(Types, {"type"});
-    add(Names, {"required"});
-    add(List, {"enum"});
-    add(Number, {"minimum", "maximum", "multipleOf", "minLength", "maxLength", "minItems", "maxItems", "minProperties",
-                 "maxProperties", "minContains", "maxContains"});
-    add(NumberOrFlag, {"exclusiveMinimum", "exclusiveMaximum"});
-    add(Flag, {"uniqueItems"});
-    add(Text, {"pattern", "$ref", "$dynamicRef", "$recursiveRef"});
-    add(Value, {"const"});
-    return kinds;
-  }();
-  const auto found = kKinds.find(keyword);
-  return found == kKinds.end() ? Annotation : found->second;
-}
-
-unsigned typeBitsOf(const JsonTree& type) {
-  for (const auto& [name, bits] : kJsonTypes)
-    if (type.type == JsonType::String && type.text == name) return bits;
-  if (type.items.size() > std::size(kJsonTypes) || !isNameList(type)) return 0;
-  unsigned all = 0;
-  for (const JsonTree& item : type.items) {
-    if (typeBitsOf(item) == 0) return 0;
-    all |= typeBitsOf(item);
-  }
-  return all;
-}
-
-[[nodiscard]] const JsonTree* memberOf(const JsonTree* object, std::string_view key) {
-  if (!object || object->type != JsonType::Object) return nullptr;
-  const auto found = std::partition_point(object->items.begin(), object->items.end(),
-                                          [&](const JsonTree& item) { return item.key < key; });
-  return found != object->items.end() && found->key == key ? &*found : nullptr;
-}
 
 ParseResult parseJsonSchema(const serdes::SchemaSource& source) {
   auto schema = std::make_shared<JsonFormat>();

@@ -34,16 +34,15 @@ bool SchemaFacts::lists(Node list, const JsonTree& value) {
 }
 
 bool SchemaFacts::matches(const std::string& pattern, const std::string& text) {
-  auto& compiled = patterns_[pattern];
-  if (!compiled) {
-    RE2::Options options(RE2::Quiet);
-    options.set_max_mem(256 << 10);
+  auto known = patterns_.find(pattern);
+  if (known == patterns_.end()) {
     spend(kMaxSteps / 200);
-    compiled = std::make_unique<RE2>(pattern, options);
+    known = patterns_.emplace(pattern, serdes::JsonPattern::compile(pattern, patternBudget_)).first;
   }
-  if (!compiled->ok()) throw GiveUp{fmt::format("the pattern '{}'", pattern)};
-  spend(1, pattern.size() + text.size() * compiled->ProgramSize());
-  return RE2::PartialMatch(text, *compiled);
+  const auto& compiled = known->second;
+  if (!compiled) throw GiveUp{fmt::format("the pattern '{}'", pattern)};
+  spend(1, pattern.size() + text.size() * compiled->cost());
+  return compiled->isFoundIn(text);
 }
 
 Nodes SchemaFacts::constraintsOf(Node schema) {

@@ -1,12 +1,12 @@
 #pragma once
 // The questions that a comparison asks about two JSON schemas, with a limit on the work for all of them.
 
-#include <re2/re2.h>
-
+#include <map>
 #include <set>
 #include <span>
 
 #include "formats/json_schema.h"
+#include "serdes/json_pattern.h"
 
 namespace klamm::formats {
 
@@ -88,7 +88,8 @@ class SchemaFacts {
   std::set<std::pair<Node, Node>> same_;
   std::map<Node, unsigned> types_;
   std::map<Node, std::set<std::string>> lists_;
-  std::map<std::string, std::unique_ptr<RE2>> patterns_;
+  std::map<std::string, Result<serdes::JsonPattern>> patterns_;
+  int patternBudget_ = serdes::JsonPattern::kBudget / 10;  // the registry compares with many versions
   int depth_ = 0;
 };
 

@@ -4,7 +4,6 @@
 
 #include "avro/avro.h"
 #include "base/bytes.h"
-#include "base/utf8.h"
 #include "formats/formats.h"
 
 namespace klamm::formats {
@@ -79,13 +78,6 @@ Result<JsonTree> parseValue(std::string_view json) {
   auto tree = JsonTree::parse(json);
   if (!tree) return invalidValue(std::string(tree.error().context()));
   return tree;
-}
-
-std::string excerptOf(const JsonTree& value) {
-  constexpr std::size_t kMaxExcerpt = 100;
-  std::string text;
-  value.print(text);
-  return text.size() <= kMaxExcerpt ? text : readUtf8(text.substr(0, kMaxExcerpt)) + "...";
 }
 
 }  // namespace klamm::formats

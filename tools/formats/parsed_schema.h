@@ -18,6 +18,7 @@
 namespace klamm::formats {
 
 /// The position of a Protobuf message in its file, such as {0} for the first. Empty for the other formats.
+/// As in Java, only `message` declarations count. Map entries and groups follow them.
 using MessagePath = std::vector<std::int32_t>;
 
 using AvroStyle = avro::JsonStyle;
@@ -27,9 +28,11 @@ class ParsedSchema {
  public:
   virtual ~ParsedSchema() = default;
 
-  /// Returns the text that the registry stores and compares. White space does not affect it, and a .proto file has the
-  /// same text as its descriptor. `normalize` also removes differences in the order of attributes.
+  /// Returns the text that the registry stores and compares. White space does not affect it. `normalize` also removes
+  /// differences in the order of attributes.
   [[nodiscard]] virtual std::string text(bool normalize) const = 0;
+  /// Returns a text that stays the same if a Java client parses the schema and prints it again.
+  [[nodiscard]] virtual std::string identity() const { return text(false); }
   /// Returns the text for ?format=serialized: a descriptor in base64 for Protobuf, and otherwise text(false).
   [[nodiscard]] virtual std::string serialized() const { return text(false); }
   /// Returns why this schema cannot read all data of `writer`, which has the same type. Each entry names a path and

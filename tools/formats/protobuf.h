@@ -17,11 +17,28 @@ using Field = pb::FieldDescriptor;
 struct ProtoFile {
   std::unique_ptr<pb::DescriptorPool> pool;
   const pb::FileDescriptor* file = nullptr;
+  bool countedMapEntries = false;  ///< true if a map entry got a placeholder
 };
 
 /// Parses and links a .proto file, or a descriptor in base64. Keeps options that nothing declares, as Confluent does.
+/// Calls addPlaceholders() for the file itself.
 [[nodiscard]] Result<ProtoFile> loadProto(std::string_view text,
-                                          const std::vector<serdes::SchemaSource::Import>& imports);
+                                          const std::vector<serdes::SchemaSource::Import>& imports,
+                                          bool normalize = false);
+
+/// A writer counts the messages that it has declared. In a descriptor, those include map entries and groups, and Java
+/// declares map entries in its texts too. Java's readers count only the `message` declarations of our printed text. So
+/// an empty message takes the index of each such type that comes before a real message. Confluent's registry prints the
+/// entry itself, but protoc and Go's client refuse that. With `normalize`, Java's writers do not count map entries.
+/// Returns true if a map entry got a placeholder.
+bool addPlaceholders(pb::FileDescriptorProto& file, bool isDescriptor, bool normalize);
+/// Returns the type that a placeholder stands for, or null for any other message.
+[[nodiscard]] const pb::Descriptor* typeOfPlaceholder(const pb::Descriptor& type);
+/// Returns true for the option map_entry, in any spelling.
+[[nodiscard]] bool namesMapEntry(const pb::UninterpretedOption::NamePart& name);
+/// Moves map entries and groups after the other messages, so that an index means the same as in Java.
+void orderAsJava(pb::FileDescriptorProto& file);
+
 /// Returns libprotobuf's own google/protobuf/ file of this name, or null. A reference cannot replace it.
 [[nodiscard]] const pb::FileDescriptor* standardProto(std::string_view name);
 /// Returns the text of a confluent/ or google/type/ file. Confluent's clients import these without registering them.
@@ -29,6 +46,8 @@ struct ProtoFile {
 
 /// Prints a .proto file in which each message keeps its index. `normalize` sorts imports, fields and enum values.
 [[nodiscard]] std::string printProto(const pb::FileDescriptor& file, bool normalize);
+/// Prints a .proto file in which the places of maps and groups have no effect. Java's printer does not keep them.
+[[nodiscard]] std::string printProtoIdentity(const pb::FileDescriptor& file);
 [[nodiscard]] std::vector<std::string> compareProtos(const pb::FileDescriptor& reader,
                                                      const pb::FileDescriptor& writer);
 
@@ -38,7 +57,7 @@ struct ProtoFile {
                                               std::size_t maxBytes);
 [[nodiscard]] Result<std::string> protoFromJson(const pb::Descriptor& type, std::string_view json);
 
-/// Returns all messages of a file, outer ones first, without map entries.
+/// Returns all messages of a file, outer ones first, without map entries and placeholders.
 [[nodiscard]] std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file);
 /// Returns a field's type as a .proto file spells it.
 [[nodiscard]] std::string typeOf(const Field& field);

@@ -121,6 +121,7 @@ std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file) {
     for (int i = 0; i < outer.nested_type_count(); ++i)
       if (!outer.nested_type(i)->options().map_entry()) all.push_back(outer.nested_type(i));
   }
+  std::erase_if(all, [](const pb::Descriptor* type) { return typeOfPlaceholder(*type) != nullptr; });
   return all;
 }
 

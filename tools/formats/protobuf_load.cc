@@ -7,6 +7,7 @@
 #include <google/protobuf/io/zero_copy_stream_impl_lite.h>
 
 #include <algorithm>
+#include <cstdint>
 
 #include "base/text.h"
 #include "base/utf8.h"
@@ -23,6 +24,9 @@ constexpr std::size_t kMaxFullName = 500;
 constexpr int kMaxMessagesWithOptions = 800;
 constexpr int kMaxMembers = 20'000;  // fields or enum values
 constexpr int kMaxOtherEntries = 2000;
+// These two apply to a schema together with its imports.
+constexpr std::int64_t kMaxEntries = 100'000;
+constexpr std::int64_t kMaxSteps = 50'000'000;
 /// The parser's name for the option map_entry. It has the same length, so that errors keep their columns.
 constexpr const char* kHiddenMapEntry = "map_entr_";
 
@@ -86,7 +90,7 @@ Status checkNesting(std::string_view text) {
 
 /// Returns the same tokens at the same columns, one line further down, in a form that all versions of the parser take.
 /// From libprotobuf 22 on, it logs a missing syntax. It also refuses the option map_entry, which Java's clients write.
-std::string forParser(std::string_view text) {
+Result<std::string> forParser(std::string_view text) {
   ProtoTokens tokens(text);
   std::string out;
   int line = -1;
@@ -98,6 +102,8 @@ std::string forParser(std::string_view text) {
     if (line < 0 && token.text != "syntax" && token.text != "edition") out = "syntax = 'proto2';";
     if (token.line > line) column = 0;
     out.append(token.line - line, '\n').append(token.column - column, ' ');
+    if (followsOption && token.text == kHiddenMapEntry)
+      return invalidSchema(fmt::format("line {}: the option {} is unknown", token.line + 1, kHiddenMapEntry));
     out += followsOption && token.text == "map_entry" ? kHiddenMapEntry : token.text;
     followsOption = startsStatement && token.text == "option";
     if (token.text == "{" && (valueDepth > 0 || tokens.tokenizer.previous().text == "=")) ++valueDepth;
@@ -109,15 +115,17 @@ std::string forParser(std::string_view text) {
   return out.empty() ? "syntax = 'proto2';" : out;
 }
 
-Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
+/// Returns true if the text is a descriptor.
+Result<bool> readProto(std::string_view text, pb::FileDescriptorProto& file) {
   if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
   if (trimmed(text).empty()) return invalidSchema("it is empty");
-  if (const auto bytes = security::fromBase64(trimmed(text))) {
+  const auto bytes = security::fromBase64(trimmed(text));
+  if (bytes) {
     if (!file.ParseFromString(*bytes)) return invalidSchema("it is neither a .proto file nor a descriptor in base64");
   } else {
     KLAMM_TRY(checkNesting(text));
-    const std::string parsable = forParser(text);
+    KLAMM_TRY_ASSIGN(const std::string parsable, forParser(text));
     ProtoTokens tokens(parsable);
     tokens.error.firstLine = 0;
     pb::compiler::Parser parser;
@@ -126,7 +134,33 @@ Status readProto(std::string_view text, pb::FileDescriptorProto& file) {
   }
   if (file.syntax() == "editions") return invalidSchema("editions are not supported; use proto2 or proto3");
   file.clear_source_code_info();
+  return bytes.has_value();
+}
+
+/// libprotobuf would format an error for each pair that overlaps. `excess` is 1 if the ranges exclude their ends.
+template <class... Lists>
+Status checkRanges(const std::string& name, int excess, const Lists&... lists) {
+  std::vector<std::pair<std::int64_t, std::int64_t>> ranges;
+  const auto add = [&](const auto& list) {
+    for (const auto& range : list) ranges.emplace_back(range.start(), std::int64_t{range.end()} - excess);
+  };
+  (add(lists), ...);
+  std::sort(ranges.begin(), ranges.end());
+  for (std::size_t i = 0; i < ranges.size(); ++i) {
+    if (ranges[i].second < ranges[i].first || (i > 0 && ranges[i].first <= ranges[i - 1].second))
+      return invalidSchema(fmt::format("{}: the range from {} is empty or overlaps another", name, ranges[i].first));
+  }
   return {};
+}
+
+Status checkRangesOf(const pb::Message& part) {
+  if (part.GetDescriptor() == pb::DescriptorProto::descriptor()) {
+    const auto& type = static_cast<const pb::DescriptorProto&>(part);
+    return checkRanges(std::string(type.name()), 1, type.reserved_range(), type.extension_range());
+  }
+  if (part.GetDescriptor() != pb::EnumDescriptorProto::descriptor()) return {};
+  const auto& type = static_cast<const pb::EnumDescriptorProto&>(part);
+  return checkRanges(std::string(type.name()), 0, type.reserved_range());
 }
 
 template <class Scope>
@@ -159,13 +193,6 @@ Status checkMessage(const pb::Descriptor& type) {
   return checkExtensions(type);
 }
 
-bool namesMapEntry(const pb::UninterpretedOption::NamePart& name) {
-  const std::string& text = name.name_part();
-  if (!name.is_extension()) return text == "map_entry";
-  return text == ".google.protobuf.MessageOptions.map_entry" || text == "google.protobuf.MessageOptions.map_entry" ||
-         text == "protobuf.MessageOptions.map_entry" || text == "MessageOptions.map_entry";
-}
-
 /// Newer versions of libprotobuf decide which fields are maps before they interpret options, and abort on a mismatch.
 Status setMapEntry(pb::MessageOptions& options, const pb::UninterpretedOption& option) {
   const std::string& value = option.identifier_value();
@@ -179,7 +206,7 @@ Status setMapEntry(pb::MessageOptions& options, const pb::UninterpretedOption& o
 /// first checks the files without their custom options.
 class ProtoLoader {
  public:
-  explicit ProtoLoader(bool isStrict) : isStrict_(isStrict) {
+  ProtoLoader(bool isStrict, bool normalize) : isStrict_(isStrict), normalize_(normalize) {
     if (!isStrict) pool_->AllowUnknownDependencies();
   }
 
@@ -191,19 +218,23 @@ class ProtoLoader {
     }
     std::string name = "default";
     while (pool_->FindFileByName(name)) name += '_';
-    KLAMM_TRY(add(name, text));
+    KLAMM_TRY(add(name, text, /*isImport=*/false));
     const pb::FileDescriptor* file = pool_->FindFileByName(name);
-    return ProtoFile{std::move(pool_), file};
+    return ProtoFile{std::move(pool_), file, countedMapEntries_};
   }
 
   [[nodiscard]] bool droppedOptions() const { return droppedOptions_; }
 
  private:
-  Status add(const std::string& name, std::string_view text) {
+  Status add(const std::string& name, std::string_view text, bool isImport = true) {
     pb::FileDescriptorProto file;
-    KLAMM_TRY(readProto(text, file));
+    KLAMM_TRY_ASSIGN(const bool isDescriptor, readProto(text, file));
     file.clear_name();
+    if (addPlaceholders(file, isDescriptor, normalize_) && !isImport) countedMapEntries_ = true;
     KLAMM_TRY(prepare(file, file.package().size()));
+    // For each option in braces, libprotobuf prepares the types that it can reach.
+    if (entries_ > kMaxEntries || steps_ + aggregateOptions_ * entries_ > kMaxSteps)
+      return invalidSchema("it has too many declarations and options, together with its imports");
     if (hasCustomOptions_ && messages_ > kMaxMessagesWithOptions)
       return invalidSchema(fmt::format(
           "it has custom options or extensions, and more than {} messages with its imports", kMaxMessagesWithOptions));
@@ -238,6 +269,9 @@ class ProtoLoader {
     const pb::Reflection& reflection = *part.GetReflection();
     if (part.GetDescriptor() == pb::DescriptorProto::descriptor()) ++messages_;
     if (nameSize > kMaxFullName) return invalidSchema(fmt::format("a full name is longer than {} bytes", kMaxFullName));
+    KLAMM_TRY(checkRangesOf(part));
+    std::int64_t members = 0;
+    std::int64_t others = 0;
     std::vector<const Field*> fields;
     reflection.ListFields(part, &fields);
     for (const Field* field : fields) {
@@ -250,7 +284,9 @@ class ProtoLoader {
         continue;
       }
       const int count = reflection.FieldSize(part, field);
-      const int limit = field->name() == "field" || field->name() == "value" ? kMaxMembers : kMaxOtherEntries;
+      const bool areMembers = field->name() == "field" || field->name() == "value";
+      const int limit = areMembers ? kMaxMembers : kMaxOtherEntries;
+      (areMembers ? members : others) += count;
       if (count > limit)
         return invalidSchema(fmt::format("a declaration has more than {} of '{}'", limit, field->name()));
       for (int i = count; i-- > 0;) {
@@ -260,6 +296,8 @@ class ProtoLoader {
           KLAMM_TRY(prepare(*reflection.MutableRepeatedMessage(&part, field, i), nameSize));
       }
     }
+    entries_ += members + others;
+    steps_ += others * (members + others);
     return {};
   }
 
@@ -270,8 +308,9 @@ class ProtoLoader {
       return invalidSchema(fmt::format("an option's name must have 1 to {} parts", kMaxProtoNesting));
     KLAMM_TRY(checkNesting(option.aggregate_value()));
     hasCustomOptions_ |= option.has_aggregate_value();
+    aggregateOptions_ += int{option.has_aggregate_value()};
     auto& name = *option.mutable_name(0);
-    if (name.name_part() == kHiddenMapEntry) name.set_name_part("map_entry");
+    if (!name.is_extension() && name.name_part() == kHiddenMapEntry) name.set_name_part("map_entry");
     if (options.GetDescriptor() == pb::MessageOptions::descriptor() && namesMapEntry(name)) {
       KLAMM_TRY(setMapEntry(static_cast<pb::MessageOptions&>(options), option));
     } else if (isStrict_ && (name.is_extension() || option.has_aggregate_value() ||
@@ -287,17 +326,30 @@ class ProtoLoader {
 
   std::unique_ptr<pb::DescriptorPool> pool_ = std::make_unique<pb::DescriptorPool>();
   bool isStrict_;
+  bool normalize_;
+  bool countedMapEntries_ = false;
   bool droppedOptions_ = false;
   bool hasCustomOptions_ = false;
   int messages_ = 0;
+  std::int64_t entries_ = 0;
+  std::int64_t steps_ = 0;  ///< of the checks that compare the entries of a declaration in pairs
+  std::int64_t aggregateOptions_ = 0;
 };
 
 }  // namespace
 
-Result<ProtoFile> loadProto(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports) {
-  ProtoLoader strict(true);
+bool namesMapEntry(const pb::UninterpretedOption::NamePart& name) {
+  const std::string& text = name.name_part();
+  if (!name.is_extension()) return text == "map_entry" || text == kHiddenMapEntry;
+  return text == ".google.protobuf.MessageOptions.map_entry" || text == "google.protobuf.MessageOptions.map_entry" ||
+         text == "protobuf.MessageOptions.map_entry" || text == "MessageOptions.map_entry";
+}
+
+Result<ProtoFile> loadProto(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports,
+                            bool normalize) {
+  ProtoLoader strict(true, normalize);
   auto loaded = strict.load(text, imports);
-  if (loaded && strict.droppedOptions()) loaded = ProtoLoader(false).load(text, imports);
+  if (loaded && strict.droppedOptions()) loaded = ProtoLoader(false, normalize).load(text, imports);
   if (!loaded) return invalidSchema("invalid Protobuf schema: " + readUtf8(loaded.error().context()));
   return loaded;
 }

@@ -64,7 +64,8 @@ bool declaresType(const Field* field) { return field->is_map() || field->type() 
 
 class ProtoPrinter {
  public:
-  ProtoPrinter(const pb::FileDescriptor& file, bool normalize) : file_(file), normalize_(normalize) {
+  ProtoPrinter(const pb::FileDescriptor& file, bool normalize, bool isForIdentity = false)
+      : file_(file), normalize_(normalize), isForIdentity_(isForIdentity) {
     file.CopyTo(&proto_);
     values_.SetSingleLineMode(true);
     values_.SetHideUnknownFields(true);
@@ -179,6 +180,7 @@ class ProtoPrinter {
 
   /// Prints the remaining messages, or only those whose index comes before the next map or group.
   void messages(Scope& scope, bool all) {
+    if (isForIdentity_ && !all) return;
     for (; scope.next < scope.types.size() && (all || scope.next <= scope.declared); ++scope.next) {
       const pb::Descriptor* type = scope.types[scope.next];
       if (!type) continue;
@@ -192,6 +194,9 @@ class ProtoPrinter {
   [[nodiscard]] std::vector<const Field*> ordered(std::vector<const Field*> fields) const {
     if (normalize_)
       std::sort(fields.begin(), fields.end(), [](const Field* a, const Field* b) { return a->number() < b->number(); });
+    if (isForIdentity_)
+      std::stable_partition(fields.begin(), fields.end(),
+                            [](const Field* one) { return one->type() != Field::TYPE_GROUP; });
     return fields;
   }
 
@@ -309,6 +314,7 @@ class ProtoPrinter {
 
   const pb::FileDescriptor& file_;
   bool normalize_;
+  bool isForIdentity_;
   pb::FileDescriptorProto proto_;
   pb::DynamicMessageFactory factory_;
   pb::TextFormat::Printer values_;
@@ -328,5 +334,7 @@ std::string typeOf(const Field& field) {
 }
 
 std::string printProto(const pb::FileDescriptor& file, bool normalize) { return ProtoPrinter(file, normalize).print(); }
+
+std::string printProtoIdentity(const pb::FileDescriptor& file) { return ProtoPrinter(file, false, true).print(); }
 
 }  // namespace klamm::formats

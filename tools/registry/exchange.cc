@@ -16,6 +16,7 @@ namespace {
 
 constexpr std::size_t kMaxListBytes = 32 * 1024 * 1024;
 constexpr std::size_t kMaxConflicts = 20;
+constexpr std::size_t kMaxComparedBytes = 32 * 1024 * 1024;
 constexpr std::int32_t kLatest = -1;
 
 Refusal unsupported(std::string_view feature) {
@@ -248,10 +249,14 @@ Json Exchange::listReferrers() {
 
 // ---- Requests with a schema ----
 
-std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schema) const {
+std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schema, std::size_t* bytes) const {
   const auto source = serdes::resolveReferences(schema, [this](const SchemaReference& reference) -> Result<Schema> {
     return state_.schemas.at(state_.subjects.at(reference.subject).at(reference.version).id).schema;
   });
+  if (source && bytes != nullptr) {
+    *bytes += source->text.size();
+    for (const auto& imported : source->imports) *bytes += imported.text.size();
+  }
   const auto parsed = source.and_then(formats::parseSchema);
   if (!parsed) throw Refusal(Code::InvalidSchema, "Invalid schema: " + parsed.error().context());
   return *parsed;
@@ -260,13 +265,16 @@ std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schem
 /// An earlier version of Klamm may have stored a schema with another text, or under several ids. Prefers one that this
 /// subject uses, then one that is spelled like the request, then the oldest.
 const StoredSchema* Exchange::findSame(const Schema& printed, const std::string& givenText) const {
-  const std::string guid = guidOf(printed);
+  // For the other formats, the printed text is the identity.
+  const std::string guid = printed.type == SchemaType::Protobuf
+                               ? guidOf({printed.type, parse(printed)->identity(), printed.references})
+                               : guidOf(printed);
   std::vector<const StoredSchema*> same;
   for (const auto& [id, stored] : state_.schemas) {
     if (stored.schema.type != printed.type || stored.schema.references != printed.references) continue;
     try {
       if (stored.printedGuid.empty())
-        stored.printedGuid = guidOf({printed.type, parse(stored.schema)->text(false), printed.references});
+        stored.printedGuid = guidOf({printed.type, parse(stored.schema)->identity(), printed.references});
     } catch (const Refusal&) {
       stored.printedGuid = stored.guid;
     }
@@ -320,12 +328,15 @@ std::vector<std::string> Exchange::conflictsOf(const Candidate& candidate, Numbe
   if (numbers.empty() || (!level.isBackward && !level.isForward)) return {};
   if (!level.isTransitive) numbers = {*numbers.rbegin()};
   std::vector<std::string> conflicts;
+  std::size_t bytes = 0;
   for (auto number = numbers.rbegin(); number != numbers.rend() && conflicts.empty(); ++number) {
     const Schema& schema = state_.schemas.at(versionAt(*number).id).schema;
     if (schema.type != candidate.schema.type)
       return {fmt::format("version {} has the type {}, and only the level NONE allows another", *number,
                           serdes::schemaTypeName(schema.type))};
-    const auto old = parse(schema);
+    if (bytes > kMaxComparedBytes)
+      throw Refusal(Code::TooLarge, "The versions to compare exceed 32 MiB with their references: delete old versions");
+    const auto old = parse(schema, &bytes);
     if (level.isBackward) {
       for (const std::string& change : candidate.parsed->incompatibilities(*old))
         conflicts.push_back(fmt::format("the new schema cannot read data of version {}: {}", *number, change));

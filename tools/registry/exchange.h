@@ -76,7 +76,9 @@ class Exchange {
   [[nodiscard]] const Version& versionAt(std::int32_t number) const;
   [[nodiscard]] std::optional<std::int32_t> versionWith(std::int32_t id, const Numbers& numbers) const;
 
-  [[nodiscard]] std::shared_ptr<const formats::ParsedSchema> parse(const Schema& schema) const;
+  /// Adds the size of the schema and its references to `bytes`.
+  [[nodiscard]] std::shared_ptr<const formats::ParsedSchema> parse(const Schema& schema,
+                                                                   std::size_t* bytes = nullptr) const;
   [[nodiscard]] const StoredSchema* findSame(const Schema& printed, const std::string& givenText) const;
   [[nodiscard]] Candidate readCandidate(bool isForRegistration) const;
   [[nodiscard]] std::vector<std::string> conflictsOf(const Candidate& candidate, Numbers numbers) const;

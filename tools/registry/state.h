@@ -61,7 +61,7 @@ struct StoredSchema {
   Schema schema = {};
   std::string guid = {};
   std::set<Use> uses = {};  ///< never empty
-  /// The GUID of its text as this version prints it; an earlier one may have stored it. Filled in on first use.
+  /// The GUID of its ParsedSchema::identity(), which may differ from the stored text. Filled in on first use.
   mutable std::string printedGuid = {};
 };
 

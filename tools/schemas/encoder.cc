@@ -53,6 +53,9 @@ Encoder::Encoder(const PropertyMap& properties, const std::string& topic, const 
 
 Status Encoder::Field::use(const serdes::SchemaSource& source, const SchemaChoice& choice) {
   KLAMM_TRY_ASSIGN(schema, formats::parseRegisteredSchema(source, choice.style));
+  if (validatesJson && source.type == SchemaType::Json) {
+    KLAMM_TRY_ASSIGN(validate, serdes::jsonValidator(source));
+  }
   const bool namesRecord = source.type != SchemaType::Protobuf && choice.message == schema->recordName({});
   KLAMM_TRY_ASSIGN(message, schema->findMessage(namesRecord ? "" : choice.message));
   return {};
@@ -76,6 +79,7 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
   KLAMM_TRY_ASSIGN(auto settings, serdes::WriterSettings::from(config, field.role));
   if (settings.latestTtl)
     return fail(ErrorCode::InvalidClientConfig, "the tools look up a schema only once: remove latest.cache.ttl.sec");
+  field.validatesJson = settings.validateJson;
   field.isMessageFixed =
       !choice.message.empty() || (!choice.id && settings.strategy != serdes::SubjectStrategy::TopicName);
   if (choice.own) {
@@ -89,11 +93,10 @@ Status Encoder::prepare(Field& field, SchemaChoice choice, const Config& config,
     if (choice.id) settings.strategy = serdes::SubjectStrategy::TopicName;  // an id needs no record name
   }
   KLAMM_TRY_ASSIGN(const std::string subject, settings.subject(topic, choice.message));
-  KLAMM_TRY_ASSIGN(const auto found, registry_->writerSchema({settings, subject, choice.own}));
-  if (!settings.usesOwnSchema()) KLAMM_TRY(field.use(found->source, choice));
-  const SchemaType type = choice.own ? choice.own->type : found->source.type;
-  if (type == SchemaType::Json && settings.validateJson && config.has("json.fail.invalid.schema"))
-    return fail(ErrorCode::InvalidClientConfig, "the tools do not validate JSON: set json.fail.invalid.schema=false");
+  serdes::WriterRequest request{settings, subject, choice.own};
+  request.needsSource = choice.own && choice.own->type == SchemaType::Protobuf;
+  KLAMM_TRY_ASSIGN(const auto found, registry_->writerSchema(request));
+  if (!settings.usesOwnSchema() || request.needsSource) KLAMM_TRY(field.use(found->source, choice));
   field.registered = found->registered;
   KLAMM_TRY_ASSIGN(field.tag, serdes::SchemaTag::of(found->registered, settings.form, field.message));
   return {};
@@ -112,6 +115,7 @@ void Encoder::encode(Field& field, std::optional<std::string_view>& data, std::s
       throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));
   };
   require(field.selectMessage(message));
+  if (field.validate) require(field.validate(*data));
   field.bytes.clear();
   field.tag.write(field.role, record.headers, field.bytes);
   require(field.schema->fromJson(*data, field.message, field.bytes));

@@ -9,6 +9,7 @@
 
 #include "formats/parsed_schema.h"
 #include "schemas/registry_options.h"
+#include "serdes/json_validator.h"
 #include "serdes/wire_format.h"
 
 namespace klamm::tools::schemas {
@@ -64,6 +65,8 @@ class Encoder {
     RegisteredSchema registered = {};
     serdes::SchemaTag tag = {};
     Bytes bytes = {};
+    bool validatesJson = false;
+    serdes::JsonValidator validate = {};
 
     Status use(const serdes::SchemaSource& source, const SchemaChoice& choice);
     Status selectMessage(std::string_view messageName);

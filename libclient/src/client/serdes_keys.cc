@@ -67,8 +67,8 @@ constexpr ConfigSpec kSerializer[] = {
     {"value.schema.id.serializer", Class, "prefix", any,
      "prefix writes the schema's id before the data, and header writes its GUID into a header. Java's "
      "PrefixSchemaIdSerializer and HeaderSchemaIdSerializer work too."},
-    {"json.fail.invalid.schema", Boolean, "true", any,
-     "Validates each JSON value against its schema before it is sent. Java's default is false."},
+    {"json.fail.invalid.schema", Boolean, "false", any,
+     "Validates each JSON value against its schema before it is sent."},
 };
 
 }  // namespace serdes_keys

@@ -1,485 +1,507 @@
 #include "serdes/json_validator.h"
 
-#ifdef KLAMM_HAS_VALIJSON
-
-// valijson follows "$ref" without a limit, and its std::regex recurses for each character. Either can overflow the
-// stack, so we replace "$ref" and the patterns with our own keywords before valijson sees a schema. We also replace
-// "multipleOf" and the type "integer", for which its verdicts are wrong.
-
 #include <fmt/format.h>
-#include <re2/re2.h>
 
 #include <algorithm>
-#include <bit>
-#include <cmath>
 #include <cstdint>
-#include <deque>
-#include <iterator>
 #include <map>
 #include <memory>
-#include <new>
-#include <nlohmann/json.hpp>
-#include <numeric>
-#include <regex>
-#include <stdexcept>
+#include <set>
 #include <string>
 #include <utility>
-#include <valijson/adapters/nlohmann_json_adapter.hpp>
-#include <valijson/schema.hpp>
-#include <valijson/schema_parser.hpp>
-#include <valijson/validator.hpp>
 #include <vector>
 
-#include "avro/json.h"
 #include "security/http.h"
+#include "serdes/json_number.h"
+#include "serdes/json_pattern.h"
+#include "serdes/json_schema.h"
 
 namespace klamm::serdes {
 namespace {
 
-using Json = nlohmann::json;
-using JsonAdapter = valijson::adapters::NlohmannJsonAdapter;
-using valijson::ValidationResults;
-using valijson::adapters::Adapter;
-using Path = std::vector<std::string>;  ///< "<root>", and then "[name]" for each step
-using Check = std::function<bool(const Adapter&, const Path&, ValidationResults*)>;
-
-constexpr std::size_t kMaxSchemaDepth = 64;
-constexpr std::size_t kMaxRegexBytes = 256;
-constexpr std::uintptr_t kMaxStackBytes = std::uintptr_t{192} * 1024;
-constexpr const char* kRefKeyword = "klamm:ref";
-constexpr const char* kPatternKeyword = "klamm:pattern";
-constexpr const char* kPropertiesKeyword = "klamm:properties";
-constexpr const char* kMultipleKeyword = "klamm:multipleOf";
-constexpr const char* kIntegerKeyword = "klamm:integer";
-constexpr const char* kOwnKeywords[] = {kRefKeyword, kPatternKeyword, kPropertiesKeyword, kMultipleKeyword,
-                                        kIntegerKeyword};
-
-/// The limits of the running validation. valijson has no way to pass them to a constraint.
-thread_local struct {
-  std::uintptr_t stackStart = 0;
-  std::size_t stepsLeft = 0;
-} budget;
-
-/// Creates valijson's static objects before any global serializer, so that they are destroyed after it.
-[[gnu::constructor(101)]] void createValijsonStatics() {
-  using Adapter = valijson::adapters::NlohmannJsonAdapter;  // the names of these types depend on the version
-  static_cast<void>(decltype(Adapter().getArray())());
-  static_cast<void>(decltype(Adapter().getObject())());
+/// Appends a text that is the same exactly for equal values. Objects must be sorted.
+void appendIdentity(const JsonTree& value, std::string& out) {
+  out += static_cast<char>(value.type);
+  if (value.type == JsonType::Number) {
+    const JsonNumber number = JsonNumber::of(value.text);
+    out += fmt::format("{} {}e{};", number.sign, number.digits, number.exponent);
+    return;
+  }
+  out.append(std::to_string(value.text.size() + value.items.size())).append(":").append(value.text);
+  for (const JsonTree& item : value.items) {
+    out.append(std::to_string(item.key.size())).append(":").append(item.key);
+    appendIdentity(item, out);
+  }
 }
 
-std::uintptr_t stackPosition() { return reinterpret_cast<std::uintptr_t>(__builtin_frame_address(0)); }
-
-void takeStep(const char* failure) {
-  if (budget.stackStart > stackPosition() + kMaxStackBytes || budget.stepsLeft-- == 0)
-    throw std::runtime_error(failure);
+std::string identityOf(const JsonTree& value) {
+  std::string identity;
+  appendIdentity(value, identity);
+  return identity;
 }
 
-class CheckConstraint final : public valijson::constraints::PolyConstraint {
+struct Rule;
+using Rules = std::vector<Rule>;  ///< one schema
+class Validation;
+
+/// One keyword of a schema, prepared for its check.
+struct Rule {
+  bool (*check)(Validation&, const Rule&, const JsonTree& value) = nullptr;
+  unsigned types = kAllTypes;  ///< values of other types pass
+  const JsonTree* schema = nullptr;
+  const JsonTree* keyword = nullptr;
+  std::vector<const Rules*> subschemas = {};  ///< one for each of the keyword's items, if it has several
+  std::vector<JsonPattern> patterns = {};
+  std::set<std::string> identities = {};
+  JsonNumber number = {};
+  unsigned allowedTypes = 0;
+  bool isExclusive = false;
+};
+
+/// Checks one value. Its functions recurse, so they keep small frames and leave the message for later.
+class Validation {
  public:
-  explicit CheckConstraint(const Check& check) : check_(check) {}
-  bool validate(const Adapter& value, const Path& path, ValidationResults* results) const override {
-    return check_(value, path, results);
-  }
+  explicit Validation(std::size_t valueBytes) : refsLeft_(10'000 + 100 * valueBytes) {}
 
- private:
-  Constraint* cloneInto(void* place) const override { return new (place) CheckConstraint(check_); }
-  std::size_t sizeOf() const override { return sizeof(*this); }
-
-  const Check& check_;
-};
-
-/// The value of our keywords is an index into `checks`.
-class CheckBuilder final : public valijson::ConstraintBuilder {
- public:
-  explicit CheckBuilder(const std::deque<Check>& checks) : checks_(checks) {}
-  valijson::constraints::Constraint* make(const Adapter& index) const override {
-    return new CheckConstraint(checks_.at(static_cast<std::size_t>(index.asInteger())));
-  }
-
- private:
-  const std::deque<Check>& checks_;
-};
-
-/// Adds only the error that is deepest in the value, because the others mostly repeat it for its parents.
-bool matches(const valijson::Schema& schema, const Adapter& value, const Path& path, ValidationResults* results) {
-  takeStep("the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
-  const auto* adapter = dynamic_cast<const JsonAdapter*>(&value);
-  const Json name = adapter == nullptr ? Json(value.asString()) : Json();  // "propertyNames" has another adapter
-  const auto errors = results == nullptr ? nullptr : std::make_unique<ValidationResults>();
-  if (valijson::Validator().validate(schema, adapter == nullptr ? JsonAdapter(name) : *adapter, errors.get()))
-    return true;
-  if (results == nullptr) return false;
-  errors->pushError(Path(1), "No value is allowed.");
-  const auto* deepest = &*errors->begin();
-  for (const auto& error : *errors) {
-    if (error.context.size() > deepest->context.size()) deepest = &error;
-  }
-  Path whole = path;
-  whole.insert(whole.end(), deepest->context.begin() + 1, deepest->context.end());
-  results->pushError(whole, deepest->description);
-  return false;
-}
-
-/// Stops std::regex when it has used up the budget.
-struct GuardedIterator {
-  using iterator_category = std::bidirectional_iterator_tag;
-  using value_type = wchar_t;
-  using difference_type = std::ptrdiff_t;
-  using pointer = const wchar_t*;
-  using reference = const wchar_t&;
-
-  reference operator*() const {
-    takeStep("a string is too long for a pattern that RE2 does not support");
-    return *at;
-  }
-  GuardedIterator& operator++() { return *this = {at + 1}; }
-  GuardedIterator& operator--() { return *this = {at - 1}; }
-  GuardedIterator operator++(int) { return {at++}; }
-  GuardedIterator operator--(int) { return {at--}; }
-  bool operator==(const GuardedIterator&) const = default;
-
-  const wchar_t* at = nullptr;
-};
-
-/// `text` must be valid UTF-8.
-std::wstring codePointsOf(std::string_view text) {
-  std::wstring points;
-  for (const char each : text) {
-    const auto byte = static_cast<unsigned char>(each);
-    const int ones = std::countl_one(byte);
-    if (ones != 1) points.push_back(0);
-    points.back() = static_cast<wchar_t>(static_cast<int>(points.back()) * 64 + (byte & (0x7F >> ones)));
-  }
-  return points;
-}
-
-/// Rewrites ECMAScript's Unicode escapes. Neither engine joins surrogates, and RE2 has another syntax.
-std::string translateEscapes(const std::string& pattern, bool isForRe2) {
-  const RE2 token(
-      R"((?s)(\\u[dD][89abAB][[:xdigit:]]{2}\\u[dD][c-fC-F][[:xdigit:]]{2})|\\u([[:xdigit:]]{4})|([^\\]+|\\.?))");
-  std::string result, pair, digits, other;
-  for (re2::StringPiece rest(pattern); RE2::Consume(&rest, token, &pair, &digits, &other);) {
-    if (!pair.empty()) result += Json::parse('"' + pair + '"').get<std::string>();
-    if (!digits.empty()) result += isForRe2 ? "\\x{" + digits + '}' : "\\u" + digits;
-    result += other;
-  }
-  return result;
-}
-
-using Matcher = std::function<bool(const std::string&)>;
-
-Matcher matcherOf(const std::string& pattern) {
-  if (auto linear = std::make_shared<const RE2>(translateEscapes(pattern, true), RE2::Quiet); linear->ok())
-    return [linear](const std::string& text) { return RE2::PartialMatch(text, *linear); };
-  if (pattern.size() > kMaxRegexBytes)  // compiling recurses too
-    throw std::runtime_error("a pattern that RE2 does not support is longer than 256 bytes");
-  try {
-    return [regex = std::wregex(codePointsOf(translateEscapes(pattern, false)))](const std::string& utf8) {
-      const std::wstring text = codePointsOf(utf8);
-#ifdef __GLIBCXX__
-      return std::regex_search(GuardedIterator{text.data()}, GuardedIterator{text.data() + text.size()}, regex);
-#else
-      return std::regex_search(text, regex);  // libc++ does not recurse, and limits its own steps
-#endif
-    };
-  } catch (const std::regex_error&) {
-    throw std::runtime_error(fmt::format("the pattern '{}' is invalid", pattern));
-  }
-}
-
-Check patternCheck(const std::string& pattern) {
-  return [pattern, matcher = matcherOf(pattern)](const Adapter& value, const Path& path, ValidationResults* results) {
-    if (!value.isString() || matcher(value.asString())) return true;
-    if (results != nullptr) results->pushError(path, "Value does not match the pattern " + pattern);
-    return false;
-  };
-}
-
-/// A number's magnitude as JSON prints it. In binary, 19.99 is not a multiple of 0.01.
-struct Decimal {
-  explicit Decimal(const Adapter& number) {
-    const std::string text =
-        number.isInteger() ? std::to_string(number.getInteger()) : fmt::format("{}", number.getDouble());
-    const std::size_t end = std::min(text.find('e'), text.size());
-    if (end < text.size()) exponent = std::stoi(text.substr(end + 1));
-    if (const std::size_t point = text.find('.'); point < end) exponent -= static_cast<int>(end - point - 1);
-    for (const char digit : text.substr(0, end)) {
-      if (digit != '-' && digit != '.') digits = digits * 10 + static_cast<std::uint64_t>(digit - '0');
+  bool matches(const Rules& rules, const JsonTree& value) {
+    if (depth_ == kMaxDepth) isOverLimit = true;
+    if (isOverLimit) return false;
+    ++depth_;
+    const unsigned type = typeOf(value);
+    const Rule* broken = nullptr;
+    for (auto rule = rules.begin(); rule != rules.end() && !broken; ++rule) {
+      failure = {};
+      if ((rule->types & type) != 0 && !rule->check(*this, *rule, value)) broken = &*rule;
     }
-    for (; digits != 0 && digits % 10 == 0; digits /= 10) ++exponent;
+    --depth_;
+    if (!broken || !failure.rule) failure = {broken, &value, broken ? failure.missing : nullptr};
+    return !broken;
   }
 
-  [[nodiscard]] bool divides(const Decimal& value) const {
-    std::uint64_t rest = digits / std::gcd(digits, value.digits);
-    for (int i = exponent; i < value.exponent; ++i) rest /= std::gcd(rest, std::uint64_t{10});
-    return value.digits == 0 || (rest == 1 && value.exponent >= exponent);
+  /// For a subschema whose failure is not the value's fault.
+  bool probe(const Rules& rules, const JsonTree& value) {
+    const bool result = matches(rules, value);
+    failure = {};
+    return result;
   }
 
-  std::uint64_t digits = 0;
-  int exponent = 0;
+  bool follow(const Rules& target, const JsonTree& value) {
+    if (refsLeft_-- == 0) isOverLimit = true;
+    return matches(target, value);
+  }
+
+  /// A number has both of its bits.
+  static unsigned typeOf(const JsonTree& value) {
+    constexpr unsigned kBits[] = {kNull, kBoolean, kNumber, kString, kArray, kObject};
+    return kBits[static_cast<std::size_t>(value.type)];
+  }
+
+  struct Failure {
+    const Rule* rule = nullptr;
+    const JsonTree* value = nullptr;
+    const JsonTree* missing = nullptr;  ///< the name of a required property
+  } failure;
+  bool isOverLimit = false;  ///< voids the verdict
+
+ private:
+  static constexpr int kMaxDepth = 400;
+  int depth_ = 0;
+  std::size_t refsLeft_;
 };
 
-Check multipleCheck(const Json& number) {
-  if (!number.is_number() || number.get<double>() <= 0) throw std::runtime_error("multipleOf must be more than 0");
-  return [text = number.dump(), divisor = Decimal(JsonAdapter(number))](const Adapter& value, const Path& path,
-                                                                        ValidationResults* results) {
-    if (!value.isNumber() || divisor.divides(Decimal(value))) return true;
-    if (results != nullptr) results->pushError(path, "Value is not a multiple of " + text);
-    return false;
-  };
+// ---- The checks ----
+
+bool checkNever(Validation&, const Rule&, const JsonTree&) { return false; }
+
+bool checkType(Validation&, const Rule& rule, const JsonTree& value) {
+  const unsigned allowed = rule.allowedTypes & Validation::typeOf(value);
+  return allowed == kInteger ? JsonNumber::of(value.text).isInteger() : allowed != 0;
 }
 
-bool checkNoFraction(const Adapter& value, const Path& path, ValidationResults* results) {
-  if (!value.isDouble() || std::trunc(value.getDouble()) == value.getDouble()) return true;
-  if (results != nullptr) results->pushError(path, "Value is not an integer.");
-  return false;
+bool checkEnum(Validation&, const Rule& rule, const JsonTree& value) {
+  return rule.identities.contains(identityOf(value));
 }
 
-/// Replaces "integer" with "number" in a type or a list of types. Returns true if that allows more values.
-bool widenInteger(Json& types) {
-  const auto find = [&](const char* name) { return std::find(types.begin(), types.end(), Json(name)); };
-  if (find("integer") == types.end() || find("number") != types.end()) return false;
-  *find("integer") = "number";
+template <int kSide>
+bool checkBound(Validation&, const Rule& rule, const JsonTree& value) {
+  const auto order = JsonNumber::of(value.text) <=> rule.number;
+  return std::is_eq(order) ? !rule.isExclusive : std::is_gt(order) == (kSide < 0);
+}
+
+bool checkMultiple(Validation&, const Rule& rule, const JsonTree& value) {
+  return JsonNumber::of(value.text).isMultipleOf(rule.number);
+}
+
+template <int kSide>
+bool checkSize(Validation&, const Rule& rule, const JsonTree& value) {
+  const auto size = static_cast<double>(countCodePoints(value.text) + value.items.size());
+  return kSide < 0 ? size >= rule.keyword->number : size <= rule.keyword->number;
+}
+
+bool checkPattern(Validation&, const Rule& rule, const JsonTree& value) {
+  return rule.patterns[0].isFoundIn(value.text);
+}
+
+bool checkUnique(Validation&, const Rule& rule, const JsonTree& value) {
+  std::set<std::string> seen;
+  const auto isNew = [&](const JsonTree& item) { return seen.insert(identityOf(item)).second; };
+  return rule.keyword->text == "false" || std::all_of(value.items.begin(), value.items.end(), isNew);
+}
+
+/// Handles prefixItems, both forms of items, and additionalItems.
+bool checkItems(Validation& run, const Rule& rule, const JsonTree& value) {
+  const bool isTuple = rule.keyword->type == JsonType::Array;
+  const bool isAdditional = rule.keyword->key == "additionalItems";
+  const JsonTree* tuple = isTuple ? nullptr : memberOf(rule.schema, isAdditional ? "items" : "prefixItems");
+  if (isAdditional && (!tuple || tuple->type != JsonType::Array)) return true;
+  const std::size_t end = isTuple ? std::min(value.items.size(), rule.subschemas.size()) : value.items.size();
+  for (std::size_t i = tuple ? tuple->items.size() : 0; i < end; ++i) {
+    if (!run.matches(*rule.subschemas[isTuple ? i : 0], value.items[i])) return false;
+  }
   return true;
 }
 
-/// valijson would read integers from 2^63 as negative, and refuse 2.0 as a length.
-void normalizeNumbers(Json& json) {
-  if (json.is_structured()) {
-    for (Json& item : json) normalizeNumbers(item);
-  } else if (json.is_number()) {
-    const auto number = json.get<double>();
-    if (json.is_number_unsigned() && json.get<std::int64_t>() < 0) json = number;
-    if (std::abs(number) < 0x1p53 && std::trunc(number) == number) json = static_cast<std::int64_t>(number);
-  }
+bool checkContains(Validation& run, const Rule& rule, const JsonTree& value) {
+  double count = 0;
+  for (const JsonTree& item : value.items) count += run.probe(*rule.subschemas[0], item) ? 1 : 0;
+  const JsonTree* min = memberOf(rule.schema, "minContains");
+  const JsonTree* max = memberOf(rule.schema, "maxContains");
+  return count >= (min ? min->number : 1) && (!max || count <= max->number);
 }
 
-/// The Check for "patternProperties" and the "additionalProperties" beside it.
-struct PropertiesCheck {
-  bool operator()(const Adapter& value, const Path& path, ValidationResults* results) const {
-    return !value.isObject() || value.applyToObject([&](const std::string& key, const Adapter& item) {
-      Path inner = path;
-      inner.push_back('[' + key + ']');
-      bool isKnown = named.contains(key);
-      for (const auto& [matcher, schema] : patterns) {
-        if (!matcher(key)) continue;
-        if (!matches(*schema, item, inner, results)) return false;
-        isKnown = true;
-      }
-      return isKnown || matches(*additional, item, inner, results);
-    });
+bool hasAll(Validation& run, const JsonTree& names, const JsonTree& value) {
+  for (const JsonTree& name : names.items) {
+    if (memberOf(&value, name.text)) continue;
+    run.failure.missing = &name;
+    return false;
   }
+  return true;
+}
 
-  Json named;
-  const valijson::Schema* additional = nullptr;
-  std::vector<std::pair<Matcher, const valijson::Schema*>> patterns = {};
+bool checkRequired(Validation& run, const Rule& rule, const JsonTree& value) {
+  return hasAll(run, *rule.keyword, value);
+}
+
+bool checkProperties(Validation& run, const Rule& rule, const JsonTree& value) {
+  for (const JsonTree& member : value.items) {
+    const JsonTree* named = memberOf(rule.keyword, member.key);
+    if (named && !run.matches(*rule.subschemas[named - rule.keyword->items.data()], member)) return false;
+  }
+  return true;
+}
+
+bool checkPatternProperties(Validation& run, const Rule& rule, const JsonTree& value) {
+  for (const JsonTree& member : value.items) {
+    for (std::size_t i = 0; i < rule.patterns.size(); ++i)
+      if (rule.patterns[i].isFoundIn(member.key) && !run.matches(*rule.subschemas[i], member)) return false;
+  }
+  return true;
+}
+
+bool checkOtherProperties(Validation& run, const Rule& rule, const JsonTree& value) {
+  const JsonTree* named = memberOf(rule.schema, "properties");
+  for (const JsonTree& member : value.items) {
+    bool isKnown = memberOf(named, member.key) != nullptr;
+    for (const JsonPattern& pattern : rule.patterns) isKnown = isKnown || pattern.isFoundIn(member.key);
+    if (!isKnown && !run.matches(*rule.subschemas[0], member)) return false;
+  }
+  return true;
+}
+
+bool checkNames(Validation& run, const Rule& rule, const JsonTree& value) {
+  const auto name = std::make_unique<JsonTree>();
+  name->type = JsonType::String;
+  for (const JsonTree& member : value.items) {
+    name->text = member.key;
+    if (run.probe(*rule.subschemas[0], *name)) continue;
+    run.failure = {&rule, &member};
+    return false;
+  }
+  return true;
+}
+
+bool checkDependencies(Validation& run, const Rule& rule, const JsonTree& value) {
+  for (std::size_t i = 0; i < rule.subschemas.size(); ++i) {
+    const JsonTree& entry = rule.keyword->items[i];
+    if (!memberOf(&value, entry.key)) continue;
+    if (!(rule.subschemas[i] ? run.matches(*rule.subschemas[i], value) : hasAll(run, entry, value))) return false;
+  }
+  return true;
+}
+
+bool checkAll(Validation& run, const Rule& rule, const JsonTree& value) {
+  for (const Rules* schema : rule.subschemas)
+    if (!run.matches(*schema, value)) return false;
+  return true;
+}
+
+/// If no alternative matches, it blames one that failed inside the value, as that is probably the intended one.
+template <bool kOnlyOne>
+bool checkAlternatives(Validation& run, const Rule& rule, const JsonTree& value) {
+  int count = 0;
+  Validation::Failure inner;
+  for (const Rules* schema : rule.subschemas) {
+    if (run.matches(*schema, value) && ++count == (kOnlyOne ? 2 : 1)) break;
+    if (run.failure.rule && (run.failure.value != &value || run.failure.missing)) inner = run.failure;
+  }
+  run.failure = count == 0 ? inner : Validation::Failure();
+  return count == 1;
+}
+
+bool checkNot(Validation& run, const Rule& rule, const JsonTree& value) {
+  return !run.probe(*rule.subschemas[0], value);
+}
+
+/// The subschemas are those of "if", "then" and "else".
+bool checkCondition(Validation& run, const Rule& rule, const JsonTree& value) {
+  const Rules* branch = rule.subschemas[run.probe(*rule.subschemas[0], value) ? 1 : 2];
+  return !branch || run.matches(*branch, value);
+}
+
+bool checkRef(Validation& run, const Rule& rule, const JsonTree& value) {
+  return run.follow(*rule.subschemas[0], value);
+}
+
+struct Keyword {
+  std::string_view name;
+  decltype(Rule::check) check;  ///< null if another keyword's check reads it
+  unsigned types = kAllTypes;
+  int firstDraft = 4;
+  int lastDraft = 2020;
 };
 
-std::string textAt(const Json& object, const char* name) {
-  return object.contains(name) && object[name].is_string() ? object[name].get<std::string>() : std::string();
+constexpr Keyword kValidatedKeywords[] = {{"type", checkType},
+                                          {"enum", checkEnum},
+                                          {"const", checkEnum, kAllTypes, 6},
+                                          {"minimum", checkBound<-1>, kNumber},
+                                          {"maximum", checkBound<1>, kNumber},
+                                          {"exclusiveMinimum", checkBound<-1>, kNumber},
+                                          {"exclusiveMaximum", checkBound<1>, kNumber},
+                                          {"multipleOf", checkMultiple, kNumber},
+                                          {"minLength", checkSize<-1>, kString},
+                                          {"maxLength", checkSize<1>, kString},
+                                          {"pattern", checkPattern, kString},
+                                          {"minItems", checkSize<-1>, kArray},
+                                          {"maxItems", checkSize<1>, kArray},
+                                          {"uniqueItems", checkUnique, kArray},
+                                          {"items", checkItems, kArray},
+                                          {"prefixItems", checkItems, kArray, 2020},
+                                          {"additionalItems", checkItems, kArray, 4, 2019},
+                                          {"contains", checkContains, kArray, 6},
+                                          {"minContains", nullptr, kArray, 2019},
+                                          {"maxContains", nullptr, kArray, 2019},
+                                          {"minProperties", checkSize<-1>, kObject},
+                                          {"maxProperties", checkSize<1>, kObject},
+                                          {"required", checkRequired, kObject},
+                                          {"properties", checkProperties, kObject},
+                                          {"patternProperties", checkPatternProperties, kObject},
+                                          {"additionalProperties", checkOtherProperties, kObject},
+                                          {"propertyNames", checkNames, kObject, 6},
+                                          {"dependencies", checkDependencies, kObject, 4, 7},
+                                          {"dependentRequired", checkDependencies, kObject, 2019},
+                                          {"dependentSchemas", checkDependencies, kObject, 2019},
+                                          {"allOf", checkAll},
+                                          {"anyOf", checkAlternatives<false>},
+                                          {"oneOf", checkAlternatives<true>},
+                                          {"not", checkNot},
+                                          {"if", checkCondition, kAllTypes, 7},
+                                          {"then", nullptr, kAllTypes, 7},
+                                          {"else", nullptr, kAllTypes, 7},
+                                          {"$ref", checkRef}};
+
+/// Returns 0 for a draft that is not supported.
+int draftNamed(std::string_view url) {
+  constexpr std::pair<std::string_view, int> kDrafts[] = {{"/draft-04", 4},         {"/draft-06", 6},
+                                                          {"/draft-07", 7},         {"", 7},
+                                                          {"/draft/2019-09", 2019}, {"/draft/2020-12", 2020}};
+  if (url.ends_with('#')) url.remove_suffix(1);
+  for (const auto& [path, draft] : kDrafts)
+    if (url.ends_with(fmt::format("://json-schema.org{}/schema", path))) return draft;
+  return 0;
 }
 
-/// A schema as one valijson::Schema for each target of a "$ref". It reports failures by throwing, as valijson does.
+/// Appends the path from `from` to a value inside it. Returns false, and appends nothing, if it is not there.
+bool appendPath(const JsonTree& from, const JsonTree* wanted, std::string& path) {
+  const std::size_t size = path.size();
+  for (const JsonTree& item : from.items) {
+    path += from.type == JsonType::Array ? fmt::format("[{}]", &item - from.items.data()) : '.' + item.key;
+    if (appendPath(item, wanted, path)) return true;
+    path.resize(size);
+  }
+  return &from == wanted;
+}
+
 class CompiledSchema {
  public:
-  explicit CompiledSchema(const SchemaSource& source) {
-    addDocument("", source.text);
-    for (const auto& import : source.imports) addDocument(import.name, import.text);
-    partFor(documents_.front(), "#");
-    for (std::size_t i = 0; i < parts_.size(); ++i) compile(parts_[i]);  // compiling adds parts
+  Status compile(const SchemaSource& source) {
+    KLAMM_TRY_ASSIGN(JsonTree parsed, JsonTree::parse(source.text, kMaxJsonSchemaDepth));
+    KLAMM_TRY(graph_.load(std::move(parsed), source.imports));
+    const JsonTree& root = graph_.documents.back();
+    noteDrafts(root, 7);
+    for (const JsonTree& document : graph_.documents) noteDrafts(document, drafts_.at(&root));
+    root_ = rulesOf(&root);
+    while (!pending_.empty()) {
+      const JsonTree& schema = *pending_.back();
+      pending_.pop_back();
+      KLAMM_TRY(compileSchema(schema));
+    }
+    drafts_.clear();
+    return {};
   }
 
   [[nodiscard]] Status validate(std::string_view text) const {
-    const Json value = parsed(text, avro::kMaxJsonDepth);
-    const auto run = [&](ValidationResults* results) {
-      budget = {stackPosition(), 10'000 + 100 * text.size()};
-      return matches(parts_.front().schema, JsonAdapter(value), {}, results);
+    const auto refuse = [](const std::string& cause) {
+      return fail(ErrorCode::SerializationFailed, security::printableText(cause));
     };
-    if (run(nullptr)) return {};
-    ValidationResults results;
-    run(&results);
-    results.pushError(Path(), "No value is allowed.");
+    auto value = JsonTree::parse(text);
+    if (!value) return refuse(value.error().context());
+    sortMembers(*value);
+    Validation run(text.size());
+    const bool isValid = run.matches(*root_, *value);
+    if (run.isOverLimit)
+      return refuse(
+          "cannot validate: the value is too deep, or the schema's $ref keywords form a cycle or take too many steps");
+    if (isValid) return {};
+    const auto [rule, where, missing] = run.failure;
     std::string path = "$";
-    for (const std::string& step : results.begin()->context) {
-      const std::string name = step.substr(1, step.size() - 2);
-      path += name.find_first_not_of("0123456789") == std::string::npos ? step : '.' + name;
-    }
-    return fail(ErrorCode::SerializationFailed,
-                fmt::format("the value does not match its JSON schema at {}: {}", path, results.begin()->description));
+    appendPath(*value, where, path);
+    const std::string cause = missing ? fmt::format("it lacks the property '{}'", missing->text)
+                              : rule->keyword
+                                  ? fmt::format("it violates {} {}", rule->keyword->key, excerptOf(*rule->keyword))
+                                  : "no value is allowed there";
+    return refuse(fmt::format("the value does not match its JSON schema at {}: {}", path, cause));
   }
 
  private:
-  struct Document {
-    std::string name;
-    std::string id;
-    Json root;
-  };
-  struct Part {
-    const Document* document = nullptr;
-    const Json* node = nullptr;
-    valijson::Schema schema;
-  };
-
-  static Json parsed(std::string_view text, std::size_t maxDepth) {
-    auto json = avro::parseJson(text, maxDepth);
-    if (!json) throw std::runtime_error(json.error().context());
-    normalizeNumbers(*json);
-    return *std::move(json);
+  static tl::unexpected<Error> unusable(const JsonTree& keyword, std::string_view cause) {
+    return fail(ErrorCode::IllegalArgument, fmt::format("{} {}: {}", keyword.key, excerptOf(keyword), cause));
   }
 
-  void addDocument(const std::string& name, std::string_view text) {
-    Json root = parsed(text, kMaxSchemaDepth);
-    const std::string id = textAt(root, root.contains("$id") ? "$id" : "id");
-    documents_.push_back({name, id.substr(0, id.find('#')), std::move(root)});
+  void noteDrafts(const JsonTree& node, int draft) {
+    const JsonTree* declared = memberOf(&node, "$schema");
+    if (declared && declared->type == JsonType::String) draft = draftNamed(declared->text);
+    if (node.type == JsonType::Object || node.type == JsonType::Boolean) drafts_[&node] = draft;
+    for (const JsonTree& item : node.items) noteDrafts(item, draft);
   }
 
-  [[nodiscard]] const Document* findDocument(const Document& from, const std::string& url) const {
-    if (url.empty()) return &from;
-    const auto beside = [&](const std::string& base) {
-      return base.substr(0, base.rfind('/') + 1) + url.substr(url.starts_with("./") ? 2 : 0);
-    };
-    for (const std::string& wanted : {url, beside(from.id), beside(from.name)}) {
-      for (const Document& document : documents_) {
-        if (document.name == wanted || document.id == wanted) return &document;
-      }
+  /// Returns null for a missing schema and for a list of names. The rules are filled in later.
+  const Rules* rulesOf(const JsonTree* schema) {
+    if (!schema || schema->type == JsonType::Array) return nullptr;
+    const auto [entry, isNew] = rules_.try_emplace(schema);
+    if (isNew) pending_.push_back(schema);
+    return &entry->second;
+  }
+
+  Status compileSchema(const JsonTree& schema) {
+    Rules& rules = rules_.at(&schema);
+    if (schema.text == "false") rules.push_back({checkNever});
+    const int draft = drafts_.at(&schema);
+    if (draft == 0) return fail(ErrorCode::IllegalArgument, "$schema must name draft 4, 6, 7, 2019-09 or 2020-12");
+    for (const JsonTree& member : schema.items) {
+      if (kindOfKeyword(member.key) <= KeywordKind::Definitions) continue;
+      const auto* keyword = std::find_if(std::begin(kValidatedKeywords), std::end(kValidatedKeywords),
+                                         [&](const Keyword& known) { return known.name == member.key; });
+      if (keyword == std::end(kValidatedKeywords)) return unusable(member, "this keyword is not supported");
+      // The draft says to ignore it, but its author expects an effect.
+      if (draft < keyword->firstDraft || draft > keyword->lastDraft ||
+          (draft == 2020 && member.key == "items" && member.type == JsonType::Array))
+        return unusable(member, fmt::format("it is not part of draft {}; name the right draft in $schema", draft));
+      Rule rule{keyword->check, keyword->types, &schema, &member};
+      KLAMM_TRY(prepareValue(rule));
+      KLAMM_TRY(prepareSubschemas(rule));
+      if (rule.check) rules.push_back(std::move(rule));
     }
-    return nullptr;
+    return {};
   }
 
-  const Part& partFor(const Document& from, const std::string& ref) {
-    const std::size_t hash = ref.find('#');
-    const Document* document = findDocument(from, ref.substr(0, hash));
-    const std::string pointer = hash == std::string::npos ? "" : security::urlDecoded(ref.substr(hash + 1));
-    const bool isPointer = pointer.empty() || pointer.front() == '/';
-    if (document == nullptr || !isPointer || !document->root.contains(Json::json_pointer(pointer)))
-      throw std::runtime_error(
-          fmt::format("the $ref '{}' is not a JSON pointer into the schema or its references", ref));
-    return partAt(*document, document->root.at(Json::json_pointer(pointer)));
-  }
-
-  const Part& partAt(const Document& document, const Json& node) {
-    Part*& part = partOfNode_[&node];
-    if (part == nullptr) part = &parts_.emplace_back();
-    part->document = &document;
-    part->node = &node;
-    return *part;
-  }
-
-  Check takePropertiesCheck(Json& schema, const Document& document) {
-    const auto detach = [&](const Json& node) { return &partAt(document, detached_.emplace_back(node)).schema; };
-    PropertiesCheck check{schema.value("properties", Json()), detach(schema.value("additionalProperties", Json(true)))};
-    for (const auto& item : schema["patternProperties"].items())
-      check.patterns.emplace_back(matcherOf(item.key()), detach(item.value()));
-    schema.erase("additionalProperties");
-    return check;
-  }
-
-  void compile(Part& part) {
-    Json schema = *part.node;
-    rewrite(schema, *part.document);
-    valijson::SchemaParser parser;
-    for (const char* keyword : kOwnKeywords) parser.addConstraintBuilder(keyword, new CheckBuilder(checks_));
-    parser.populateSchema(JsonAdapter(schema), part.schema);
-  }
-
-  void rewrite(Json& schema, const Document& document) {
-    if (schema.is_array()) {
-      for (Json& item : schema) rewrite(item, document);
+  Status prepareValue(Rule& rule) {
+    const JsonTree& keyword = *rule.keyword;
+    const std::string& name = keyword.key;
+    if (keyword.type == JsonType::Number) rule.number = JsonNumber::of(keyword.text);
+    if (name == "type") {
+      rule.allowedTypes = typeBitsOf(keyword);
+    } else if (name == "const") {
+      rule.identities = {identityOf(keyword)};
+    } else if (name == "enum") {
+      for (const JsonTree& item : keyword.items) rule.identities.insert(identityOf(item));
+    } else if (name == "minimum" || name == "maximum") {  // draft 4 has a flag beside the bound
+      const JsonTree* flag = memberOf(rule.schema, name == "minimum" ? "exclusiveMinimum" : "exclusiveMaximum");
+      rule.isExclusive = flag && flag->text == "true";
+    } else if (name.starts_with("exclusive")) {
+      rule.isExclusive = true;
+      if (keyword.type == JsonType::Boolean) rule.check = nullptr;
+    } else if (name == "multipleOf") {
+      if (rule.number.sign <= 0 || rule.number.digits.size() > JsonNumber::kMaxDivisorDigits)
+        return unusable(keyword, "it must be more than 0, with at most 18 significant digits");
+    } else if (name == "pattern") {
+      return addPattern(rule, keyword, keyword.text);
+    } else if (rule.number.sign < 0 || !rule.number.isInteger()) {
+      return unusable(keyword, "it must be an integer, 0 or more");
     }
-    if (!schema.is_object()) return;
-    for (const char* keyword : {"id", "format"}) schema.erase(keyword);
-    for (const char* keyword : kOwnKeywords) schema.erase(keyword);
-    const auto add = [&](const char* ours, Check check) {
-      schema[ours] = checks_.size();
-      checks_.push_back(std::move(check));
-    };
-    const auto replace = [&](const char* keyword, const char* ours, Check check) {
-      schema.erase(keyword);
-      add(ours, std::move(check));
-    };
-    if (schema.contains("$ref")) {
-      const Part& part = partFor(document, schema["$ref"].get<std::string>());
-      // Before draft 2019-09, the keywords beside "$ref" have no effect.
-      if (textAt(document.root, "$schema").find("/draft/20") == std::string::npos) schema.clear();
-      replace("$ref", kRefKeyword, [&part](const Adapter& value, const Path& path, ValidationResults* results) {
-        return matches(part.schema, value, path, results);
-      });
-    }
-    if (schema.contains("pattern"))
-      replace("pattern", kPatternKeyword, patternCheck(schema["pattern"].get<std::string>()));
-    if (schema.contains("patternProperties"))
-      replace("patternProperties", kPropertiesKeyword, takePropertiesCheck(schema, document));
-    if (schema.contains("multipleOf")) replace("multipleOf", kMultipleKeyword, multipleCheck(schema["multipleOf"]));
-    if (schema.contains("type") && widenInteger(schema["type"])) add(kIntegerKeyword, checkNoFraction);
-    checkKeywords(schema);
-    upgradeBound(schema, "exclusiveMinimum", "minimum");
-    upgradeBound(schema, "exclusiveMaximum", "maximum");
-    for (const char* keyword : {"allOf", "anyOf", "oneOf", "not", "if", "then", "else", "items", "additionalItems",
-                                "contains", "additionalProperties", "propertyNames"}) {
-      if (schema.contains(keyword)) rewrite(schema[keyword], document);
-    }
-    for (const char* keyword : {"properties", "dependencies"}) {
-      if (!schema.contains(keyword)) continue;
-      for (Json& item : schema[keyword]) rewrite(item, document);
-    }
+    return {};
   }
 
-  /// Converts draft 4's flag into draft 7's number.
-  static void upgradeBound(Json& schema, const char* exclusive, const char* bound) {
-    if (!schema.contains(exclusive) || !schema[exclusive].is_boolean()) return;
-    if (schema[exclusive].get<bool>())
-      schema[exclusive] = schema.at(bound);
-    else
-      schema.erase(exclusive);
-  }
-
-  static void checkKeywords(const Json& schema) {
-    for (const char* keyword :
-         {"prefixItems", "dependentRequired", "dependentSchemas", "unevaluatedItems", "unevaluatedProperties",
-          "minContains", "maxContains", "$dynamicRef", "$recursiveRef"}) {
-      if (schema.contains(keyword)) throw std::runtime_error(fmt::format("{} is newer than draft 7", keyword));
+  Status prepareSubschemas(Rule& rule) {
+    const JsonTree& keyword = *rule.keyword;
+    const KeywordKind kind = kindOfKeyword(keyword.key);
+    if (!rule.check) return {};
+    if (isSubschema(kind, keyword)) {
+      rule.subschemas = {rulesOf(&keyword)};
+    } else if (hasSubschemas(kind)) {
+      for (const JsonTree& item : keyword.items) rule.subschemas.push_back(rulesOf(&item));
     }
+    if (keyword.key == "if") {
+      for (const char* branch : {"then", "else"}) rule.subschemas.push_back(rulesOf(memberOf(rule.schema, branch)));
+    } else if (keyword.key == "$ref") {
+      if (!graph_.targets.contains(&keyword)) return unusable(keyword, "the schema has no reference with that name");
+      if (hasIgnoredId(*rule.schema)) return unusable(keyword, "before draft 2019-09, it cannot have an id beside it");
+      rule.subschemas = {rulesOf(graph_.targets.at(&keyword))};
+    }
+    const JsonTree* patterned = memberOf(rule.schema, "patternProperties");
+    if (patterned && (&keyword == patterned || keyword.key == "additionalProperties")) {
+      for (const JsonTree& item : patterned->items) KLAMM_TRY(addPattern(rule, *patterned, item.key));
+    }
+    return {};
   }
 
-  std::vector<Document> documents_;
-  std::deque<Check> checks_;
-  std::deque<Part> parts_;
-  std::map<const Json*, Part*> partOfNode_;
-  std::deque<Json> detached_;
+  /// The linker would resolve the "$ref" against that id.
+  [[nodiscard]] bool hasIgnoredId(const JsonTree& schema) const {
+    const auto isSchema = [&](const JsonTree& document) { return &document == &schema; };
+    const auto isBase = [](const JsonTree* id) { return id && !id->text.empty() && id->text[0] != '#'; };
+    return drafts_.at(&schema) <= 7 && (isBase(memberOf(&schema, "$id")) || isBase(memberOf(&schema, "id"))) &&
+           std::none_of(graph_.documents.begin(), graph_.documents.end(), isSchema);
+  }
+
+  Status addPattern(Rule& rule, const JsonTree& keyword, std::string_view text) {
+    auto known = patterns_.find(text);
+    if (known == patterns_.end()) {
+      const auto pattern = JsonPattern::compile(text, patternBudget_);
+      if (!pattern) return unusable(keyword, pattern.error().context());
+      known = patterns_.emplace(text, *pattern).first;
+    }
+    rule.patterns.push_back(known->second);
+    return {};
+  }
+
+  JsonSchemaGraph graph_;
+  std::map<const JsonTree*, Rules> rules_;
+  const Rules* root_ = nullptr;
+  std::map<const JsonTree*, int> drafts_;
+  std::vector<const JsonTree*> pending_;
+  std::map<std::string_view, JsonPattern> patterns_;
+  int patternBudget_ = JsonPattern::kBudget;
 };
-
-/// Converts the current exception.
-tl::unexpected<Error> cannotValidate(ErrorCode code, const std::exception& thrown) {
-  if (dynamic_cast<const std::bad_alloc*>(&thrown) != nullptr) throw;
-  return fail(
-      code, fmt::format("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
-                        security::printableText(thrown.what())));
-}
 
 }  // namespace
 
 Result<JsonValidator> jsonValidator(const SchemaSource& source) {
-  try {
-    return [schema = std::make_shared<CompiledSchema>(source)](std::string_view json) -> Status {
-      try {
-        return schema->validate(json);
-      } catch (const std::exception& thrown) {
-        return cannotValidate(ErrorCode::SerializationFailed, thrown);
-      }
-    };
-  } catch (const std::exception& thrown) {
-    return cannotValidate(ErrorCode::IllegalArgument, thrown);
-  }
+  const auto schema = std::make_shared<CompiledSchema>();
+  if (const Status compiled = schema->compile(source); !compiled)
+    return fail(
+        ErrorCode::IllegalArgument,
+        fmt::format("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
+                    security::printableText(compiled.error().context())));
+  return [schema](std::string_view json) { return schema->validate(json); };
 }
 
 }  // namespace klamm::serdes
-
-#else
-
-klamm::Result<klamm::serdes::JsonValidator> klamm::serdes::jsonValidator(const SchemaSource&) {
-  return fail(ErrorCode::InvalidClientConfig,
-              "validating JSON needs valijson; set json.fail.invalid.schema=false, or install the package "
-              "libvalijson-dev and build Klamm again");
-}
-
-#endif

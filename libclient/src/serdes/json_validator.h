@@ -11,7 +11,7 @@ namespace klamm::serdes {
 /// Fails with SerializationFailed and the field's path. Threading: thread-safe.
 using JsonValidator = std::function<Status(std::string_view json)>;
 
-/// Fails with IllegalArgument if the schema cannot be used, and with InvalidClientConfig if valijson is missing.
+/// Fails with IllegalArgument if the schema is invalid, or needs something that the validator lacks.
 [[nodiscard]] Result<JsonValidator> jsonValidator(const SchemaSource& source);
 
 }  // namespace klamm::serdes

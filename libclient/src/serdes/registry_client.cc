@@ -33,6 +33,7 @@ std::string keyOf(const WriterRequest& request) {
       add(reference.subject, reference.version);
     }
   };
+  add("source", int{request.needsSource});
   addSchema(request.subject, request.schema.value_or(Schema()));
   for (const auto& [subject, schema] : request.imports) addSchema(subject, schema);
   return key;
@@ -95,6 +96,10 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
                                  ? call.add(request.subject, own, settings.normalize)
                                  : call.lookUp(request.subject, own, settings.normalize));
     KLAMM_TRY(refuseRules(chosen, call));
+    if (request.needsSource) {
+      KLAMM_TRY_ASSIGN(const RegisteredSchema stored, call.byId({chosen.id}, request.subject, request.serialized));
+      KLAMM_TRY_ASSIGN(result.source, call.resolve(stored.schema));
+    }
   } else {
     KLAMM_TRY_ASSIGN(
         chosen, settings.choice == Choice::Id

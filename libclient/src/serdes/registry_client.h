@@ -34,6 +34,9 @@ struct WriterRequest {
   /// Subjects and schemas to register or look up first, in this order. A reference with version 0 means one of them.
   std::vector<std::pair<std::string, Schema>> imports = {};
   bool serialized = false;  ///< asks for a Protobuf schema as a descriptor
+  /// Also fetches the registry's copy of the writer's own schema. Normalizing can change the indexes of nested
+  /// messages.
+  bool needsSource = false;
 };
 
 /// Each call blocks for at most schema.registry.timeout.ms. Threads that need the same schema share one request. For a
@@ -57,7 +60,7 @@ class RegistryClient {
   [[nodiscard]] Found schemaOf(const SchemaId& id, std::string_view subject = {},
                                std::optional<TimePoint> receivedAt = {});
   /// Registers or finds the schema to write with. Each call asks the registry, so keep the result. Its source is empty
-  /// if settings.usesOwnSchema(). Refuses a schema with rules.
+  /// if settings.usesOwnSchema(), unless it needsSource. Refuses a schema with rules.
   [[nodiscard]] Found writerSchema(const WriterRequest& request);
   /// Starts requests that bypass the cache: `client.call().resolve(schema)`.
   [[nodiscard]] RegistryCall call() { return RegistryCall(connection_); }

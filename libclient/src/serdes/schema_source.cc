@@ -15,7 +15,7 @@ namespace {
 struct ReferenceWalk {
   static constexpr int kMaxDepth = 100;
   static constexpr std::size_t kMaxImports = 1000;
-  static constexpr std::size_t kMaxBytes = std::size_t{16} << 20U;
+  static constexpr std::size_t kMaxBytes = std::size_t{2} << 20U;  // parsing can take 50 times that
 
   struct Choice {
     SchemaReference reference = {};
@@ -44,12 +44,13 @@ struct ReferenceWalk {
       KLAMM_TRY_ASSIGN(Schema schema, lookUp(reference));
       if (schema.type != source.type)
         return refuse(reference, fmt::format("has the type {}", schemaTypeName(schema.type)));
-      bytes += schema.text.size();
+      bytes += reference.name.size() + schema.text.size();
       for (const SchemaReference& next : schema.references) {
         bytes += sizeof(next) + next.name.size() + next.subject.size();
         queue.push_back(next);
       }
-      if (bytes > kMaxBytes) return refuse(reference, "exceeds the limit of 16 MiB for all references");
+      if (bytes > kMaxBytes)
+        return refuse(reference, "exceeds the limit of 2 MiB for a schema with all its references");
       entry->second = {reference, i < direct.size(), std::move(schema)};
     }
     return {};
@@ -71,7 +72,7 @@ struct ReferenceWalk {
   SchemaSource source = {};
   std::map<std::string, Choice> chosen = {};
   std::map<std::string, bool> finished = {};
-  std::size_t bytes = 0;
+  std::size_t bytes = source.text.size();
 };
 
 }  // namespace

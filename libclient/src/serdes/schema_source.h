@@ -29,7 +29,7 @@ using ReferenceLookUp = std::function<Result<Schema>(const SchemaReference&)>;
 
 /// Follows the references. If several share a name, a direct one wins, and otherwise the highest version of the nearest
 /// one's subject. Passes on the errors of `lookUp`. Fails with IllegalArgument for a cycle, for a reference to another
-/// type of schema, and beyond 100 levels, 1,000 lookups or 16 MiB.
+/// type of schema, and beyond 100 levels, 1,000 lookups, or 2 MiB together with the schema.
 [[nodiscard]] Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp);
 
 /// Returns "AVRO", "PROTOBUF" or "JSON".

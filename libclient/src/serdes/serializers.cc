@@ -75,7 +75,8 @@ class RegistrySerializer final : public detail::UntypedSerializer {
     try {
       if (registered.schema.type != type)
         throwError({ErrorCode::SerializationFailed, "it " + wrongType(registered.schema.type, type)});
-      target->payload = settings.usesOwnSchema() ? format_.own : format_.forOther(chosen->source, settings);
+      const bool usesOwn = settings.usesOwnSchema() && !request.needsSource;
+      target->payload = usesOwn ? format_.own : format_.forOther(chosen->source, settings);
       target->tag = orThrow(SchemaTag::of(registered, settings.form, target->payload.messagePath));
     } catch (const KafkaException& thrown) {  // kept briefly, so that each further record does not cause a request
       const Error& error = thrown.error();
@@ -215,6 +216,7 @@ std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry
                                                   FindProtobufMessage findMessage) {
   serdes::WriterFormat format{.recordName = message, .own = {nullptr, findMessage(files.back().descriptor, message)}};
   format.request.serialized = true;
+  format.request.needsSource = format.own.messagePath.size() > 1;
   for (const ProtobufFile& file : files) {
     Schema schema{SchemaType::Protobuf, security::toBase64(file.descriptor)};
     for (const std::string& name : file.imports) schema.references.push_back({name, name, 0});
@@ -223,8 +225,10 @@ std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry
     else
       format.request.imports.emplace_back(file.name, std::move(schema));
   }
-  format.forOther = [message, findMessage](const serdes::SchemaSource& other, const serdes::WriterSettings&) {
+  format.forOther = [message, findMessage, own = format.own](const serdes::SchemaSource& other,
+                                                             const serdes::WriterSettings& settings) {
     const auto descriptor = security::fromBase64(other.text);
+    if (!descriptor && settings.usesOwnSchema()) return own;
     if (!descriptor) throwError({ErrorCode::RegistryAccessFailed, "the registry does not support format=serialized"});
     serdes::PayloadWriter writer{nullptr, findMessage(*descriptor, message)};  // its position may have changed
     if (writer.messagePath.empty()) throwError({ErrorCode::SerializationFailed, "it has no message " + message});

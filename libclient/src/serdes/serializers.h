@@ -24,7 +24,7 @@ struct WriterFormat {
   WriterRequest request = {};  ///< without the settings and the subject
   std::string recordName = {};
   PayloadWriter own = {};
-  /// Returns the writer for a schema that use.latest.version or use.schema.id has chosen.
+  /// Returns the writer for a schema that use.latest.version or use.schema.id has chosen, or for a needed source.
   std::function<PayloadWriter(const SchemaSource&, const WriterSettings&)> forOther = {};
 };
 

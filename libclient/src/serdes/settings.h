@@ -55,7 +55,7 @@ struct WriterSettings {
   bool normalize = false;
   bool strict = true;                      ///< latest.compatibility.strict or id.compatibility.strict
   std::optional<Duration> latestTtl = {};  ///< only for Choice::Latest
-  bool validateJson = true;
+  bool validateJson = false;
 
   [[nodiscard]] static Result<WriterSettings> from(const Config& config, SerializationRole role);
   /// Fails if the strategy needs `recordName` and that is empty.

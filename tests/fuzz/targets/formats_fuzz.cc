@@ -6,6 +6,7 @@
 #include "formats/parsed_schema.h"
 #include "fuzz/targets/fuzz.h"
 #include "security/crypto.h"
+#include "serdes/json_validator.h"
 
 namespace klamm::fuzz {
 namespace {
@@ -54,9 +55,15 @@ void run(BytesView input) {
     return part;
   };
   const SchemaType type = letter == 'j' ? SchemaType::Json : SchemaType::Protobuf;
-  const auto first = parseAndPrint({type, letter == 'd' ? security::toBase64(next()) : next()});
+  const serdes::SchemaSource firstSource{type, letter == 'd' ? security::toBase64(next()) : next()};
+  const auto first = parseAndPrint(firstSource);
   if (!first) return;
-  convert(*first, next());
+  const std::string value = next();
+  convert(*first, value);
+  if (type == SchemaType::Json) {
+    const Status valid = serdes::jsonValidator(firstSource).and_then([&](const auto& check) { return check(value); });
+    if (!valid) demandTyped(valid.error());
+  }
   serdes::SchemaSource source{type, next()};
   if (source.text.find("first") != std::string::npos) source.imports = {{"first", first->text(false)}};
   if (const auto second = parseAndPrint(source)) {

@@ -4,10 +4,8 @@ if(NOT KLAMM_THREADS_ONLY)
   klamm_cases(serializers.allocations PROGRAM serializers_allocations TIER full)
 endif()
 
-if(KLAMM_HAS_VALIJSON)
-  klamm_gtest_program(serializers_json json_test.cc klamm_serdes klamm_dep::json)
-endif()
-klamm_cases(serializers.json PROGRAM serializers_json TIER full FEATURES VALIJSON SANITIZED SINGLE_THREADED)
+klamm_gtest_program(serializers_json json_test.cc klamm_serdes klamm_dep::json)
+klamm_cases(serializers.json PROGRAM serializers_json TIER full SANITIZED SINGLE_THREADED)
 
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
   klamm_gtest_program(serializers_outage outage_test.cc klamm_serdes klamm::registry klamm::broker)

@@ -1,6 +1,8 @@
 #include <klamm/serdes/json.h>
 #include <pthread.h>
 
+#include <tuple>
+
 #include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
@@ -39,7 +41,7 @@ struct JsonSerdes : SerdesTest {
   }
   static std::string nested(std::size_t depth) { return std::string(depth, '[') + std::string(depth, ']'); }
 
-  SchemaRegistry registry = connect();
+  SchemaRegistry registry = connect({{"json.fail.invalid.schema", true}});
   std::vector<SchemaReference> references;
 };
 
@@ -60,7 +62,8 @@ TEST_F(JsonSerdes, ValidatesAgainstTheSchemaThatItNames) {
             framed(1, R"({"x":3})"));
   EXPECT_EQ(requests.back().url, "http://r/subjects/Point/versions");
   EXPECT_FAILS(write(jsonSerializer<Point>(registry, text), {-1}), R"(at \$\.x: .*SERIALIZATION_FAILED)");
-  const std::string data = write(jsonSerializer<Point>(registry, text, {{"json.fail.invalid.schema", false}}), {-1});
+  const std::string data = write(jsonSerializer<Point>(connect(), text), {-1});  // it is off by default
+  EXPECT_EQ(write(jsonSerializer<Point>(connect(), R"-({"pattern":"(?!x)"})-"), {-1}), data);
   EXPECT_EQ(read(jsonDeserializer<Point>(registry), data).x, -1);
   responses["GET /subjects/t-value/versions/latest"] =
       schema(R"({"required":["y"]})", R"(,"schemaType":"JSON","id":2)");
@@ -79,7 +82,7 @@ TEST_F(JsonSerdes, FollowsReferencesAndNamesTheField) {
   check(R"({"propertyNames":{"$ref":"#/a"},"a":{"pattern":"^x"}})", R"({"y":1})", "does not match");
   check(R"({"minimum":1,"exclusiveMinimum":true})", "1", "does not match");
   check(R"({"minimum":1,"exclusiveMinimum":true})", "2", "no failure");
-  check(R"({"prefixItems":[]})", "1", "newer than draft 7");
+  check(R"({"prefixItems":[]})", "1", "not part of draft 7");
 }
 
 TEST_F(JsonSerdes, ChecksPatternProperties) {
@@ -100,30 +103,84 @@ TEST_F(JsonSerdes, ChecksNumbersInDecimalAndPatternsByCodePoint) {
       {R"({"type":"integer"})", "1.0", "1.5"},
       {R"({"type":["null","integer"],"minimum":0})", "18446744073709551615", "0.5"},
       {R"({"maximum":18446744073709551615})", "1", "1e20"},
+      {R"({"maximum":9007199254740992})", "9007199254740992", "9007199254740993"},
+      {R"({"exclusiveMinimum":-9007199254740993})", "-9007199254740992", "-9007199254740993"},
+      {R"({"minimum":0.05})", "5e-2", "0.049"},
+      {R"({"multipleOf":5})", "18446744073709551615", "18446744073709551614"},
+      {R"({"enum":[1152921504606846976]})", "1152921504606846976", "1152921504606846977"},
+      {R"({"const":{"b":[10],"a":0}})", R"({"a":-0.0,"b":[1e1]})", R"({"a":false,"b":[10]})"},
+      {R"({"uniqueItems":true})", "[1152921504606846976,1152921504606846977]", "[1,2,1.0]"},
+      {R"({"minLength":3})", R"("a\u0000b")", R"("😀😀")"},
+      {R"({"required":["a\u0000b"]})", R"({"a\u0000b":1})", R"({"a":1})"},
       {R"({"pattern":"^[a-z\\u00e0-\\u00ff]+$"})", R"("café")", R"("É")"},
       {R"({"pattern":"^[\\u4e00-\\u9fa5]+$"})", R"("中文")", R"("a")"},
-      {R"({"pattern":"^(?!x)[\\u4e00-\\u9fa5]+$"})", R"("中文")", R"("a")"},
       {R"({"pattern":"^\\ud83d\\ude00\\\\u0041$"})", R"("\ud83d\ude00\\u0041")", R"("\ud83d\ude00\\A")"},
-      {R"({"pattern":"^(?!x).{1,2}$"})", R"("éé")", R"("ééé")"}};
+      {R"({"pattern":"^.{1,2}$"})", R"("éé")", R"("ééé")"}};
   for (const auto& each : cases) {
     check(each[0], each[1], "no failure");
     check(each[0], each[2], "does not match");
   }
 }
 
+TEST_F(JsonSerdes, ChecksTheKeywordsOfTheDeclaredDraft) {
+  const std::string newest = R"({"$schema":"https://json-schema.org/draft/2020-12/schema",)";
+  const std::string cases[][3] = {
+      {R"({"items":[{"type":"null"}],"additionalItems":false})", "[null]", "[null,1]"},
+      {R"({"oneOf":[{"minimum":2},{"type":"integer"}]})", "1", "2"},
+      {R"({"anyOf":[{"type":"null"},{"not":{"minimum":2}}]})", "1", "2"},
+      {R"({"if":{"minimum":2},"then":{"const":3},"else":false})", "3", "1"},
+      {R"({"dependencies":{"a":["b"],"b":{"maxProperties":1}}})", R"({"b":1})", R"({"a":1,"b":1})"},
+      {R"({"$ref":"#a","type":"null","definitions":{"x":{"$id":"#a","minimum":1}}})", "1", "0"},
+      {newest + R"("$ref":"#/$defs/x","maximum":1,"$defs":{"x":true}})", "1", "2"},
+      {newest + R"("prefixItems":[true],"items":{"type":"null"}})", "[1,null]", "[1,1]"},
+      {newest + R"("contains":{"const":1},"maxContains":1})", "[1,2]", "[1,1]"}};
+  for (const auto& each : cases) {
+    check(each[0], each[1], "no failure");
+    check(each[0], each[2], "does not match");
+  }
+  for (const std::string& text : {newest + R"("unevaluatedItems":false})", newest + R"("items":[]})",
+                                  std::string(R"({"not":{"$id":"a","$ref":"#"}})"),
+                                  std::string(R"({"$schema":"http://json-schema.org/draft-03/schema#"})")})
+    check(text, "1", "ILLEGAL_ARGUMENT");
+}
+
+TEST_F(JsonSerdes, TranslatesAPatternOrRefusesIt) {
+  const auto match = [&](const char* pattern, const std::string& text, const char* outcome) {
+    check(nlohmann::json{{"pattern", pattern}}.dump(), nlohmann::json(text).dump(), outcome);
+  };
+  const auto as = [](std::size_t count) { return std::string(count, 'a'); };
+  const std::tuple<const char*, std::string, std::string> cases[] = {
+      {"^.{1,1024}$", as(1024), as(1025)},
+      {"^.{1,1024}$", as(400), ""},
+      {"^.{1,65535}$", as(65535), as(65536)},
+      {"^(a){1500,3200}$", as(1500), as(1499)},
+      {"^(a){1500,3200}$", as(3200), as(3201)},
+      {"^(a){2001,}$", as(5000), as(2000)},
+      {"^(a{1,63}-){1,127}$", as(63) + "-a-", as(64) + '-'},
+      {"^.$", "😀", "\r"},
+      {R"(^\s[\S]$)", "\u00a0a", " \u2003"},
+      {R"(^[\w-.]\cJ[\b][^]$)", "-\n\b\n", ",\n\b\n"},
+      {R"(^(?<name>\p{Lu})\u{1F600}{$)", "É😀{", "é😀{"},
+      {R"(\B)", "ab", "aéa"}};
+  for (const auto& [pattern, valid, invalid] : cases) {
+    match(pattern, valid, "no failure");
+    match(pattern, invalid, "violates pattern");
+  }
+  for (const char* pattern : {"(?!0)", "(?<=a)", R"((a)\1)", "(?i)a", "a++", "a{,5}", "[[:alpha:]]", "[a-z&&b]",
+                              R"(\Aa)", R"(\ud83d)", R"(\p{Alpha})", "((a{999}){999}){999}", "(", "[b-a]"})
+    match(pattern, "a", "cannot validate.*ILLEGAL_ARGUMENT");
+}
+
 TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {
   const std::string longText = '"' + std::string(200'000, '1') + '"';
   check(R"({"pattern":"^(1|2)*$","format":"date"})", longText, "no failure");
-  check(R"({"pattern":"^(1|2)*3$"})", longText, "does not match the pattern");
-  check(R"({"pattern":"^(?!0).*$"})", longText, "too long");
-  check(R"({"pattern":"^(?!0).*$"})", longText.substr(0, 30) + '"', "no failure");
-  check(R"({"pattern":"^(?!0).*$"})", R"("0")", "does not match the pattern");
+  check(R"({"pattern":"^(1|2)*3$"})", longText, "violates pattern");
   check(R"({"patternProperties":{".*":{}}})", '{' + longText + ":1}", "no failure");
-  check(R"({"pattern":"^(?!0)(1|1)*2"})", longText.substr(0, 30) + '"', "too long");
   check(R"({"multipleOf":0})", "1", "ILLEGAL_ARGUMENT");
   check(R"({"$ref":"#"})", "1", "cycle");
   check(R"({"anyOf":[{"$ref":"#"},{"$ref":"#"}]})", "1", "cycle");
-  check(R"({"items":{"$ref":"#"}})", nested(10), "no failure");  // the sanitizers have large frames
+  check(R"({"items":{"$ref":"#"}})", nested(100), "no failure");
+  check(R"({"not":{"$ref":"#"}})", "1", "cycle");
   std::string doubling = R"({"$ref":"#/0","20":{})";
   for (int i = 0; i < 20; ++i)
     doubling += fmt::format(R"(,"{0}":{{"allOf":[{{"$ref":"#/{1}"}},{{"$ref":"#/{1}"}}]}})", i, i + 1);

@@ -10,14 +10,17 @@ namespace {
 using namespace std::literals;
 using Line = shop::InvoicePage::Line;
 
+constexpr const char* kFetchDescriptor = "GET /schemas/ids/2?format=serialized&subject=t-value";
+
 struct ProtobufSerdes : SerdesTest {
   ProtobufSerdes() {
     const std::string guid = "61626364-6566-6768-696a-6b6c6d6e6f70";
-    const Response stored = schema("", R"(,"schemaType":"PROTOBUF","id":2,"guid":")" + guid + '"');
+    const Response stored = schema("// not a descriptor", R"(,"schemaType":"PROTOBUF","id":2,"guid":")" + guid + '"');
     responses = {{"POST /subjects/money.proto/versions", status(200, R"({"id":1})")},
                  {"POST /subjects/money.proto", status(200, R"({"id":1,"version":4})")},
                  {"POST /subjects/t-value/versions", stored},
                  {"GET /schemas/ids/2", stored},
+                 {kFetchDescriptor, stored},
                  {"GET /schemas/guids/" + guid, stored}};
     line.set_item("tea");
   }
@@ -40,6 +43,14 @@ TEST_F(ProtobufSerdes, NamesANestedMessageInBothForms) {
   EXPECT_EQ(asText(*headers.data()->value), "\1abcdefghijklmnop\4\2\2");
   EXPECT_EQ(read(reader, "\n\3tea").item(), "tea");
   EXPECT_EQ(read(reader, "").item(), "");
+}
+
+TEST_F(ProtobufSerdes, TakesANestedMessagesIndexFromTheRegistrysCopy) {
+  google::protobuf::FileDescriptorProto file;
+  Line::descriptor()->file()->CopyTo(&file);
+  file.mutable_message_type(1)->mutable_nested_type()->DeleteSubrange(0, 1);
+  responses[kFetchDescriptor] = schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
+  EXPECT_EQ(write(protobufSerializer<Line>(registry), line), framed(2, "\4\2\0\n\3tea"s));
 }
 
 TEST_F(ProtobufSerdes, RefusesMissingFieldsAndBadBytes) {

@@ -18,7 +18,7 @@ ENVIRONMENTS = ROOT / "build" / "env"
 MACOS_TOOLS = ENVIRONMENTS / "macos-tools"
 MACOS_TOOLCHAIN = ROOT / "tests" / "support" / "dev" / "macos.cmake"
 HEADER_PACKAGES = "asio", "cli11", "libboost-headers", "nlohmann_json", "xxhash"
-THIRD_PARTY = "cjose;googletest;prometheus-cpp;protobuf;re2;snappy;valijson"
+THIRD_PARTY = "cjose;googletest;prometheus-cpp;protobuf;re2;snappy"
 
 
 def output_of(*command):

@@ -10,7 +10,7 @@ debian_packages() {
       echo cmake=cmake ninja=ninja-build pkg-config=pkg-config python3=python3 ccache=ccache git=git libasio-dev libssl-dev \
         libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
-        libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler libvalijson-dev \
+        libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler \
         libsqlite3-dev python3-dev ;;
     gcc) echo g++=g++ ;;
     clang) echo clang++=clang ld.lld=lld g++=g++ ;;  # otherwise c++ is Clang, until something else installs g++
@@ -43,7 +43,7 @@ debian_packages() {
   esac
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
-  nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf valijson)
+  nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
 downloads=' kafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest packers franz franzsr kafkajs platformatic oidc chromium linters headers '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
@@ -138,7 +138,7 @@ use_portable_toolchain() {
   enter_tree build/portable
   cmake -S packaging/third_party -B $tree -G Ninja --log-level=WARNING --install-prefix "$PWD/$tree/prefix" \
     --toolchain "$PWD/packaging/dist/toolchain.cmake" -DCMAKE_CXX_COMPILER_LAUNCHER=ccache \
-    -DLIBRARIES='cjose;prometheus-cpp;protobuf;re2;snappy;valijson' >/dev/null
+    -DLIBRARIES='cjose;prometheus-cpp;protobuf;re2;snappy' >/dev/null
   python3 tests/support/dev/progress.py "building in $tree" ninja -C $tree
 }
 

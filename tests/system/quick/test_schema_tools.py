@@ -202,6 +202,14 @@ class SchemaTools(RecordCommandTest):
         found = [one["valueSchema"]["message"] for one in self.records("events")]
         self.assertEqual(found, ["Deleted", "Deleted", "Created"])
 
+    def test_json_is_validated_on_request(self):
+        words, schema = ["checked", "--schema=/dev/stdin", "--schema-type=json"], b'{"minimum": 1}'
+        self.send(*words, "0", data=schema)
+        words += ["-X", "json.fail.invalid.schema=true"]
+        self.send(*words, "1", data=schema)
+        self.assert_fails("violates minimum 1", "send", *words, "0", data=schema)
+        self.assertEqual([one["value"] for one in self.records("checked")], [0, 1])
+
     def test_trap4_a_replaced_key_loses_its_schema_header(self):
         self.send("rekeyed", "--json", "--key=x", data=self.tail("avro-header-python", "--json", "--raw"))
         self.assertEqual([name for name, _ in self.records("rekeyed")[0]["headers"]], ["__value_schema_id"])

@@ -12,7 +12,7 @@ Parsed proto(const std::string& text, const Imports& imports = {}) {
   return parsed(SchemaType::Protobuf, text, imports);
 }
 
-TEST(ProtobufFormat, Trap8TextAndDescriptorAreOneSchemaWithTheSameIndexes) {
+TEST(ProtobufFormat, Trap8EachFormKeepsTheIndexesThatJavaGivesIt) {
   KLAMM_NEEDS_PROTOBUF;
   const auto source = proto(R"(syntax = "proto3"; package shop;  // a comment
     message Order { message A {} map<string, A> by_name = 1; message B {} optional B last_b = 2; })");
@@ -23,18 +23,63 @@ TEST(ProtobufFormat, Trap8TextAndDescriptorAreOneSchemaWithTheSameIndexes) {
   const std::string withEntry = R"(syntax = "proto3"; package shop; message Order {
     repeated .shop.Order.ByNameEntry by_name = 1 [json_name = "byName"]; optional .shop.Order.B last_b = 2;
     message A {} message ByNameEntry { option map_entry = true; string key = 1; A value = 2; } message B {} })";
-  for (const std::string& form :
-       {fromProtoc, withEntry, source->text(false), source->text(true), source->serialized()}) {
+  const auto counted = proto(withEntry);
+  EXPECT_THAT(counted->text(false),
+              testing::ContainsRegex("message A .*message ByNameEntryPlaceholder .*message B .*map<"));
+  for (const std::string& form : {fromProtoc, withEntry, counted->text(false), counted->serialized()}) {
     const auto schema = proto(form);
-    EXPECT_EQ(schema->text(false), source->text(false));
-    EXPECT_EQ(schema->findMessage("Order.A").value(), (MessagePath{0, 0}));
+    EXPECT_EQ(schema->text(false), counted->text(false));
     EXPECT_EQ(schema->findMessage("shop.Order.B").value(), (MessagePath{0, 2}));
+    EXPECT_EQ(schema->recordName({0, 2}), "shop.Order.B");
+    EXPECT_FALSE(schema->toJson({}, {0, 1}, 9));
   }
-  EXPECT_EQ(source->recordName({0, 2}), "shop.Order.B");
-  EXPECT_EQ(source->recordName({0, 1}), "shop.Order.B") << "from a client that does not count map entries";
+  EXPECT_EQ(counted->text(true), source->text(true));
+  EXPECT_EQ(verdict(source, counted), "OK");
+  for (const std::string& form : {source->text(false), source->text(true), source->serialized()}) {
+    const auto schema = proto(form);
+    EXPECT_EQ(schema->identity(), source->identity());
+    EXPECT_EQ(schema->findMessage("shop.Order.B").value(), (MessagePath{0, 1}));
+    EXPECT_EQ(schema->recordName({0, 1}), "shop.Order.B");
+  }
+  EXPECT_EQ(source->recordName({0, 2}), "shop.Order.B") << "from a client that counts maps in their places";
   for (const MessagePath& path : {MessagePath{1}, {-1}, {0, 3}, {0, -1}, {0, 0, 0}})
     EXPECT_FALSE(source->toJson({}, path, 9));
   EXPECT_FALSE(source->findMessage("Order.ByNameEntry"));
+}
+
+TEST(ProtobufFormat, CountsGroupsOnlyInADescriptor) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto text =
+      proto("message M { optional group G = 1 {} message A { map<bool, M> m = 1; message X {} message Y {} } }");
+  EXPECT_EQ(text->findMessage("M.A.X").value(), (MessagePath{0, 0, 0}));
+  EXPECT_EQ(text->recordName({0, 0, 1}), "M.A.Y");
+  // message M { optional group G = 1 {} message A {} }
+  const auto descriptor =
+      proto(security::toBase64("\x22\x1d\n\1M\x12\x0e\n\1g\x18\1\x20\1\x28\n\x32\3M.G\x1a\3\n\1G\x1a\3\n\1A"));
+  for (const bool normalize : {false, true}) {
+    EXPECT_EQ(proto(descriptor->text(normalize))->recordName({0, 0}), "M.G");
+    EXPECT_EQ(proto(descriptor->text(normalize))->recordName({0, 1}), "M.A");
+  }
+}
+
+TEST(ProtobufFormat, TakesJavasEntryNamesAndPublicImportWrappers) {
+  KLAMM_NEEDS_PROTOBUF;
+  const std::string text = "syntax = 'proto3'; message M { map<bool, M> byId = 1; }";
+  EXPECT_EQ(proto("syntax = 'proto3'; message M { repeated byIdEntry byId = 1;"
+                  "message byIdEntry { option map_entry = true; bool key = 1; M value = 2; } }")
+                ->text(false),
+            proto(text)->text(false));
+  EXPECT_EQ(proto("import public 'm.proto';", {{"m.proto", text}})->recordName({0}), "M");
+}
+
+TEST(ProtobufFormat, LimitsASchemaTogetherWithItsImports) {
+  KLAMM_NEEDS_PROTOBUF;
+  Imports imports;
+  for (int i = 0; i < 13; ++i)
+    imports.push_back(
+        {std::to_string(i), "message M" + std::to_string(i) + "{ reserved " + times(1999, "^,") + "9999; }"});
+  const auto schema = parseSchema({SchemaType::Protobuf, "message M {}", imports});
+  EXPECT_THAT(schema ? "" : schema.error().context(), HasSubstr("too many declarations"));
 }
 
 TEST(ProtobufFormat, KeepsCustomOptionsThatResembleMapEntry) {
@@ -122,6 +167,8 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
               "map_entry"},
              {"message M { optional M a = 1 [weak = true]; }", "weak fields"},
              {"abcd", "neither"},
+             {"message M { option map_entr_ = false; }", "map_entr_ is unknown"},
+             {"message M { reserved " + times(1999, "1,") + "1; }", "range from 1 is empty or overlaps"},
              {security::toBase64("\x58\x05"), "import's index"},
              {times(20'000, "message M {"), "levels deep"},
              {"option (a) = {" + times(20'000, "a <") + "};", "levels deep"},

@@ -331,6 +331,15 @@ TEST(SchemaSource, PrefersADirectReferenceAndThenTheHighestVersion) {
   EXPECT_EQ(importsOf({{"a", "a", 3}, {"b", "b", 2}}), "c3a3b2");
 }
 
+TEST(SchemaSource, LimitsASchemaTogetherWithItsReferences) {
+  const Schema big{.text = std::string(800'000, ' ')};
+  const auto lookUp = [&](const SchemaReference&) -> Result<Schema> { return big; };
+  Schema schema{.references = {{"a", "big", 1}, {"b", "big", 1}}};
+  EXPECT_TRUE(serdes::resolveReferences(schema, lookUp));
+  schema.text = big.text;
+  EXPECT_FALSE(serdes::resolveReferences(schema, lookUp));
+}
+
 TEST(SchemaSource, VisitsEachReferenceOnceAndBoundsTheDepth) {
   int last = 50;
   const auto lookUp = [&](const SchemaReference& reference) {

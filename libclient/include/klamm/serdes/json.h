@@ -35,15 +35,11 @@ struct JsonFormat {
 /// Returns a serializer that writes with `schema`. `overrides` replaces serializer keys of the registry's Config.
 /// Blocks only to fetch the schema's references.
 ///
-/// Unless json.fail.invalid.schema is false, the serializer refuses a value that does not match, and names the field.
-/// It knows the keywords of drafts 4 to 7, and does not check "format". A "$ref" holds a JSON pointer, the name of a
-/// reference, or both. Validation uses about 200 KiB of stack at most, and refuses a value that needs more. That can
-/// happen after dozens of levels of a recursive schema, or after hundreds of characters for a pattern that RE2 does not
-/// support, such as one with a lookahead. Bounds are compared as doubles, and integers from 2^63 are rounded for all
-/// checks.
+/// With json.fail.invalid.schema=true, the serializer refuses a value that does not match, and names the field. It
+/// knows drafts 4 to 2020-12, and does not check "format". docs/guide/schemas.md lists what it refuses to validate.
 ///
-/// Throws IllegalArgumentException if the schema is invalid or cannot be validated. Throws ConfigException for an
-/// invalid setting, or if validation is on and Klamm was built without valijson.
+/// Throws IllegalArgumentException if the schema is not JSON, or if validation is on and cannot use the schema. Throws
+/// ConfigException for an invalid setting.
 template <class T = nlohmann::json>
 [[nodiscard]] std::shared_ptr<SchemaSerializer<T>> jsonSerializer(const SchemaRegistry& registry, const Schema& schema,
                                                                   const Config& overrides = {}) {

@@ -1,0 +1,305 @@
+#include "serdes/json_pattern.h"
+
+#include <fmt/format.h>
+#include <re2/re2.h>
+
+#include <algorithm>
+#include <bit>
+#include <charconv>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+
+#include "base/text.h"
+
+namespace klamm::serdes {
+namespace {
+
+constexpr int kMaxRe2Repeat = 1000;  // also for the product of nested repeats
+constexpr int kMaxGroupDepth = 50;
+constexpr std::size_t kMaxTranslatedBytes = 100'000;
+constexpr std::string_view kAnyCharacter = R"(\x00-\x{10FFFF})";
+constexpr std::string_view kSpaces =
+    R"(\t-\r \xA0\x{1680}\x{2000}-\x{200A}\x{2028}\x{2029}\x{202F}\x{205F}\x{3000}\x{FEFF})";
+constexpr std::string_view kNonSpaces =
+    R"(\x00-\x08\x0E-\x1F!-\x9F\xA1-\x{167F}\x{1681}-\x{1FFF}\x{200B}-\x{2027}\x{202A}-\x{202E}\x{2030}-\x{205E})"
+    R"(\x{2060}-\x{2FFF}\x{3001}-\x{FEFE}\x{FF00}-\x{10FFFF})";
+
+tl::unexpected<Error> badPattern(std::string cause) { return fail(ErrorCode::IllegalArgument, std::move(cause)); }
+tl::unexpected<Error> patternTooLarge() { return badPattern("it is too large for RE2"); }
+
+/// Parses the whole pattern and writes each part in RE2's syntax, so that RE2 never interprets the original.
+class PatternTranslator {
+ public:
+  explicit PatternTranslator(std::string_view pattern) : rest_(pattern) {}
+
+  Result<std::string> run() {
+    KLAMM_TRY_ASSIGN(const Piece whole, alternatives(0));
+    if (!rest_.empty()) return badPattern("it has an unmatched ')'");
+    // RE2 starts a search at each byte, and would find \B within a character.
+    return hasNonBoundary_ ? fmt::format("^[{}]*(?:{})", kAnyCharacter, whole.text) : whole.text;
+  }
+
+  struct Counts {
+    int min = 0;
+    int max = 0;
+    bool isOpen = false;  ///< then max equals min
+  };
+  /// Translates ^x{min,max}$, where x is one character, to ^x*$. The caller checks the length. That is the usual form
+  /// of a large repeat, and has no limit this way.
+  std::optional<std::pair<std::string, Counts>> runWithoutLength() {
+    if (!take("^") || rest_.empty() || startsWithAny("()") || startsWithoutCharacter()) return std::nullopt;
+    const auto one = atom();
+    const auto counts = one && take("{") ? takeCounts() : std::nullopt;
+    if (!counts || rest_ != "$") return std::nullopt;
+    return std::pair('^' + one->text + "*$", *counts);
+  }
+
+ private:
+  struct Piece {
+    std::string text = {};
+    int repeats = 1;  ///< the largest product of nested repeats
+  };
+  /// One code point, or a set in the syntax of a class's content.
+  struct Characters {
+    std::uint32_t point = 0;
+    std::string set = {};
+    [[nodiscard]] std::string text() const { return set.empty() ? fmt::format("\\x{{{:X}}}", point) : set; }
+  };
+
+  bool take(std::string_view prefix) {
+    if (!rest_.starts_with(prefix)) return false;
+    rest_.remove_prefix(prefix.size());
+    return true;
+  }
+
+  std::string_view takeWhile(std::string_view allowed) {
+    const std::string_view taken = rest_.substr(0, rest_.find_first_not_of(allowed));
+    rest_.remove_prefix(taken.size());
+    return taken;
+  }
+
+  [[nodiscard]] bool startsWithAny(std::string_view characters) const {
+    return !rest_.empty() && characters.find(rest_[0]) != std::string_view::npos;
+  }
+
+  [[nodiscard]] bool startsWithoutCharacter() const {
+    return startsWithAny("|^$") || rest_.starts_with("\\b") || rest_.starts_with("\\B");
+  }
+
+  [[nodiscard]] bool startsRepeat() const {
+    return startsWithAny("*+?") || (rest_.starts_with('{') && rest_.substr(1, 1).find_first_of(",0123456789") == 0);
+  }
+
+  Result<Piece> alternatives(int depth) {
+    if (depth > kMaxGroupDepth) return badPattern("its groups are nested too deeply");
+    Piece all;
+    while (!rest_.empty() && rest_[0] != ')') {
+      if (all.text.size() > kMaxTranslatedBytes) return patternTooLarge();
+      if (startsWithoutCharacter()) {
+        hasNonBoundary_ |= rest_.starts_with("\\B");
+        const std::string_view same = rest_.substr(0, rest_[0] == '\\' ? 2 : 1);
+        all.text += same;
+        take(same);
+        continue;
+      }
+      KLAMM_TRY_ASSIGN(Piece piece, take("(") ? group(depth) : atom());
+      if (startsRepeat()) KLAMM_TRY(repeat(piece));
+      all.text += piece.text;
+      all.repeats = std::max(all.repeats, piece.repeats);
+    }
+    return all;
+  }
+
+  Result<Piece> group(int depth) {
+    if (startsWithAny("?") && !take("?:")) {
+      if (!take("?<") || takeWhile(kNameCharacters).empty() || !take(">"))
+        return badPattern("lookahead, lookbehind and flags are not supported");
+    }
+    KLAMM_TRY_ASSIGN(Piece inner, alternatives(depth + 1));
+    if (!take(")")) return badPattern("it has an unmatched '('");
+    inner.text = "(?:" + inner.text + ')';
+    return inner;
+  }
+
+  Result<Piece> atom() {
+    if (startsRepeat()) return badPattern("it has a misplaced or possessive repeat");
+    if (take(".")) return Piece{R"([^\n\r\x{2028}\x{2029}])"};
+    if (take("[")) return characterClass();
+    if (rest_[0] == ']' && mayBeInJavaClass_) return badPattern("its brackets are ambiguous; escape the inner ones");
+    KLAMM_TRY_ASSIGN(const Characters one, characters());
+    return Piece{one.set.empty() ? one.text() : '[' + one.set + ']'};
+  }
+
+  Result<Piece> characterClass() {
+    const bool isNegated = take("^");
+    std::string content;
+    while (!take("]")) {
+      if (rest_.empty()) return badPattern("it has an unmatched '['");
+      if (rest_.starts_with("&&")) return badPattern("'&&' in a class is not supported");
+      if (content.size() > kMaxTranslatedBytes) return patternTooLarge();
+      mayBeInJavaClass_ |= rest_[0] == '[';
+      KLAMM_TRY_ASSIGN(const Characters first, characters());
+      content += first.text();
+      if (rest_.size() < 2 || rest_[1] == ']' || !take("-")) continue;
+      KLAMM_TRY_ASSIGN(const Characters last, characters());
+      const bool isRange = first.set.empty() && last.set.empty();  // otherwise the dash means itself
+      content += (isRange ? "-" : "\\-") + last.text();
+    }
+    if (!content.empty()) return Piece{fmt::format("[{}{}]", isNegated ? "^" : "", content)};
+    mayBeInJavaClass_ = true;
+    return Piece{fmt::format("[{}{}]", isNegated ? "" : "^", kAnyCharacter)};
+  }
+
+  Result<Characters> characters() {
+    if (take("\\")) return escape();
+    const int length = std::max(1, std::countl_one(static_cast<unsigned char>(rest_[0])));
+    std::uint32_t point = static_cast<unsigned char>(rest_[0]) & (length == 1 ? 0x7FU : 0x7FU >> length);
+    for (const char next : rest_.substr(1, length - 1)) point = point * 64 + (static_cast<unsigned char>(next) & 0x3FU);
+    take(rest_.substr(0, length));
+    return Characters{point};
+  }
+
+  Result<Characters> escape() {
+    if (rest_.empty()) return badPattern("it ends with a backslash");
+    const char letter = rest_[0];
+    if (letter == '\\' && take("\\")) return Characters{'\\'};
+    if (letter == '_' || !startsWithAny(kNameCharacters)) return characters();
+    rest_.remove_prefix(1);
+    if (const std::size_t at = std::string_view("btnvfr").find(letter); at != std::string_view::npos)
+      return Characters{static_cast<std::uint32_t>('\b' + at)};
+    if (letter == 'd' || letter == 'D' || letter == 'w' || letter == 'W') return Characters{0, {'\\', letter}};
+    if (letter == 's' || letter == 'S') return Characters{0, std::string(letter == 's' ? kSpaces : kNonSpaces)};
+    if (letter == 'p' || letter == 'P') return property(letter);
+    std::optional<std::uint32_t> point;
+    if (letter == '0' && !startsWithAny(kDigits)) point = 0;
+    if (letter == 'x') point = hexadecimal(2);
+    if (letter == 'u') point = unicodeEscape();
+    if (letter == 'c' && startsWithAny(kNameCharacters.substr(0, 52))) {
+      point = static_cast<std::uint32_t>(rest_[0]) % 32;
+      rest_.remove_prefix(1);
+    }
+    if (!point) return badPattern(fmt::format("this use of \\{} is not supported", letter));
+    return Characters{*point};
+  }
+
+  std::optional<std::uint32_t> hexadecimal(std::size_t count) {
+    std::uint32_t value = 0;
+    if (count > rest_.size()) return std::nullopt;
+    const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + count, value, 16);
+    if (error != std::errc() || end != rest_.data() + count) return std::nullopt;
+    rest_.remove_prefix(count);
+    return value;
+  }
+
+  /// Refuses half a surrogate pair, whose meaning depends on whether an engine matches UTF-16 units.
+  std::optional<std::uint32_t> unicodeEscape() {
+    const bool hasBraces = take("{");
+    const auto first = hexadecimal(hasBraces ? rest_.find('}') : 4);
+    if (!first || (hasBraces && !take("}"))) return std::nullopt;
+    if (*first < 0xD800 || *first > 0xDFFF) return first;
+    const std::uint32_t second = take("\\u") ? hexadecimal(4).value_or(0) : 0;
+    if (*first > 0xDBFF || second < 0xDC00 || second > 0xDFFF) return std::nullopt;
+    return 0x10000 + (*first - 0xD800) * 0x400 + (second - 0xDC00);
+  }
+
+  Result<Characters> property(char letter) {
+    const bool isOpened = take("{");
+    const bool isScript = take("Script=") || take("sc=");
+    std::string_view name = takeWhile(kNameCharacters);
+    if (name == "Letter") name = "L";
+    // RE2's C lacks the unassigned code points. It refuses names that it does not know.
+    const bool isCategory = name.size() <= 2 && name != "Yi";
+    if (!isOpened || !take("}") || name == "C" || name == "Any" || isCategory == isScript)
+      return badPattern("\\p supports only short categories such as {Lu}, and scripts such as {Script=Greek}");
+    if (++properties_ > kMaxProperties) return patternTooLarge();
+    return Characters{0, fmt::format("\\{}{{{}}}", letter, name)};
+  }
+
+  std::optional<Counts> takeCounts() {
+    const auto min = parseDecimal<int>(takeWhile(kDigits));
+    const bool hasComma = take(",");
+    const bool isOpen = hasComma && rest_.starts_with('}');
+    const auto max = hasComma && !isOpen ? parseDecimal<int>(takeWhile(kDigits)) : min;
+    if (!min || !max || *max < *min || !take("}")) return std::nullopt;
+    return Counts{*min, *max, isOpen};
+  }
+
+  Status repeat(Piece& piece) {
+    if (!take("{")) {
+      piece.text += rest_[0];
+      rest_.remove_prefix(1);
+    } else {
+      const auto counts = takeCounts();
+      if (!counts) return badPattern("it has an invalid repeat");
+      KLAMM_TRY(countedRepeat(piece, *counts));
+    }
+    take("?");  // laziness does not change whether a text matches
+    return {};
+  }
+
+  /// Splits a repeat into steps that RE2 accepts. With steps of 3, x{4,11} becomes
+  /// x{3}(?:x{3}(?:x{3}x{0,2}|x{0,2})|x{1,2}). A row of x{0,3} would be shorter, but far slower to match.
+  static Status countedRepeat(Piece& piece, Counts counts) {
+    auto [min, max, isOpen] = counts;
+    const int step = kMaxRe2Repeat / piece.repeats;
+    piece.repeats *= std::clamp(max, 1, step);
+    const std::string one = std::exchange(piece.text, {});
+    std::string closing;
+    for (; max > step; max -= step, min = std::max(0, min - step)) {
+      piece.text += fmt::format("{}{}{{{}}}", min < step ? "(?:" : "", one, step);
+      if (min < step) closing.insert(0, fmt::format("|{}{{{},{}}})", one, min, step - 1));
+      if (piece.text.size() > kMaxTranslatedBytes) return patternTooLarge();
+    }
+    piece.text += fmt::format("{}{{{},{}}}{}", one, min, isOpen ? "" : std::to_string(max), closing);
+    return {};
+  }
+
+  static constexpr std::string_view kNameCharacters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_";
+  static constexpr std::string_view kDigits = "0123456789";
+  static constexpr int kMaxProperties = 100;  // RE2 parses each one slowly
+
+  std::string_view rest_;
+  int properties_ = 0;
+  bool hasNonBoundary_ = false;
+  bool mayBeInJavaClass_ = false;  ///< Java nests classes, and takes a leading ']' literally
+};
+
+}  // namespace
+
+Result<JsonPattern> JsonPattern::compile(std::string_view pattern, int& budget) {
+  if (budget < 0) return patternTooLarge();
+  JsonPattern result;
+  std::string translated;
+  if (const auto simple = PatternTranslator(pattern).runWithoutLength()) {
+    translated = simple->first;
+    result.minLength_ = static_cast<std::size_t>(simple->second.min);
+    if (!simple->second.isOpen) result.maxLength_ = static_cast<std::size_t>(simple->second.max);
+  } else {
+    KLAMM_TRY_ASSIGN(translated, PatternTranslator(pattern).run());
+  }
+  RE2::Options options(RE2::Quiet);
+  options.set_max_mem(16 << 20);
+  result.program_ = std::make_shared<const RE2>(translated, options);
+  const RE2& program = *result.program_;
+  if (!program.ok() && program.error_code() != RE2::ErrorPatternTooLarge) return badPattern(program.error());
+  budget -= program.ok() ? program.ProgramSize() + static_cast<int>(translated.size()) : kBudget + 1;
+  if (budget < 0) return patternTooLarge();
+  return result;
+}
+
+bool JsonPattern::isFoundIn(std::string_view text) const {
+  const std::size_t length = countCodePoints(text);
+  return length >= minLength_ && length <= maxLength_ &&
+         RE2::PartialMatch(re2::StringPiece(text.data(), text.size()), *program_);
+}
+
+std::size_t countCodePoints(std::string_view text) {
+  const auto isFirstByte = [](char byte) { return (static_cast<unsigned char>(byte) & 0xC0U) != 0x80; };
+  return static_cast<std::size_t>(std::count_if(text.begin(), text.end(), isFirstByte));
+}
+
+int JsonPattern::cost() const { return program_->ProgramSize(); }
+
+}  // namespace klamm::serdes
