@@ -115,6 +115,38 @@ TEST_F(RegistryApi, DeletesInTwoStepsAndNeverReusesAnId) {
           {"POST /subjects/a/versions" + kFixed, R"("id":3)"}});
 }
 
+TEST_F(RegistryApi, FindsProtobufAndJsonAsJavaPrintsThem) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto proto = [](const std::string& members) {
+    return bodyOf("message M {" + members + "}", R"(,"schemaType":"PROTOBUF")");
+  };
+  const std::string json = R"(,"schemaType":"JSON")";
+  ASSERT_TRUE(state_.apply(
+      bodyOf(R"({"maximum":1e3})", json + R"(,"action":"register","subject":"old","sequence":1,"id":1,"version":1)")));
+  expect({{"POST /subjects/old" + bodyOf(R"({"maximum":1e3})", json), R"("id":1)"},
+          {"POST /subjects/old" + bodyOf(R"({"maximum":1E+3})", json), R"("id":1)"},
+          {"POST /subjects/p/versions" + proto("message A {} map<bool, A> m = 1; message B {}"), R"("id":2)"},
+          {"POST /subjects/p" + proto("map<bool, A> m = 1; message A {} message B {}"), R"("id":2)"},
+          {"POST /subjects/p" + proto("map<bool, A> m = 1; message B {} message A {}"), "404 "}});
+}
+
+TEST_F(RegistryApi, BoundsWhatOneTransitiveCheckParses) {
+  KLAMM_NEEDS_PROTOBUF;
+  const std::string more = R"(,"schemaType":"PROTOBUF","references":[{"name":"big","subject":"big","version":1}])";
+  const auto add = [&](const char* subject, const std::string& text, const std::string& fields) {
+    std::ostringstream record;
+    record << fields << R"(,"action":"register","subject":")" << subject << R"(","sequence":)" << state_.sequence + 1
+           << R"(,"id":)" << state_.lastId + 1 << R"(,"version":)" << state_.nextVersion(subject);
+    ASSERT_TRUE(state_.apply(bodyOf(text, record.str())));
+  };
+  add("big", "//" + std::string(900'000, '-'), R"(,"schemaType":"PROTOBUF")");
+  for (int i = 1; i < 40; ++i) add("a", "message M { reserved " + std::to_string(i) + "; }", more);
+  const std::string check =
+      "POST /compatibility/subjects/a/versions" + bodyOf("message M {}", R"(,"schemaType":"PROTOBUF")");
+  expect(
+      {{check, "true"}, {R"(PUT /config {"compatibility":"BACKWARD_TRANSITIVE"})", "200"}, {check, "exceed 32 MiB"}});
+}
+
 TEST_F(RegistryApi, KeepsAVersionWhileAReadableSchemaRefersToIt) {
   expect({{"POST /subjects/a/versions" + kReferrer, "register it first"},
           {"POST /subjects/f/versions" + kFixed, "200 "},
