@@ -129,6 +129,9 @@ struct Responder {
       out.divergingEpoch.epoch = from.divergingEpoch->epoch;
       out.divergingEpoch.endOffset = from.divergingEpoch->endOffset;
     }
+    // Apache Kafka uses this field only for the metadata log.
+    if (protocol::versions::fetch_response::responses::partitions::kSnapshotId.contains(context.version()))
+      out.snapshotId.endOffset = from.deletionsGoneBelow;
     out.records = std::move(from.records);
     if (protocol::versions::fetch_response::kNodeEndpoints.contains(context.version()) && needsLeaderHint(from.error))
       addLeaderHint(context, name.topic, name.partition, out, response);

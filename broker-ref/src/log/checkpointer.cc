@@ -12,6 +12,9 @@ constexpr const char* kRecoveryPoints = "/recovery-point-offset-checkpoint";
 constexpr const char* kStartOffsets = "/log-start-offset-checkpoint";
 constexpr const char* kHighWatermarks = "/replication-offset-checkpoint";
 constexpr const char* kCleanerOffsets = "/cleaner-offset-checkpoint";
+// The two offsets of CompactionHistory. Files are written in the order of their names, so these precede the cleaner's.
+constexpr const char* kDeletionOffsets = "/.klamm_deletions";
+constexpr const char* kReplacedOffsets = "/.klamm_replaced";
 
 /// Drops segments although their log start offset could not be saved. Syncs between them, because a power loss must not
 /// restore a segment without the next, which may have its tombstones and markers.
@@ -102,6 +105,21 @@ void Checkpointer::read(LogDirectory& directory, std::set<TopicPartition>& liste
   readFile(kStartOffsets, &CheckpointedOffsets::logStart);
   readFile(kHighWatermarks, &CheckpointedOffsets::highWatermark);
   readCleanerOffsets(directory);
+  readHistories(directory);
+}
+
+void Checkpointer::readHistories(LogDirectory& directory) {
+  auto replaced = readOffsetCheckpoint(disk_, directory.path + kReplacedOffsets);
+  const auto gone = readOffsetCheckpoint(disk_, directory.path + kDeletionOffsets);
+  directory.hasCleanerCheckpoint |= !gone.empty();
+  for (auto& [partition, offsets] : directory.partitions) {
+    if (!offsets.highWatermark) continue;
+    const std::string name = partition.toString();
+    const std::int64_t end = std::max(replaced[name], offsets.cleanedUpTo);
+    // Any gap may hide a deletion if Apache Kafka has cleaned the log since, or if a file is damaged.
+    const std::int64_t saved = gone.contains(name) ? gone.at(name) : end;
+    offsets.history = {end, end == replaced[name] ? saved : std::max(saved, end)};
+  }
 }
 
 /// Apache Kafka can leave entries of removed partitions in this file, so they are no evidence of a lost directory.
@@ -130,7 +148,7 @@ Checkpointer::Contents Checkpointer::collect() {
 }
 
 void Checkpointer::collect(LogDirectory& directory, Contents& all) {
-  OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks, cleanerOffsets;
+  OffsetCheckpoint recoveryPoints, startOffsets, highWatermarks, cleanerOffsets, deletionOffsets, replacedOffsets;
   if (&directory == &directories_.metadata()) {
     // Records past the high watermark may be truncated and replaced by unsynced ones.
     const std::int64_t point = metadataLog_ != nullptr
@@ -143,7 +161,7 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
     if (partition.topic == kMetadataLogTopic) continue;
     while (open != logs_.end() && open->first < partition) ++open;
     if (open != logs_.end() && open->first == partition) {
-      const PartitionLog* log = open++->second.log.get();
+      PartitionLog* log = open++->second.log.get();
       // Kafka writes the log start only if it is above the first segment's base. We always write it, because a power
       // loss may leave only some of the earlier segments.
       const std::int64_t start = log->logStartOffset();
@@ -151,15 +169,24 @@ void Checkpointer::collect(LogDirectory& directory, Contents& all) {
         offsets = {.recoveryPoint = log->recoveryPoint(), .logStart = start > 0 ? std::optional(start) : std::nullopt};
       offsets.highWatermark = log->highWatermark();
       offsets.cleanedUpTo = log->cleanedUpTo();
+      offsets.history = log->compactionHistory();
       if (start > 0 && log->hasSegmentsBelow(start)) all.starts[partition] = start;
     }
     recoveryPoints.add(partition.topic, partition.partition, offsets.recoveryPoint);
     if (offsets.logStart) startOffsets.add(partition.topic, partition.partition, *offsets.logStart);
     if (offsets.highWatermark) highWatermarks.add(partition.topic, partition.partition, *offsets.highWatermark);
     if (offsets.cleanedUpTo > 0) cleanerOffsets.add(partition.topic, partition.partition, offsets.cleanedUpTo);
-    directory.hasCleanerCheckpoint |= offsets.cleanedUpTo > 0;
+    const CompactionHistory history = offsets.history.value_or(CompactionHistory());
+    if (std::max({offsets.cleanedUpTo, history.replacedBelow, history.deletionsGoneBelow}) == 0) continue;
+    deletionOffsets.add(partition.topic, partition.partition, history.deletionsGoneBelow);
+    replacedOffsets.add(partition.topic, partition.partition, history.replacedBelow);
+    directory.hasCleanerCheckpoint = true;
   }
-  if (directory.hasCleanerCheckpoint) all.files[directory.path + kCleanerOffsets] = std::move(cleanerOffsets);
+  if (directory.hasCleanerCheckpoint) {
+    all.files[directory.path + kCleanerOffsets] = std::move(cleanerOffsets);
+    all.files[directory.path + kDeletionOffsets] = std::move(deletionOffsets);
+    all.files[directory.path + kReplacedOffsets] = std::move(replacedOffsets);
+  }
   all.files[directory.path + kRecoveryPoints] = std::move(recoveryPoints);
   all.files[directory.path + kStartOffsets] = std::move(startOffsets);
   all.files[directory.path + kHighWatermarks] = std::move(highWatermarks);

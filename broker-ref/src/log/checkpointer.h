@@ -54,6 +54,7 @@ class Checkpointer {
 
   void read(LogDirectory& directory, std::set<TopicPartition>& listed);
   void readCleanerOffsets(LogDirectory& directory);
+  void readHistories(LogDirectory& directory);
   void adopt(const TopicPartition& partition, const CheckpointedOffsets& offsets);
   [[nodiscard]] Contents collect();
   void collect(LogDirectory& directory, Contents& all);

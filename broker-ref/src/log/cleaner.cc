@@ -183,10 +183,12 @@ Result<BytesView> Cleaner::filterData(const RecordBatchView& batch) {
 
 /// A dirty batch can have a horizon from the leader's cleaner. The values that it deletes may still be in this log, and
 /// a new replica may be copying them.
-RecordVerdict Cleaner::verdictOnDeletion(const BatchHeader& batch) const noexcept {
+RecordVerdict Cleaner::verdictOnDeletion(const BatchHeader& batch) noexcept {
   const bool hasExpired = batch.hasDeleteHorizon() && batch.baseTimestamp <= plan_.nowMillis;
   const bool isClean = batch.lastOffset() < plan_.firstDirtyOffset;
-  return hasExpired && isClean && plan_.removesExpired ? RecordVerdict::Remove : RecordVerdict::KeepUntilHorizon;
+  if (!hasExpired || !isClean || !plan_.removesExpired) return RecordVerdict::KeepUntilHorizon;
+  deletionsGoneBelow_ = batch.nextOffset();
+  return RecordVerdict::Remove;
 }
 
 bool Cleaner::isLastOfProducer(const BatchHeader& batch) const noexcept {

@@ -46,6 +46,8 @@ class Cleaner {
   [[nodiscard]] bool isFinished() const noexcept { return mapEnd_ && current_ == segmentCount_; }
   /// Returns the offset below which the log is clean once the pass is finished.
   [[nodiscard]] std::int64_t cleanedUpTo() const noexcept { return mapEnd_.value_or(plan_.firstDirtyOffset); }
+  /// Returns the offset after the last tombstone or marker that has expired in this pass so far, or 0.
+  [[nodiscard]] std::int64_t deletionsGoneBelow() const noexcept { return deletionsGoneBelow_; }
   [[nodiscard]] const CleaningPlan& plan() const noexcept { return plan_; }
 
  private:
@@ -66,12 +68,13 @@ class Cleaner {
   [[nodiscard]] Status copySome();
   [[nodiscard]] Status copyBatch(const record::RecordBatchView& batch);
   [[nodiscard]] Result<BytesView> filterData(const record::RecordBatchView& batch);
-  [[nodiscard]] RecordVerdict verdictOnDeletion(const record::BatchHeader& batch) const noexcept;
+  [[nodiscard]] RecordVerdict verdictOnDeletion(const record::BatchHeader& batch) noexcept;
   [[nodiscard]] bool isLastOfProducer(const record::BatchHeader& batch) const noexcept;
 
   CleaningPlan plan_;
   std::size_t stepBytes_;
   std::int64_t deleteHorizon_;
+  std::int64_t deletionsGoneBelow_ = 0;
   OffsetMap map_;
   CleanedTransactionMetadata transactions_;
   RecordFilter filter_;

@@ -20,6 +20,13 @@ struct DirtySection {
   bool isDue = false;          ///< it has exceeded min.cleanable.dirty.ratio or max.compaction.lag.ms
 };
 
+/// What compaction may have taken from a log, either here or on the leaders that it was copied from. Both offsets may
+/// be too high, and may pass the log end. Threading: value type.
+struct CompactionHistory {
+  std::int64_t replacedBelow = 0;       ///< no record from here on has replaced an earlier one
+  std::int64_t deletionsGoneBelow = 0;  ///< no tombstone or marker from here on has expired
+};
+
 /// Everything that the cleaner needs to know about a log, as of the start of a pass. Threading: value type.
 struct CleaningPlan {
   /// Identifies the batch that preserves a producer's state.

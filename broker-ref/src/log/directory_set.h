@@ -12,6 +12,7 @@
 
 #include "base/logging.h"
 #include "base/uuid.h"
+#include "log/cleaning_plan.h"
 #include "log/disk.h"
 
 namespace klamm::broker::log {
@@ -25,6 +26,7 @@ struct CheckpointedOffsets {
   std::optional<std::int64_t> logStart = {};  ///< may be absent if the first segment's name implies it
   std::optional<std::int64_t> highWatermark = {};
   std::int64_t cleanedUpTo = 0;
+  std::optional<CompactionHistory> history = {};  ///< absent if this log directory has not checkpointed the partition
 };
 
 /// A directory from log.dirs or metadata.log.dir. Each can go offline independently. Threading: as LogManager.

@@ -103,6 +103,9 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   directory->partitions.try_emplace(partition);
   PartitionLog* opened = log->get();
   if (offsets.cleanedUpTo <= opened->logEndOffset()) opened->setCleanedUpTo(offsets.cleanedUpTo);
+  // A partition directory that was moved here has left its history in the other log directory.
+  opened->compactionHistory() =
+      offsets.history.value_or(CompactionHistory{.deletionsGoneBelow = config.compact ? opened->logEndOffset() : 0});
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
   directories_.lost().erase(partition);
   logs_.emplace(partition, OpenLog{*std::move(log), directory});
@@ -112,6 +115,14 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
 const LogDirectory* LogManager::directoryOf(const TopicPartition& partition) const noexcept {
   const auto found = logs_.find(partition);
   return found == logs_.end() ? nullptr : found->second.directory;
+}
+
+bool LogManager::checkpointsPassLogEnd(const TopicPartition& partition) const {
+  const auto open = logs_.find(partition);
+  if (open == logs_.end()) return false;
+  const CheckpointedOffsets& saved = open->second.directory->partitions.at(partition);
+  const std::int64_t end = open->second.log->logEndOffset();
+  return saved.recoveryPoint > end || (saved.logStart && end == 0);
 }
 
 std::vector<PartitionLog*> LogManager::logs() {

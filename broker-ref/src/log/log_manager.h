@@ -98,6 +98,9 @@ class LogManager {
   [[nodiscard]] std::vector<Uuid> offlineDirectories() const;
   [[nodiscard]] std::vector<PartitionLog*> logs();
 
+  /// Returns true if the log was emptied for a fresh copy, or the broker died right after a truncation. Save the
+  /// checkpoints before the next append. After a crash, they would hide new records or exempt them from recovery.
+  [[nodiscard]] bool checkpointsPassLogEnd(const TopicPartition& partition) const;
   /// Returns true if the checkpoints on disk may still describe a removed partition with this name.
   [[nodiscard]] bool hasStaleCheckpoint(const TopicPartition& partition) const {
     return checkpointer_.isStale(partition);

@@ -302,7 +302,7 @@ Status PartitionLog::truncateFullyAndStartAt(std::int64_t offset) {
     return fail(ErrorCode::CorruptMessage, fmt::format("{}: a log cannot start at offset {}", name_, offset));
   KLAMM_TRY(finishSwapAbove(0));
   ++truncations_;
-  cleanedUpTo_ = syncedEnd_ = 0;
+  cleanedUpTo_ = history_.replacedBelow = syncedEnd_ = 0;
   auto segment =
       std::make_unique<Segment>(disk_, directory_, offset, static_cast<std::uint32_t>(config_.indexIntervalBytes));
   segment->setActive(true);
@@ -340,13 +340,15 @@ bool PartitionLog::hasSegmentsBelow(std::int64_t offset) const noexcept {
 }
 
 Status PartitionLog::dropSegmentsBelow(std::int64_t offset) {
-  while (!swap_ && hasSegmentsBelow(offset)) KLAMM_TRY(dropSegment(segments_.begin()->first));
+  while (!swap_ && hasSegmentsBelow(std::min(offset, pinnedFrom_))) KLAMM_TRY(dropSegment(segments_.begin()->first));
   return {};
 }
 
 Status PartitionLog::startLeaderEpoch(std::int32_t epoch) {
   const auto latest = epochs_->latest();
   if (latest && latest->epoch >= epoch) return {};
+  // After an unclean election, the offsets past the log end get new records.
+  history_ = {std::min(history_.replacedBelow, logEndOffset_), std::min(history_.deletionsGoneBelow, logEndOffset_)};
   (void)epochs_->assign(epoch, logEndOffset_);  // saved once the epoch has a record
   return {};
 }

@@ -117,7 +117,7 @@ class PartitionLog {
   [[nodiscard]] Status advanceLogStartOffset(std::int64_t offset);
   /// Removes whole segments below `offset`, except the active one. Checkpoint `offset` as the log start first: a power
   /// loss may restore some segments, and the gaps between them must not look like lost records. Does nothing during a
-  /// swap.
+  /// swap, and spares pinned segments.
   [[nodiscard]] Status dropSegmentsBelow(std::int64_t offset);
   [[nodiscard]] bool hasSegmentsBelow(std::int64_t offset) const noexcept;
   /// Closes the active segment and opens a new one at the log end. Nothing happens while the active one is empty.
@@ -178,14 +178,18 @@ class PartitionLog {
   /// Returns the end of the last cleaning pass, or 0.
   [[nodiscard]] std::int64_t cleanedUpTo() const noexcept { return cleanedUpTo_; }
   void setCleanedUpTo(std::int64_t offset) noexcept { cleanedUpTo_ = offset; }
+  /// Returns what compaction may have removed. Checkpoint a higher `deletionsGoneBelow` before the gaps appear.
+  [[nodiscard]] CompactionHistory& compactionHistory() noexcept { return history_; }
+  /// Keeps the files of the segments from `offset` on for a pass, even if the log start moves past them.
+  void pinSegmentsFrom(std::int64_t offset) noexcept { pinnedFrom_ = offset; }
   /// Returns the whole segments that may be compacted. They end before the active segment, the last stable offset and
   /// min.compaction.lag.ms.
   [[nodiscard]] DirtySection dirtySection(std::int64_t nowMillis);
-  /// Describes a pass up to the end of a dirty section that is due. Flush the log before the pass starts. Tombstones
-  /// and markers stay unless the log `isFullyReplicated`.
+  /// Describes a pass up to the end of a dirty section that is due. Before the pass starts, flush the log and drop the
+  /// segments below the plan's. Tombstones and markers stay unless the log `isFullyReplicated`.
   [[nodiscard]] CleaningPlan planCleaning(std::int64_t endOffset, bool isFullyReplicated, std::int64_t nowMillis);
-  /// Returns true if the plan is for this log, and its segments from offset `from` on have not changed.
-  [[nodiscard]] bool matches(const CleaningPlan& plan, std::int64_t from) const noexcept;
+  /// Returns true if the plan is for this log, and if its segments were neither truncated nor all deleted.
+  [[nodiscard]] bool matches(const CleaningPlan& plan) const noexcept;
   /// Starts to replace segments with a cleaned group of a matching plan. Changes no segment on failure.
   [[nodiscard]] Status beginSwap(CleanedGroup group);
   /// Takes the swap's next step, which renames files. Sync the directory between steps. A failed step can be repeated.
@@ -267,6 +271,8 @@ class PartitionLog {
   std::unique_ptr<ProducerStates> producers_;
   std::unique_ptr<Swap> swap_;
   std::int64_t cleanedUpTo_ = 0;
+  CompactionHistory history_;
+  std::int64_t pinnedFrom_ = INT64_MAX;
   std::vector<std::string> deletedFiles_;
   std::uint64_t nameChanges_ = 0;        ///< count of files created, renamed and removed
   std::uint64_t nameChangesSynced_ = 0;  ///< how many of those are durable

@@ -28,8 +28,6 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
   DirtySection section;
   const std::int64_t limit = std::min(lastStableOffset(), active().baseOffset());
   if (broken_ || !config_.compact || limit <= firstDirtyOffset()) return section;
-  // A crash can bring back hidden segments, whose records need the tombstones and markers that follow.
-  if (hasSegmentsBelow(logStartOffset_)) return section;
   // A snapshot lists only open transactions. After loading one, the last stable offset does not wait for the markers
   // below it to be committed.
   if (producers_->restoredOffset() > highWatermark_) return section;
@@ -69,14 +67,16 @@ CleaningPlan PartitionLog::planCleaning(std::int64_t endOffset, bool isFullyRepl
                     .firstDirtyOffset = firstDirtyOffset(),
                     .removesExpired = isFullyReplicated};
   std::erase_if(plan.segments, [endOffset](const SegmentSummary& one) { return one.baseOffset >= endOffset; });
+  history_.replacedBelow = std::max(history_.replacedBelow, endOffset);
   plan.aborted = abortedTransactions(plan.segments.front().baseOffset, endOffset);
   for (const auto& [id, entry] : producers_->all())
     plan.producers[id] = {entry.last() != nullptr ? entry.last()->lastOffset : -1, entry.epoch};
   return plan;
 }
 
-bool PartitionLog::matches(const CleaningPlan& plan, std::int64_t from) const noexcept {
-  return plan.lease == identity_ && plan.truncations == truncations_ && config_.compact && firstSegmentOffset() <= from;
+bool PartitionLog::matches(const CleaningPlan& plan) const noexcept {
+  return plan.lease == identity_ && plan.truncations == truncations_ && config_.compact &&
+         logStartOffset_ < plan.segments.back().endOffset;
 }
 
 Status PartitionLog::beginSwap(CleanedGroup group) {

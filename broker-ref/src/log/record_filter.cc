@@ -19,6 +19,7 @@ Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std
   header.maxTimestamp = record::kNoTimestamp;
   bool needsHorizon = false;
   records_.clear();
+  records_.reserve(reader.bytes().size());  // growing would briefly hold a third copy of a huge batch
   const std::byte* at = reader.bytes().data();
   const std::byte* uncopied = at;  // the kept records from here to `at` are copied only if the batch changes
   for (record::RecordView record; reader.next(record); at += record.sizeInBytes) {
@@ -52,6 +53,7 @@ Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std
 
 void RecordFilter::rebase(std::int64_t from, std::int64_t to) {
   batch_.clear();
+  batch_.reserve(2 * records_.size());
   const auto appendVarint = [this](std::int64_t value) {
     std::byte bytes[10];
     batch_.insert(batch_.end(), bytes, storeVarint(bytes, zigzag(value)));

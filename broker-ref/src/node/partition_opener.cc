@@ -32,14 +32,17 @@ void PartitionOpener::openAll() {
   const image::ClusterImage& image = *context_.image;
   // A partition that reuses a deleted topic's name cannot open until that topic's checkpoint entries are removed.
   std::vector<std::pair<const image::TopicImage*, std::int32_t>> postponed;
+  bool hasShrunk = false;
   for (const auto& topic : image.topics()) {
     const log::LogConfig config = configOf(image, topic->name);
     for (std::int32_t p = 0; p < std::ssize(topic->partitions); ++p) {
       apply(*topic, p, config, true);
       if (context_.logs.hasStaleCheckpoint({topic->name, p})) postponed.emplace_back(topic.get(), p);
+      hasShrunk |= context_.logs.checkpointsPassLogEnd({topic->name, p});
     }
   }
-  if (!postponed.empty()) (void)context_.logs.saveCheckpointsNow();  // after a failure, the partitions go offline
+  // After a failure, the postponed partitions go offline.
+  if (hasShrunk || !postponed.empty()) (void)context_.logs.saveCheckpointsNow();
   for (const auto& [topic, p] : postponed) apply(*topic, p, configOf(image, topic->name));
 }
 

@@ -23,20 +23,27 @@ CleaningPass::CleaningPass(Options options, TopicPartition partition, log::Clean
 /// below the high watermark. The recovery point must say so too, because the swap removes the snapshots from which an
 /// earlier recovery would start.
 void CleaningPass::start() {
-  const std::int64_t end = find()->highWatermark();
-  const auto saveCheckpoints = [this, end](const Status& flushed) {
+  find()->log().pinSegmentsFrom(nextOffset_);
+  options_.replicas.flush(partition_, lifetime_.guard([this, end = find()->highWatermark()](const Status& flushed) {
     const Partition* partition = find();
     postponed_ = flushed;
     if (flushed && partition != nullptr && partition->log().recoveryPoint() < end)
       postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its segments cannot be synced");
-    options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] {
-      const log::LogDirectory* directory = options_.logs.directoryOf(partition_);
-      if (directory != nullptr && directory->checkpointFailure) postponed_ = klamm::fail(directory->checkpointFailure);
-      timer_.setAfter({});
-    }));
-  };
-  if (find()->log().recoveryPoint() >= end) return saveCheckpoints({});
-  options_.replicas.flush(partition_, lifetime_.guard(saveCheckpoints));
+    saveCheckpoints();
+  }));
+}
+
+/// Saving also drops the segments below the plan's. A crash could bring them back, and their records need the
+/// tombstones and markers that follow.
+void CleaningPass::saveCheckpoints() {
+  options_.logs.saveCheckpoints(options_.diskWorker, lifetime_.guard([this] {
+    const Partition* partition = find();
+    if (partition != nullptr && partition->log().hasSegmentsBelow(shared_->cleaner->plan().segments[0].baseOffset))
+      postponed_ = klamm::fail(ErrorCode::KafkaStorageError, "its expired segments cannot be removed");
+    const log::LogDirectory* directory = options_.logs.directoryOf(partition_);
+    if (directory != nullptr && directory->checkpointFailure) postponed_ = klamm::fail(directory->checkpointFailure);
+    timer_.setAfter({});
+  }));
 }
 
 void CleaningPass::wake() {
@@ -53,13 +60,18 @@ void CleaningPass::resume(const Status& outcome) {
   if (partition == nullptr) return end();
   log::PartitionLog& log = partition->log();
   const log::Cleaner& cleaner = *shared_->cleaner;
-  if (!log.isSwapping() && !log.matches(cleaner.plan(), nextOffset_)) return end();
+  if (!log.isSwapping() && !log.matches(cleaner.plan())) return end();
   if (!log.isSwapping() && !outcome) return fail(*partition, outcome.error());
   if (log.isSwapping() || ready_) {
     // A coordinator that has read a record must also find the tombstone or marker that follows it.
     if (outcome && partition->compaction().isHeld) return timer_.setAfter(kSwapRetryDelay);
     if (log.isSwapping()) return continueSwap(log, outcome);
+    if (std::int64_t& gone = log.compactionHistory().deletionsGoneBelow; gone < cleaner.deletionsGoneBelow()) {
+      gone = cleaner.deletionsGoneBelow();
+      return saveCheckpoints();
+    }
     nextOffset_ = ready_->endOffset;
+    log.pinSegmentsFrom(nextOffset_);
     for (const auto& segment : ready_->segments) bytesAfter_ += segment->size();
     if (const Status begun = log.beginSwap(*std::exchange(ready_, std::nullopt)); !begun)
       return fail(*partition, begun.error());
@@ -130,6 +142,7 @@ void CleaningPass::fail(Partition& partition, const Error& error) {
 
 void CleaningPass::end() {
   ready_.reset();
+  if (Partition* partition = find()) partition->log().pinSegmentsFrom(INT64_MAX);
   // A failed log may be in the middle of a swap. The next start needs all of its files.
   const auto job = [shared = shared_, removesFiles = find() != nullptr] {
     const Status removed = removesFiles ? log::removeCleanedFiles(shared->cleaner->plan()) : Status();

@@ -17,8 +17,8 @@ namespace klamm::broker {
 ///
 ///     flush -> checkpoint -> step -> ... a group is ready -> rename -> sync -> rename -> ... -> step -> finished
 ///
-/// The partition may be truncated, shortened or deleted between any two of these. The pass then ends and removes its
-/// files, but a swap that has begun is always finished. Threading: the loop.
+/// The partition may be truncated or deleted between any two of these. The pass then ends and removes its files, but a
+/// swap that has begun is always finished. If the log start moves, the pass goes on. Threading: the loop.
 class CleaningPass {
  public:
   struct Options {
@@ -49,6 +49,7 @@ class CleaningPass {
   [[nodiscard]] Partition* find() const;
   /// Takes the next action. `outcome` is that of the previous one.
   void resume(const Status& outcome);
+  void saveCheckpoints();
   void step();
   void continueSwap(log::PartitionLog& log, const Status& synced);
   void retrySwap(const Error& why);

@@ -26,9 +26,7 @@ namespace {
   if (end < 0 || end >= log.logEndOffset())
     return fail(ErrorCode::CorruptMessage, fmt::format("the leader reports that the logs diverge at {}", leaderLogEnd));
   // After an unclean election, the records that replaced older ones may go. Only the leader still has those.
-  // A pass that has not finished yet stays below the high watermark.
-  if (end < log.cleanedUpTo() || (log.config().compact && end < log.highWatermark()))
-    return startAt(log, leaderLogStart);
+  if (end < log.compactionHistory().replacedBelow) return startAt(log, leaderLogStart);
   if (const Status cut = log.truncateTo(end); !cut) {
     log.takeOffline(cut.error());  // its producer state may be incomplete
     return fail(cut.error());
@@ -49,15 +47,35 @@ namespace {
   }
 }
 
-/// Returns true if any offset from `next` to the last batch has no record.
-[[nodiscard]] bool skipsOffsets(const Buffer& batches, std::int64_t next) {
+/// Returns the end of the last batch that has a gap before or inside it, or 0. The first batch should start at `next`.
+[[nodiscard]] std::int64_t endOfGaps(const Buffer& batches, std::int64_t next) {
+  std::int64_t end = 0;
   record::BatchReader reader(batches);
   for (auto batch = reader.next(); batch && *batch; batch = reader.next()) {
     const record::BatchHeader& header = (*batch)->header();
-    if (header.baseOffset > next || header.count <= header.lastOffsetDelta) return true;
+    if (header.baseOffset > log::kMaxOffset || header.baseOffset < 0) break;  // the append rejects it
+    if (header.baseOffset > next || header.count <= header.lastOffsetDelta) end = header.nextOffset();
     next = header.nextOffset();
   }
-  return false;
+  return end;
+}
+
+/// Returns Appended if the batches may be appended. The log then inherits the history of their gaps, since it may lead.
+[[nodiscard]] Result<Followed> checkGaps(log::PartitionLog& log, const protocol::FetchResponse::PartitionData& response,
+                                         const Buffer& batches, bool mayMissDeletions) {
+  // Apache Kafka does not send this offset, so any of its gaps may hide a deletion.
+  const std::int64_t gone = response.snapshotId.endOffset >= 0 ? response.snapshotId.endOffset : response.highWatermark;
+  const std::int64_t compacted = std::max(gone, response.highWatermark);
+  const std::int64_t gaps = log.logEndOffset() < compacted ? endOfGaps(batches, log.logEndOffset()) : 0;
+  if (gaps == 0) return Followed::Appended;
+  const bool missesDeletions = log.logEndOffset() < gone;
+  if (missesDeletions && mayMissDeletions)
+    return startAt(log, response.logStartOffset).map([](Followed) { return Followed::Emptied; });
+  log::CompactionHistory& history = log.compactionHistory();
+  history.replacedBelow = std::max(history.replacedBelow, compacted);
+  if (!missesDeletions || history.deletionsGoneBelow >= std::min(gone, gaps)) return Followed::Appended;
+  history.deletionsGoneBelow = gone;
+  return Followed::Postponed;
 }
 
 }  // namespace
@@ -97,8 +115,8 @@ Result<Followed> follow(log::PartitionLog& log, std::int32_t leaderEpoch, bool h
   if (response.records && !response.records->empty()) {
     const Buffer batches = response.records->buffer();
     KLAMM_TRY(checkEpochs(batches, lastEpoch(log), leaderEpoch));
-    if (mayMissDeletions && log.logEndOffset() < response.highWatermark && skipsOffsets(batches, log.logEndOffset()))
-      return startAt(log, response.logStartOffset).map([](Followed) { return Followed::Emptied; });
+    KLAMM_TRY_ASSIGN(result, checkGaps(log, response, batches, mayMissDeletions));
+    if (result != Followed::Appended) return result;
     KLAMM_TRY_ASSIGN(const auto first, record::BatchHeader::parse(batches));
     // DeleteRecords may have moved the leader's log start into the middle of a batch.
     if (isEmpty(log) && first.baseOffset >= 0 && first.baseOffset < log.logEndOffset()) {

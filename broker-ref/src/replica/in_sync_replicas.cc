@@ -8,7 +8,7 @@
 namespace klamm::broker {
 namespace {
 
-/// How long the high watermark waits for a follower that has nearly caught up but is not in the ISR yet.
+/// How long the high watermark and DeleteRecords wait for a follower that is catching up but is not in the ISR yet.
 constexpr Millis kCloseFor{500};
 
 }  // namespace
@@ -67,6 +67,11 @@ bool InSyncReplicas::onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd,
   return true;
 }
 
+void InSyncReplicas::noteActive(std::int32_t broker, TimePoint now) noexcept {
+  for (Follower& follower : followers_)
+    if (follower.last.broker == broker) follower.activeAt = now;
+}
+
 void InSyncReplicas::onSkippedFetch(std::int32_t broker, std::int64_t offset, TimePoint time) noexcept {
   for (Follower& follower : followers_) {
     if (follower.last.broker != broker || follower.last.offset != offset || follower.state != State::InSync) continue;
@@ -78,6 +83,7 @@ void InSyncReplicas::onSkippedFetch(std::int32_t broker, std::int64_t offset, Ti
 bool InSyncReplicas::dropLagging(std::int64_t leaderEnd, TimePoint now, Duration maxLag) {
   std::vector<std::int32_t> lagging;
   for (Follower& follower : followers_) {
+    if (follower.activeAt && now - *follower.activeAt >= kCloseFor) follower.activeAt.reset();
     const Duration lag = now - follower.caughtUpAt;
     if (follower.state == State::Close && lag >= kCloseFor) kFollowerStates.move(follower.state, State::Lagging);
     if (follower.state == State::InSync && follower.last.offset != leaderEnd && lag > maxLag)
@@ -124,7 +130,7 @@ std::int64_t InSyncReplicas::fetchOffsetOf(std::int32_t broker) const noexcept {
 std::int64_t InSyncReplicas::lowWatermark(std::int64_t leaderStart) const noexcept {
   std::int64_t start = leaderStart;
   for (const Follower& follower : followers_)
-    if (follower.state == State::InSync) start = std::min(start, follower.last.logStartOffset);
+    if (follower.state == State::InSync || follower.activeAt) start = std::min(start, follower.last.logStartOffset);
   return std::max<std::int64_t>(start, 0);
 }
 

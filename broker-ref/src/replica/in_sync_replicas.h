@@ -63,6 +63,8 @@ class InSyncReplicas {
   void assign(const std::vector<std::int32_t>& replicas, const std::vector<std::int32_t>& isr, TimePoint now);
   /// Records a fetch. Returns true if it triggers an ISR proposal because the follower has reached `requiredEnd`.
   [[nodiscard]] bool onFetch(const FollowerFetch& fetch, std::int64_t leaderEnd, std::int64_t requiredEnd);
+  /// Records that a follower is fetching, even if its offset is out of range.
+  void noteActive(std::int32_t broker, TimePoint now) noexcept;
   /// Records that a follower was still at the log end, `offset`, in a fetch at `time` that skipped this partition.
   void onSkippedFetch(std::int32_t broker, std::int64_t offset, TimePoint time) noexcept;
   /// Proposes to drop the followers that have lagged for longer than `maxLag`. Returns false if there are none.
@@ -81,7 +83,8 @@ class InSyncReplicas {
   [[nodiscard]] bool hasFetchedAfter(TimePoint time) const noexcept;
   /// Returns the offset of a follower's last fetch, or -1 if it has not fetched from this leader.
   [[nodiscard]] std::int64_t fetchOffsetOf(std::int32_t broker) const noexcept;
-  /// Returns the lowest log start offset in the ISR.
+  /// Returns the lowest log start offset among the ISR and the followers that have fetched in the last half second. If
+  /// DeleteRecords did not wait for the latter, a series of calls could keep them from ever catching up.
   [[nodiscard]] std::int64_t lowWatermark(std::int64_t leaderStart) const noexcept;
   /// Returns the in-sync follower among `brokers` that has `offset` and is furthest ahead, or -1.
   [[nodiscard]] std::int32_t readReplica(const std::vector<std::int32_t>& brokers, std::int64_t offset) const;
@@ -93,6 +96,7 @@ class InSyncReplicas {
     State state = State::Lagging;
     std::int64_t leaderEndAtLastFetch = 0;
     TimePoint caughtUpAt = {};
+    std::optional<TimePoint> activeAt = {};  ///< of its last fetch; dropLagging() clears an old one
   };
   [[nodiscard]] std::vector<Member> committed() const;
 

@@ -361,8 +361,10 @@ bool ReplicaManager::dropLaggingFollowers(Duration maxLag, TopicPartition& curso
   for (int i = 0; i < kPerStep && next != partitions_.end(); ++i) {
     const auto& [name, partition] = *next++;
     if (!partition->isLeader()) continue;
+    const std::int64_t start = partition->inSync().lowWatermark(partition->logStartOffset());
     if (partition->inSync().dropLagging(partition->logEndOffset(), now, maxLag) && replication_ != nullptr)
       replication_->onProposal(*partition);
+    if (partition->inSync().lowWatermark(partition->logStartOffset()) > start) startMoved_.push_back(name);
     if (partition->highWatermark() < partition->logEndOffset()) wokenByFollowers_.push_back(name);
   }
   const bool hasMore = next != partitions_.end();

@@ -98,7 +98,8 @@ struct FetchedPartition {
   std::uint64_t totalAppended = 0;  ///< bytes that were ever appended to the partition
   std::uint64_t lastChange = 0;     ///< see Partition::lastChange()
   std::int32_t preferredReadReplica = -1;
-  bool isUrgent = false;  ///< must be sent without waiting for records
+  std::int64_t deletionsGoneBelow = -1;  ///< for a follower that reads compacted records; see log::CompactionHistory
+  bool isUrgent = false;                 ///< must be sent without waiting for records
   FetchPartition wanted = {};
 };
 

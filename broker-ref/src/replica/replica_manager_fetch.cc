@@ -84,6 +84,7 @@ FetchedPartition ReplicaManager::readOne(const FetchParams& params, const FetchP
   if (!partition->isFollower(params.replicaId) || params.isOtherProcess)
     return rejected(ErrorCode::NotLeaderOrFollower);
   FetchedPartition result = readForFollower(*partition, params.replicaId, wanted, budget, minOneMessage);
+  if (isFirstRead && params.mayJoinIsr) partition->inSync().noteActive(params.replicaId, loop_.now());
   if (isFirstRead && matchesLog(result)) noteFollower(*partition, params, wanted);
   return result;
 }
@@ -127,6 +128,8 @@ FetchedPartition ReplicaManager::readForFollower(Partition& partition, std::int3
   const bool mustWait = isSlowed && loop_.now() < leaderThrottle_.readyAt();
   FetchedPartition result = readLog(partition, wanted, mustWait ? 0 : partition.logEndOffset(), budget, minOneMessage);
   if (result.error == ErrorCode::OffsetOutOfRange) result.logStartOffset = partition.logStartOffset();
+  const log::CompactionHistory& history = partition.log().compactionHistory();
+  if (wanted.fetchOffset < history.replacedBelow) result.deletionsGoneBelow = history.deletionsGoneBelow;
   if (isThrottled) leaderThrottle_.record(result.records.size(), loop_.now());
   result.isUncommitted &= wanted.highWatermark != kAnyHighWatermark;
   result.isUrgent = wanted.highWatermark < std::min(result.highWatermark, wanted.fetchOffset) ||

@@ -16,12 +16,18 @@ constexpr Millis kForceHandoverAfter{12'000};
 }  // namespace
 
 void IsrLeaver::add(const PartitionAssignment& assignment, const log::LogConfig& config) {
-  const bool othersSuffice = std::cmp_greater(assignment.isr.size(), config.minInSyncReplicas);
-  if (!othersSuffice || !image::contains(assignment.isr, context_.brokerId)) return;
   const Key key{assignment.topicId, assignment.partition.partition};
+  // A leader whose log is offline serves neither consumers nor the followers that could refill the ISR.
+  const int needed = assignment.leader == context_.brokerId && isOffline(key) ? 1 : config.minInSyncReplicas;
+  if (std::ssize(assignment.isr) <= needed || !image::contains(assignment.isr, context_.brokerId)) return;
   if (assignment.leader == context_.brokerId && !mayHandOver(key, assignment)) return;
   leaving_[key] = assignment;
   if (!isLeaving_ && !leaveTimer_.isSet()) leaveTimer_.setAfter({});
+}
+
+bool IsrLeaver::isOffline(const Key& key) const {
+  const Partition* partition = context_.replicas.find(key.first, key.second);
+  return partition == nullptr || partition->log().failure();
 }
 
 /// Allows a handover in only one leader epoch, so that leadership does not keep rotating when all disks are full. If
@@ -31,10 +37,11 @@ bool IsrLeaver::mayHandOver(const Key& key, const PartitionAssignment& assignmen
   const Handover& first = recentHandovers_.try_emplace(key, Handover{assignment.leaderEpoch, now}).first->second;
   if (first.leaderEpoch != assignment.leaderEpoch) return false;
   if (assignment.isr.size() > 2) return true;
-  Partition* partition = context_.replicas.find(key.first, key.second);
   // An offline log serves no fetches, so the follower cannot prove that it is alive. Fall back to a timeout.
-  if (partition == nullptr || partition->log().failure()) return now - first.time >= kForceHandoverAfter;
-  return partition->inSync().hasFetchedAfter(std::max<TimePoint>(first.time, now - kRecentFetch));
+  if (isOffline(key)) return now - first.time >= kForceHandoverAfter;
+  return context_.replicas.find(key.first, key.second)
+      ->inSync()
+      .hasFetchedAfter(std::max<TimePoint>(first.time, now - kRecentFetch));
 }
 
 /// The controller rejects an entry if the partition has changed in the meantime. The next failed write then triggers a

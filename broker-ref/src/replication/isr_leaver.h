@@ -27,6 +27,7 @@ class IsrLeaver {
  private:
   using Key = std::pair<Uuid, std::int32_t>;  ///< topic id and partition
 
+  [[nodiscard]] bool isOffline(const Key& key) const;
   [[nodiscard]] bool mayHandOver(const Key& key, const PartitionAssignment& assignment);
   void leaveIsrs();
 

@@ -37,24 +37,14 @@ constexpr int kFailuresUntilWarning = 12;
   return disk.sync(paths);
 }
 
-/// Returns true if the checkpoints point past the log's end: it was emptied for a fresh copy, or the broker died right
-/// after a truncation. After another crash, they would hide the copied records or exempt them from recovery.
-[[nodiscard]] bool hasStaleCheckpoints(const Partition& partition, const log::LogManager& logs) {
-  const log::LogDirectory* directory = logs.directoryOf(partition.topicPartition());
-  if (directory == nullptr) return false;
-  const auto saved = directory->partitions.find(partition.topicPartition());
-  if (saved == directory->partitions.end()) return false;
-  return saved->second.recoveryPoint > partition.logEndOffset() ||
-         (saved->second.logStart && partition.logEndOffset() == 0);
-}
-
 }  // namespace
 
 ReplicaFetcher::ReplicaFetcher(Options options, std::int32_t leader)
     : options_(std::move(options)), leader_(leader), timer_(options_.loop, [this] { wake(); }) {}
 
 void ReplicaFetcher::add(const Partition& partition) {
-  if (hasStaleCheckpoints(partition, options_.logs)) truncatedDirectories_.push_back(partition.log().directory());
+  if (options_.logs.checkpointsPassLogEnd(partition.topicPartition()))
+    truncatedDirectories_.push_back(partition.log().directory());
   const TimePoint start = nextRound(options_.loop.now(), partitions_.size());
   const Key key = keyOf(partition);
   partitions_[key] = {.leaderEpoch = partition.leaderEpoch(), .notBefore = start};
@@ -240,18 +230,16 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   if (bytes > 0 && !std::exchange(isServed_, true)) firstServed_ = key;
   ReplicationThrottle& throttle = options_.replicas.followerThrottle();
   if (throttle.covers(partition->topicPartition())) throttle.record(bytes, options_.loop.now());
+  if (*followed != Followed::Appended) truncatedDirectories_.push_back(partition->log().directory());
   if (*followed == Followed::Truncated) noteTruncation(partition->log(), committed);
-  if (*followed == Followed::Emptied) {
-    truncatedDirectories_.push_back(partition->log().directory());
-    options_.log.info("{}: copying it again, because broker {} has compacted records that this replica lacks",
+  if (*followed == Followed::Emptied)
+    options_.log.info("{}: copying it again, because broker {} may have removed tombstones or markers that it lacks",
                       partition->log().name(), leader_);
-  }
   const bool hasMoved = partition->highWatermark() != committed || partition->logStartOffset() != start;
   if (bytes > 0 || hasMoved || !following.hasMatched) options_.replicas.onFollowed(*partition, bytes);
 }
 
 void ReplicaFetcher::noteTruncation(const log::PartitionLog& log, std::int64_t committed) {
-  truncatedDirectories_.push_back(log.directory());
   options_.log.info("{}: truncated to offset {} to match broker {}", log.name(), log.logEndOffset(), leader_);
   if (log.logEndOffset() < committed)
     options_.log.warn("{}: the committed records from {} to {} are lost: broker {} was elected without them",

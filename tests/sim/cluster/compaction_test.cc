@@ -71,6 +71,39 @@ TEST_P(OfflineReplicaMissesTombstone, TheOthersKeepItUntilTheReplicaIsBack) {
   for (int i = 0; i < 20; ++i) put("other", asBytes("filler"));
   for (const std::int32_t id : {1, 2, 3}) EXPECT_FALSE(hasRevocation(id)) << id;
   expectRevokedOnLeader3();
+  EXPECT_EQ(cluster.trace.report.startOvers, 0U);
+}
+
+TEST_P(OfflineReplicaMissesTombstone, AReplicaThatMissedOnlyUpdatesKeepsItsLogAlsoAfterTheLeaderCrashed) {
+  store({1, 3});
+  revoke();
+  ASSERT_FALSE(hasRevocation(1));
+  stop(3);
+  reassign(Ids{1});
+  for (int i = 0; i < 5; ++i) put("other", asBytes("missed"));
+  cluster.kill(1);
+  cluster.start(1);
+  awaitLeader(1);
+  reassign(Ids{1, 3});
+  cluster.start(3);
+  expectRevokedOnLeader3();
+  EXPECT_EQ(cluster.trace.report.startOvers, 0U);
+}
+
+TEST_P(OfflineReplicaMissesTombstone, ALeaderThatHasOnlyCopiedTheGapMakesTheReplicaStartOver) {
+  store({1, 3});
+  stop(3);
+  reassign(Ids{1});
+  revoke();
+  reassign(Ids{2});
+  awaitLeader(2);
+  cluster.kill(2);
+  cluster.start(2);
+  awaitLeader(2);
+  reassign(Ids{2, 3});
+  cluster.start(3);
+  expectRevokedOnLeader3();
+  EXPECT_EQ(cluster.trace.report.startOvers, 1U);
 }
 
 TEST_P(OfflineReplicaMissesTombstone, AReplicaThatWasUnassignedMeanwhileStartsOver) {

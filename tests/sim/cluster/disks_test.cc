@@ -28,6 +28,17 @@ TEST_F(Schedule, FlushMsAppliesToFollowers) {
   EXPECT_EQ(replica(2).log().recoveryPoint(), 1);
 }
 
+TEST_F(Schedule, ALeaderLowersARecoveryPointThatATruncationLeftTooHighBeforeItWrites) {
+  const std::string path = "/data/recovery-point-offset-checkpoint";
+  createTopic({1});
+  produce(1, "kept");
+  cluster.kill(1);
+  ASSERT_TRUE(cluster.disk(1).replace(path, asBytes("0\n1\norders 0 9\n")));
+  cluster.start(1);
+  awaitLeader(1);
+  EXPECT_THAT(cluster.disk(1).readText(path).value(), testing::HasSubstr("orders 0 1\n"));
+}
+
 /// The second log directories of brokers 1 and 2 hold the topic.
 class FailedDirectory : public Schedule {
  protected:

@@ -225,6 +225,40 @@ TEST_F(Schedule, DeletingRecordsWaitsForTheInSyncReplicas) {
   EXPECT_EQ(replica(3).logStartOffset(), 1);
 }
 
+TEST_F(Schedule, ANewReplicaCatchesUpDuringASeriesOfDeleteRecords) {
+  createTopic({1});
+  controller().controller.alterPartitionReassignments({5000, true, {{"orders", {{0, Ids{1, 2}}}}}}, [](const auto&) {});
+  auto& leader = cluster.node(1)->context().replicas;
+  const auto passUntil = [&](const auto& holds) {  // in shorter steps than a round trip
+    while (cluster.trace.isGood() && !holds()) cluster.pass(500us);
+  };
+  for (std::int64_t end = 1; end <= 2000 && state().isr.size() < 2; ++end) {
+    cluster.produce(1, kOrders, "record", [](const auto&) {});
+    cluster.node(1)->context().loop.post([] {});  // the history sees the record after the node's next event
+    passUntil([&] { return invariants.history(kOrders).end() == end; });
+    invariants.history(kOrders).allowDeletionBelow(end);
+    ASSERT_TRUE(leader.deleteRecords(kOrders, end));
+    std::optional<ErrorCode> result;
+    leader.awaitLowWatermark(kOrders, end, 30s, [&result](ErrorCode error) { result = error; });
+    passUntil([&] { return result.has_value(); });
+    ASSERT_EQ(result, ErrorCode::None);
+  }
+  EXPECT_EQ(state().isr, (Ids{1, 2}));
+}
+
+TEST_F(Schedule, ALeaderWithAnOfflineLogHandsOverEvenBelowMinInSyncReplicas) {
+  createTopic({1, 2, 3}, "min.insync.replicas", "2");
+  stop(3);
+  produce(1, "missed");
+  replica(1).log().takeOffline(Error(ErrorCode::KafkaStorageError, "a write could not be undone"));
+  cluster.start(3);
+  for (int second = 0; second < 15; ++second) {
+    produce(1, "fails");
+    cluster.pass(1s);
+  }
+  EXPECT_EQ(state().isr, (Ids{2, 3}));
+}
+
 TEST_F(Schedule, AnUnwritableLeaderHandsOverToItsOnlyFollowerAfterTheFollowerFetches) {
   createTopic({1, 2});
   const auto failWrite = [&] {

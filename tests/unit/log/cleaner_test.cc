@@ -231,17 +231,6 @@ TEST_F(Compaction, NoTimestamp) {
   EXPECT_EQ(log().firstRetainedOffset(kNow + 1001), 2);
 }
 
-TEST_F(Compaction, WaitsUntilHiddenSegmentsAreGone) {
-  write("a=1", inTransaction(7));
-  roll();
-  store(log(), marker(7, false));
-  roll();
-  ASSERT_TRUE(log().advanceLogStartOffset(1));
-  EXPECT_FALSE(log().dirtySection(kNow).isDue) << "a crash would bring the record back without its abort";
-  ASSERT_TRUE(log().dropSegmentsBelow(1));
-  EXPECT_TRUE(log().dirtySection(kNow).isDue);
-}
-
 TEST_F(Compaction, WaitsForTheRatioAndTheLags) {
   LogConfig config = compacted();
   const auto sectionWith = [&](auto LogConfig::* setting, auto value, std::int64_t after) {

@@ -46,15 +46,49 @@ TEST_F(FollowerAtLogStart, AdoptsTheLogStartEvenIfItsDiskIsFull) {
   EXPECT_EQ(log_->logStartOffset(), 3);
 }
 
-TEST_F(FollowerAtLogStart, StartsOverInsteadOfTruncatingItsCompactedRecords) {
-  ASSERT_FALSE(log_.append(log::test::batchOf({})).error);
+TEST_F(FollowerAtLogStart, StartsOverOnlyIfTheTruncatedRecordsMayHaveReplacedOthers) {
   log_->setConfig(log::test::compacted());
-  log_->setHighWatermark(4);
+  for (const char* batch : {"a=1", "a=2"}) {
+    log::test::store(*log_.log, log::test::keyed(batch));
+    ASSERT_TRUE(log_->roll(0));
+  }
+  (void)log_->planCleaning(4, true, 0);
   response_.logStartOffset = 0;
   response_.divergingEpoch.epoch = 0;
-  response_.divergingEpoch.endOffset = 3;
-  EXPECT_EQ(apply(1, false), Followed::Truncated);
-  EXPECT_EQ(log_->logEndOffset(), 0);
+  for (const auto& [end, kept] : {std::pair(4, 4), std::pair(3, 0)}) {
+    response_.divergingEpoch.endOffset = end;
+    EXPECT_EQ(apply(1, false), Followed::Truncated);
+    EXPECT_EQ(log_->logEndOffset(), kept);
+  }
+}
+
+/// The leader's next batch is at offset 5.
+class FollowerAtGap : public FollowerAtLogStart {
+ protected:
+  Followed fetch(std::int64_t deletionsGoneBelow, bool mayMissDeletions = true) {
+    response_.logStartOffset = 0;
+    response_.highWatermark = 9;
+    response_.snapshotId.endOffset = deletionsGoneBelow;
+    response_.records = Parts(log::test::keyed("a=1", {.baseOffset = 5, .partitionLeaderEpoch = 0}));
+    return follow(*log_.log, 0, true, response_, 0, mayMissDeletions).value();
+  }
+};
+
+TEST_F(FollowerAtGap, KeepsItsLogIfItHasEveryDeletionThatIsGone) {
+  EXPECT_EQ(fetch(3), Followed::Appended);
+  EXPECT_EQ(log_->compactionHistory().replacedBelow, 9);
+  EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 0);
+}
+
+TEST_F(FollowerAtGap, StartsOverIfItLacksOne) { EXPECT_EQ(fetch(4), Followed::Emptied); }
+
+TEST_F(FollowerAtGap, StartsOverIfTheLeaderDoesNotSay) { EXPECT_EQ(fetch(-1), Followed::Emptied); }
+
+TEST_F(FollowerAtGap, AFreshCopyNotesTheMissingDeletionsBeforeItAppends) {
+  EXPECT_EQ(fetch(4, false), Followed::Postponed);
+  EXPECT_EQ(log_->logEndOffset(), 3);
+  EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 4);
+  EXPECT_EQ(fetch(4, false), Followed::Appended);
 }
 
 TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {

@@ -107,6 +107,68 @@ TEST_F(Cleaning, SegmentsCanExpireWhileTheyAreCleaned) {
   interruptEverywhere(expire, [&] { EXPECT_THAT(contentOf(host(0)), testing::EndsWith("3:b=2")); });
 }
 
+TEST_F(Cleaning, NeitherCompactionNorDeletionStarvesWhileTheLogStartMoves) {
+  for (int i = 0; i < 100; ++i) write(host(0), {"a=1"});
+  config_.maxBytesPerSecond = 1000;  // a pass takes about 14 s
+  startCleaner();
+  for (int start = 1; start <= 30; ++start) {
+    ASSERT_TRUE(manager_->deleteRecords(kOrders, start));
+    loop_.advance(Millis(500));
+    logs_->housekeep(worker_);
+  }
+  EXPECT_EQ(contentOf(host(0)), "99:a=1");
+  ASSERT_TRUE(manager_->deleteRecords(kOrders, 100));
+  loop_.advance(Millis(5000));
+  EXPECT_EQ(host(0).firstSegmentOffset(), 100);
+}
+
+TEST_F(Cleaning, DeletingEverythingEndsASlowPass) {
+  for (int i = 0; i < 100; ++i) write(host(0), {"a=1"});
+  config_.maxBytesPerSecond = 100;
+  startCleaner();
+  loop_.advance(Millis(1000));
+  ASSERT_TRUE(manager_->deleteRecords(kOrders, 100));
+  loop_.advance(Millis(5000));
+  EXPECT_EQ(host(0).firstSegmentOffset(), 100);
+}
+
+TEST_F(Cleaning, DropsHiddenSegmentsFirstBecauseACrashWouldBringThemBackWithoutTheirTombstones) {
+  write(host(0), {"a=1", "a=~"});
+  ASSERT_TRUE(manager_->deleteRecords(kOrders, 1));
+  thread_.hold = true;
+  startCleaner();
+  loop_.advance(config_.backoff);
+  EXPECT_EQ(host(0).firstSegmentOffset(), 1);
+}
+
+TEST_F(Cleaning, SavesThatATombstoneIsGoneBeforeItGoes) {
+  write(host(0), {"a=1", "a=~"});
+  startCleaner();
+  loop_.advance(Millis(2000));
+  EXPECT_EQ(host(0).compactionHistory().deletionsGoneBelow, 0);
+  write(host(0), {"b=1"});
+  thread_.hold = true;
+  loop_.advance(config_.backoff);
+  for (int jobs = 0; jobs < 100 && !host(0).isSwapping(); ++jobs) {
+    thread_.release();
+    loop_.advance({});
+  }
+  EXPECT_EQ(disk_.text("/data/.klamm_deletions"), "0\n1\norders 0 2\n");
+}
+
+TEST_F(Cleaning, AnyGapMayHideADeletionIfAnotherProgramHasCleanedTheLog) {
+  write(host(0), {"a=1", "a=2"});
+  startCleaner();
+  loop_.advance(Millis(1000));
+  cleaner_.reset();
+  write(host(0), {"a=3"});
+  start();
+  EXPECT_EQ(host(0).compactionHistory().deletionsGoneBelow, 0);
+  ASSERT_TRUE(disk_.write("/data/cleaner-offset-checkpoint", asBytes("0\n1\norders 0 3\n")));
+  start();
+  EXPECT_EQ(host(0).compactionHistory().deletionsGoneBelow, 3);
+}
+
 TEST_F(Cleaning, SyncsTheMarkerThatLetsARecordReplaceAnother) {
   write(host(0), {"a=1"});
   log::test::store(host(0), keyed("a=2", log::test::inTransaction(7)));
@@ -170,7 +232,7 @@ TEST_F(Cleaning, WaitsUntilTheCheckpointsAreSaved) {
   thread_.hold = true;
   startCleaner();
   loop_.advance(config_.backoff);
-  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("offset-checkpoint")));
+  EXPECT_THAT(warnings_, ElementsAre(HasSubstr("/data/.klamm_deletions")));
 }
 
 TEST_F(Cleaning, ObeysTheNumberOfThreadsAndTheRate) {
