@@ -41,7 +41,7 @@ struct Change {
   Resource resource = {};
   std::vector<Edit> edits = {};
   bool isOnlyValidated = false;
-  bool listMayDiffer = false;  ///< APPEND or SUBTRACT meets blanks, empty entries or an inherited list
+  bool mayDiffer = false;  ///< a listed deviation that no error message identifies
 };
 
 bool containsAny(std::string_view text, std::initializer_list<std::string_view> parts) {
@@ -60,8 +60,8 @@ bool isListedDeviation(const std::string& ours, const std::string& kafkas, bool 
   if (isForAllBrokers && containsAny(ours, {"log.retention.ms: it", "log.roll.ms: it", "log.roll.jitter.ms: it"}))
     return true;
   // Values that Klamm accepts in its file too.
-  if (containsAny(kafkas, {"thread count update", "Log cleaner threads", "/ by zero", "must not be duplicated",
-                           "Invalid max.connection"}))
+  if (containsAny(kafkas,
+                  {"thread count update", "Log cleaner threads", "must not be duplicated", "Invalid max.connection"}))
     return true;
   // Rules for keys that have no effect in Klamm.
   return containsAny(
@@ -73,7 +73,7 @@ Verdict checkVerdicts(const Json& ours, const Json& kafkas) {
   if (!ours.contains("verdict")) return Verdict::Different;
   if (ours["verdict"] == kafkas["verdict"]) return Verdict::Same;  // the wording may differ
   const bool isListed =
-      ours["listMayDiffer"] == true || isListedDeviation(ours["message"], kafkas["message"], ours["of"] == "");
+      ours["mayDiffer"] == true || isListedDeviation(ours["message"], kafkas["message"], ours["of"] == "");
   return ours["validateOnly"] == true && isListed ? Verdict::Same : Verdict::Different;
 }
 
@@ -275,14 +275,16 @@ class SettingsSequence {
         lowestLevels_.try_emplace(edit.name == "cleanup.policy" ? "log.cleanup.policy" : edit.name, 2).first->second;
     lowest = std::min(lowest, levelOf(change));
     if (operation >= kAppend && spec.type == ConfigType::List) {
-      change.listMayDiffer |= isUntidy || untidy_.contains(edit.name);
+      change.mayDiffer |= isUntidy || untidy_.contains(edit.name);
       // Kafka starts from the built-in default, and Klamm from the inherited list.
-      change.listMayDiffer |= lowest < levelOf(change);
+      change.mayDiffer |= lowest < levelOf(change);
     } else if (isUntidy && !edit.value->empty()) {
       untidy_.insert(edit.name);
     }
+    // Kafka divides by this number. Once the JVM has compiled that code, the exception has no message.
+    change.mayDiffer |= edit.name == "log.cleaner.threads" && operation == kSet && parseDecimal<int>(*edit.value) == 0;
     if (chance_.percent(operation == kDelete ? 70 : 2)) edit.value.reset();
-    change.isOnlyValidated |= change.api == Api::Create || change.listMayDiffer || endangersKafka(edit);
+    change.isOnlyValidated |= change.api == Api::Create || change.mayDiffer || endangersKafka(edit);
     change.edits.push_back(std::move(edit));
   }
 
@@ -300,7 +302,7 @@ class SettingsSequence {
                  {"verdict", static_cast<int>(code)},
                  {"message", message},
                  {"validateOnly", validateOnly},
-                 {"listMayDiffer", change.listMayDiffer}});
+                 {"mayDiffer", change.mayDiffer}});
       return code;
     };
     steps_.push_back(
