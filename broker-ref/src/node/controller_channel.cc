@@ -11,15 +11,22 @@ namespace klamm::broker {
 
 void ControllerChannel::learnAddress(std::int32_t controller) {
   if (const raft::VoterListener* address = raft_->addressOf(controller, options_.listener))
-    peers_.learn(controller, {address->host, address->port});
+    for (PeerClient* client : {&peers_, &forwarding_}) client->learn(controller, {address->host, address->port});
+}
+
+void ControllerChannel::close() {
+  peers_.close();
+  forwarding_.close();
 }
 
 void ControllerChannel::leaderChanged() {
   const std::int32_t leader = raft_->core().leaderId();
   if (leader < 0 || leader == leader_) return;
-  if (const std::int32_t before = std::exchange(leader_, leader); before >= 0)
-    peers_.network().disconnect(before, client::Channel::General,
-                                Error(ErrorCode::Cancelled, "the active controller has changed"));
+  const std::int32_t before = std::exchange(leader_, leader);
+  if (before < 0) return;
+  for (PeerClient* client : {&peers_, &forwarding_})
+    client->network().disconnect(before, client::Channel::General,
+                                 Error(ErrorCode::Cancelled, "the active controller has changed"));
 }
 
 std::string ControllerChannel::failures() {

@@ -12,8 +12,8 @@
 
 namespace klamm::broker {
 
-/// Connections to the controller listeners. Fetches, votes and other requests use separate connections, so that none is
-/// blocked by a long poll or a large change.
+/// Connections to the controller listeners. Fetches, votes and heartbeats, this node's other requests, and its clients'
+/// requests use four separate connections, so that none is blocked by a long poll, a large change or a busy client.
 ///
 /// Threading: the loop.
 class ControllerChannel final : public raft::QuorumNetwork {
@@ -26,7 +26,8 @@ class ControllerChannel final : public raft::QuorumNetwork {
     std::int32_t fetchBytes = 1024 * 1024;     ///< controller.quorum.fetch.max.bytes
     std::int32_t snapshotBytes = 1024 * 1024;  ///< controller.quorum.fetch.snapshot.max.bytes
   };
-  explicit ControllerChannel(const Options& options) : options_(options), peers_(options.peers) {}
+  explicit ControllerChannel(const Options& options)
+      : options_(options), peers_(options.peers), forwarding_(options.peers) {}
 
   /// Takes the addresses of controllers from this driver. Must be called before the first request.
   void attach(raft::RaftDriver& raft) noexcept { raft_ = &raft; }
@@ -39,11 +40,13 @@ class ControllerChannel final : public raft::QuorumNetwork {
   void send(std::int32_t controller, client::Channel channel, Request request, const client::CallOptions& how,
             Callback&& callback) {
     learnAddress(controller);
-    peers_.send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
+    (Request::kApiKey == protocol::ApiKey::Envelope ? forwarding_ : peers_)
+        .send(controller, channel, std::move(request), how, std::forward<Callback>(callback));
   }
   /// Returns the last connection failure of each controller: "node 2: ...; node 3: ...".
   [[nodiscard]] std::string failures();
-  [[nodiscard]] PeerClient& peers() noexcept { return peers_; }
+  /// Completes all pending requests and stops sending.
+  void close();
 
  private:
   void learnAddress(std::int32_t controller);
@@ -54,6 +57,7 @@ class ControllerChannel final : public raft::QuorumNetwork {
   raft::RaftDriver* raft_ = nullptr;
   std::int32_t leader_ = -1;
   PeerClient peers_;
+  PeerClient forwarding_;
 };
 
 }  // namespace klamm::broker

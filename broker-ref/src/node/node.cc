@@ -128,7 +128,7 @@ void Node::close() {
   parts_->controllerLifecycle.reset();
   parts_->snapshots.reset();
   parts_->raft->close();
-  if (parts_->channel) parts_->channel->peers().close();
+  if (parts_->channel) parts_->channel->close();
   parts_->controllerTimer.cancel();
 }
 

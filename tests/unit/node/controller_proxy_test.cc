@@ -172,13 +172,21 @@ TEST_F(ControllerProxyTest, RunsTheHandlerItselfIfTheControllerHasNoEnvelope) {
   EXPECT_EQ(result_, ErrorCode::PolicyViolation);
 }
 
+TEST_F(ControllerProxyTest, AnIsrChangeDoesNotWaitForAClientsRequest) {
+  test::FakeConnection& forwarding = forwardTo({protocol::ApiKey::Envelope, protocol::ApiKey::AlterPartition});
+  proxy_->alterPartition({}, [](const protocol::AlterPartitionResponse&) {});
+  loop_.runPosted();
+  EXPECT_NE(&transport_.last(), &forwarding);
+  EXPECT_EQ(transport_.last().to.port, 2);
+}
+
 TEST_F(ControllerProxyTest, RunsNoCallbacksAfterDestruction) {
   loseLeadership();
   bool isNotified = false;
   proxy_->describeQuorum([&isNotified](const controller::QuorumDescription&) { isNotified = true; });
   loop_.runPosted();
   proxy_.reset();  // as in a killed node, the connections close last
-  channel_->peers().close();
+  channel_->close();
   loop_.runPosted();
   EXPECT_FALSE(isNotified);
 }
