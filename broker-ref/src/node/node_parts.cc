@@ -189,7 +189,9 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   controllerContext->image = image;
   updateAuthorizer();
   quotas.update(image->clientQuotas());
-  if (options.certificates != nullptr) options.certificates->apply(*image, nodeId);
+  // The stores in this node's own snapshot may be out of date, and would keep it from fetching the current ones.
+  if (options.certificates != nullptr && controller->images().committedEnd() > committedAtStart)
+    options.certificates->apply(*image, nodeId);
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
   if (brokerPeers)

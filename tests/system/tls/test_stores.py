@@ -161,6 +161,35 @@ listener.security.protocol.map=CONTROLLER:SSL,INSIDE:SSL,PLAINTEXT:PLAINTEXT"""
             harness.produce_lines(cluster.bootstrap, "copied", b"record\n")
             self.assertIn(b"record", cluster.replica(1, "copied-0"))
 
+    def test_a_broker_rejoins_although_its_snapshot_names_a_wrong_store(self):
+        path, key = self.secure.path, "listener.name.controller.ssl.truststore.location"
+        settings = f"""ssl.keystore.location={path("server.pem")}
+ssl.truststore.location={path("ca.pem")}
+metadata.log.max.record.bytes.between.snapshots=1
+listener.security.protocol.map=CONTROLLER:SSL,PLAINTEXT:PLAINTEXT"""
+        issue(path("wrong-ca.pem"), subject="/CN=wrong CA")
+        with KlammCluster(1, settings, controllers=1) as cluster:
+            controller = cluster.controller_address(2)
+            for node in (1, 2):
+                cluster.configure(node, f"controller.quorum.voters=2@{controller}\n")
+            cluster.configure(1, f"process.roles=broker\nlisteners=PLAINTEXT://{cluster.address(1)}\n")
+            cluster.start()
+            with cluster.connect() as wire:
+                self.assertEqual(alter(wire, {key: path("wrong-ca.pem")})[0], 0)
+            wait_until(lambda: any(b"wrong-ca" in file.read_bytes() for file in cluster.snapshots(1)), "a snapshot")
+            cluster.stop(1)
+            words = (
+                "--alter",
+                "--entity-type",
+                "brokers",
+                "--entity-name",
+                1,
+                "--add-config",
+                f"{key}={path('ca.pem')}",
+            )
+            klamm("configs", "--bootstrap-controller", controller, "--command-config", self.secure.client(), *words)
+            cluster.start(1)
+
 
 if __name__ == "__main__":
     harness.main()
