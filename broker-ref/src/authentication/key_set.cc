@@ -40,6 +40,7 @@ struct Cjose {
     return key == nullptr ? nullptr : std::shared_ptr<void>(key, releaseKey);
   }
 
+  /// Aborts on some malformed base64url.
   [[nodiscard]] bool verifies(const std::string& token, const void* key) const {
     cjose_err error{};
     const std::unique_ptr<cjose_jws_t, decltype(releaseToken)> imported(
@@ -108,14 +109,19 @@ Result<std::shared_ptr<const KeySet>> KeySet::parse(std::string_view json) {
   return set;
 }
 
-KeySet::Verdict KeySet::verify(std::string_view token, std::string_view algorithm, std::string_view keyId) const {
+KeySet::Verdict KeySet::verify(const security::SignedJwt& token) const {
+  const std::string algorithm = security::textOf(token.header, "alg");
+  const std::string keyId = security::textOf(token.header, "kid");
   const std::string_view family = familyOf(algorithm);
   if (family.empty()) return Verdict::UnsupportedAlgorithm;
+  // cjose halves an ECDSA signature of any size, so it would accept one with extra bytes.
+  const std::size_t ecdsaBytes = family == "P-256" ? 64 : family == "P-384" ? 96 : 132;
+  if (family != "RSA" && token.signatureBytes != ecdsaBytes) return Verdict::WrongSignature;
   Verdict verdict = Verdict::UnknownKey;
   for (const Key& key : keys_) {
     if (key.family != family || (!keyId.empty() && key.id != keyId)) continue;
     if (!key.algorithm.empty() && key.algorithm != algorithm) continue;
-    if (loadedCjose()->verifies(std::string(token), key.imported.get())) return Verdict::Valid;
+    if (loadedCjose()->verifies(token.text, key.imported.get())) return Verdict::Valid;
     verdict = Verdict::WrongSignature;
   }
   return verdict;

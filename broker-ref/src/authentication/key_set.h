@@ -10,6 +10,10 @@
 
 #include "base/result.h"
 
+namespace klamm::security {
+struct SignedJwt;
+}
+
 namespace klamm::broker::authentication {
 
 /// Threading: immutable; one thread at a time.
@@ -21,8 +25,8 @@ class KeySet {
   /// because anyone who can read the set could sign with them. Fails if `json` is not a JWKS or cjose is missing.
   [[nodiscard]] static Result<std::shared_ptr<const KeySet>> parse(std::string_view json);
 
-  /// Checks a token's signature. `algorithm` and `keyId` are from its header; an empty id matches every key.
-  [[nodiscard]] Verdict verify(std::string_view token, std::string_view algorithm, std::string_view keyId) const;
+  /// Checks a token's signature. A token without a key id matches every key.
+  [[nodiscard]] Verdict verify(const security::SignedJwt& token) const;
   [[nodiscard]] std::size_t size() const noexcept { return keys_.size(); }
 
  private:

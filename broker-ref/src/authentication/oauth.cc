@@ -97,8 +97,8 @@ class SignedValidator final : public security::TokenValidator {
 
  private:
   Result<Identity> check(std::string_view token) {
-    KLAMM_TRY_ASSIGN(const Jwt jwt, Jwt::parse(token));
-    KLAMM_TRY(checkSignature(token, jwt));
+    KLAMM_TRY_ASSIGN(const auto jwt, security::SignedJwt::parse(token));
+    KLAMM_TRY(checkSignature(jwt));
     const auto isNamed = [&](const std::string& audience) {
       return security::isOrContains(security::memberOf(jwt.claims, "aud"), audience);
     };
@@ -111,10 +111,8 @@ class SignedValidator final : public security::TokenValidator {
     return rules_.identityAt(clock_.wallMillis(), jwt, "nbf");
   }
 
-  Status checkSignature(std::string_view token, const Jwt& jwt) {
-    if (!jwt.isSigned) return refuseToken("has no signature");
-    if (jwt.header.contains("crit")) return refuseToken("requires an extension of JWS");
-    switch (keys_->keys()->verify(token, security::textOf(jwt.header, "alg"), security::textOf(jwt.header, "kid"))) {
+  Status checkSignature(const security::SignedJwt& jwt) {
+    switch (keys_->keys()->verify(jwt)) {
       case KeySet::Verdict::Valid:
         return {};
       case KeySet::Verdict::UnsupportedAlgorithm:

@@ -8,6 +8,7 @@
 #include "base/time_limit.h"
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
+#include "security/kerberos_tokens.h"
 
 #ifdef KLAMM_HAS_GSSAPI
 
@@ -42,7 +43,7 @@ class GssapiClient final : public SaslClient {
 
   Result<std::optional<std::string>> respond(std::string_view challenge) override {
     if (++challenges_ > 2) return std::optional<std::string>();
-    Result<std::string> message = challenges_ == 1 ? advance(challenge, GSS_S_COMPLETE) : chooseLayer(challenge);
+    Result<std::string> message = challenges_ == 1 ? checkProof(challenge) : chooseLayer(challenge);
     if (message) return std::optional(*std::move(message));
     return fail(ErrorCode::SaslAuthenticationFailed,
                 "the broker's Kerberos response is not valid: " + message.error().context());
@@ -59,6 +60,11 @@ class GssapiClient final : public SaslClient {
                                        nullptr, output.out(), nullptr, nullptr);
     if (major != expected) return gssFailure(major, minor);
     return bytesOf(output);
+  }
+
+  [[nodiscard]] Result<std::string> checkProof(std::string_view proof) {
+    if (!isReplyToken(proof)) return fail(ErrorCode::SaslAuthenticationFailed, "it is malformed");
+    return advance(proof, GSS_S_COMPLETE);
   }
 
   [[nodiscard]] Result<std::string> chooseLayer(std::string_view offer) {

@@ -3,6 +3,7 @@
 #include <cerrno>
 
 #include "security/kerberos.h"
+#include "security/kerberos_tokens.h"
 #include "security/shared_library.h"
 
 #ifdef KLAMM_HAS_GSSAPI
@@ -100,8 +101,11 @@ Result<std::string> signNoSecurityLayer(gss_ctx_id_t context) {
 }
 
 Status checkNoSecurityLayer(gss_ctx_id_t context, std::string_view message) {
+  if (!isSignedToken(message))
+    return fail(ErrorCode::SaslAuthenticationFailed, "the message about security layers is malformed or encrypted");
   OM_uint32 minor = 0;
-  gss_buffer_desc input = bufferOf(message);
+  std::string copy(message);  // the library writes to it
+  gss_buffer_desc input{copy.size(), copy.data()};
   Gss<gss_buffer_desc> output;
   const OM_uint32 major = library().gss_unwrap(&minor, context, &input, output.out(), nullptr, nullptr);
   if (major != GSS_S_COMPLETE) return gssFailure(major, minor);

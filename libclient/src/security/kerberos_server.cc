@@ -3,8 +3,10 @@
 #include <utility>
 
 #include "base/text.h"
+#include "security/http.h"
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
+#include "security/kerberos_tokens.h"
 
 #ifdef KLAMM_HAS_GSSAPI
 
@@ -33,7 +35,7 @@ class GssapiServer final : public SaslServer {
   Result<Step> evaluate(std::string_view message) override {
     Result<Step> step = (this->*next_)(message);
     if (step) return step;
-    mechanism_.log.info("refused a Kerberos login: {}", step.error().context());
+    mechanism_.log.info("refused a Kerberos login: {}", printableText(step.error().context()));
     if (step.error().retriable()) return step;
     return fail(ErrorCode::SaslAuthenticationFailed,
                 "Authentication failed during authentication due to invalid credentials with SASL mechanism GSSAPI");
@@ -41,6 +43,7 @@ class GssapiServer final : public SaslServer {
 
  private:
   Result<Step> acceptTicket(std::string_view message) {
+    if (!isRequestToken(message)) return fail(ErrorCode::SaslAuthenticationFailed, "the message has no ticket");
     OM_uint32 minor = 0;
     OM_uint32 flags = 0;
     gss_buffer_desc input = bufferOf(message);

@@ -141,6 +141,17 @@ void writeSegments(Seeds& seeds) {
   seeds.write("segment", "empty", std::string(13, '\0'));
 }
 
+/// See kerberos_fuzz.cc for the format.
+void writeKerberosEdits(Seeds& seeds) {
+  constexpr int kParts = 13;
+  for (char part = 0; part < kParts; ++part) {
+    for (const int offset : {0, 1, 2, 20, 70}) {
+      seeds.write("kerberos", std::to_string(int{part}) + "-" + std::to_string(offset),
+                  part + int16(offset) + '\1' + int16(1) + '\x22');
+    }
+  }
+}
+
 void writeTexts(Seeds& seeds) {
   seeds.write("properties", "client",
               "bootstrap.servers=localhost:9092\n# comment\nacks = all\nlinger.ms: 5\ncompression.type zstd\n"
@@ -180,6 +191,7 @@ int main(int count, char** words) {
   writeMessages(seeds, *random);
   writeBatches(seeds);
   writeSegments(seeds);
+  writeKerberosEdits(seeds);
   writeTexts(seeds);
   std::cout << seeds.count() << " seeds written to " << words[1] << "\n";
   return seeds.count() > 500 ? 0 : 1;

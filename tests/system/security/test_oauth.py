@@ -128,6 +128,7 @@ class OAuthLogins:
             f"{keyed}.{encoded(hmac.digest(key['n'].encode(), keyed.encode(), 'sha256'))}",
             f"{header}.{self.idp.token('admin').split('.')[1]}.{signature}",
             f"{encoded({'alg': 'RS256', 'kid': 'unknown'})}.{claims}.{signature}",
+            f"{header}.{claims}.A===",
         ):
             self.assertEqual(self.present(token)[1][:2], (0, INVALID_TOKEN), token)
 

@@ -24,6 +24,8 @@ using security::Json;
 using security::toBase64Url;
 using testing::HasSubstr;
 
+constexpr std::string_view kNotStrict = "has JSON with a repeated member, stray bytes or too many levels";
+
 std::string numberOf(EVP_PKEY* key, const char* name, int width) {
   BIGNUM* number = nullptr;
   EVP_PKEY_get_bn_param(key, name, &number);
@@ -119,7 +121,7 @@ TEST_F(OAuthBroker, ChecksTheClaimsOfASignedToken) {
   ASSERT_EQ(start(), "");
   EXPECT_EQ(logIn(sign("rsa", R"({"sub": "~~~~~~"})")), "~~~~~~");  // base64 and base64url differ for this name
   EXPECT_EQ(expiresAt, signedAt + 60'000);
-  EXPECT_EQ(logIn(sign("ec", R"({"aud": [1, "kafka"]})", "{}")), "ann");
+  EXPECT_EQ(logIn(sign("ec", R"({"aud": ["x", "kafka"]})", "{}")), "ann");
   EXPECT_THAT(logIn(sign("ec", R"({"aud": null})")), HasSubstr("names no audience"));
   EXPECT_THAT(logIn(sign("ec", R"({"iss": "idp/"})")), HasSubstr("is not from"));
   EXPECT_EQ(logIn(sign("ec", R"({"sub": " "})")), "has no sub claim");
@@ -166,23 +168,47 @@ TEST_F(OAuthBroker, ForgedToken) {
     return part + '.' + toBase64Url(security::hmac(security::Hash::Sha256, jwks[0].dump(), part));
   };
   EXPECT_EQ(logIn(toBase64Url(R"({"alg": "none"})") + claims + '.'), "has no signature");
-  for (const char* header : {R"({"alg": "none", "kid": "ec"})", R"({"alg": "HS256", "kid": "ec"})",
-                             R"({"alg": "HS256", "kid": "shared"})", R"({"alg": "ES256", "alg": "HS256"})"})
+  for (const char* header :
+       {R"({"alg": "none", "kid": "ec"})", R"({"alg": "HS256", "kid": "ec"})", R"({"alg": "HS256", "kid": "shared"})"})
     EXPECT_EQ(logIn(withHmac(header)), "is not signed with RSA or ECDSA") << header;
   EXPECT_EQ(logIn(withHmac(R"({"alg": "ES256", "kid": "ec"})")), "has a wrong signature");
   const std::string other = sign("ec", R"({"sub": "admin"})");
   const std::string unsignedOther = other.substr(0, other.rfind('.') + 1);
   for (const std::string& signature :
-       {good.substr(good.rfind('.') + 1), toBase64Url(std::string(64, '\0')), std::string("A"), std::string("=")})
+       {good.substr(good.rfind('.') + 1), toBase64Url(std::string(64, '\0')), other.substr(unsignedOther.size()) + "A"})
     EXPECT_EQ(logIn(unsignedOther + signature), "has a wrong signature") << signature;
+  for (const char* signature : {"A", "=", "A=", "A===", "AAAAA===", "AA=A"})  // cjose aborts on some
+    EXPECT_EQ(logIn(unsignedOther + signature), "has a signature that is not base64url") << signature;
   EXPECT_EQ(logIn(sign("stranger", "{}", R"({"kid": "ec"})")), "has a wrong signature");
   for (const char* key : {"stranger", "rsa-weak", "encrypting"})
     EXPECT_EQ(logIn(sign(key)), "is signed with an unknown key") << key;
   EXPECT_EQ(logIn(sign("ec", "{}", R"({"crit": ["b64"]})")), "requires an extension of JWS");
   const std::string deep = std::string(20'000, '[') + std::string(20'000, ']');
-  EXPECT_EQ(logIn(withHmac(R"({"alg": "ES256", "x": )" + deep + "}")), "has a wrong signature");
+  EXPECT_EQ(logIn(withHmac(R"({"alg": "ES256", "x": )" + deep + "}")), kNotStrict);
   EXPECT_EQ(logIn(withHmac(deep + deep)), "is larger than 64 KiB");
   EXPECT_EQ(logIn(good), "ann");
+}
+
+// Apache Kafka refuses each of these. The form is checked before the signature.
+TEST_F(OAuthBroker, RefusesASignedTokenThatCouldBeReadInTwoWays) {
+  KLAMM_NEEDS_CJOSE;
+  ASSERT_EQ(start(), "");
+  const auto verdict = [&](const std::string& header, const std::string& claims) {
+    return logIn(toBase64Url(header) + '.' + toBase64Url(claims) + ".AAAA");
+  };
+  const std::string header = R"({"alg": "ES256"})";
+  EXPECT_EQ(verdict(header, R"({"a": [{"b": 1}, {"b": 1}], "b": 1})"), "has a wrong signature");
+  EXPECT_EQ(verdict(R"({"alg": "HS256", "alg": "ES256"})", "{}"), kNotStrict);
+  for (const std::string& claims : {std::string(R"({"sub": "ann", "s\u0075b": "admin"})"), std::string("{}\0x", 4),
+                                    std::string(R"({"a": {"b": 1, "b": 1}})"), std::string("\xef\xbb\xbf{}")})
+    EXPECT_EQ(verdict(header, claims), kNotStrict) << claims;
+  EXPECT_EQ(logIn(toBase64Url(header) + ".e30=.AAAA"), "has padding after its claims");
+  EXPECT_EQ(logIn(sign("ec", "{}", R"({"kid": 1})")), "has an invalid kid");
+  EXPECT_EQ(logIn(sign("ec", "{}", R"({"kid": ""})")), "has an invalid kid");
+  EXPECT_EQ(logIn(sign("ec", "{}", R"({"cty": "JWT"})")), "claims to contain another token");
+  EXPECT_EQ(logIn(sign("ec", R"({"aud": [1, "kafka"]})")), "has an invalid aud");
+  EXPECT_EQ(logIn(sign("ec", R"({"jti": 1})")), "has an invalid jti");
+  EXPECT_EQ(verdict(header, R"({"exp": 1e30})"), "has an invalid exp");
 }
 
 TEST_F(OAuthBroker, RejectedToken) {

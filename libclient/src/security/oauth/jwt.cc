@@ -6,12 +6,72 @@
 #include <cmath>
 #include <set>
 #include <utility>
+#include <vector>
 
 #include "base/never_destroyed.h"
 #include "base/text.h"
 #include "security/crypto.h"
 
 namespace klamm::security {
+namespace {
+
+/// Stops the parser at a repeated member, which parsers resolve differently, and at a depth that could exhaust the
+/// stack of a recursive one.
+class StrictJson final : public Json::json_sax_t {
+ public:
+  /// Our parser alone would skip a byte order mark, and ignore everything after a NUL.
+  [[nodiscard]] static bool accepts(const std::string& text) {
+    StrictJson checker;
+    return !text.starts_with('\xef') && text.find('\0') == std::string::npos && Json::sax_parse(text, &checker);
+  }
+
+  bool key(std::string& name) override { return open_.back().insert(name).second; }
+  bool start_object(std::size_t) override { return enter(); }
+  bool start_array(std::size_t) override { return enter(); }
+  bool end_object() override { return leave(); }
+  bool end_array() override { return leave(); }
+  bool null() override { return true; }
+  bool boolean(bool) override { return true; }
+  bool number_integer(Json::number_integer_t) override { return true; }
+  bool number_unsigned(Json::number_unsigned_t) override { return true; }
+  bool number_float(Json::number_float_t, const std::string&) override { return true; }
+  bool string(std::string&) override { return true; }
+  bool binary(Json::binary_t&) override { return true; }
+  bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
+
+ private:
+  static constexpr std::size_t kMaxDepth = 64;
+
+  bool enter() {
+    open_.emplace_back();
+    return open_.size() <= kMaxDepth;
+  }
+  bool leave() {
+    open_.pop_back();
+    return true;
+  }
+
+  std::vector<std::set<std::string>> open_;  ///< the members of each open object or array
+};
+
+/// Returns the first registered member that has a type which Kafka refuses, or null.
+const char* mistypedMemberOf(const Jwt& jwt) {
+  constexpr double kMaxSeconds = 9e15;  // its milliseconds fit in 64 bits
+  const auto isText = [](const Json& value) { return value.is_null() || value.is_string(); };
+  for (const char* name : {"kid", "cty", "x5t", "x5t#S256"})
+    if (!isText(memberOf(jwt.header, name))) return name;
+  for (const char* name : {"iss", "sub", "jti"})
+    if (!isText(memberOf(jwt.claims, name))) return name;
+  for (const char* name : {"exp", "nbf", "iat"}) {
+    const Json& time = memberOf(jwt.claims, name);
+    if (!time.is_null() && !(time.is_number() && std::abs(time.get<double>()) <= kMaxSeconds)) return name;
+  }
+  const Json& audience = memberOf(jwt.claims, "aud");
+  const bool isValid = audience.is_array() ? std::all_of(audience.begin(), audience.end(), isText) : isText(audience);
+  return isValid ? nullptr : "aud";
+}
+
+}  // namespace
 
 Json parseObject(std::string_view text) {
   Json value = Json::parse(text, nullptr, /*allow_exceptions=*/false);
@@ -47,6 +107,27 @@ Result<Jwt> Jwt::parse(std::string_view token) {
   if (jwt.header.is_null() || jwt.claims.is_null())
     return fail(ErrorCode::SaslAuthenticationFailed, "is not a JWT, whose parts are JSON objects in base64url");
   return jwt;
+}
+
+Result<SignedJwt> SignedJwt::parse(std::string_view token) {
+  const auto refuse = [](std::string why) { return fail(ErrorCode::SaslAuthenticationFailed, std::move(why)); };
+  KLAMM_TRY_ASSIGN(Jwt jwt, Jwt::parse(token));
+  if (!jwt.isSigned) return refuse("has no signature");
+  const std::size_t first = token.find('.');
+  const std::size_t second = token.rfind('.');
+  const auto signature = fromBase64Url(token.substr(second + 1));
+  if (!signature) return refuse("has a signature that is not base64url");
+  if (token[second - 1] == '=') return refuse("has padding after its claims");
+  for (const std::string_view part : {token.substr(0, first), token.substr(first + 1, second - first - 1)}) {
+    if (!StrictJson::accepts(fromBase64Url(part).value_or("")))
+      return refuse("has JSON with a repeated member, stray bytes or too many levels");
+  }
+  if (const char* name = mistypedMemberOf(jwt)) return refuse(fmt::format("has an invalid {}", name));
+  if (memberOf(jwt.header, "kid") == "") return refuse("has an invalid kid");
+  if (jwt.header.contains("crit")) return refuse("requires an extension of JWS");
+  if (const std::string type = lowerCase(textOf(jwt.header, "cty")); type == "jwt" || type == "application/jwt")
+    return refuse("claims to contain another token");
+  return SignedJwt{std::move(jwt), std::string(token), signature->size()};
 }
 
 std::optional<std::int64_t> Jwt::time(std::string_view claim) const {

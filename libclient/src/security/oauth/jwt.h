@@ -3,6 +3,7 @@
 //
 //     base64url(header) . base64url(claims) . base64url(signature)
 
+#include <cstddef>
 #include <cstdint>
 #include <nlohmann/json.hpp>
 #include <optional>
@@ -40,6 +41,16 @@ struct Jwt {
   [[nodiscard]] Result<Identity> identity(std::string_view subjectClaim) const;
   /// Fails if a scope is blank or repeated, as Kafka's validators do.
   [[nodiscard]] Status checkScopes(std::string_view scopeClaim) const;
+};
+
+/// A stranger's token that is safe to pass to a library, which will read it as we do. Its signature is not checked yet.
+struct SignedJwt : Jwt {
+  std::string text;
+  std::size_t signatureBytes = 0;
+
+  /// Also fails if the signature is missing or is not base64url, if the JSON repeats a member or is nested deeply, if a
+  /// registered member has the wrong type, or if the token needs a feature that we lack.
+  [[nodiscard]] static Result<SignedJwt> parse(std::string_view token);
 };
 
 /// Returns a token's first two parts, which the signature covers.
