@@ -64,7 +64,11 @@ bool isReplyToken(std::string_view token) { return isContextToken(token, 2, 0x6f
 bool isSignedToken(std::string_view token) {
   constexpr std::size_t kHeaderBytes = 16;
   constexpr int kSealed = 2;
-  if (token.starts_with("\5\4")) return token.size() > kHeaderBytes && (token[2] & kSealed) == 0;
+  if (token.starts_with("\5\4") && token.size() > kHeaderBytes) {
+    const std::size_t checksumBytes = static_cast<std::uint8_t>(token[5]);
+    const bool hasPayload = token[4] == 0 && token.size() > kHeaderBytes + checksumBytes;  // an empty one would leak
+    return hasPayload && (token[2] & kSealed) == 0;
+  }
   const std::string_view body = framedBody(token, 2, 1);
   return body.size() > kHeaderBytes && body.substr(2, 4) == "\xff\xff\xff\xff";
 }

@@ -3,7 +3,7 @@
 //
 //     framed (RFC 2743)           0x60 | length | OID of Kerberos 5 | token id (2 bytes) | body
 //     context token (RFC 4121)    framed. The body is an AP-REQ (id 1), an AP-REP (id 2) or a KRB-ERROR (id 3) in DER
-//     wrap token (RFC 4121)       05 04 | flags | ff | 12 more bytes | payload and checksum
+//     wrap token (RFC 4121)       05 04 | flags | ff | checksum size (2 bytes) | 10 more bytes | payload and checksum
 //     wrap token (RFC 1964)       framed, with the id 02 01. signing (2 bytes) | sealing (2 bytes) | ff ff | ...
 //
 // Threading: any thread.

@@ -31,8 +31,9 @@ TEST(KerberosTokens, ARequestIsFramedAndShallowDer) {
 
 TEST(KerberosTokens, AWrapTokenMustNotBeEncrypted) {
   const std::string rest(29, 'x');
-  EXPECT_TRUE(isSignedToken("\5\4\5\xff" + rest));
-  EXPECT_FALSE(isSignedToken("\5\4\7\xff" + rest));
+  EXPECT_TRUE(isSignedToken("\5\4\5\xff\0\x0c"s + rest));
+  EXPECT_FALSE(isSignedToken("\5\4\5\xff\0\x13"s + rest)) << "no payload";
+  EXPECT_FALSE(isSignedToken("\5\4\7\xff\0\x0c"s + rest));
   EXPECT_TRUE(isSignedToken(framed("\2\1\x11\0\xff\xff\xff\xff"s + rest)));
   EXPECT_FALSE(isSignedToken(framed("\2\1\x11\0\x10\0\xff\xff"s + rest)));
   EXPECT_FALSE(isSignedToken("\5\4"));
