@@ -194,14 +194,16 @@ Status LogManager::remove(const TopicPartition& partition, Executor& worker) {
   directories_.lost().erase(partition);
   const auto found = logs_.find(partition);
   LogDirectory* directory = found == logs_.end() ? holderOfUnused(partition) : found->second.directory;
-  if (found != logs_.end()) {
-    PartitionLog& log = *found->second.log;
-    remover_.addDeletedTopic(log.topicId());
-    log.takeOffline(Error(ErrorCode::KafkaStorageError, "the topic was deleted"));
-    log.abandonDirectory();
-    logs_.erase(found);
-  }
-  return directory == nullptr ? Status() : remover_.remove(*directory, partition, worker);
+  if (found == logs_.end()) return directory == nullptr ? Status() : remover_.remove(*directory, partition, worker);
+  PartitionLog& log = *found->second.log;
+  const Uuid topicId = log.topicId();
+  log.takeOffline(Error(ErrorCode::KafkaStorageError, "the topic was deleted"));
+  log.abandonDirectory();
+  logs_.erase(found);
+  Status removed = remover_.remove(*directory, partition, worker);
+  // Remember the topic only for a directory that is left, or the set would grow with every deletion.
+  if (holderOfUnused(partition) != nullptr) remover_.addDeletedTopic(topicId);
+  return removed;
 }
 
 Status LogManager::discard(const TopicPartition& partition, Executor& worker) {

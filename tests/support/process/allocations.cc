@@ -101,4 +101,8 @@ MemoryWatch::~MemoryWatch() { isWatching = false; }
 
 std::size_t MemoryWatch::grown() const noexcept { return static_cast<std::size_t>(peakGrowth.load(kRelaxed)); }
 
+std::size_t MemoryWatch::held() const noexcept {
+  return static_cast<std::size_t>(std::max<std::ptrdiff_t>(0, growth.load(kRelaxed)));
+}
+
 }  // namespace klamm::test

@@ -23,6 +23,8 @@ class MemoryWatch {
   MemoryWatch& operator=(const MemoryWatch&) = delete;
   /// Returns the peak growth in bytes, including the allocator's rounding.
   [[nodiscard]] std::size_t grown() const noexcept;
+  /// Returns the growth that remains now.
+  [[nodiscard]] std::size_t held() const noexcept;
 };
 
 }  // namespace klamm::test

@@ -137,10 +137,10 @@ def codec_of(name, direction, version):
     return Codec(getattr(api(name), direction), version)
 
 
-def request_frame(name, version, values, correlation=0):
+def request_frame(name, version, values, correlation=0, client_id="wire"):
     """Returns a request with its header, but without its size."""
     codec = codec_of(name, "request", version)
-    header = struct.pack(">hhi", api(name).key, version, correlation) + text("wire") + b"\0" * codec.flexible
+    header = struct.pack(">hhi", api(name).key, version, correlation) + text(client_id) + b"\0" * codec.flexible
     return header + codec.encode(values)
 
 
@@ -155,6 +155,8 @@ def parse_response(name, version, frame):
 class Connection(Wire):
     """A connection from the local address `source`. With `login`, a (user, password) pair, it uses SASL/PLAIN."""
 
+    client_id = "wire"
+
     def __init__(self, address, login=None, source="127.0.0.1", seconds=30):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), seconds, (source, 0))
@@ -166,7 +168,7 @@ class Connection(Wire):
             check(self.call("SaslAuthenticate", 1, authBytes=token)["errorCode"], "SaslAuthenticate")
 
     def call(self, name, version, /, **values):
-        frame = request_frame(name, version, values)
+        frame = request_frame(name, version, values, client_id=self.client_id)
         self.socket.sendall(struct.pack(">i", len(frame)) + frame)
         if (response := self.receive()) is None:
             raise ProtocolError("the broker closed the connection")
