@@ -18,7 +18,8 @@ using image::ResourceType;
 /// The metadata.version from which a host may be a subnet: 4.4-IV1.
 constexpr std::int16_t kSubnetLevel = 32;
 /// Bounds the response to filters that match the same ACLs again and again.
-constexpr std::size_t kMaxListedAcls = 10 * kMaxAclsPerRequest;
+constexpr int kRepeats = 10;
+constexpr std::size_t kMaxListedAcls = kRepeats * kMaxAclsPerRequest;
 
 [[nodiscard]] bool isKnown(ResourceType type) { return type >= ResourceType::Any && type <= ResourceType::User; }
 [[nodiscard]] bool isKnown(PatternType type) { return type >= PatternType::Any && type <= PatternType::Prefixed; }
@@ -120,8 +121,10 @@ Status AclDeletion::remove(const image::AclFilter& filter, protocol::DeleteAclsR
     setError(listed, Error());
     acl->writePattern(listed);
     acl->writeEntry(listed);
-    if (deleted_.insert(acl->id).second)
-      KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
+    const bool isFirst = deleted_.insert(acl->id).second;
+    if (isFirst) KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
+    spareBytes_ += (isFirst ? kRepeats : -1) * std::ssize(acl->name + acl->principal + acl->host);
+    if (spareBytes_ < 0) return fail(ErrorCode::PolicyViolation, "Too many filters match the same ACLs.");
     if (deleted_.size() > kMaxAclsPerRequest || ++listed_ > kMaxListedAcls) {
       return fail(ErrorCode::PolicyViolation,
                   fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));

@@ -45,6 +45,7 @@ class AclDeletion {
   const Request& request_;
   std::set<Uuid> deleted_;
   std::size_t listed_ = 0;
+  std::ptrdiff_t spareBytes_ = 500'000;  ///< of text, for listing an ACL again
 };
 
 }  // namespace klamm::broker::controller

@@ -71,7 +71,8 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
       if (resource.name.empty()) return {};
       std::int32_t id = -1;
       const auto [end, error] = std::from_chars(resource.name.data(), resource.name.data() + resource.name.size(), id);
-      if (error != std::errc{} || end != resource.name.data() + resource.name.size() || id < 0) {
+      if (error != std::errc{} || end != resource.name.data() + resource.name.size() || id < 0 ||
+          resource.name.size() > kMaxTopicName) {  // each record would repeat the leading zeros
         return fail(ErrorCode::InvalidRequest,
                     fmt::format("Unable to parse broker name as a base 10 number: {}", resource.name));
       }

@@ -7,8 +7,6 @@
 namespace klamm::broker::controller {
 namespace {
 
-constexpr std::size_t kMaxTopicName = 249;
-
 [[nodiscard]] bool isLegal(char c) noexcept {
   return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') || c == '.' || c == '_' || c == '-';
 }

@@ -107,6 +107,8 @@ void setError(Entry& entry, const Error& error) {
     entry.errorMessage = error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
 }
 
+inline constexpr std::size_t kMaxTopicName = 249;
+
 /// Fails with InvalidTopicException and Kafka's message if `name` is not a valid topic name.
 [[nodiscard]] Status checkTopicName(std::string_view name);
 

@@ -15,6 +15,7 @@
 
 #include <algorithm>
 
+#include "controller/control.h"
 #include "handlers/authorization.h"
 #include "handlers/leader_hint.h"
 #include "handlers/older_errors.h"
@@ -91,6 +92,20 @@ struct Responder {
     call.isThrottled = maxBytes == 0;
   }
 
+  /// Rejects a name that no topic can have before the FetchService would copy it for each partition.
+  bool rejectIfOverlong(const Request::FetchTopic& topic) {
+    if (topic.topic.size() <= controller::kMaxTopicName || topic.partitions.empty()) return false;
+    FetchedPartition rejected;
+    rejected.error = rejected.wanted.rejection =
+        mayRead(topic.topic) ? ErrorCode::UnknownTopicOrPartition : ErrorCode::TopicAuthorizationFailed;
+    for (const auto& requested : topic.partitions) {
+      rejected.wanted.partition.partition = requested.partition;
+      add(rejected);
+    }
+    response.responses.back().topic = topic.topic;
+    return true;
+  }
+
   void send() {
     if (hasQuota) {
       const auto size = static_cast<double>(protocol::encodedSize(response, context.version()).value_or(0));
@@ -141,19 +156,21 @@ struct Responder {
 struct Fetch {
   using Request = protocol::FetchRequest;
 
-  static void handle(Context& context, const Request& request, Reply<Response> reply) {
+  static void handle(Context& context, Request request, Reply<Response> reply) {
     FetchCall call{request, context.version(), paramsOf(context, request), context.broker.image};
     auto responder = std::make_shared<Responder>(
         Responder{context, std::move(reply), call.params.replicaId, request.isolationLevel == 1});
     call.mayRead = [self = responder.get()](std::string_view topic) { return self->mayRead(topic); };
     call.onWaiting = [self = responder.get()](Purgatory::Id id) { self->watchClient(id); };
     responder->limit(call);
+    std::erase_if(request.topics, [&](const auto& topic) { return responder->rejectIfOverlong(topic); });
     context.broker.fetches.fetch(std::move(call),
                                  [responder](FetchResult result) { respond(responder, std::move(result)); });
   }
 
   static void respond(const std::shared_ptr<Responder>& responder, FetchResult result) {
     responder->response.errorCode = result.session.error;
+    if (result.session.error != ErrorCode::None) responder->response.responses.clear();
     responder->response.sessionId = result.session.sessionId;
     responder->context.broker.slices.run(
         [responder, found = std::move(result.partitions), next = std::size_t{0}]() mutable {

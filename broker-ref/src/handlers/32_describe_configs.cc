@@ -1,7 +1,7 @@
 // DescribeConfigs: v1-4
 // * Returns the keys of topics, groups and this broker, each with its effective value, source, type and documentation
 // * A broker resource without a name stands for the dynamic defaults of all brokers
-// * Repeated requests for all keys of a resource are listed once
+// * A resource that is named twice is listed once, with the keys of both entries
 // * A group need not exist
 // * Loggers and client metrics have no settings here: InvalidRequest
 // Version notes:
@@ -9,6 +9,7 @@
 
 #include "protocol/32_describe_configs.h"
 
+#include <map>
 #include <set>
 #include <string_view>
 #include <utility>
@@ -26,15 +27,35 @@ struct DescribeConfigs {
   using Described = Response::DescribeConfigsResult;
   using Keys = std::set<std::string_view>;
 
+  /// A group need not exist, and its keys take a thousand times the bytes of its name.
+  static constexpr int kMaxGroups = 10'000;
+
+  /// Merges repeats, because ten request bytes can produce a hundred thousand response bytes.
+  static void prepare(Request& request) {
+    std::map<std::pair<std::int8_t, std::string>, std::size_t> places;
+    for (Requested& one : std::exchange(request.resources, {})) {
+      auto& more = one.configurationKeys;
+      if (more && more->empty()) more.reset();
+      const auto [place, isNew] = places.try_emplace({one.resourceType, one.resourceName}, places.size());
+      if (isNew)
+        request.resources.push_back(std::move(one));
+      else if (auto& keys = request.resources[place->second].configurationKeys; keys && more)
+        keys->insert(keys->end(), more->begin(), more->end());
+      else
+        keys.reset();
+    }
+  }
+
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     Response response;
-    std::set<std::pair<std::int8_t, std::string_view>> describedInFull;
+    int groups = 0;
     for (const Requested& requested : request.resources) {
       co_yield {};
-      if (!requested.configurationKeys || requested.configurationKeys->empty()) {
-        // Repeats are dropped because ten request bytes can produce a hundred thousand response bytes.
-        if (describedInFull.emplace(requested.resourceType, requested.resourceName).second)
-          response.results.push_back(describe(context, request, requested, nullptr));
+      if (!requested.configurationKeys) {
+        const bool isGroup = image::ConfigResourceType{requested.resourceType} == image::ConfigResourceType::Group;
+        if (isGroup && ++groups > kMaxGroups)
+          co_return reply.close({ErrorCode::InvalidRequest, fmt::format("describes more than {} groups", kMaxGroups)});
+        response.results.push_back(describe(context, request, requested, nullptr));
         continue;
       }
       Keys wanted;

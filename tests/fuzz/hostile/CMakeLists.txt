@@ -5,7 +5,7 @@ target_link_libraries(hostile_decoders PRIVATE klamm_test_allocations klamm_prot
 klamm_cases(hostile.decoders PROGRAM hostile_decoders TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)
 
 if(KLAMM_BUILD_BROKER)
-  add_executable(hostile_broker broker_test.cc claims.cc)
+  add_executable(hostile_broker broker_test.cc memory_test.cc claims.cc)
   klamm_test_settings(hostile_broker)
   target_link_libraries(hostile_broker PRIVATE klamm_test_allocations klamm_test_support klamm_broker GTest::gtest GTest::gtest_main)
   add_executable(hostile_clients client_test.cc client_steps.cc proxy.cc claims.cc)

@@ -79,8 +79,8 @@ void TargetAssignmentBuilder::collect(const ConsumerGroup& group, std::int64_t w
   if (isReplaced || group.target().epoch >= epoch_) return;
   for (Member& member : members_)
     if (const ConsumerMember* now = group.member(member.id); now != nullptr && now->target != member.target)
-      out.emplace_back(ConsumerRecord::of(groupId_, member.id, std::move(member.target)));
-  out.emplace_back(ConsumerRecord::of(groupId_, {}, TargetEpoch{epoch_, wallMillis}));
+      out.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(member.target)));
+  out.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{epoch_, wallMillis}));
 }
 
 std::optional<CurrentAssignment> buildCurrentAssignment(const ConsumerGroup& group, const ConsumerMember& member,

@@ -164,7 +164,7 @@ Result<const ConsumerMember*> ConsumerGroup::identify(const std::string& memberI
   const ConsumerMember* found = instanceId ? staticMember(instanceId) : member(memberId);
   if (found == nullptr) {
     return fail(ErrorCode::UnknownMemberId,
-                fmt::format("Group {} has no {} {}.", groupId_, instanceId ? "instance" : "member",
+                fmt::format("Group {} has no {} {}.", groupId(), instanceId ? "instance" : "member",
                             instanceId.value_or(memberId)));
   }
   if (found->id == memberId) return found;

@@ -62,7 +62,8 @@ class ConsumerGroup {
   /// Appends the tombstones of the whole group.
   void collectTombstones(std::vector<CoordinatorRecord>& out) const;
 
-  [[nodiscard]] const std::string& groupId() const noexcept { return groupId_; }
+  [[nodiscard]] const std::string& groupId() const noexcept { return groupId_.text(); }
+  [[nodiscard]] const SharedId& sharedId() const noexcept { return groupId_; }
   [[nodiscard]] const GroupEpoch& epoch() const noexcept { return epoch_; }
   [[nodiscard]] const TargetEpoch& target() const noexcept { return target_; }
   [[nodiscard]] AssignmentAttempt& attempt() const noexcept { return attempt_; }
@@ -113,7 +114,7 @@ class ConsumerGroup {
   void count(const CurrentAssignment& current, int change);
   void count(const TopicNames& topics, int change);
 
-  std::string groupId_;
+  SharedId groupId_;
   GroupEpoch epoch_;
   TargetEpoch target_;
   Members members_;

@@ -284,11 +284,11 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
     const ResolvedPattern* resolved = group.resolved(pattern);
     if (resolved == nullptr || group.subscribersOfPattern(pattern) != members) continue;
     addChanges(changes, resolved->topics, -1);
-    step.records.emplace_back(ConsumerRecord::tombstone<ResolvedPattern>(group.groupId(), pattern));
+    step.records.emplace_back(ConsumerRecord::tombstone<ResolvedPattern>(group.sharedId(), pattern));
   }
   const std::int64_t hash = group.metadataHash(*image_, changes);
   if (needsAssignment || hash != group.epoch().metadataHash)
-    step.records.emplace_back(ConsumerRecord::of(group.groupId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
+    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
 }
 
 void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step) {
@@ -337,7 +337,7 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
   if (!next) return afterReplay(nullptr, update, now, step);
   update->assignmentChanged = next->assigned != member.current.assigned;
-  step.records.emplace_back(ConsumerRecord::of(group.groupId(), member.id, *std::move(next)));
+  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
   step.then = [this, &group, &member, update](Step& following, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
     update->done(*update, following, error, later);
@@ -358,7 +358,7 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
   kept.epoch = kStaticLeaveEpoch;
   kept.revoking.clear();
   for (auto& [partition, epoch] : kept.assigned) epoch = 0;
-  step.records.emplace_back(ConsumerRecord::of(group.groupId(), member.id, std::move(kept)));
+  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
   step.then = [this, &group, &member](Step&, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
   };
@@ -378,7 +378,7 @@ void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members,
   for (const ConsumerMember* member : members) group.collectTombstones(member->id, step.records);
   updateEpoch(group, members, nullptr, true, step);
   if (members.size() == group.members().size())
-    step.records.emplace_back(ConsumerRecord::of(group.groupId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
+    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
 }
 
 // --- timers ----------------------------------------------------------------------------------------------------------

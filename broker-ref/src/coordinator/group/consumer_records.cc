@@ -162,7 +162,7 @@ std::string* nameIn(Key& key) {
 template <class Part>
 Result<StoredRecord> writePart(const ConsumerRecord& record, const std::optional<Part>& part) {
   typename Schema<Part>::Key key;
-  key.groupId = record.group;
+  key.groupId = record.group.text();
   if (std::string* name = nameIn(key)) *name = record.name;
   StoredRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));

@@ -14,6 +14,7 @@
 #include "base/result.h"
 #include "base/uuid.h"
 #include "coordinator/group/classic_member.h"
+#include "coordinator/group/shared_id.h"
 #include "coordinator/step.h"
 
 namespace klamm::broker::coordinator {
@@ -152,17 +153,17 @@ struct ConsumerRecord {
   template <class... Parts>
   using OneOf = std::variant<std::optional<Parts>...>;
 
-  std::string group = {};
+  SharedId group = {};
   std::string name = {};  ///< the member id or the pattern; empty for a part of the whole group
   OneOf<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment, ResolvedPattern>
       value = {};
 
   template <class Part>
-  [[nodiscard]] static ConsumerRecord of(const std::string& groupId, const std::string& key, Part part) {
+  [[nodiscard]] static ConsumerRecord of(const SharedId& groupId, const std::string& key, Part part) {
     return {groupId, key, std::optional<Part>(std::move(part))};
   }
   template <class Part>
-  [[nodiscard]] static ConsumerRecord tombstone(const std::string& groupId, const std::string& key = {}) {
+  [[nodiscard]] static ConsumerRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
     return {groupId, key, std::optional<Part>()};
   }
   template <class Part>

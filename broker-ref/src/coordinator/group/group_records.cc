@@ -19,7 +19,7 @@ constexpr std::int16_t kGroupValueVersion = 3;
 
 Result<StoredRecord> serializeOffset(const OffsetRecord& record) {
   protocol::OffsetCommitKey key;
-  key.group = record.group;
+  key.group = record.group.text();
   key.topic = record.topic;
   key.partition = record.partition;
   StoredRecord stored;

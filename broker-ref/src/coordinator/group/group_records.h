@@ -31,7 +31,7 @@ struct OffsetAndMetadata {
 
 /// A group's offset in one partition. An absent value is a tombstone.
 struct OffsetRecord {
-  std::string group = {};
+  SharedId group = {};
   std::string topic = {};
   std::int32_t partition = 0;
   std::optional<OffsetAndMetadata> value = {};

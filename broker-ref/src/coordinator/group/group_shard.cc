@@ -165,7 +165,7 @@ std::optional<Step> GroupShard::onTimer(Moment now) {
 
 void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
   for (const OffsetRecord& offset : pending_.end(producerId, isCommit)) {
-    ensureGroup(offset.group);
+    ensureGroup(offset.group.text());
     offsets_.apply(offset);
   }
 }
@@ -173,7 +173,7 @@ void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
 void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     // If the offset's group is unknown, create it as an offsets-only group.
-    if (offset->value) ensureGroup(offset->group);
+    if (offset->value) ensureGroup(offset->group.text());
     if (offset->value && producerId >= 0) return pending_.add(*offset, producerId);
     pending_.supersede(*offset);
     offsets_.apply(*offset);
@@ -190,11 +190,12 @@ void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId
 }
 
 void GroupShard::replayPart(const ConsumerRecord& record) {
-  if (!record.isTombstone()) return groupFor<ConsumerGroup>(record.group).apply(record);
-  ConsumerGroup* group = findConsumerGroup(record.group);
+  const std::string& groupId = record.group.text();
+  if (!record.isTombstone()) return groupFor<ConsumerGroup>(groupId).apply(record);
+  ConsumerGroup* group = findConsumerGroup(groupId);
   if (group == nullptr) return;
-  if (record.is<GroupEpoch>()) return eraseGroup(record.group);
-  if (record.is<MemberMetadata>()) consumers_.cancelTimers(record.group, record.name);
+  if (record.is<GroupEpoch>()) return eraseGroup(groupId);
+  if (record.is<MemberMetadata>()) consumers_.cancelTimers(groupId, record.name);
   group->apply(record);
 }
 

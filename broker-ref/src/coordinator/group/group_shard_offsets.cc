@@ -88,6 +88,7 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
   if (rejected == ErrorCode::None && minimumBytes(request) > maxBytes)
     rejected = coordinatorError(ErrorCode::MessageTooLarge);
 
+  const SharedId groupId = request.groupId;
   protocol::OffsetCommitResponse response;
   response.topics.reserve(request.topics.size());
   for (const auto& topic : request.topics) {
@@ -117,10 +118,8 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
       // compacted away, a restart would lose the group.
       if (step.records.empty() && isPlain && !groups_.contains(request.groupId))
         step.records.emplace_back(newGroupRecord(request.groupId, now));
-      step.records.emplace_back(OffsetRecord{.group = request.groupId,
-                                             .topic = topic.name,
-                                             .partition = partition.partitionIndex,
-                                             .value = std::move(offset)});
+      step.records.emplace_back(OffsetRecord{
+          .group = groupId, .topic = topic.name, .partition = partition.partitionIndex, .value = std::move(offset)});
     }
     response.topics.push_back(std::move(reported));
   }
@@ -193,6 +192,7 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
   response.errorCode = validateOffsetDelete(request.groupId);
   if (response.errorCode == ErrorCode::None) {
     const Group& group = groups_.at(request.groupId);
+    const SharedId groupId = request.groupId;
     for (const auto& topic : request.topics) {
       const bool subscribed = std::visit([&](const auto& any) { return any.isSubscribedTo(topic.name); }, group);
       protocol::OffsetDeleteResponse::OffsetDeleteResponseTopic reported;
@@ -205,7 +205,7 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
         } else if (offsets_.find(request.groupId, topic.name, partition.partitionIndex) != nullptr ||
                    pending_.has(request.groupId, topic.name, partition.partitionIndex)) {
           step.records.emplace_back(
-              OffsetRecord{.group = request.groupId, .topic = topic.name, .partition = partition.partitionIndex});
+              OffsetRecord{.group = groupId, .topic = topic.name, .partition = partition.partitionIndex});
         }
         reported.partitions.push_back(outcome);
       }

@@ -45,12 +45,13 @@ std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& g
   std::size_t visited = 0;
   std::size_t expired = 0;
   if (const OffsetStore::Topics* topics = offsets_.ofGroup(group.groupId())) {
+    const SharedId groupId = group.groupId();
     for (const auto& [topic, partitions] : *topics) {
       visited += partitions.size();
       if (group.isSubscribedTo(topic)) continue;
       for (const auto& [partition, offset] : partitions) {
         if (!isExpired(offset) || pending_.has(group.groupId(), topic, partition)) continue;
-        step.records.emplace_back(OffsetRecord{.group = group.groupId(), .topic = topic, .partition = partition});
+        step.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
         ++expired;
       }
     }
@@ -107,13 +108,14 @@ void GroupShard::forgetTopics(Moment now, Step& step) {
 std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, Step& step) {
   const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
   if (topics == nullptr) return 0;
+  const SharedId shared = groupId;
   std::size_t visited = 0;
   for (const auto& [topic, partitions] : *topics) {
     const PresentTopic present = topics_.present(topic);
     visited += partitions.size();
     for (const auto& [partition, offset] : partitions)
       if (!present.has(offset) && !pending_.has(groupId, topic, partition))
-        step.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
+        step.records.emplace_back(OffsetRecord{.group = shared, .topic = topic, .partition = partition});
   }
   return visited;
 }

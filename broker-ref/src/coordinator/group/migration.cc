@@ -89,9 +89,9 @@ Result<Assignment> convertMember(const ClassicGroup& from, const ClassicMember& 
   MemberMetadata metadata{
       .instanceId = member.groupInstanceId, .clientId = member.clientId, .clientHost = member.clientHost};
   setTerms(metadata, member.terms(), *subscription);
-  to.apply(ConsumerRecord::of(to.groupId(), member.memberId, std::move(metadata)));
-  to.apply(ConsumerRecord::of(to.groupId(), member.memberId, assignment));
-  to.apply(ConsumerRecord::of(to.groupId(), member.memberId, std::move(current)));
+  to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, std::move(metadata)));
+  to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, assignment));
+  to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, std::move(current)));
   return withTopicIds(subscription->ownedPartitions, image);
 }
 
@@ -102,7 +102,7 @@ void keepClaim(const std::string& memberId, const Assignment& claimed, ConsumerG
     if (!group.isOwned(partition)) current.revoking.emplace(partition, current.epoch);
   if (current.revoking.empty()) return;
   current.state = MemberState::UnrevokedPartitions;
-  group.apply(ConsumerRecord::of(group.groupId(), memberId, std::move(current)));
+  group.apply(ConsumerRecord::of(group.sharedId(), memberId, std::move(current)));
 }
 
 /// Returns false if a partition has no owner, e.g. because the classic leader has not noticed it yet.
@@ -126,15 +126,15 @@ Result<std::vector<CoordinatorRecord>> upgradeRecords(const ClassicGroup& group,
   for (const auto& [id, claimed] : claims) keepClaim(id, claimed, converted);
   std::vector<CoordinatorRecord> records = {GroupRecord{.group = groupId}};
   for (const auto& [id, member] : converted.members()) {
-    records.emplace_back(ConsumerRecord::of(groupId, id, member.metadata));
-    records.emplace_back(ConsumerRecord::of(groupId, id, member.target));
-    records.emplace_back(ConsumerRecord::of(groupId, id, member.current));
+    records.emplace_back(ConsumerRecord::of(converted.sharedId(), id, member.metadata));
+    records.emplace_back(ConsumerRecord::of(converted.sharedId(), id, member.target));
+    records.emplace_back(ConsumerRecord::of(converted.sharedId(), id, member.current));
   }
   const std::int32_t epoch = group.members().empty() ? 1 : std::max(group.generation(), 1);
   // Without a hash, the next step replaces an incomplete assignment.
   const std::int64_t hash = isComplete ? converted.metadataHash(image) : 0;
-  records.emplace_back(ConsumerRecord::of(groupId, {}, GroupEpoch{epoch, hash}));
-  records.emplace_back(ConsumerRecord::of(groupId, {}, TargetEpoch{epoch, 0}));
+  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, GroupEpoch{epoch, hash}));
+  records.emplace_back(ConsumerRecord::of(converted.sharedId(), {}, TargetEpoch{epoch, 0}));
   return records;
 }
 

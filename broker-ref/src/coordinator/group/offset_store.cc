@@ -4,10 +4,10 @@ namespace klamm::broker::coordinator {
 
 void OffsetStore::apply(const OffsetRecord& record) {
   if (record.value) {
-    groups_[record.group][record.topic].insert_or_assign(record.partition, *record.value);
+    groups_[record.group.text()][record.topic].insert_or_assign(record.partition, *record.value);
     return;
   }
-  const auto group = groups_.find(record.group);
+  const auto group = groups_.find(record.group.text());
   if (group == groups_.end()) return;
   const auto topic = group->second.find(record.topic);
   if (topic == group->second.end()) return;
@@ -36,8 +36,8 @@ const OffsetStore::Topics* OffsetStore::ofGroup(const std::string& group) const 
   return it == groups_.end() ? nullptr : &it->second;
 }
 
-void OffsetStore::collectTombstones(const std::string& group, std::vector<CoordinatorRecord>& out) const {
-  const Topics* topics = ofGroup(group);
+void OffsetStore::collectTombstones(const SharedId& group, std::vector<CoordinatorRecord>& out) const {
+  const Topics* topics = ofGroup(group.text());
   if (topics == nullptr) return;
   for (const auto& [topic, partitions] : *topics)
     for (const auto& [partition, offset] : partitions)

@@ -29,7 +29,7 @@ class OffsetStore {
   [[nodiscard]] const std::unordered_map<std::string, Topics>& groups() const noexcept { return groups_; }
 
   /// Appends a tombstone for each of the group's offsets.
-  void collectTombstones(const std::string& group, std::vector<CoordinatorRecord>& out) const;
+  void collectTombstones(const SharedId& group, std::vector<CoordinatorRecord>& out) const;
 
  private:
   std::unordered_map<std::string, Topics> groups_;

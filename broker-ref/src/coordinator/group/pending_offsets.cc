@@ -46,12 +46,12 @@ bool PendingOffsets::has(const std::string& group, const std::string& topic, std
 
 bool PendingOffsets::has(const std::string& group) const {
   const auto first = byKey_.lower_bound({group, "", 0});
-  return first != byKey_.end() && std::get<0>(first->first) == group;
+  return first != byKey_.end() && std::get<0>(first->first).text() == group;
 }
 
 void PendingOffsets::collectTombstones(const std::string& group, std::vector<CoordinatorRecord>& out) const {
-  for (auto it = byKey_.lower_bound({group, "", 0}); it != byKey_.end() && std::get<0>(it->first) == group; ++it)
-    out.emplace_back(OffsetRecord{group, std::get<1>(it->first), std::get<2>(it->first)});
+  for (auto it = byKey_.lower_bound({group, "", 0}); it != byKey_.end() && std::get<0>(it->first).text() == group; ++it)
+    out.emplace_back(OffsetRecord{std::get<0>(it->first), std::get<1>(it->first), std::get<2>(it->first)});
 }
 
 }  // namespace klamm::broker::coordinator

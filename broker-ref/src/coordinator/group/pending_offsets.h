@@ -32,7 +32,7 @@ class PendingOffsets {
   void collectTombstones(const std::string& group, std::vector<CoordinatorRecord>& out) const;
 
  private:
-  using Key = std::tuple<std::string, std::string, std::int32_t>;
+  using Key = std::tuple<SharedId, std::string, std::int32_t>;
   struct Pending {
     std::int64_t producerId;
     OffsetRecord record;
