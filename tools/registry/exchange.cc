@@ -366,6 +366,7 @@ Json Exchange::registerSchema() {
         Code::Incompatible,
         fmt::format("Schema being registered is incompatible with an earlier schema for subject '{}' at level {}: {}",
                     path_.subject, state_.effectiveSettings(path_.subject).level->name, fmt::join(conflicts, "; ")));
+  if (candidate.id > kMaxId) throw Refusal(Code::NotPermitted, "This registry has used up its ids");
   (void)parse(candidate.schema);  // the stored text must be within the parser's limits too
   Json response = describe(candidate.schema, candidate.guid);
   Json fields = toJson(candidate.schema);

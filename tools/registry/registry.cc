@@ -3,6 +3,8 @@
 #include <list>
 
 #include "base/mutex.h"
+#include "base/process.h"
+#include "base/thread.h"
 #include "base/time_limit.h"
 #include "registry/api.h"
 #include "registry/store.h"
@@ -36,8 +38,17 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
     auto server = http::Server::open(serverOptions, [this](const http::Request& request) { return handle(request); });
     if (!server) throwError(server.error());
     server_ = *std::move(server);
+    watcher_ = startThread([this] { watch(); });
   }
-  ~Service() { store_.stop(); }
+  ~Service() {
+    store_.stop();
+    {
+      const MutexLock lock(queueMutex_);
+      isStopped_ = true;
+      stopped_.notifyAll();
+    }
+    watcher_.join();
+  }
 
   [[nodiscard]] std::string url() const { return server_->url(); }
 
@@ -45,6 +56,8 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
   /// Only this many requests wait for a cluster that is down, so that connections remain for the known ids.
   static constexpr std::size_t kMaxStalled = http::kMaxConnections / 2;
   static constexpr Millis kStalledAfter{2000};
+  static constexpr Millis kWatchInterval{500};
+  static constexpr Millis kWatchIntervalAfterRefusal{5000};
 
   /// A request's place in the queue.
   class Turn {
@@ -73,6 +86,29 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
    private:
     Service& service_;
   };
+
+  [[nodiscard]] bool awaitStop(Millis limit) {
+    const MutexLock lock(queueMutex_);
+    return stopped_.waitUntil(queueMutex_, systemClock().now() + limit,
+                              [this]() KLAMM_REQUIRES(queueMutex_) { return isStopped_; });
+  }
+
+  /// Without this, an idle registry would miss the others' changes, and would not restore a deleted topic in time.
+  void watch() {
+    for (Millis pause = kWatchInterval; !awaitStop(pause);) {
+      pause = kWatchInterval;
+      try {
+        const TimePoint deadline = after(systemClock().now(), timeout_);
+        Turn turn(*this);
+        if (!turn.await(deadline)) continue;
+        store_.setDeadline(deadline);
+        store_.watch();
+      } catch (const IllegalStateException&) {
+        pause = kWatchIntervalAfterRefusal;
+      } catch (const std::exception&) {  // the next request reports a failure that lasts
+      }
+    }
+  }
 
   http::Response handle(const http::Request& request) {
     if (const MutexLock lock(stateMutex_); auto response = registry::respondFromMemory(state_, request))
@@ -110,9 +146,12 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
   Mutex queueMutex_;
   CondVar queueChanged_;
   std::list<const Turn*> queue_ KLAMM_GUARDED_BY(queueMutex_);
+  CondVar stopped_;
+  bool isStopped_ KLAMM_GUARDED_BY(queueMutex_) = false;
   std::atomic<TimePoint> lastProgress_ = TimePoint();
   registry::Store store_;
   std::unique_ptr<http::Server> server_;
+  Thread watcher_;
 };
 
 EmbeddedRegistry::EmbeddedRegistry(const Config& config, const EmbeddedRegistryOptions& options)

@@ -23,9 +23,10 @@ std::int32_t integerOf(const Json& record, const char* name) {
 void addVersion(State& state, const std::string& subject, const Json& record) {
   const Schema schema = readSchema(record);
   const std::string guid = guidOf(schema);
-  const std::int32_t id = state.idFor(guid);
+  const std::int32_t id = integerOf(record, "id");
   const std::int32_t version = state.nextVersion(subject);
-  require(integerOf(record, "id") == id && integerOf(record, "version") == version, "it has the wrong id or version");
+  const bool isRightId = state.idsByGuid.contains(guid) ? id == state.idFor(guid) : id > state.lastId && id <= kMaxId;
+  require(isRightId && integerOf(record, "version") == version, "it has the wrong id or version");
   require(id > state.lastId || state.schemas.at(id).schema == schema, "another schema has its GUID");
   for (const SchemaReference& reference : schema.references)
     require(state.find(reference.subject, reference.version) != nullptr, "it refers to a missing version");
@@ -77,8 +78,12 @@ void purge(State& state, const std::string& subject, const std::set<std::int32_t
 Status State::apply(std::string_view record) {
   try {
     const Json json = readObject(record);
-    require(integerOf(json, "sequence") == sequence + 1, "it does not follow the record before it");
     const std::string action = readText(json, "action", Code::StoreFailed);
+    if (action == "reserve") {
+      reservedId = std::max(reservedId, std::min(integerOf(json, "id"), kMaxId));
+      return {};
+    }
+    require(integerOf(json, "sequence") == sequence + 1, "it does not follow the record before it");
     const std::string subject = readText(json, "subject", Code::StoreFailed);
     if (action == "register") {
       addVersion(*this, subject, json);
@@ -115,7 +120,7 @@ std::optional<Use> State::referrerOf(const std::string& subject, const std::set<
 }
 
 std::int32_t State::idFor(const std::string& guid) const {
-  return idsByGuid.contains(guid) ? idsByGuid.at(guid) : lastId + 1;
+  return idsByGuid.contains(guid) ? idsByGuid.at(guid) : std::max(lastId, reservedId) + 1;
 }
 
 std::int32_t State::nextVersion(const std::string& subject) const {

@@ -6,8 +6,10 @@
 //   {"sequence":2, "action":"delete",    "subject":"s", "versions":[1]}          softly
 //   {"sequence":3, "action":"purge",     "subject":"s", "versions":[1]}          permanently
 //   {"sequence":4, "action":"configure", "subject":"s", "compatibility":"FULL", "normalize":true}
+//   {"action":"reserve", "id":1002}                                              new schemas get higher ids
 //
 // The sequence counts the changes, so a gap shows that records were lost. An empty subject has the global settings.
+// A reservation has no sequence, because it may come at any place and more than once; see history.h.
 
 #include <klamm/serdes/schema.h>
 
@@ -21,6 +23,8 @@
 #include "base/result.h"
 
 namespace klamm::registry {
+
+inline constexpr std::int32_t kMaxId = INT32_MAX - 1;
 
 struct Level {
   std::string_view name;
@@ -83,7 +87,8 @@ struct State {
   [[nodiscard]] Settings effectiveSettings(const std::string& subject) const;
 
   std::int32_t sequence = 0;
-  std::int32_t lastId = 0;
+  std::int32_t lastId = 0;  ///< also counts schemas that were deleted permanently
+  std::int32_t reservedId = 0;
   std::map<std::int32_t, StoredSchema> schemas = {};
   std::map<std::string, std::int32_t> idsByGuid = {};
   std::map<std::string, Versions> subjects = {};  ///< each has a version

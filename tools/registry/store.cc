@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <future>
 #include <thread>
+#include <utility>
 
 #include "base/random.h"
 
@@ -14,9 +15,27 @@ namespace {
 constexpr Millis kStopCheckInterval{50};
 /// A read that makes no progress for this long probably waits for the transaction of a dead writer.
 constexpr Millis kStallLimit{1000};
+/// Writing a whole history back takes longer than one change.
+constexpr Millis kRestoreStallLimit{4000};
+constexpr Millis kTopicCheckInterval{1000};
 constexpr Millis kReplicaTimeout{300};
 /// Lets a client's own timeout come first, because it names the cause.
 constexpr Millis kTimeoutGrace{500};
+
+// store.h explains these.
+constexpr Millis kOldRegistryWait{2000};
+constexpr Millis kNewRegistryWait{5000};
+constexpr Millis kSettlingTime{3000};
+constexpr Millis kMaxSettlingAge{60'000};
+constexpr std::uint64_t kReservedIds = 1000;
+constexpr std::uint64_t kMinRandomId = 1'000'000;
+constexpr std::uint64_t kRandomIds = 1'000'000'000;
+/// Fits in the producer's queue.
+constexpr std::size_t kMaxUnacknowledgedBytes = 2'000'000;
+
+constexpr std::string_view kAdvice =
+    "Use another topic, or delete this one with klamm topics --delete (start a local cluster without --registry-port "
+    "for that). Unless a running registry has the schemas, register them again";
 
 using Setting = std::pair<const char*, const char*>;
 constexpr Setting kTopicSettings[] = {{"cleanup.policy", "delete"},
@@ -48,12 +67,19 @@ bool isFenced(const Error& error) {
 /// Being fenced is transient here, because a new producer takes the transactional.id back.
 bool isTransient(const Error& error) { return error.retriable() || error.abortable() || isFenced(error); }
 
+std::future<Error> futureOf(const std::function<void(DoneCallback)>& start) {
+  const auto result = std::make_shared<std::promise<Error>>();
+  auto future = result->get_future();
+  start([result](const Error& error) { result->set_value(error); });
+  return future;
+}
+
 Millis timeSince(TimePoint start) { return std::chrono::ceil<Millis>(systemClock().now() - start); }
 
 }  // namespace
 
-Store::Store(const Config& config, std::string topic, Apply apply)
-    : topic_(std::move(topic)), apply_(std::move(apply)), config_(withDefaults(config)) {
+Store::Store(const Config& config, std::string topic, History::Apply apply)
+    : topic_(std::move(topic)), history_(std::move(apply)), config_(withDefaults(config)) {
   if (topic_ == "_schemas") refuse("belongs to Confluent's registry: use another topic");
   for (const auto& [key, value] : kClientSettings) config_.set(key, value);
   config_.set("transactional.id", topic_).set("linger.ms", 0).set("fetch.max.wait.ms", 100);
@@ -88,11 +114,17 @@ auto Store::await(Future future) const {
   return future.get();
 }
 
-void Store::awaitDone(const std::function<void(DoneCallback)>& start) const {
-  const auto result = std::make_shared<std::promise<Error>>();
-  auto future = result->get_future();
-  start([result](const Error& error) { result->set_value(error); });
-  throwIfError(await(std::move(future)));
+/// The clients would wait for a deleted topic until the deadline.
+template <class Future>
+auto Store::awaitWhileSameTopic(Future future) {
+  TimePoint nextCheck = systemClock().now() + kTopicCheckInterval;
+  while (future.wait_for(kStopCheckInterval) != std::future_status::ready) {
+    checkTime(kTimeoutGrace);
+    if (systemClock().now() < nextCheck) continue;
+    requireSameTopic();
+    nextCheck = systemClock().now() + kTopicCheckInterval;
+  }
+  return future.get();
 }
 
 /// The delay is random, so that two writers stop fencing each other. It follows the time that this writer has lost to
@@ -121,69 +153,171 @@ void Store::retry(const std::function<void()>& step) {
 // ---- The topic ----
 
 void Store::open() {
-  retry([this] {
-    try {
-      describe();
-    } catch (const UnknownTopicOrPartitionException&) {
-      if (create()) return;
-      throw;
-    }
-    checkSettings();
-    catchUp();
-  });
+  refresh(false);
+  if (history_.lacksChanges()) catchUp();  // otherwise the start does not wait for other registries
 }
 
-/// Returns false if the topic exists. Tries each replication factor, because only the controller knows all brokers.
-bool Store::create() {
+/// Tries each replication factor, because only the controller knows all brokers.
+void Store::create() {
   NewTopic topic{topic_, 1, 3, {std::begin(kTopicSettings), std::end(kTopicSettings)}};
   for (;; --topic.replicationFactor) {
     topic.configs["min.insync.replicas"] = std::to_string(topic.replicationFactor == 3 ? 2 : 1);
     try {
-      topicId_ = await(admin_.createTopics({topic}, {.timeout = timeLeft()}).values.at(topic_)).topicId;
-      return true;
+      await(admin_.createTopics({topic}, {.timeout = timeLeft()}).values.at(topic_));
+      return;
     } catch (const TopicExistsException&) {
-      return false;
+      return;
     } catch (const InvalidReplicationFactorException&) {
       if (topic.replicationFactor == 1) throw;
     }
   }
 }
 
-void Store::checkSettings() {
-  const ConfigResource resource{.name = topic_};
-  for (const ConfigEntry& entry :
-       await(admin_.describeConfigs({resource}, {.timeout = timeLeft()}).values.at(resource))) {
-    for (const auto& [key, value] : kTopicSettings)
-      if (entry.name == key && entry.value != value)
-        refuse(fmt::format("could lose schemas with {}={}: set it to {}", key, entry.value.value_or(""), value));
+TopicDescription Store::describe() {
+  return await(admin_.describeTopics({topic_}, {.timeout = timeLeft()}).values.at(topic_));
+}
+
+void Store::requireSameTopic() {
+  retry([this] {
+    try {
+      if (describe().topicId == topicId_) return;
+    } catch (const UnknownTopicOrPartitionException&) {
+    }
+    throw TopicChanged();
+  });
+}
+
+void Store::rewind(std::int64_t start) {
+  dropConsumer();
+  history_.rewind();
+  start_ = position_ = start;
+  lastRead_ = -1;
+  lossSeenAt_.reset();
+  isInspected_ = false;
+}
+
+/// Runs after the first read of a topic. A client may have auto-created it after a deletion, with the broker's
+/// defaults. The registry then corrects the settings, and ignores the other partitions.
+void Store::inspect() {
+  const bool isEmpty = lastRead_ < 0;
+  hadEarlierTopic_ = isEmpty && (!history_.isEmpty() || wasEverWritten());
+  if (isEmpty && !hadEarlierTopic_ && partitionCount_ != 1)
+    refuse(fmt::format("has {} partitions, but must have one", partitionCount_));
+  checkSettings(hadEarlierTopic_);
+  isInspected_ = true;
+}
+
+/// The transactional.id outlives the topic.
+bool Store::wasEverWritten() {
+  const std::string stateTopic = "__transaction_state";
+  try {  // asking for the coordinator would create this topic, and slow down the start in a new cluster
+    await(admin_.describeTopics({stateTopic}, {.timeout = timeLeft()}).values.at(stateTopic));
+  } catch (const UnknownTopicOrPartitionException&) {
+    return false;
+  } catch (const TopicAuthorizationException&) {
+  }
+  try {
+    await(admin_.describeTransactions({topic_}, {.timeout = timeLeft()}).values.at(topic_));
+    return true;
+  } catch (const KafkaException& failure) {
+    if (failure.error().retriable() || isStopped_) throw;
+    return false;  // it does not exist, or the broker does not say
   }
 }
 
-void Store::describe() {
-  const TopicDescription topic = await(admin_.describeTopics({topic_}, {.timeout = timeLeft()}).values.at(topic_));
-  if (topicId_.empty()) topicId_ = topic.topicId;
-  if (topic.topicId != topicId_) refuse("was deleted and created again: restart the registry and its clients");
-  if (topic.partitions.size() != 1)
-    refuse(fmt::format("has {} partitions, but must have one", topic.partitions.size()));
-  replicas_ = topic.partitions[0].replicas;
+void Store::checkSettings(bool mayCorrect) {
+  const ConfigResource resource{.name = topic_};
+  std::vector<AlterConfigOp> corrections;
+  for (const ConfigEntry& entry :
+       await(admin_.describeConfigs({resource}, {.timeout = timeLeft()}).values.at(resource))) {
+    for (const auto& [key, value] : kTopicSettings) {
+      if (entry.name != key || entry.value == value) continue;
+      if (!mayCorrect)
+        refuse(fmt::format("could lose schemas with {}={}: set it to {}", key, entry.value.value_or(""), value));
+      corrections.push_back({key, value});
+    }
+  }
+  if (!corrections.empty())
+    await(admin_.incrementalAlterConfigs({{resource, corrections}}, {.timeout = timeLeft()}).values.at(resource));
+}
+
+// ---- Restoring ----
+
+bool Store::needsRestoring() const { return !history_.isStored() || (hadEarlierTopic_ && lastRead_ < 0); }
+
+/// Takes one step. The caller reads the topic again to see the result.
+void Store::restore() {
+  const TimePoint now = systemClock().now();
+  if (!lossSeenAt_) lossSeenAt_ = now;
+  const Millis wait = history_.isEmpty() ? kNewRegistryWait : kOldRegistryWait;
+  if (isLastWriter_ && !history_.isEmpty() && !history_.lacksChanges()) {
+    try {
+      commitUnlessOvertaken(sendOnce(history_.unstored(0)));  // taking over would fence the real last writer
+    } catch (const KafkaException& failure) {
+      if (!isTransient(failure.error())) throw;
+    }
+  } else if (!history_.hasStoredBeginning() && now < *lossSeenAt_ + wait) {
+    std::this_thread::sleep_for(kStopCheckInterval);
+  } else if (history_.lacksChanges()) {
+    refuse(fmt::format("has lost its records before offset {}, and no running registry has them. {}", start_, kAdvice));
+  } else {
+    const auto id = history_.isEmpty() ? kMinRandomId + systemRandom().below(kRandomIds)
+                                       : static_cast<std::uint64_t>(history_.highestId()) + kReservedIds;
+    const auto records = history_.unstored(static_cast<std::int32_t>(std::min<std::uint64_t>(id, INT32_MAX)));
+    if (!commitUnlessOvertaken(send(records))) backOff(0, timeSince(now));
+  }
 }
 
 // ---- Reading ----
 
+void Store::refresh(bool stopsAtOpenTransaction) {
+  const auto offsetOf = [this](OffsetSpec which, bool readCommitted) {
+    const ListOffsetsOptions options{.timeout = timeLeft(), .readCommitted = readCommitted};
+    return awaitWhileSameTopic(admin_.listOffsets({{partition_, which}}, options).values.at(partition_)).offset;
+  };
+  const TimePoint began = systemClock().now();
+  retry([&] {
+    TopicDescription topic;
+    try {
+      topic = describe();
+    } catch (const UnknownTopicOrPartitionException&) {
+      create();  // changes nothing if only the broker's metadata is old
+      throw;
+    }
+    if (std::exchange(topicId_, topic.topicId) != topic.topicId) rewind(0);
+    partitionCount_ = topic.partitions.size();
+    if (partitionCount_ == 0) refuse("has no partitions");
+    replicas_ = topic.partitions[0].replicas;
+    try {
+      if (const std::int64_t start = offsetOf(OffsetSpec::earliest(), false); start > start_) rewind(start);
+      // Requests need the high watermark. The last stable offset can be below a record that is being committed.
+      const std::int64_t end = offsetOf(OffsetSpec::latest(), stopsAtOpenTransaction);
+      if (!stopsAtOpenTransaction)
+        readTo(end);
+      else if (position_ < end && !readUntilStall(end, kStallLimit))
+        dropConsumer();
+      requireSameTopic();
+    } catch (const TopicChanged&) {
+      throwError({ErrorCode::UnknownTopicOrPartition, "the topic " + topic_ + " was deleted or has lost records"});
+    }
+    if (!isInspected_) inspect();
+  });
+  if (settlesAt_ && began >= *settlesAt_ && !stopsAtOpenTransaction && !needsRestoring()) settlesAt_.reset();
+}
+
 void Store::catchUp() {
-  std::int64_t end = 0;
-  try {
-    retry([&] {
-      // This is the high watermark. The last stable offset can be below a record that is being committed.
-      end =
-          await(admin_.listOffsets({{partition_, OffsetSpec::latest()}}, {.timeout = timeLeft()}).values.at(partition_))
-              .offset;
-      describe();
-    });
-  } catch (const UnknownTopicOrPartitionException&) {  // until the deadline, a broker's metadata may just be old
-    refuse("was deleted: restart the registry and its clients");
+  for (refresh(false); needsRestoring() || settlesAt_; refresh(false)) {
+    checkTime();
+    try {
+      needsRestoring() ? restore() : std::this_thread::sleep_for(kStopCheckInterval);
+    } catch (const TopicChanged&) {
+    }
   }
-  readTo(end);
+}
+
+void Store::watch() {
+  refresh(true);
+  if (needsRestoring() || settlesAt_) catchUp();
 }
 
 void Store::confirmEnd() {
@@ -196,17 +330,25 @@ void Store::confirmEnd() {
       return false;
     }
   };
-  if (replicas_.size() == 1 || std::ranges::all_of(replicas_, hasNoMore)) return;
-  const std::int64_t end = send("");  // only the real leader can acknowledge a record
-  endTransaction(false);
-  readTo(end);
+  while (replicas_.size() > 1 && !std::ranges::all_of(replicas_, hasNoMore)) {
+    try {
+      const std::string probe;
+      const std::int64_t end = send({&probe, 1}).first;  // only the real leader can acknowledge a record
+      endTransaction(false);
+      readTo(end);
+      return requireSameTopic();
+    } catch (const TopicChanged&) {
+      catchUp();
+    }
+  }
 }
 
 void Store::readTo(std::int64_t end) {
-  Millis limit = kStallLimit;
+  Millis limit = needsRestoring() || settlesAt_ ? kRestoreStallLimit : kStallLimit;
   retry([&] {
     for (; position_ < end && !readUntilStall(end, limit); limit *= 2) {
       dropConsumer();  // it may be reading from a replaced leader
+      requireSameTopic();
       if (!isInTransaction_) takeOver();
     }
   });
@@ -224,13 +366,7 @@ bool Store::readUntilStall(std::int64_t end, Millis limit) try {
     const auto records = consumer_->poll(kStopCheckInterval);
     for (const auto& record : records) {
       if (record.offset >= end) break;
-      if (const Status applied = apply_(record.value.value_or("")); !applied)
-        refuse(
-            fmt::format("has a record at offset {} that the registry cannot use: {}. Use another topic, or delete this "
-                        "one with klamm topics --delete (start a local cluster without --registry-port for that). Then "
-                        "register the schemas again; their ids start at 1",
-                        record.offset, applied.error().context()));
-      lastApplied_ = record.offset;
+      readRecord(record);
       position_ = record.offset + 1;
     }
     for (const auto& [partition, next] : records.nextOffsets()) position_ = std::min(next.offset, end);
@@ -240,8 +376,26 @@ bool Store::readUntilStall(std::int64_t end, Millis limit) try {
   return true;
 } catch (const KafkaException& failure) {
   dropConsumer();
-  if (failure.error().code() != ErrorCode::OffsetOutOfRange) throw;
-  refuse(fmt::format("has lost its records at offset {}", position_));
+  const ErrorCode code = failure.error().code();
+  if (code != ErrorCode::OffsetOutOfRange && code != ErrorCode::NoOffsetForPartition) throw;
+  rewind(0);
+  throw TopicChanged();
+}
+
+void Store::readRecord(const ConsumerRecord<std::string_view, std::string_view>& record) {
+  const std::int32_t highestId = history_.highestId();
+  const std::int32_t reservation = history_.storedReservation();
+  if (const Status read = history_.read(record.value.value_or("")); !read) {
+    if (read.error().code() == ErrorCode::InconsistentTopicId)
+      refuse("was replaced, and has other changes than this registry knows: restart the registry and its clients");
+    refuse(fmt::format("has a record at offset {} that the registry cannot use: {}. {}", record.offset,
+                       read.error().context(), kAdvice));
+  }
+  lastRead_ = record.offset;
+  if (history_.storedReservation() == reservation) return;
+  // A registry that starts long afterwards need not wait.
+  const bool isRecent = record.timestamp > systemClock().wallMillis() - kMaxSettlingAge.count();
+  if (settlesAt_ || (history_.highestId() > highestId && isRecent)) settlesAt_ = systemClock().now() + kSettlingTime;
 }
 
 void Store::dropConsumer() {
@@ -254,69 +408,103 @@ void Store::dropConsumer() {
 void Store::dropProducer() {
   if (producer_) producer_->close(Millis(0));
   producer_.reset();
-  isInTransaction_ = false;
+  isInTransaction_ = isLastWriter_ = false;
 }
 
 /// Fences all other writers, and ends their transactions.
 void Store::takeOver() try {
   dropProducer();
-  awaitDone([this](DoneCallback done) { producer_.emplace(config_).initTransactionsAsync(std::move(done)); });
+  const auto start = [this](DoneCallback done) { producer_.emplace(config_).initTransactionsAsync(std::move(done)); };
+  throwIfError(await(futureOf(start)));
 } catch (const KafkaException&) {
   dropProducer();
   throw;
 }
 
-/// Sends a record in a new transaction, which stays open. Returns its offset.
-std::int64_t Store::send(std::string_view record) {
-  std::int64_t offset = -1;
+/// Sends records in a new transaction, which stays open.
+std::pair<std::int64_t, std::int64_t> Store::send(std::span<const std::string> records) {
+  std::pair<std::int64_t, std::int64_t> offsets;
   retry([&] {
     if (!producer_) takeOver();
-    try {
-      producer_->beginTransaction();
-      awaitDone([&](const DoneCallback& done) {
+    offsets = sendOnce(records);
+  });
+  return offsets;
+}
+
+std::pair<std::int64_t, std::int64_t> Store::sendOnce(std::span<const std::string> records) {
+  std::int64_t first = -1;
+  std::int64_t last = -1;
+  try {
+    producer_->beginTransaction();
+    std::size_t unacknowledgedBytes = 0;
+    for (const std::string& record : records) {
+      auto result = futureOf([&](const DoneCallback& done) {
         producer_->sendOrQueue({.topic = topic_, .partition = 0, .value = record},
-                               [&offset, done](const RecordMetadata& sent, const Error& error) {
-                                 offset = sent.offset;
+                               [&last, done](const RecordMetadata& sent, const Error& error) {
+                                 last = sent.offset;
                                  done(error);
                                });
       });
-      if (offset < 0) throwError({ErrorCode::RequestTimedOut, "the broker did not report the record's offset"});
-      if (offset < position_) refuse("has lost records: restart the registry and its clients");
-    } catch (...) {
-      dropProducer();  // also runs the callback
-      throw;
+      unacknowledgedBytes += record.size();
+      if (first >= 0 && &record != &records.back() && unacknowledgedBytes < kMaxUnacknowledgedBytes) continue;
+      throwIfError(awaitWhileSameTopic(std::move(result)));  // if an earlier record has failed, the commit fails
+      if (last < 0) throwError({ErrorCode::RequestTimedOut, "the broker did not report the record's offset"});
+      if (first < 0) first = last;
+      unacknowledgedBytes = 0;
     }
-  });
+    if (first < position_) {
+      rewind(0);
+      throw TopicChanged();
+    }
+  } catch (...) {
+    dropProducer();  // also runs the callbacks
+    throw;
+  }
   isInTransaction_ = true;
-  return offset;
+  return {first, last};
 }
 
 void Store::endTransaction(bool commits) try {
   isInTransaction_ = false;
-  awaitDone([&](const DoneCallback& done) {
+  throwIfError(await(futureOf([&](const DoneCallback& done) {
     commits ? producer_->commitTransactionAsync(done) : producer_->abortTransactionAsync(done);
-  });
+  })));
 } catch (const KafkaException&) {
   dropProducer();  // the next read finds the outcome, or forces one
 }
 
-bool Store::append(std::string_view record) {
-  const std::int64_t predecessor = lastApplied_;
-  const TimePoint began = systemClock().now();
-  for (int failures = 0; lastApplied_ == predecessor; backOff(failures++, timeSince(began))) {
-    checkTime();
-    const std::int64_t offset = send(record);
-    try {
-      readTo(offset);
-    } catch (...) {
-      dropProducer();
-      throw;
-    }
-    endTransaction(lastApplied_ == predecessor);
-    readTo(offset + 1);
-    if (lastApplied_ == offset) return true;
+/// Ends the open transaction, and reads past it. Returns true if it was committed.
+bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets) {
+  const std::int64_t predecessor = lastRead_;
+  try {
+    readTo(offsets.first);
+    requireSameTopic();
+    isLastWriter_ = true;  // until this producer is dropped
+    endTransaction(lastRead_ == predecessor);
+    readTo(offsets.second + 1);
+  } catch (...) {
+    dropProducer();
+    throw;
   }
-  return false;
+  if (needsRestoring()) isLastWriter_ = false;
+  return lastRead_ == offsets.second;
+}
+
+bool Store::append(const std::string& record) {
+  const std::int64_t predecessor = lastRead_;
+  const std::size_t place = history_.changeCount();
+  const TimePoint began = systemClock().now();
+  try {
+    for (int failures = 0; lastRead_ == predecessor; backOff(failures++, timeSince(began))) {
+      checkTime();
+      if (commitUnlessOvertaken(send({&record, 1}))) return history_.hasChangeAt(place, record);
+    }
+    if (settlesAt_) catchUp();
+    return false;
+  } catch (const TopicChanged&) {
+    catchUp();  // another registry may have read the record, and writes it back
+    return history_.hasChangeAt(place, record);
+  }
 }
 
 }  // namespace klamm::registry

@@ -4,6 +4,16 @@
 // All writers have one transactional.id, so only one transaction is open at a time. A writer sends its record, reads
 // everything before it, and commits only if it found nothing new. It then reads on: the log, not the response to the
 // commit, decides whether the record is stored.
+//
+// If the topic is deleted or loses records, the registries write their History back, each in one transaction:
+//
+//     registry                                    waits   reserves ids
+//     the last writer, if it is still not fenced   no     none: it knows every change
+//     another one that has read the topic          2 s    the next 1,000, which a dead writer may have assigned
+//     a new one, if the transactional.id exists    5 s    up to a random one, which no client is likely to have cached
+//
+// The wait ends once the topic has a beginning again. A registry that knows more then adds the rest. To give it time,
+// all registries let a new reservation settle for 3 s before they continue.
 
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
@@ -12,11 +22,15 @@
 #include <atomic>
 #include <functional>
 #include <optional>
+#include <span>
 #include <string>
 #include <string_view>
+#include <utility>
+#include <vector>
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "registry/history.h"
 
 namespace klamm::registry {
 
@@ -24,33 +38,48 @@ namespace klamm::registry {
 /// Threading: one thread at a time, except for stop().
 class Store {
  public:
-  /// Receives each committed record, in order. The store never passes a record that this function refuses.
-  using Apply = std::function<Status(std::string_view record)>;
-
-  Store(const Config& config, std::string topic, Apply apply);
+  /// The store never passes a record that `apply` refuses.
+  Store(const Config& config, std::string topic, History::Apply apply);
   ~Store();
 
   void setDeadline(TimePoint deadline) { deadline_ = deadline; }
   /// Creates the topic, or checks and reads it.
   void open();
-  /// Reads to the end that the partition's leader reports.
+  /// Reads to the end that the partition's leader reports. Restores the topic if it was deleted or has lost records.
   void catchUp();
+  /// Like catchUp(), but stops at an open transaction, and disturbs no other writer unless the topic needs restoring.
+  void watch();
   /// Call it after catchUp(). It also reads the records that a replaced leader, which may still respond, does not have.
   void confirmEnd();
   /// Stores and applies a record directly after those applied so far. Returns false if it is not stored and never will
   /// be. After an exception, the outcome is unknown.
-  [[nodiscard]] bool append(std::string_view record);
+  [[nodiscard]] bool append(const std::string& record);
   /// Makes the running call and all later ones fail.
   void stop() { isStopped_ = true; }
 
  private:
-  [[nodiscard]] bool create();
-  void checkSettings();
-  void describe();
+  /// Thrown inside the store if the topic may no longer be the one that was read. The next refresh() finds out.
+  struct TopicChanged {};
+
+  void create();
+  [[nodiscard]] TopicDescription describe();
+  void requireSameTopic();
+  void rewind(std::int64_t start);
+  void inspect();
+  [[nodiscard]] bool wasEverWritten();
+  void checkSettings(bool mayCorrect);
+  [[nodiscard]] bool needsRestoring() const;
+  void restore();
+  void readRecord(const ConsumerRecord<std::string_view, std::string_view>& record);
+
+  void refresh(bool stopsAtOpenTransaction);
   void readTo(std::int64_t end);
   [[nodiscard]] bool readUntilStall(std::int64_t end, Millis limit);
   void takeOver();
-  [[nodiscard]] std::int64_t send(std::string_view record);
+  /// These return the offsets of the first and the last record.
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> send(std::span<const std::string> records);
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> sendOnce(std::span<const std::string> records);
+  bool commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets);
   void endTransaction(bool commits);
   void dropProducer();
   void dropConsumer();
@@ -61,21 +90,29 @@ class Store {
   [[nodiscard]] Millis timeLeft() const;
   template <class Future>
   auto await(Future future) const;
-  void awaitDone(const std::function<void(DoneCallback)>& start) const;
+  template <class Future>
+  auto awaitWhileSameTopic(Future future);
   [[noreturn]] void refuse(std::string_view problem) const;
 
   const std::string topic_;
   const TopicPartition partition_{topic_, 0};
-  const Apply apply_;
+  History history_;
   Config config_;
   Admin admin_{config_};
   std::optional<Consumer<std::string_view, std::string_view>> consumer_;
   std::optional<Producer<std::string_view, std::string_view>> producer_;
   bool isInTransaction_ = false;
+  bool isLastWriter_ = false;  ///< unless producer_ is fenced, there is no change that history_ lacks
   std::string topicId_;
+  std::size_t partitionCount_ = 0;
   std::vector<Node> replicas_;
+  bool isInspected_ = false;
+  bool hadEarlierTopic_ = false;
+  std::optional<TimePoint> lossSeenAt_;
+  std::optional<TimePoint> settlesAt_;  ///< cleared by the first complete read after it
+  std::int64_t start_ = 0;              ///< the log start offset
   std::int64_t position_ = 0;
-  std::int64_t lastApplied_ = -1;  ///< an offset
+  std::int64_t lastRead_ = -1;  ///< the offset of a committed record
   TimePoint deadline_;
   std::atomic<bool> isStopped_ = false;
 };

@@ -2,6 +2,7 @@
 import contextlib
 import http.client
 import json
+import signal
 import subprocess
 
 from klammtest.run import BIN
@@ -62,6 +63,14 @@ class Registry(Api):
     def kill(self):
         self.process.kill()
         self.process.wait()
+
+    @contextlib.contextmanager
+    def paused(self):
+        self.process.send_signal(signal.SIGSTOP)
+        try:
+            yield
+        finally:
+            self.process.send_signal(signal.SIGCONT)
 
     def __enter__(self):
         return self

@@ -3,6 +3,7 @@
 import concurrent.futures
 import json
 import pathlib
+import signal
 import sys
 import tempfile
 import unittest
@@ -73,7 +74,15 @@ class AnyCluster(unittest.TestCase):
         self.topic = "_schemas"
         self.assert_refused("belongs to Confluent's registry")
 
-    def test_stops_at_a_foreign_record_or_at_lost_ones(self):
+    def delete_topic(self):
+        self.tool("topics", "--delete", "--topic", self.topic)
+
+    def delete_records(self, offset):
+        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "offsets.json"
+        file.write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "offset": offset}]}))
+        self.tool("delete-records", "--offset-json-file", file)
+
+    def test_stops_at_a_foreign_record_until_it_is_deleted(self):
         registry = self.registry()
         registry.register("a")
         self.tool("send", self.topic, "hello")
@@ -81,10 +90,35 @@ class AnyCluster(unittest.TestCase):
         self.assertEqual(registry.request("GET", "/schemas/ids/2")[0], 500)
         self.assertEqual(registry.name_of(1), "a")
         self.assert_refused("without --registry-port")
-        file = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "offsets.json"
-        file.write_text(json.dumps({"partitions": [{"topic": self.topic, "partition": 0, "offset": -1}]}))
-        self.tool("delete-records", "--offset-json-file", file)
-        self.assert_refused("has lost its records at offset 0")
+        self.delete_records(-1)
+        number = registry.register("b")
+        self.assertEqual(list(map(self.registry().name_of, (1, number))), ["a", "b"])
+
+    def test_a_deleted_topic_gets_everything_back_and_no_id_is_used_again(self):
+        registry = self.registry()
+        for name in "abc":
+            registry.register(name)
+        for path in ("2", "3", "3?permanent=true"):
+            registry.call("DELETE", f"/subjects/s/versions/{path}")
+        registry.call("PUT", "/config/s", {"compatibility": "FULL"})
+        paths = ("/schemas?deleted=true", "/subjects/s/versions", "/config/s")
+        before = [registry.call("GET", path) for path in paths]
+        for lose in (self.delete_topic, lambda: self.delete_records(2), self.delete_topic):
+            lose()
+            self.assertEqual(registry.request("GET", "/schemas/ids/3")[0], 404)
+            with Registry(self.cluster.bootstrap, "--topic", self.topic) as successor:
+                self.assertEqual([successor.call("GET", path) for path in paths], before)
+        self.assertGreater(registry.register("d"), 3)
+
+    def test_a_topic_that_a_client_has_created_again_is_corrected(self):
+        registry = self.registry()
+        registry.register("a")
+        with registry.paused():
+            self.delete_topic()
+            create = ("topics", "--create", "--topic", self.topic, "--partitions=2", "--config=cleanup.policy=compact")
+            wait_until(lambda: self.tool(*create, check=False).returncode == 0, "the new topic")
+        number = registry.register("b")
+        self.assertEqual(list(map(self.registry().name_of, (1, number))), ["a", "b"])
 
 
 class Faults(unittest.TestCase):
@@ -132,10 +166,10 @@ class Faults(unittest.TestCase):
         reader = self.enterContext(Registry(addresses.pop(old), "-X", "client.id=reader"))
         writer = self.enterContext(Registry(",".join(addresses.values()), "-X", "client.id=writer"))
         self.assertEqual(reader.request("GET", "/schemas/ids/2")[0], 404)
+        self.fault(*(f"hold-requests Metadata client=reader node={node} count=all" for node in addresses))
         self.fault(*(f"cut {old} {node}" for node in addresses), f"cut clients {old}")
         self.assertEqual(writer.register("second"), 2)
-        holds = (f"hold-requests Metadata client=reader node={node} count=all" for node in addresses)
-        self.fault(*holds, f"heal-link clients {old}", "hold-requests FindCoordinator client=reader count=all")
+        self.fault(f"heal-link clients {old}", "hold-requests FindCoordinator client=reader count=all")
         name = POOL.submit(reader.name_of, 2)
         probe = POOL.submit(self.fault, "await-held FindCoordinator")  # it tests the leader with a transaction
         concurrent.futures.wait([name, probe], return_when="FIRST_COMPLETED")
@@ -153,15 +187,42 @@ class Faults(unittest.TestCase):
         self.fault("restart 1")
         self.assertEqual(self.own.register("second"), 2)
 
-    def test_a_deleted_topic_causes_no_404_and_no_write(self):
-        self.start()
-        registry = self.registry(timeout=6)
+    def delete_topic(self):
         klamm("topics", "--bootstrap-server", self.cluster.bootstrap, "--delete", "--topic", TOPIC)
-        wait_until(lambda: "was deleted" in registry.request("GET", "/schemas/ids/2")[1]["message"], "the deletion")
+
+    def test_the_last_writer_restores_a_deleted_topic_by_itself_and_skips_no_id(self):
+        self.start()
+        self.fault("fail-requests Metadata UNKNOWN_TOPIC_OR_PARTITION client=new count=3")
+        self.assertEqual(self.registry("-X", "client.id=new").name_of(1), "first")
+        self.delete_topic()
         successor = self.registry()
-        self.assertEqual([successor.register(name) for name in "ab"], [1, 2])
-        self.assertIn("deleted and created again", self.own.try_register("c")[1]["message"])
-        self.assertEqual(self.own.name_of(1), "first")
+        self.assertEqual((successor.register("second"), successor.name_of(1)), (2, "first"))
+
+    def test_registries_that_know_less_reuse_no_id(self):
+        self.cluster = self.enterContext(Console.with_cluster(1, SMALL))
+        with Registry(self.cluster.bootstrap, "-X", "client.id=lagging") as lagging, Registry(
+            self.cluster.bootstrap
+        ) as writer:
+            self.assertEqual((writer.register("a"), lagging.name_of(1)), (1, "a"))
+            with lagging.paused():
+                self.assertEqual(writer.register("b"), 2)
+                writer.process.send_signal(signal.SIGSTOP)
+                self.delete_topic()
+                self.fault("hold-requests EndTxn client=lagging count=all")
+            self.fault("await-held EndTxn")
+            self.delete_topic()  # halfway through the first restoration
+            self.fault("heal")
+            third = POOL.submit(lagging.register, "c")
+            tail = ("tail", TOPIC, "-b", self.cluster.bootstrap, "--raw", "-X", "isolation.level=read_committed")
+            wait_until(lambda: b'"sequence":1' in klamm(*tail, check=False).stdout, "the second restoration")
+            writer.process.send_signal(signal.SIGCONT)
+            self.assertGreater(third.result(), 1000)
+            self.assertEqual((writer.name_of(third.result()), lagging.name_of(2)), ("c", "b"))
+            with lagging.paused(), writer.paused():
+                self.delete_topic()
+                self.assertGreater(self.registry().register("d"), 1_000_000)
+            self.assertIn("has other changes", writer.try_register("e")[1]["message"])
+            self.assertEqual(writer.name_of(2), "b")
 
     def test_a_secured_cluster_keeps_its_schemas_and_run_exports_the_url(self):
         data = self.enterContext(tempfile.TemporaryDirectory())

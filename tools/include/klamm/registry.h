@@ -37,6 +37,9 @@ struct EmbeddedRegistryOptions {
 /// fails other requests with status 500 or 503. Ids start at 1 in each new cluster, so a client that caches them must
 /// not outlive a temporary cluster.
 ///
+/// The registry reads its topic twice a second. If the topic is deleted, it creates it again and writes its schemas
+/// back under their ids. docs/guide/registry.md has the limits.
+///
 /// Threading: thread-safe. Requests run on background threads.
 class KLAMM_EXPORT EmbeddedRegistry {
  public:
