@@ -6,6 +6,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 #include <klamm/record.h>
+#include <klamm/serializer.h>
 
 #include <cstdint>
 #include <memory>
@@ -53,7 +54,7 @@ class DeferredAttempt {
 };
 
 /// One call of a handler. Threading: use it only in that call, on its thread.
-class KLAMM_EXPORT Attempt {
+class KLAMM_EXPORT Attempt : public detail::Interruptible {
  public:
   Attempt(const Attempt&) = delete;
   Attempt& operator=(const Attempt&) = delete;

@@ -123,8 +123,9 @@ class Consumer {
   /// CorruptRecordException, TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException or
   /// FencedInstanceIdException.
   ///
-  /// A deserializer that asks a schema registry can block past `timeout`. Its RegistryUnavailableException or
-  /// RegistryAccessException keeps its type (see AtRecord). The record may be good, so poll again instead of seeking.
+  /// A deserializer that asks a schema registry can block past `timeout`, but wakeup() and `stop` interrupt it. Its
+  /// RegistryUnavailableException or RegistryAccessException keeps its type (see AtRecord). The record may be good, so
+  /// poll again instead of seeking.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
     return pollWith(timeout, {.stop = std::move(stop)});
   }

@@ -68,6 +68,7 @@ class ParallelConsumer {
   /// No further handler starts. run() waits up to `timeout` for those that are running, by default `drainTimeout`, and
   /// then abandons them (see Attempt::stopToken). It takes up to 5 s more to commit and to leave the group. It returns
   /// only when all handlers have returned, because they may use your variables. A second call can shorten the timeout.
+  /// A deserializer's wait for a schema registry ends at once, and its record stays unfinished.
   void stop(std::optional<Millis> timeout = {}) noexcept;
 
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
@@ -166,13 +167,16 @@ std::optional<T> ParallelConsumer<K, V>::field(Deserializer<T>* deserializer, co
   if (!bytes) return std::nullopt;
   const char* const failure = isKey ? "cannot deserialize the key" : "cannot deserialize the value";
   try {
-    return std::optional<T>(std::in_place, detail::deserialize(deserializer, {raw.topic, role, raw.headers}, *bytes));
+    const DeserializationContext context{raw.topic, role, raw.headers, &attempt};
+    return std::optional<T>(std::in_place, detail::deserialize(deserializer, context, *bytes));
   } catch (const std::bad_alloc&) {
     throw;  // the record may be good
   } catch (const RetriableException&) {
     throw;
   } catch (const RegistryAccessException&) {
     throw;
+  } catch (const WakeupException&) {
+    throwError({ErrorCode::RegistryUnavailable, "the deserializer was interrupted"});  // uses up no attempt
   } catch (const std::exception& thrown) {
     attempt.reject(std::string(failure).append(": ").append(thrown.what()));
     throw;

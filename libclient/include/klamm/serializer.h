@@ -33,11 +33,28 @@ struct SerializationContext {
   HeaderList& headers;  ///< headers that the serializer adds are sent with the record
 };
 
+namespace detail {
+/// The call that runs a deserializer. Threading: that call's thread.
+class KLAMM_EXPORT Interruptible {
+ public:
+  /// Once it is true, it stays true until the deserializer returns.
+  [[nodiscard]] virtual bool isInterrupted() const noexcept { return false; }
+
+ protected:
+  ~Interruptible() = default;
+};
+}  // namespace detail
+
 /// Describes the record that a deserializer works on. Threading: use it only during the call that receives it.
 struct DeserializationContext {
   std::string_view topic;
   SerializationRole role;
   HeadersView headers;
+  const detail::Interruptible* caller = nullptr;
+
+  /// Returns true after the consumer's wakeup() or a request to stop. A deserializer that waits should then throw
+  /// WakeupException. The record is deserialized again later.
+  [[nodiscard]] bool isInterrupted() const noexcept { return caller != nullptr && caller->isInterrupted(); }
 };
 
 /// Specialize it once, and every producer and consumer can use your type as a key or value:
@@ -71,7 +88,8 @@ class KLAMM_EXPORT Serializer {
 
 /// Turns bytes into a key or value; pass it in ConsumerOptions. It is never called for null, which becomes
 /// std::nullopt. Throw to report a failure; poll() then throws RecordDeserializationException, unless the failure is
-/// RegistryUnavailableException or RegistryAccessException. As in Java, it may be called again for the same record.
+/// RegistryUnavailableException, RegistryAccessException or WakeupException. If it calls another deserializer, pass on
+/// the context and those exceptions. As in Java, it may be called again for the same record.
 /// Threading: runs inside poll(), and must not call poll() or unsubscribe(). A ParallelConsumer calls it from several
 /// threads at once.
 template <class T>

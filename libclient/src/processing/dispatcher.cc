@@ -112,7 +112,7 @@ void Dispatcher::report(Work& work, const Outcome& outcome, const std::exception
     else if (next == Scheduler::Next::GiveUp)
       abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
     wakeThreads();
-    if (next != Scheduler::Next::Retry) return;
+    if (next != Scheduler::Next::Retry || isStopping()) return;
     warns = now >= nextWarning_;
     if (warns) nextWarning_ = now + kWarningInterval;
   }

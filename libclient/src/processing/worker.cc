@@ -73,6 +73,7 @@ class HandlerCall final : public Attempt {
 
   int number() const noexcept override { return work_.attempts; }
   std::stop_token stopToken() const noexcept override { return work_.assignment->stop.get_token(); }
+  bool isInterrupted() const noexcept override { return dispatcher_->isStopping() || stopToken().stop_requested(); }
   void reject(std::string_view reason) override { outcome_ = outcomeOf(Verdict::Rejected, reason); }
   DeferredAttempt defer() override {
     if (!deferral_) deferral_ = std::make_shared<Deferral>(dispatcher_, work_);

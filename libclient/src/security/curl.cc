@@ -151,7 +151,7 @@ class Transfer {
   Status await(const std::atomic<bool>& cancelled) {
     constexpr int kPollMillis = 20;
     TimePoint deadline = TimePoint::max();
-    while (!cancelled) {
+    while (!cancelled && !(request_.isInterrupted && request_.isInterrupted())) {
       int count = 0;
       if (curl_.multi_perform(multi_, &count) != CURLM_OK) break;
       if (const CURLMsg* done = curl_.multi_info_read(multi_, &count))

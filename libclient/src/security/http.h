@@ -36,6 +36,7 @@ struct HttpRequest {
   net::TlsSettings tls = {};
   Millis totalTimeout{0};  ///< for connecting and reading together; 0 is no limit
   std::size_t maxResponseBytes = kMaxFetchedBytes;
+  std::function<bool()> isInterrupted = {};  ///< ends this one request, as sendHttp()'s `cancelled` does
 };
 
 struct HttpResponse {

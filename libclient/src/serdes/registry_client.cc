@@ -13,6 +13,7 @@ namespace {
 using Choice = WriterSettings::Choice;
 
 constexpr Duration kMissInterval = Millis(10);
+constexpr Duration kInterruptCheck = Millis(20);
 constexpr Duration kMinHold = Millis(250);
 constexpr Duration kMaxHold = Millis(5000);
 /// Registries assign ids in order. We assume that they assign at most this many within missing.id.cache.ttl.sec.
@@ -79,10 +80,10 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
 
 /// Ignoring a rule could send a field in clear that must be encrypted.
 Status refuseRules(const RegisteredSchema& chosen, const RegistryCall& call) {
-  if (!call.enabledRule()) return {};
+  if (!call.rules().forWriters) return {};
   return fail(ErrorCode::SerializationFailed,
               fmt::format("cannot write with schema id {}: it has the rule '{}', and Klamm does not run rules",
-                          chosen.id, *call.enabledRule()));
+                          chosen.id, *call.rules().forWriters));
 }
 
 Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& call) {
@@ -95,10 +96,14 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
     KLAMM_TRY_ASSIGN(chosen, settings.choice == Choice::Register
                                  ? call.add(request.subject, own, settings.normalize)
                                  : call.lookUp(request.subject, own, settings.normalize));
+    if (!call.rules().areKnown) {  // only the id came back, and the subject may have added rules
+      const auto stored = call.byId({chosen.id}, request.subject);
+      if (!stored && stored.error().retriable()) return fail(stored.error());  // a writer may lack the right to read
+    }
     KLAMM_TRY(refuseRules(chosen, call));
     if (request.needsSource) {
       KLAMM_TRY_ASSIGN(const RegisteredSchema stored, call.byId({chosen.id}, request.subject, request.serialized));
-      KLAMM_TRY_ASSIGN(result.source, call.resolve(stored.schema));
+      KLAMM_TRY_ASSIGN(result.source, call.resolve(stored.schema, stored.subject));
     }
   } else {
     KLAMM_TRY_ASSIGN(
@@ -106,7 +111,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
                     ? call.byId({settings.id}, request.subject, request.serialized)
                     : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
     KLAMM_TRY(refuseRules(chosen, call));
-    KLAMM_TRY_ASSIGN(result.source, call.resolve(chosen.schema));
+    KLAMM_TRY_ASSIGN(result.source, call.resolve(chosen.schema, chosen.subject));
     if (settings.strict && request.schema) KLAMM_TRY(checkStrictly(request, chosen, call));
   }
   if (settings.form == WireForm::Header && chosen.guid.empty()) {  // not every response includes it
@@ -121,10 +126,12 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
 Result<ResolvedSchema> fetchSchema(const SchemaId& id, std::string_view subject, RegistryCall& call) {
   auto found = call.byId(id, subject);
   if (!found && call.schemaNotFound()) return fail(found.error());
-  auto source = found ? call.resolve(found->schema) : fail(found.error());
-  if (source) return ResolvedSchema{*std::move(found), *std::move(source)};
+  std::optional<std::string> readRule = call.rules().forReaders;
+  auto source = found ? call.resolve(found->schema, found->subject) : fail(found.error());
+  if (source) return ResolvedSchema{*std::move(found), *std::move(source), std::move(readRule)};
   const Error& error = source.error();
-  if (error.retriable() || error.code() == ErrorCode::Cancelled) return fail(error);
+  if (error.retriable() || error.code() == ErrorCode::Cancelled || error.code() == ErrorCode::Wakeup)
+    return fail(error);
   return fail(ErrorCode::RegistryAccessFailed, (found ? "the schema with " + id.text() + ": " : "") + error.context());
 }
 
@@ -139,10 +146,11 @@ struct RegistryClient::Lookup {
 
 struct RegistryClient::Query {
   std::string key = {};
-  const WriterRequest* writer = nullptr;  ///< null for a reader, which has the next three
+  const WriterRequest* writer = nullptr;  ///< null for a reader, which has the others
   SchemaId id = {};
   std::string_view subject = {};
   TimePoint receivedAt = {};
+  IsInterrupted isInterrupted = {};
 };
 
 Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistrySeams seams) {
@@ -157,9 +165,9 @@ RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)
       failures_(connection_.settings().missCacheSize) {}
 
 RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
-                                               std::optional<TimePoint> receivedAt) {
+                                               std::optional<TimePoint> receivedAt, IsInterrupted isInterrupted) {
   return share({fmt::format("{} {}", id.text(), id.guid ? "" : subject), nullptr, id, subject,
-                receivedAt.value_or(connection_.now())});
+                receivedAt.value_or(connection_.now()), std::move(isInterrupted)});
 }
 
 RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request) {
@@ -167,11 +175,12 @@ RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request)
 }
 
 RegistryClient::Found RegistryClient::share(const Query& query) {
-  RegistryCall call(connection_);
+  RegistryCall call(connection_, query.isInterrupted);
   TimePoint notBefore;
   if (const auto known = awaitTurn(query, call.deadline(), notBefore)) {
     if (!known->result && !known->isMiss)
-      KLAMM_TRY(connection_.sleepUntil(std::min(connection_.now() + kFailurePause, call.deadline())));
+      KLAMM_TRY(
+          connection_.sleepUntil(std::min(connection_.now() + kFailurePause, call.deadline()), query.isInterrupted));
     return known->result;
   }
   const auto endTurn = [this](const Query* ended) {
@@ -180,11 +189,12 @@ RegistryClient::Found RegistryClient::share(const Query& query) {
     finished_.notifyAll();
   };
   const std::unique_ptr<const Query, decltype(endTurn)> turn(&query, endTurn);
-  KLAMM_TRY(connection_.sleepUntil(notBefore));
+  KLAMM_TRY(connection_.sleepUntil(notBefore, query.isInterrupted));
 
   Lookup lookup{.startedAt = connection_.now()};
   auto result =
       query.writer != nullptr ? chooseSchema(*query.writer, call) : fetchSchema(query.id, query.subject, call);
+  if (!result && result.error().code() == ErrorCode::Wakeup) return fail(result.error());  // not for other threads
   lookup.result = result ? Found(std::make_shared<ResolvedSchema>(*std::move(result))) : fail(result.error());
   lookup.isMiss = !result && query.writer == nullptr && result.error().code() == ErrorCode::SerializationFailed;
   if (!lookup.isMiss) {
@@ -216,7 +226,11 @@ std::shared_ptr<const RegistryClient::Lookup> RegistryClient::awaitTurn(const Qu
     const auto isOver = [&, before = failures_.find(query.key)]() KLAMM_REQUIRES(mutex_) {
       return !running_.contains(query.key) || failures_.find(query.key) != before;
     };
-    if (!finished_.waitUntil(mutex_, systemClock().now() + (deadline - now), isOver)) {
+    const TimePoint end = systemClock().now() + (deadline - now);
+    while (!finished_.waitUntil(mutex_, std::min(end, systemClock().now() + kInterruptCheck), isOver)) {
+      if (query.isInterrupted && query.isInterrupted())
+        return std::make_shared<Lookup>(Lookup{fail(ErrorCode::Wakeup)});
+      if (systemClock().now() < end) continue;
       return std::make_shared<Lookup>(Lookup{fail(
           ErrorCode::RegistryUnavailable, "the schema registry did not respond within schema.registry.timeout.ms")});
     }

@@ -22,6 +22,7 @@ inline constexpr Duration kFailurePause = Millis(20);
 struct ResolvedSchema {
   RegisteredSchema registered = {};
   SchemaSource source = {};
+  std::optional<std::string> readRule = {};  ///< the name of a rule that a reader must run
 };
 
 /// What a writer knows before it asks the registry. Threading: value type.
@@ -57,8 +58,10 @@ class RegistryClient {
   /// miss therefore counts only if it is newer than `receivedAt`, or if the registry is far from assigning that id.
   /// Otherwise the client asks again, at most every 10 ms. `receivedAt` defaults to now; pass the time at which poll()
   /// returned, and all its records share a miss.
+  ///
+  /// An interrupted call fails with Wakeup within about 20 ms. Another thread that waits for it then asks by itself.
   [[nodiscard]] Found schemaOf(const SchemaId& id, std::string_view subject = {},
-                               std::optional<TimePoint> receivedAt = {});
+                               std::optional<TimePoint> receivedAt = {}, IsInterrupted isInterrupted = {});
   /// Registers or finds the schema to write with. Each call asks the registry, so keep the result. Its source is empty
   /// if settings.usesOwnSchema(), unless it needsSource. Refuses a schema with rules.
   [[nodiscard]] Found writerSchema(const WriterRequest& request);

@@ -68,13 +68,31 @@ std::optional<RegisteredSchema> asRegistered(const JsonTree& json, std::string_v
   return result;
 }
 
-std::optional<std::string> firstEnabledRule(const JsonTree& json) {
-  for (const char* kind : {"domainRules", "encodingRules"}) {
+/// Leaves out migration rules, which Confluent's readers also run only on request.
+Rules rulesOf(const JsonTree& json) {
+  Rules rules{.areKnown = asString(member(json, "schema")).has_value()};
+  for (const std::string_view kind : {"domainRules", "encodingRules"}) {
     for (const JsonTree& rule : member(member(json, "ruleSet"), kind).items) {
-      if (member(rule, "disabled").text != "true") return printableText(member(rule, "name").text);
+      if (member(rule, "disabled").text == "true") continue;
+      const std::string name = printableText(member(rule, "name").text);
+      // The last action is the reader's. With NONE, the owner lets readers without a key see an encrypted field.
+      const std::vector<std::string> actions = splitList(member(rule, "onFailure").text);
+      const bool mayFail = kind == "domainRules" && !actions.empty() && lowerCase(actions.back()) == "none";
+      if (!rules.forWriters) rules.forWriters = name;
+      if (!rules.forReaders && member(rule, "mode").text != "WRITE" && !mayFail) rules.forReaders = name;
     }
   }
-  return std::nullopt;
+  return rules;
+}
+
+/// Qualifies the references with the context of a subject like ":.context:name".
+Schema inContextOf(std::string_view subject, Schema schema) {
+  const std::size_t end = subject.starts_with(":.") ? subject.find(':', 2) : std::string_view::npos;
+  if (end == std::string_view::npos) return schema;
+  for (SchemaReference& reference : schema.references) {
+    if (!reference.subject.starts_with(":.")) reference.subject.insert(0, subject.substr(0, end + 1));
+  }
+  return schema;
 }
 
 std::string jsonString(std::string_view text) {
@@ -108,11 +126,12 @@ Error transportError(const Error& error) {
 
 }  // namespace
 
-Status RegistryConnection::sleepUntil(TimePoint time) const {
+Status RegistryConnection::sleepUntil(TimePoint time, const IsInterrupted& isInterrupted) const {
   Mutex mutex;
   CondVar never;
   const MutexLock lock(mutex);
   while (!cancelled_) {
+    if (isInterrupted && isInterrupted()) return fail(ErrorCode::Wakeup);
     const Duration step = std::min<Duration>(time - now(), Millis(20));
     if (step <= Duration::zero()) return {};
     if (seams_.sleep)
@@ -123,7 +142,8 @@ Status RegistryConnection::sleepUntil(TimePoint time) const {
   return fail(ErrorCode::Cancelled, "the schema registry client is closed");
 }
 
-Result<std::string> RegistryConnection::token(std::string_view rejected, Millis timeout) {
+Result<std::string> RegistryConnection::token(std::string_view rejected, Millis timeout,
+                                              const IsInterrupted& isInterrupted) {
   const TimePoint start = now();
   {
     const MutexLock lock(mutex_);
@@ -131,6 +151,7 @@ Result<std::string> RegistryConnection::token(std::string_view rejected, Millis 
   }
   security::HttpRequest request = *settings_.tokenRequest;
   request.totalTimeout = timeout;
+  request.isInterrupted = isInterrupted;
   KLAMM_TRY_ASSIGN(const auto issued, security::requestToken(request, settings_.clientSecret, seams_.http, cancelled_));
   const Duration lifetime = issued.lifetime.value_or(std::chrono::hours(1));
   const MutexLock lock(mutex_);
@@ -160,7 +181,7 @@ template <class T, class Parse>
 Result<T> RegistryCall::fetch(Request request, const Parse& parse) {
   std::optional<T> value;
   request.accept = [&](const JsonTree& json) {
-    enabledRule_ = firstEnabledRule(json);
+    rules_ = rulesOf(json);
     return (value = parse(json)).has_value();
   };
   KLAMM_TRY(send(request));
@@ -173,12 +194,12 @@ Status RegistryCall::send(const Request& request) {
   if (request.hasBadSubject) outcome_ = {{ErrorCode::IllegalArgument, "the name is invalid"}};
   TimePoint next = connection_.now();
   for (std::int64_t retries = 0; outcome_.error.retriable() && retries <= settings.maxRetries && next < deadline_;) {
-    KLAMM_TRY(connection_.sleepUntil(next));
+    KLAMM_TRY(connection_.sleepUntil(next, isInterrupted_));
     outcome_ = askEachServer(request);
     next = connection_.now() + settings.backoff.after(++retries, systemRandom());
   }
   if (!outcome_.error) return {};
-  KLAMM_TRY(connection_.sleepUntil({}));
+  KLAMM_TRY(connection_.sleepUntil({}, isInterrupted_));
   return fail(outcome_.error.code(), fmt::format("cannot {}: {}", request.action, outcome_.error.context()));
 }
 
@@ -209,8 +230,9 @@ RegistryCall::Outcome RegistryCall::ask(const security::HttpRequest& server, con
     http.method = request.method;
     http.url += request.path;
     http.body = request.body;
+    http.isInterrupted = isInterrupted_;
     if (connection_.settings().tokenRequest) {
-      const auto fresh = connection_.token(token, timeLeft());
+      const auto fresh = connection_.token(token, timeLeft(), isInterrupted_);
       if (!fresh) return {transportError(fresh.error())};
       token = *fresh;
       http.headers.push_back("Authorization: Bearer " + token);
@@ -259,8 +281,9 @@ Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view
   if (serialized) path += "?format=serialized";
   const bool hasSubject = !id.guid && !subject.empty();
   if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + security::urlEncoded(subject);
-  auto found = fetch<RegisteredSchema>({"fetch the schema with " + id.text(), "GET", path},
-                                       [&](const JsonTree& json) { return asRegistered(json, {}, id.number); });
+  auto found = fetch<RegisteredSchema>({"fetch the schema with " + id.text(), "GET", path}, [&](const JsonTree& json) {
+    return asRegistered(json, member(json, "subject").text, id.number);
+  });
   if (!found && hasSubject && found.error().code() == ErrorCode::SerializationFailed) return byId(id, {}, serialized);
   return found;
 }
@@ -284,10 +307,10 @@ Result<RegisteredSchema> RegistryCall::lookUp(std::string_view subject, const Sc
                                  [&](const JsonTree& json) { return asRegistered(json, subject, {}, &schema); });
 }
 
-Result<SchemaSource> RegistryCall::resolve(const Schema& schema) {
-  return resolveReferences(schema, [&](const SchemaReference& reference) -> Result<Schema> {
+Result<SchemaSource> RegistryCall::resolve(const Schema& schema, std::string_view subject) {
+  return resolveReferences(inContextOf(subject, schema), [&](const SchemaReference& reference) -> Result<Schema> {
     KLAMM_TRY_ASSIGN(RegisteredSchema found, version(reference.subject, reference.version, "?deleted=true"));
-    return std::move(found.schema);
+    return inContextOf(reference.subject, std::move(found.schema));
   });
 }
 

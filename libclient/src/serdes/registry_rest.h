@@ -5,6 +5,7 @@
 //     RegistryAccessFailed   TLS, the status 401 or 403, a redirect, or a 4xx that is not a registry's
 //     SerializationFailed    the registry understood the request and refused it
 //     Cancelled              cancel() was called
+//     Wakeup                 the caller was interrupted
 
 #include <klamm/serdes/schema.h>
 
@@ -26,6 +27,16 @@ namespace klamm::serdes {
 
 inline constexpr std::int32_t kLatestVersion = -1;
 
+/// Returns true if the caller no longer wants to wait. It may be null, and must not block.
+using IsInterrupted = std::function<bool()>;
+
+/// The rules of a schema that Klamm would have to run. Threading: value type.
+struct Rules {
+  bool areKnown = false;                       ///< false if the response had no schema
+  std::optional<std::string> forWriters = {};  ///< the name of the first one
+  std::optional<std::string> forReaders = {};
+};
+
 /// The clock must outlive the client. Threading: value type.
 struct RegistrySeams {
   const Clock* clock = &systemClock();
@@ -41,14 +52,14 @@ class RegistryConnection {
 
   [[nodiscard]] const RegistrySettings& settings() const noexcept { return settings_; }
   [[nodiscard]] TimePoint now() const noexcept { return seams_.clock->now(); }
-  /// Fails only if cancelled, even if `time` has passed.
-  [[nodiscard]] Status sleepUntil(TimePoint time) const;
+  /// Fails only if cancelled or interrupted, even if `time` has passed.
+  [[nodiscard]] Status sleepUntil(TimePoint time, const IsInterrupted& isInterrupted) const;
   void cancel() noexcept { cancelled_ = true; }
 
  private:
   friend class RegistryCall;
   /// Returns the OAuth token. Fetches a new one if the current one is old, or equals `rejected`.
-  Result<std::string> token(std::string_view rejected, Millis timeout);
+  Result<std::string> token(std::string_view rejected, Millis timeout, const IsInterrupted& isInterrupted);
 
   const RegistrySettings settings_;
   const RegistrySeams seams_;
@@ -62,8 +73,10 @@ class RegistryConnection {
 /// Blocking requests that share one time limit, which starts at construction. Threading: one thread.
 class RegistryCall {
  public:
-  explicit RegistryCall(RegistryConnection& connection)
-      : connection_(connection), deadline_(connection.now() + connection.settings().callTimeout) {}
+  explicit RegistryCall(RegistryConnection& connection, IsInterrupted isInterrupted = {})
+      : connection_(connection),
+        isInterrupted_(std::move(isInterrupted)),
+        deadline_(connection.now() + connection.settings().callTimeout) {}
 
   /// `serialized` asks for a Protobuf schema as a descriptor. The result's subject and version may be missing.
   /// A number is unique only within a context, which `subject` selects. If the registry refuses, asks again without it.
@@ -73,8 +86,8 @@ class RegistryCall {
   /// Older registries return no version.
   Result<RegisteredSchema> add(std::string_view subject, const Schema& schema, bool normalize);
   Result<RegisteredSchema> lookUp(std::string_view subject, const Schema& schema, bool normalize);
-  /// Fetches the references, including soft-deleted ones.
-  Result<SchemaSource> resolve(const Schema& schema);
+  /// Fetches the references, including soft-deleted ones. They are in the context of `subject`, unless they name one.
+  Result<SchemaSource> resolve(const Schema& schema, std::string_view subject = {});
   /// Without a version, compares as a registration would. Empty means compatible.
   Result<std::vector<std::string>> incompatibilities(std::string_view subject, const Schema& schema,
                                                      std::optional<std::int32_t> version);
@@ -88,8 +101,8 @@ class RegistryCall {
   Result<std::string> setCompatibility(std::string_view subject, std::string_view level);
 
   [[nodiscard]] TimePoint deadline() const noexcept { return deadline_; }
-  /// Returns the name of an enabled domain or encoding rule in the last successful response.
-  [[nodiscard]] const std::optional<std::string>& enabledRule() const noexcept { return enabledRule_; }
+  /// Describes the last successful response.
+  [[nodiscard]] const Rules& rules() const noexcept { return rules_; }
   /// These describe the last failure. They are 0 if there was no response.
   [[nodiscard]] int status() const noexcept { return outcome_.status; }
   [[nodiscard]] int errorCode() const noexcept { return outcome_.errorCode; }
@@ -112,9 +125,10 @@ class RegistryCall {
                 const std::string& token) const;
 
   RegistryConnection& connection_;
+  const IsInterrupted isInterrupted_;
   const TimePoint deadline_;
   Outcome outcome_;
-  std::optional<std::string> enabledRule_;
+  Rules rules_;
 };
 
 }  // namespace klamm::serdes

@@ -6,8 +6,10 @@
 #include <optional>
 #include <utility>
 
+#include "client/config_table.h"
 #include "client/serdes_keys.h"
 #include "security/crypto.h"
+#include "serdes/message_check.h"
 
 namespace klamm::serdes {
 namespace {
@@ -96,11 +98,14 @@ class RegistrySerializer final : public detail::UntypedSerializer {
 
 class RegistryDeserializer final : public detail::UntypedDeserializer {
  public:
-  RegistryDeserializer(std::shared_ptr<RegistryClient> client, SchemaType type,
-                       std::function<PayloadReader(const SchemaSource&)> forWriter)
-      : client_(std::move(client)),
+  RegistryDeserializer(const RegistryState& registry, SchemaType type,
+                       std::function<PayloadReader(const SchemaSource&)> forWriter, ExpectedMessage expected = {})
+      : client_(registry.client),
+        log_(client::logOf(registry.config)),
         type_(type),
         forWriter_(std::move(forWriter)),
+        expected_(std::move(expected)),
+        warned_(cacheSize()),
         keys_(cacheSize()),
         values_(cacheSize()) {}
 
@@ -124,14 +129,14 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     }
     auto plan = topic->plans.find(asText(frame->idBytes));
     if (!plan) [[unlikely]] {
-      plan = planFor(frame->id(), topicSubject(context.topic, context.role));
+      plan = planFor(frame->id(), context);
       topic->plans.put(asText(frame->idBytes), plan, !plan->failure);
     }
     if (plan->failure.code() == ErrorCode::RegistryAccessFailed) [[unlikely]]
-      static_cast<void>(client_->connection().sleepUntil(client_->connection().now() + kFailurePause));
+      static_cast<void>(client_->connection().sleepUntil(client_->connection().now() + kFailurePause, {}));
     if (plan->failure) throwError(plan->failure);
-    if (type_ == SchemaType::Protobuf) {
-      if (const Status skipped = frame->takeMessagePath(nullptr); !skipped) throwError(skipped.error());
+    if (plan->message) {
+      if (const Status taken = plan->message->takePath(*frame); !taken) throwError(taken.error());
     }
     if (plan->read) plan->read(frame->payload, value);
     return frame->payload;
@@ -139,6 +144,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
 
   struct Plan {
     PayloadReader read = {};
+    std::optional<MessageCheck> message = {};  ///< for Protobuf
     Error failure = {};
   };
   /// An id may mean another schema in another topic.
@@ -150,25 +156,48 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
   [[nodiscard]] std::size_t cacheSize() const { return client_->connection().settings().cacheSize; }
   HotCache<Topic>& topicsOf(SerializationRole role) { return role == SerializationRole::Key ? keys_ : values_; }
 
-  std::shared_ptr<const Plan> planFor(const SchemaId& id, std::string_view subject) {
-    const auto writer = orThrow(client_->schemaOf(id, subject));
+  std::shared_ptr<const Plan> planFor(const SchemaId& id, const DeserializationContext& context) {
+    const auto writer = orThrow(client_->schemaOf(id, topicSubject(context.topic, context.role), std::nullopt,
+                                                  [&context] { return context.isInterrupted(); }));
     const std::string name = "the schema with " + id.text();
     auto plan = std::make_shared<Plan>();
     try {
       if (writer->source.type != type_)
         plan->failure = {ErrorCode::SerializationFailed, name + " " + wrongType(writer->source.type, type_)};
+      else if (writer->readRule)  // ignoring it could pass off an encrypted field as the value
+        throwError({ErrorCode::RegistryAccessFailed,
+                    fmt::format("it has the rule '{}', and Klamm does not run rules", *writer->readRule)});
+      else if (type_ == SchemaType::Protobuf)
+        plan->message.emplace(writer->source, expected_);
       else if (forWriter_)
         plan->read = forWriter_(writer->source);
     } catch (const KafkaException& thrown) {  // the record may be good
       plan->failure = {ErrorCode::RegistryAccessFailed,
                        fmt::format("cannot use {}: {}", name, thrown.error().context())};
     }
+    if (plan->message && plan->message->isRenamed() && isFirstWarning(name)) {
+      log_.warn(
+          "{} in topic '{}' has no message {}; assuming that the type was renamed, and parsing its records as that",
+          name, context.topic, expected_.name);
+    }
     return plan;
   }
 
+  /// Several threads may build the same plan, and each topic has its own.
+  bool isFirstWarning(std::string_view schema) {
+    const MutexLock lock(mutex_);
+    if (warned_.find(schema)) return false;
+    warned_.put(schema, std::make_shared<bool>());
+    return true;
+  }
+
   const std::shared_ptr<RegistryClient> client_;
+  const Log log_;
   const SchemaType type_;
   const std::function<PayloadReader(const SchemaSource&)> forWriter_;
+  const ExpectedMessage expected_;
+  Mutex mutex_;
+  LruCache<bool> warned_ KLAMM_GUARDED_BY(mutex_);
   HotCache<Topic> keys_;
   HotCache<Topic> values_;
 };
@@ -195,20 +224,26 @@ std::unique_ptr<detail::UntypedSerializer> makeSerializer(const SchemaRegistry& 
 
 std::unique_ptr<detail::UntypedDeserializer> makeDeserializer(
     const SchemaRegistry& registry, SchemaType type, std::function<PayloadReader(const SchemaSource&)> forWriter) {
-  return std::make_unique<RegistryDeserializer>(RegistryState::of(registry).client, type, std::move(forWriter));
+  return std::make_unique<RegistryDeserializer>(RegistryState::of(registry), type, std::move(forWriter));
 }
 
 SchemaSource ownSource(const SchemaRegistry& registry, const Schema& schema, SchemaType type) {
   if (schema.type != type) throwError({ErrorCode::IllegalArgument, "the schema " + wrongType(schema.type, type)});
-  return RegistryState::of(registry).ask(&RegistryCall::resolve, schema);
+  return RegistryState::of(registry).ask(&RegistryCall::resolve, schema, "");
 }
 
 }  // namespace klamm::serdes
 
 namespace klamm::detail {
 
-std::unique_ptr<UntypedDeserializer> payloadFinder(const SchemaRegistry& registry, SchemaType type) {
-  return serdes::makeDeserializer(registry, type, nullptr);
+std::unique_ptr<UntypedDeserializer> jsonPayloadFinder(const SchemaRegistry& registry) {
+  return serdes::makeDeserializer(registry, SchemaType::Json, nullptr);
+}
+
+std::unique_ptr<UntypedDeserializer> protobufPayloadFinder(const SchemaRegistry& registry, const std::string& message,
+                                                           FindProtobufMessage findMessage) {
+  return std::make_unique<serdes::RegistryDeserializer>(RegistryState::of(registry), SchemaType::Protobuf, nullptr,
+                                                        serdes::ExpectedMessage{message, findMessage});
 }
 
 std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry, const Config& overrides,

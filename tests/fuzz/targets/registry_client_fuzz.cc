@@ -1,7 +1,9 @@
-// Reads the input as a record in both wire forms, and as a schema registry's responses: "STATUS BODY" on each line.
+// Reads the input as a record in both wire forms, as a .proto file, and as a schema registry's responses:
+// "STATUS BODY" on each line.
 
 #include "base/text.h"
 #include "fuzz/targets/fuzz.h"
+#include "serdes/message_check.h"
 #include "support/fakes/scripted_registry.h"
 
 namespace klamm::fuzz {
@@ -50,6 +52,8 @@ void checkResponses(std::uint8_t choice, std::string_view lines) {
 void run(BytesView input) {
   checkFrame(readFrame(std::nullopt, input));
   checkFrame(readFrame(input, {}));
+  const ProtoOutline outline(asText(input));
+  static_cast<void>(outline.find(outline.nameAt({0, 0}), true));
   Input fields(input);
   const std::uint8_t choice = fields.byte() % 8;
   checkResponses(choice, asText(fields.rest()));

@@ -6,6 +6,11 @@
 #include <klamm/registry.h>
 #include <klamm/serdes/avro.h>
 #include <klamm/transform.h>
+#include <netinet/in.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <thread>
 
 namespace klamm {
 namespace {
@@ -25,6 +30,36 @@ struct Recovering final : Deserializer<std::string> {
   std::atomic<int> calls = 0;
 };
 
+/// Calls `interrupt` on its own thread when the first client connects, and never responds.
+class SilentServer {
+ public:
+  explicit SilentServer(const std::function<void()>& interrupt) {
+    sockaddr_in address{};
+    address.sin_family = AF_INET;
+    address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+    socklen_t size = sizeof(address);
+    auto* generic = reinterpret_cast<sockaddr*>(&address);
+    EXPECT_EQ(::bind(listener_, generic, size) | ::listen(listener_, 8), 0);
+    EXPECT_EQ(::getsockname(listener_, generic, &size), 0);
+    url = "http://127.0.0.1:" + std::to_string(ntohs(address.sin_port));
+    thread_ = std::thread([this, interrupt] {
+      client_ = ::accept(listener_, nullptr, nullptr);
+      interrupt();
+    });
+  }
+  ~SilentServer() {
+    thread_.join();
+    ::close(client_);
+    ::close(listener_);
+  }
+  std::string url;
+
+ private:
+  int listener_ = ::socket(AF_INET, SOCK_STREAM, 0);
+  int client_ = -1;
+  std::thread thread_;
+};
+
 struct Trap1RegistryOutage : ::testing::Test {
   Trap1RegistryOutage() {
     config.set("group.id", "g").set("auto.offset.reset", "earliest").set("enable.auto.commit", false);
@@ -36,7 +71,10 @@ struct Trap1RegistryOutage : ::testing::Test {
     failAt("http://127.0.0.1:1");
   }
   void failAt(const std::string& url) const {
-    const auto client = SchemaRegistry::connect({{"schema.registry.url", url}, {"max.retries", 0}});
+    const auto client = SchemaRegistry::connect({{"schema.registry.url", url},
+                                                 {"max.retries", 0},
+                                                 {"schema.registry.timeout.ms", 3'600'000},
+                                                 {"http.read.timeout.ms", 3'600'000}});
     reader->down = avroDeserializer<std::string>(client, kSchema);
   }
   void handleInParallel() {
@@ -71,6 +109,32 @@ TEST_F(Trap1RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutag
   failAt(registry.url() + "/elsewhere");
   EXPECT_THROW(handleInParallel(), RegistryAccessException);
   failAt("http://127.0.0.1:1");
+  handleInParallel();
+  EXPECT_THAT(seen, ElementsAre("tea"));
+  EXPECT_THAT(kafka.values("dead"), ElementsAre());
+}
+
+TEST_F(Trap1RegistryOutage, WakeupInterruptsALookupAndKeepsThePosition) {
+  Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
+  consumer.assign({{"orders", 0}});
+  const SilentServer server([&] { consumer.wakeup(); });
+  failAt(server.url);
+  EXPECT_THROW((void)consumer.poll(std::chrono::minutes(1)), WakeupException);
+  EXPECT_EQ(consumer.position({"orders", 0}), 0);
+  reader->calls = kFailures;
+  for (const auto& record : consumer.poll(std::chrono::minutes(1))) seen.push_back(*record.value);
+  EXPECT_THAT(seen, ElementsAre("tea"));
+}
+
+TEST_F(Trap1RegistryOutage, StoppingAParallelConsumerInterruptsALookupAndLeavesItsRecord) {
+  {
+    ParallelConsumer<std::string, std::string> consumer(
+        config, {.retry = {.attempts = 1}, .deadLetterTopic = "dead", .valueDeserializer = reader});
+    const SilentServer server([&] { consumer.stop(std::chrono::hours(1)); });
+    failAt(server.url);
+    consumer.run({"orders"}, [](const auto&) { ADD_FAILURE() << "a handler ran"; });
+  }
+  reader->calls = kFailures;
   handleInParallel();
   EXPECT_THAT(seen, ElementsAre("tea"));
   EXPECT_THAT(kafka.values("dead"), ElementsAre());

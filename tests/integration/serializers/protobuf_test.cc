@@ -61,6 +61,47 @@ TEST_F(ProtobufSerdes, RefusesMissingFieldsAndBadBytes) {
     EXPECT_FAILS(read(protobufDeserializer<shop::Invoice>(registry), framed(2, payload)), "SERIALIZATION_FAILED");
 }
 
+TEST_F(ProtobufSerdes, RefusesAnotherMessageOfASchemaThatHasTheExpectedOne) {
+  const std::string text = R"(
+      /* message Old {} */ enum Kind { A = 0; } // message Older {
+      message Invoice { option (note) = { message { text: "} message X {" } }; }
+      message InvoicePage {
+        map<string, int32> totals = 1;
+        message Title { oneof kind { string message = 1; } }
+        message Line { string item = 1; }
+      }
+      package shop;)";
+  google::protobuf::FileDescriptorProto file;
+  Line::descriptor()->file()->CopyTo(&file);
+  responses["GET /schemas/ids/3"] = schema(text, R"(,"schemaType":"PROTOBUF")");
+  responses["GET /schemas/ids/4"] = schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
+  responses["GET /schemas/ids/5"] = schema(
+      "message Mail {}", R"(,"schemaType":"PROTOBUF","references":[{"name":"i.proto","subject":"i","version":1}])");
+  responses["GET /subjects/i/versions/1?deleted=true"] = schema(text, R"(,"schemaType":"PROTOBUF","id":3)");
+  const auto reader = protobufDeserializer<Line>(registry);
+  EXPECT_EQ(read(reader, framed(3, "\4\2\2\n\3tea")).item(), "tea");
+  EXPECT_EQ(read(reader, framed(3, "\4\2\4\n\3tea")).item(), "tea");  // this writer has counted the map
+  EXPECT_EQ(read(reader, framed(4, "\4\2\2\n\3tea")).item(), "tea");
+  EXPECT_FAILS(read(reader, framed(3, "\4\2\0"s)), "shop.InvoicePage.Title, not shop.InvoicePage.Line.*SERIALIZATION");
+  EXPECT_FAILS(read(reader, framed(3, "\2\2")), "message shop.InvoicePage, not");
+  EXPECT_FAILS(read(reader, framed(3, "\4\2\6")), "indexes .1, 3.");
+  EXPECT_FAILS(read(reader, framed(4, "\4\2\0"s)), "indexes .1, 0.");
+  EXPECT_FAILS(read(reader, framed(5, "\0"s)), "message Mail, not");
+  EXPECT_FAILS(read(protobufDeserializer<shop::Invoice>(registry), framed(3, "\2\0"s)), "no failure");
+  headers.add("__value_schema_id", framed(3, "\4\2\0"s));
+  EXPECT_FAILS(read(reader, "\4\2\2"), "Title, not");
+}
+
+TEST_F(ProtobufSerdes, WarnsOnceAboutARenamedType) {
+  std::vector<std::string> warnings;
+  Config config;
+  config.setLogger([&](LogLevel, std::string_view text) { warnings.emplace_back(text); });
+  responses["GET /schemas/ids/3"] = schema("package shop; message Row {}", R"(,"schemaType":"PROTOBUF")");
+  const auto reader = protobufDeserializer<Line>(connect(config));
+  for (const char* topic : {"t", "t", "u"}) EXPECT_EQ(read(reader, framed(3, "\0\n\3tea"s), topic).item(), "tea");
+  EXPECT_THAT(warnings, testing::ElementsAre(testing::HasSubstr("has no message shop.InvoicePage.Line")));
+}
+
 TEST_F(ProtobufSerdes, FindsItsMessageInTheLatestSchema) {
   google::protobuf::FileDescriptorProto file;
   Line::descriptor()->file()->CopyTo(&file);

@@ -19,10 +19,12 @@ struct Picky final : Deserializer<int> {
     EXPECT_TRUE(context.headers.last("h"));
     const int number = std::stoi(std::string(asText(bytes)));
     if (onValue) onValue(number);
+    if (number == slow && context.isInterrupted()) throwError(ErrorCode::Wakeup);
     if (number == bad) throw std::invalid_argument("not a number we like");
     return number;
   }
   int bad = -1;
+  int slow = -1;
   std::function<void(int)> onValue;
 };
 
@@ -134,6 +136,22 @@ TEST_F(Deserialization, Trap1ARegistryFailureDoesNotMakeARecordBad) {
   EXPECT_THROW(poll(), RecordDeserializationException);
   failure = ErrorCode::None;
   EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3"));
+}
+
+TEST_F(Deserialization, AnInterruptedDeserializerLosesNeitherARecordNorTheWakeup) {
+  picky->slow = 2;
+  picky->onValue = [&](int value) {
+    if (value == 2) consumer.wakeup();
+  };
+  EXPECT_THAT(poll(), ElementsAre("0@0", "0@1"));
+  for (int again = 0; again < 2; ++again) {  // first the pending wakeup, then a new one inside the deserializer
+    EXPECT_THROW(poll(), WakeupException);
+    EXPECT_EQ(consumer.position(kT0), 2);
+  }
+  std::stop_source stop;
+  picky->onValue = [&](int) { stop.request_stop(); };
+  EXPECT_TRUE(consumer.poll(Millis(0), stop.get_token()).empty());
+  EXPECT_THAT(pollAll(), ElementsAre("0@2", "0@3", "1@0", "1@1"));
 }
 
 TEST_F(Deserialization, ADeserializerCannotClearTheBufferThatItReads) {

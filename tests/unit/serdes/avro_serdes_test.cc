@@ -86,7 +86,7 @@ TEST_F(AvroSerdes, ReadsOlderAndNewerDataAndBlamesBadBytes) {
 }
 
 TEST_F(AvroSerdes, ChoosesTheSubjectAndTheRequest) {
-  otherwise = [](const auto&) { return status(200, R"({"id":1})"); };
+  otherwise = [](const auto&) { return schema(R"("long")", R"(,"id":1)"); };
   const auto pathFor = [&](const Config& overrides) {
     write(orders(overrides), {});
     return requests.back().url.substr("http://r/subjects/"sv.size());
@@ -161,7 +161,7 @@ TEST_F(AvroSerdes, WritesTopLevelBytesWithoutALength) {
 
 TEST_F(AvroSerdes, ServesMoreTopicsThanItCaches) {
   registry = connect({{"max.schemas.per.subject", 10}});
-  otherwise = [](const auto& request) { return status(200, fmt::format(R"({{"id":{}}})", request.url.substr(18, 3))); };
+  otherwise = [](const auto& request) { return schema(R"("long")", R"(,"id":)" + request.url.substr(18, 3)); };
   const auto serializer = orders();
   for (int i = 0; i < 400; ++i) {
     const int id = 100 + i % 200;

@@ -112,6 +112,32 @@ TEST_F(RegistryClient, Trap2ThreadsShareOneRequestAndCloseEndsTheirWait) {
   }
 }
 
+TEST_F(RegistryClient, AnInterruptedThreadLeavesASharedLookupToTheOthers) {
+  std::atomic<int> calls = 0;
+  std::atomic<bool> isFirstInterrupted = false;
+  const auto http = [&](const HttpRequest& request, const std::atomic<bool>&) -> Response {
+    if (++calls > 1) return schema(R"("long")");
+    while (!request.isInterrupted()) std::this_thread::yield();
+    return fail(ErrorCode::NetworkException);
+  };
+  const Config config{{"schema.registry.url", "http://r"}, {"schema.registry.timeout.ms", 1h}};
+  const auto client = serdes::RegistryClient::create(config, {.http = http}).value();
+  const auto lookUp = [&](const serdes::IsInterrupted& isInterrupted) {
+    const auto found = client->schemaOf({1}, "", {}, isInterrupted);
+    return found ? ErrorCode::None : found.error().code();
+  };
+  std::thread first([&] { EXPECT_EQ(lookUp([&] { return isFirstInterrupted.load(); }), ErrorCode::Wakeup); });
+  while (calls == 0) std::this_thread::yield();
+  EXPECT_EQ(lookUp([] { return true; }), ErrorCode::Wakeup);
+  const auto interruptTheFirst = [&] {  // runs while this thread waits for the first one
+    isFirstInterrupted = true;
+    return false;
+  };
+  EXPECT_EQ(lookUp(interruptTheFirst), ErrorCode::None);
+  first.join();
+  EXPECT_EQ(calls, 2);
+}
+
 TEST_F(RegistryClient, ARetryLoopNeitherSpinsNorFloodsNorStarvesOtherIds) {
   for (const long code : {403, 500}) {
     start({{"max.retries", 0}, {"retries.wait.ms", 0}});
@@ -213,18 +239,36 @@ TEST_F(RegistryClient, AnIdBelongsToTheContextOfItsSubject) {
   }
 }
 
-TEST_F(RegistryClient, OnlyWritersRefuseASchemaWithRules) {
-  const std::map<std::string, const char*> cases = {
-      {R"("domainRules":[{"disabled":true},{"name":"pii"}])", "rule 'pii'"},
-      {R"("encodingRules":[{"name":"all","disabled":false}])", "rule 'all'"},
-      {R"("domainRules":[{"disabled":true}],"encodingRules":null,"migrationRules":[{}])", "no failure"}};
+TEST_F(RegistryClient, ReferencesAreInTheContextOfTheSchemaThatHasThem) {
+  const auto reference = [](std::string_view name) {
+    return fmt::format(R"(,"id":1,"references":[{{"name":"{0}","subject":"{0}","version":1}}])", name);
+  };
+  responses = {{"GET /schemas/ids/1", schema(R"("a")", reference("a") + R"(,"subject":":.x:t-value")")},
+               {"GET /subjects/%3A.x%3Aa/versions/1?deleted=true",
+                schema(R"({"type":"record","name":"a","fields":[{"name":"f","type":"b"}]})", reference("b"))},
+               {"GET /subjects/%3A.x%3Ab/versions/1?deleted=true",
+                schema(R"({"type":"enum","name":"b","symbols":["X"]})", R"(,"id":2)")}};
+  EXPECT_FAILS(read(reader, framed(1, std::string(1, 0))), "no failure");
+}
+
+TEST_F(RegistryClient, WritersAndReadersRefuseASchemaWithRulesThatTheyWouldHaveToRun) {
+  constexpr const char* kAccepts = "no failure";
+  constexpr const char* kBlocks = "rule 'pii'.*REGISTRY_ACCESS_FAILED";  // the record may be good
+  const std::map<std::string, std::pair<const char*, const char*>> cases = {
+      {R"("domainRules":[{"disabled":true},{"name":"pii","mode":"WRITEREAD"}])", {"rule 'pii'", kBlocks}},
+      {R"("domainRules":[{"name":"pii","mode":"WRITEREAD","onFailure":"ERROR,NONE"}])", {"rule 'pii'", kAccepts}},
+      {R"("domainRules":[{"name":"check","mode":"WRITE"},{"name":"pii","mode":"READ"}])", {"rule 'check'", kBlocks}},
+      {R"("domainRules":[{"name":"check","mode":"WRITE"}])", {"rule 'check'", kAccepts}},
+      {R"("encodingRules":[{"name":"pii","disabled":false,"onFailure":"NONE"}])", {"rule 'pii'", kBlocks}},
+      {R"("domainRules":[{"disabled":true}],"encodingRules":null,"migrationRules":[{}])", {kAccepts, kAccepts}}};
+  responses["POST /subjects/t-value/versions"] = status(200, R"({"id":1})");
   for (const auto& each : cases) {
     otherwise = [&](const auto&) { return schema(R"("long")", R"(,"id":1,"ruleSet":{)" + each.first + '}'); };
     for (const Config& config : {Config(), Config{{"auto.register.schemas", false}},
                                  Config{{"use.latest.version", true}}, Config{{"use.schema.id", 1}}})
-      EXPECT_FAILS(write(avroSerializer(connect(config), R"("long")"), 1), each.second);
+      EXPECT_FAILS(write(avroSerializer(connect(config), R"("long")"), 1), each.second.first);
     start();
-    EXPECT_EQ(readId(1), 7);
+    EXPECT_FAILS(readId(1), each.second.second) << each.first;
   }
 }
 

@@ -51,6 +51,8 @@ struct FetchedRecords {
   std::shared_ptr<std::atomic<Receipt>> receipt = {};  ///< null unless PollOptions::isAsync
 };
 
+class Interruptible;
+
 /// Deserializes records inside poll(), before the position moves past them. Threading: the polling thread.
 class KLAMM_EXPORT RecordDecoder {
  public:
@@ -58,6 +60,8 @@ class KLAMM_EXPORT RecordDecoder {
   /// first record in the poll's result. Records that were decoded for that place or a later one are discarded.
   [[nodiscard]] virtual std::int32_t decode(const TopicPartition& partition, const RecordRun& run,
                                             const std::shared_ptr<const void>& owner, std::size_t index) = 0;
+
+  const Interruptible* caller = nullptr;  ///< poll() sets it, and it is valid during decode()
 
  protected:
   ~RecordDecoder() = default;

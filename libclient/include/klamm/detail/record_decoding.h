@@ -156,7 +156,7 @@ std::int32_t TypedDecoder<K, V>::decode(const TopicPartition& partition, const R
   const std::byte* at = run.first;
   for (std::int32_t decoded = 0; decoded < run.count; ++decoded) {
     const RawRecord raw = decodeRecord(run, at);
-    DeserializationContext context{partition.topic, SerializationRole::Key, headersOf(raw)};
+    DeserializationContext context{partition.topic, SerializationRole::Key, headersOf(raw), caller};
     try {
       std::optional<K> key = field(deserializers_.key.get(), context, fieldOf(raw.key, raw.keySize));
       context.role = SerializationRole::Value;
@@ -197,6 +197,8 @@ template <class K, class V>
 void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>& record, SerializationRole role) {
   try {
     try {
+      throw;
+    } catch (const WakeupException&) {
       throw;
     } catch (const RegistryUnavailableException& thrown) {
       throw AtRecord(thrown, {std::string(record.topic), record.partition}, record.offset);

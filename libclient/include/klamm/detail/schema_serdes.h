@@ -77,8 +77,11 @@ using FindProtobufMessage = std::vector<std::int32_t> (*)(const std::string& des
 [[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& registry,
                                                                                  const Schema& schema,
                                                                                  const Config& overrides);
-/// Checks that each record's schema exists and has this type.
-[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> payloadFinder(const SchemaRegistry& registry,
-                                                                              SchemaType type);
+/// Checks that each record's schema exists and is a JSON schema.
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> jsonPayloadFinder(const SchemaRegistry& registry);
+/// Checks that each record's schema exists, and that the record can hold this message.
+[[nodiscard]] KLAMM_EXPORT std::unique_ptr<UntypedDeserializer> protobufPayloadFinder(const SchemaRegistry& registry,
+                                                                                      const std::string& message,
+                                                                                      FindProtobufMessage findMessage);
 
 }  // namespace klamm::detail

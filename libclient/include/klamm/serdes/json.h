@@ -58,8 +58,7 @@ template <class T = nlohmann::json>
 /// Returns a deserializer for records that name any JSON schema. It does not validate them.
 template <class T = nlohmann::json>
 [[nodiscard]] std::shared_ptr<Deserializer<T>> jsonDeserializer(const SchemaRegistry& registry) {
-  return std::make_shared<detail::FormatDeserializer<T, detail::JsonFormat>>(
-      detail::payloadFinder(registry, SchemaType::Json));
+  return std::make_shared<detail::FormatDeserializer<T, detail::JsonFormat>>(detail::jsonPayloadFinder(registry));
 }
 
 }  // namespace klamm

@@ -104,12 +104,13 @@ template <class T>
       registry, overrides, files, std::string(T::descriptor()->full_name()), &ProtobufFormat::findMessage));
 }
 
-/// Returns a deserializer that parses each record with a Protobuf schema as a T. It does not compare the messages'
-/// names, so use it only for topics with one type of message.
+/// Returns a deserializer that parses each record as a T. It refuses a record that names another message, if the
+/// writer's schema or one of its references has T. Otherwise it assumes that the type was renamed, and warns once for
+/// each schema through the logger of the registry's Config.
 template <class T>
 [[nodiscard]] std::shared_ptr<Deserializer<T>> protobufDeserializer(const SchemaRegistry& registry) {
-  return std::make_shared<detail::FormatDeserializer<T, detail::ProtobufFormat>>(
-      detail::payloadFinder(registry, SchemaType::Protobuf));
+  return std::make_shared<detail::FormatDeserializer<T, detail::ProtobufFormat>>(detail::protobufPayloadFinder(
+      registry, std::string(T::descriptor()->full_name()), &detail::ProtobufFormat::findMessage));
 }
 
 }  // namespace klamm

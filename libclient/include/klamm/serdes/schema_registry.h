@@ -47,12 +47,14 @@ class KLAMM_EXPORT SchemaRegistryException : public SerializationException {
 /// A deserializer blocks in poll() while it fetches a schema that is new to it. It blames a record only if the data is
 /// wrong or the registry says that its schema does not exist. Otherwise poll() throws one of the last two exceptions
 /// below and keeps the position. A failure is repeated for up to 5 s without a request, after a pause of 20 ms each
-/// time, so you may poll again at once.
+/// time, so you may poll again at once. Consumer::wakeup() ends the wait within about 20 ms, and affects no other
+/// consumer.
 ///
 /// The methods below always ask the registry, and block for at most schema.registry.timeout.ms. They throw:
 /// - SchemaRegistryException if the registry refuses the request.
 /// - RegistryUnavailableException if it is down, overloaded or too slow. A change may still have been made.
-/// - RegistryAccessException if TLS or the credentials fail, or if the URL is not a registry's.
+/// - RegistryAccessException if TLS or the credentials fail, or if the URL is not a registry's. A deserializer also
+///   throws it for a schema that it cannot use, such as one with an encryption rule.
 ///
 /// Threading: thread-safe.
 class KLAMM_EXPORT SchemaRegistry {
@@ -99,7 +101,7 @@ class KLAMM_EXPORT SchemaRegistry {
   void deleteSchemaVersion(std::string_view subject, std::int32_t version, bool permanent = false) const;
 
   /// Makes all current and later requests throw RegistryAccessException, including those of serializers and
-  /// deserializers. Does not block. Call it only to shut down quickly: Consumer::wakeup() does not interrupt a request.
+  /// deserializers. Does not block. Call it only to shut down quickly.
   void close() const noexcept;
 
  private:

@@ -57,6 +57,8 @@ class EngineLink {
   /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
   [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline);
   [[nodiscard]] Error takeWakeup();
+  /// Returns true if takeWakeup() would return an error.
+  [[nodiscard]] bool hasWakeup() const noexcept { return !ignoresWakeups_ && shared_.wakeupRequested.load(); }
   /// From now on, wakeup() interrupts nothing.
   void ignoreWakeups() noexcept { ignoresWakeups_ = true; }
   /// Adds the last connection failure to a timeout; returns other errors unchanged.

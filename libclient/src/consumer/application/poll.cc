@@ -1,5 +1,7 @@
 // poll(): choosing its work, waiting, and taking records.
 
+#include <klamm/serializer.h>
+
 #include <algorithm>
 #include <stop_token>
 #include <utility>
@@ -11,6 +13,20 @@
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
+namespace {
+
+/// Leaves a wakeup pending, because poll() may still return the records before the interrupted one.
+class PollCall final : public detail::Interruptible {
+ public:
+  PollCall(const EngineLink& link, const std::stop_token& stop) noexcept : link_(link), stop_(stop) {}
+  bool isInterrupted() const noexcept override { return link_.hasWakeup() || stop_.stop_requested(); }
+
+ private:
+  const EngineLink& link_;
+  const std::stop_token& stop_;
+};
+
+}  // namespace
 
 void NetworkConsumer::notePoll(TimePoint now) noexcept {
   const auto at = now.time_since_epoch().count();
@@ -199,12 +215,20 @@ bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
 
 Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOptions& options) {
   draining_ = true;
-  const AtEnd drained([this] { draining_ = false; });
+  const PollCall call(link_, options.stop);
+  detail::RecordDecoder* const decoder = options.decoder;
+  if (decoder != nullptr) decoder->caller = &call;
+  const AtEnd drained([this, decoder] {
+    draining_ = false;
+    if (decoder != nullptr) decoder->caller = nullptr;
+  });
   FetchedPartition* fetched = nullptr;
   try {
-    Error error = takeFetched(out, options.decoder, fetched);
+    Error error = takeFetched(out, decoder, fetched);
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
     if (options.isAsync) unfinished_.track(out);
+    // The record stays buffered. If it is really bad, the next poll says so.
+    if (error.code() == ErrorCode::SerializationFailed && call.isInterrupted()) error = link_.takeWakeup();
     return error;
   } catch (...) {
     putBack(out.partitions, fetched);

@@ -1,0 +1,131 @@
+#include "serdes/message_check.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+
+#include "security/crypto.h"
+#include "security/http.h"
+
+namespace klamm::serdes {
+namespace {
+
+/// Removes and returns the next word, string or symbol. Returns an empty one at the end.
+std::string_view takeProtoToken(std::string_view& text) {
+  const auto take = [&](std::size_t size) {
+    const std::string_view token = text.substr(0, size);
+    text.remove_prefix(token.size());
+    return token;
+  };
+  for (;;) {
+    take(text.find_first_not_of(" \t\r\n\v\f"));
+    if (text.starts_with("//"))
+      take(text.find('\n'));
+    else if (text.starts_with("/*"))
+      take(std::min(text.find("*/", 2), text.size()) + 2);
+    else
+      break;
+  }
+  if (text.starts_with('"') || text.starts_with('\'')) {
+    std::size_t end = 1;
+    while (end < text.size() && text[end] != text[0]) end += text[end] == '\\' ? 2U : 1U;
+    return take(end + 1);
+  }
+  constexpr std::string_view kLetters = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_.";
+  return take(std::max<std::size_t>(text.find_first_not_of(kLetters), 1));
+}
+
+/// Some registries return a descriptor as it was registered.
+ProtoOutline::Path pathIn(const std::string& text, const ExpectedMessage& expected) {
+  const auto descriptor = security::fromBase64(text);
+  return descriptor ? expected.findInDescriptor(*descriptor, expected.name)
+                    : ProtoOutline(text).find(expected.name, false);
+}
+
+}  // namespace
+
+ProtoOutline::ProtoOutline(std::string_view text) {
+  std::vector<std::size_t> open{0};
+  std::size_t otherBlocks = 0;  // inside the innermost message: enums, oneofs, options and so on
+  std::vector<std::string_view> words;
+  for (std::string_view token; !(token = takeProtoToken(text)).empty();) {
+    if (token != "{" && token != "}" && token != ";") {
+      words.push_back(token);
+      continue;
+    }
+    const auto has = [&](std::size_t at, std::string_view word) { return at < words.size() && words[at] == word; };
+    Message& scope = messages_[open.back()];
+    if (token == "{" && otherBlocks == 0 && words.size() == 2 && has(0, "message")) {
+      scope.nested.push_back(messages_.size());
+      open.push_back(messages_.size());
+      messages_.push_back({std::string(words[1]), scope.implicitInside});
+    } else if (token == "}") {
+      if (otherBlocks > 0)
+        --otherBlocks;
+      else if (open.size() > 1)
+        open.pop_back();
+    } else {
+      if ((has(0, "map") && has(1, "<")) || (token == "{" && (has(0, "group") || has(1, "group")) && words.size() > 3))
+        ++scope.implicitInside;
+      if (has(0, "package") && open.size() == 1 && otherBlocks == 0)
+        package_ = fmt::format("{}.", fmt::join(words.begin() + 1, words.end(), ""));
+      if (token == "{") ++otherBlocks;
+    }
+    words.clear();
+  }
+}
+
+ProtoOutline::Path ProtoOutline::find(std::string_view fullName, bool countsImplicit) const {
+  if (!fullName.starts_with(package_)) return {};
+  Path path;
+  const Message* scope = &messages_[0];
+  for (std::size_t start = package_.size(); start <= fullName.size(); start += scope->name.size() + 1) {
+    const std::string_view name = fullName.substr(start, fullName.find('.', start) - start);
+    const auto& nested = scope->nested;
+    const auto found = std::ranges::find_if(nested, [&](std::size_t at) { return messages_[at].name == name; });
+    if (found == nested.end()) return {};
+    scope = &messages_[*found];
+    path.push_back(static_cast<std::int32_t>(found - nested.begin()) + (countsImplicit ? scope->implicitBefore : 0));
+  }
+  return path;
+}
+
+std::string ProtoOutline::nameAt(const Path& path) const {
+  std::string name = package_;
+  const Message* scope = &messages_[0];
+  for (const std::int32_t index : path) {
+    if (index >= std::ssize(scope->nested)) return {};
+    if (scope != &messages_[0]) name += '.';
+    scope = &messages_[scope->nested[static_cast<std::size_t>(index)]];
+    name += scope->name;
+  }
+  return name;
+}
+
+MessageCheck::MessageCheck(const SchemaSource& writer, const ExpectedMessage& expected)
+    : name_(expected.name), outline_(writer.text), path_(pathIn(writer.text, expected)) {
+  const auto lacksIt = [&](const SchemaSource::Import& import) { return pathIn(import.text, expected).empty(); };
+  isRenamed_ = path_.empty() && std::ranges::all_of(writer.imports, lacksIt);
+  const Bytes prefix = SchemaTag::of({}, WireForm::Prefix, path_)->bytes;
+  encodedPath_.assign(prefix.begin() + kIdSize, prefix.end());
+}
+
+Status MessageCheck::takePath(Frame& frame) const {
+  const bool isExpected =
+      !path_.empty() && asText(frame.restOfHeader.value_or(frame.payload)).starts_with(asText(encodedPath_));
+  if (isExpected || isRenamed_) [[likely]]
+    return frame.takeMessagePath(nullptr);
+  ProtoOutline::Path path;
+  KLAMM_TRY(frame.takeMessagePath(&path));
+  const std::string found = outline_.nameAt(path);
+  // A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
+  if (path == path_ || (found.empty() && path == outline_.find(name_, true))) return {};
+  return fail(ErrorCode::SerializationFailed,
+              fmt::format("the record holds the message {}, not {}",
+                          found.empty() ? fmt::format("with the indexes [{}]", fmt::join(path, ", "))
+                                        : security::printableText(found),
+                          name_));
+}
+
+}  // namespace klamm::serdes

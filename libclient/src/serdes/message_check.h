@@ -1,0 +1,66 @@
+#pragma once
+// Compares the message that a Protobuf record names with the one that the application expects.
+
+#include <klamm/detail/schema_serdes.h>
+
+#include <cstddef>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "serdes/schema_source.h"
+#include "serdes/wire_format.h"
+
+namespace klamm::serdes {
+
+/// Threading: value type.
+struct ExpectedMessage {
+  std::string name = {};  ///< the full name
+  detail::FindProtobufMessage findInDescriptor = nullptr;
+};
+
+/// The messages that a .proto file declares. This library has no libprotobuf, and not every registry can return a
+/// descriptor. Any text is safe; a malformed one gives a partial list. Threading: immutable.
+class ProtoOutline {
+ public:
+  using Path = std::vector<std::int32_t>;
+
+  explicit ProtoOutline(std::string_view text);
+
+  /// Returns an empty path if there is no such message. Java counts only the declared messages, while protoc's
+  /// descriptors also have one for each map and group.
+  [[nodiscard]] Path find(std::string_view fullName, bool countsImplicit) const;
+  /// Counts as Java does. Returns an empty name if there is no such message.
+  [[nodiscard]] std::string nameAt(const Path& path) const;
+
+ private:
+  struct Message {
+    std::string name = {};
+    std::int32_t implicitBefore = 0;  ///< among its siblings
+    std::int32_t implicitInside = 0;
+    std::vector<std::size_t> nested = {};
+  };
+
+  std::string package_;
+  std::vector<Message> messages_{1};  ///< the first one stands for the file
+};
+
+/// For the records of one schema. Threading: immutable.
+class MessageCheck {
+ public:
+  MessageCheck(const SchemaSource& writer, const ExpectedMessage& expected);
+
+  /// Returns true if neither the schema nor its references have the expected message. Any record then passes.
+  [[nodiscard]] bool isRenamed() const noexcept { return isRenamed_; }
+  /// Like Frame::takeMessagePath(), but fails with SerializationFailed if the record holds another message.
+  [[nodiscard]] Status takePath(Frame& frame) const;
+
+ private:
+  std::string name_;
+  ProtoOutline outline_;
+  ProtoOutline::Path path_;
+  Bytes encodedPath_;
+  bool isRenamed_ = false;
+};
+
+}  // namespace klamm::serdes
