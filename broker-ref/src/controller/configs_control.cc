@@ -165,9 +165,11 @@ using LegacyResource = protocol::AlterConfigsRequest::AlterConfigsResource;
                                                       op == AlterOp::Append ? "APPEND" : "SUBTRACT", name));
   }
   const auto found = own.find(name);
-  const EffectiveConfig inherited = ofTopic ? view.topicConfig(*row, {}) : view.brokerConfig(name);
-  const auto change = op == AlterOp::Append ? appended : subtracted;
-  return change(splitList(found != own.end() ? found->second : inherited.value.value_or("")), splitList(value));
+  auto inherited = (ofTopic ? view.topicConfig(*row, {}) : view.brokerConfig(name)).synonyms;
+  // Neither the cluster's default nor another broker inherits from this node's own setting.
+  if (!ofTopic) std::erase_if(inherited, [](const auto& one) { return one.source == ConfigSource::DynamicBroker; });
+  const std::string before = found != own.end() ? found->second : inherited.empty() ? "" : inherited.front().value;
+  return (op == AlterOp::Append ? appended : subtracted)(splitList(before), splitList(value));
 }
 
 /// Returns the resource's settings after the request. AlterConfigs replaces them all. Only Delete unsets a key: an

@@ -168,6 +168,15 @@ TEST_F(ConfigsControl, SubtractingNeverTurnsDeletionOn) {
   EXPECT_EQ(effective("cleanup.policy").value, "compact");
 }
 
+TEST_F(ConfigsControl, AListDoesNotInheritFromTheControllersOwnSetting) {
+  store("1", "log.cleanup.policy", "compact");
+  for (const char* broker : {"2", ""}) {
+    const image::ConfigResource resource{image::ConfigResourceType::Broker, broker};
+    ASSERT_EQ(alter(resource, kAppend, "log.cleanup.policy", "delete"), ErrorCode::None);
+    EXPECT_EQ(image_->configs(resource).at("log.cleanup.policy"), "delete");
+  }
+}
+
 TEST_F(ConfigsControl, RejectsTheValuesThatTheFileMayNotHave) {
   for (const auto& [key, value] :
        {std::pair("log.retention.ms", " -0"), {"log.roll.ms", "0"}, {"log.roll.jitter.ms", "-1"}})
