@@ -2,9 +2,11 @@
 
 #include <fmt/format.h>
 #include <netinet/in.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstring>
 #include <optional>
@@ -73,6 +75,14 @@ class ReservedPort final : public Listener {
 
 bool isShortage(int error) { return error == EMFILE || error == ENFILE || error == ENOBUFS || error == ENOMEM; }
 
+/// The highest descriptors are kept for files and outgoing connections, without which a node would stop. The system
+/// hands out the lowest free one, so a connection gets one of these only if all others are taken.
+bool isReserved(int descriptor) {
+  rlimit limit = {};
+  if (::getrlimit(RLIMIT_NOFILE, &limit) != 0) return false;
+  return static_cast<rlim_t>(descriptor) >= limit.rlim_cur - std::min<rlim_t>(limit.rlim_cur / 8, 1024);
+}
+
 }  // namespace
 
 Result<std::uint16_t> holdPortForChild() {
@@ -119,13 +129,18 @@ void SocketListener::onReadable() {
   if (!resting_) watcher_->wantRead();
 }
 
-/// Returns false if no connection is pending or no descriptor is available.
+/// Returns false if no connection is pending or no descriptor can be spared.
 bool SocketListener::acceptOne() {
   const int socket = platform::acceptSocket(socket_);
   if (socket < 0) {
     const int error = errno;
     if (isShortage(error)) rest(error);
     return error == ECONNABORTED || error == EINTR || error == EPROTO;
+  }
+  if (isReserved(socket)) {
+    ::close(socket);
+    rest(EMFILE);
+    return false;
   }
   const auto connection = transport_.make(options_.connection, nullptr);
   if (const Status adopted = connection->adopt(socket); !adopted) {

@@ -9,8 +9,8 @@
 
 namespace klamm::net {
 
-/// If the process runs out of file descriptors, the listener logs that once and pauses for 100 ms. Connections wait in
-/// the kernel's backlog meanwhile. Threading: see Listener.
+/// If the process is short of file descriptors, the listener logs that, may close one new connection, and pauses for
+/// 100 ms. Other connections wait in the kernel's backlog meanwhile. Threading: see Listener.
 class SocketListener final : public Listener, public WatchTarget {
  public:
   /// Implements Transport::listen. With an empty `accept`, the result only reserves the port: connections are refused.

@@ -2,10 +2,14 @@
 
 For a longer run: KLAMM_QUORUM_ROUNDS=100 ./dev test 'system.quorum$'
 """
+import contextlib
+import json
 import os
 import random
 import re
+import resource
 import signal
+import socket
 import threading
 import time
 
@@ -14,6 +18,7 @@ from klammtest.broker import KlammCluster
 from klammtest.cluster import CLUSTER_ID
 from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
+from klammtest.run import wait_until
 from klammtest.wire import (
     INVALID_PARTITIONS,
     NOT_SERVED_YET,
@@ -125,6 +130,21 @@ class QuorumTest(SystemTest):
 
     def test_topics_survive_cut_links(self):
         self.survive(["cut"], ROUNDS // 3)
+
+    def test_a_node_votes_while_strangers_hold_all_the_connections_that_they_can(self):
+        if not hasattr(resource, "prlimit"):
+            self.skipTest("only Linux can lower another process's limits")
+        with KlammCluster(3).start() as quorum, contextlib.ExitStack() as strangers:
+            leader, epoch = quorum.leader()
+            victim, other = set(quorum.nodes) - {leader}
+            resource.prlimit(quorum.processes[victim].pid, resource.RLIMIT_NOFILE, (160, 160))
+            while "cannot accept connections" not in quorum.log_text(victim):
+                strangers.enter_context(socket.create_connection(("127.0.0.1", quorum.ports[victim]), 30))
+            quorum.kill(leader)
+            state = quorum.data(victim) / "__cluster_metadata-0" / "quorum-state"
+            wait_until(lambda: json.loads(state.read_text())["leaderEpoch"] > epoch, "a vote", state=quorum.log_tails)
+            strangers.close()
+            quorum.leader([victim, other], after=epoch)
 
     def survive(self, faults, rounds):
         print(f"{rounds} rounds, KLAMM_QUORUM_SEED={SEED}", flush=True)
