@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "log/recompression.h"
 #include "log/transaction_marker.h"
-#include "log/validator.h"
 
 namespace klamm::broker::log {
 
@@ -39,6 +39,8 @@ Cleaner::Cleaner(CleaningPlan plan, const Options& options)
       deleteHorizon_(plan_.nowMillis + std::min(plan_.config.deleteRetentionMs, INT64_MAX - plan_.nowMillis)),
       map_(options.mapBytes, options.loadFactor, options.seed),
       transactions_(std::move(plan_.aborted)),
+      // A delete horizon lengthens each record's timestamp delta, which can double the size of tiny records.
+      filter_(2 * maxRewrittenBytes(plan_.config.maxMessageBytes)),
       segmentCount_(plan_.segments.size()) {
   while (current_ < segmentCount_ && plan_.segments[current_].endOffset <= plan_.firstDirtyOffset) ++current_;
 }
@@ -98,7 +100,7 @@ Status Cleaner::mapBatch(const RecordBatchView& batch) {
   const BatchHeader& header = batch.header();
   if (header.isControl() || header.lastOffset() < plan_.firstDirtyOffset || transactions_.abortOf(header) != nullptr)
     return {};
-  KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(kMaxDecompressedBytes));
+  KLAMM_TRY_ASSIGN(record::RecordReader records, batch.records(filter_.maxBytes()));
   if (header.isCompressed()) inflated_ += records.bytes().size();
   prefetchKeys(map_, records);
   for (record::RecordView record; records.next(record);) {

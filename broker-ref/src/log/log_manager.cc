@@ -104,8 +104,8 @@ Result<PartitionLog*> LogManager::openLog(const TopicPartition& partition, const
   PartitionLog* opened = log->get();
   if (offsets.cleanedUpTo <= opened->logEndOffset()) opened->setCleanedUpTo(offsets.cleanedUpTo);
   // A partition directory that was moved here has left its history in the other log directory.
-  opened->compactionHistory() =
-      offsets.history.value_or(CompactionHistory{.deletionsGoneBelow = config.compact ? opened->logEndOffset() : 0});
+  const CompactionHistory unknown{std::max(opened->cleanedUpTo(), opened->highWatermark()), opened->logEndOffset()};
+  opened->compactionHistory() = offsets.history.value_or(config.compact ? unknown : CompactionHistory());
   opened->setStartInDoubt(hasLostStart(*opened, offsets));
   directories_.lost().erase(partition);
   logs_.emplace(partition, OpenLog{*std::move(log), directory});

@@ -347,8 +347,10 @@ Status PartitionLog::dropSegmentsBelow(std::int64_t offset) {
 Status PartitionLog::startLeaderEpoch(std::int32_t epoch) {
   const auto latest = epochs_->latest();
   if (latest && latest->epoch >= epoch) return {};
-  // After an unclean election, the offsets past the log end get new records.
-  history_ = {std::min(history_.replacedBelow, logEndOffset_), std::min(history_.deletionsGoneBelow, logEndOffset_)};
+  // An unclean election loses the records past the log end, which may have replaced tombstones. Their offsets are
+  // reused.
+  if (std::max(history_.replacedBelow, history_.deletionsGoneBelow) > logEndOffset_)
+    history_ = {std::min(history_.replacedBelow, logEndOffset_), logEndOffset_};
   (void)epochs_->assign(epoch, logEndOffset_);  // saved once the epoch has a record
   return {};
 }

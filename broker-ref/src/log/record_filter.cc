@@ -3,7 +3,6 @@
 #include <algorithm>
 #include <utility>
 
-#include "log/validator.h"
 #include "record/decode.h"
 #include "record/encode.h"
 
@@ -13,7 +12,7 @@ using record::BatchHeader;
 
 Result<BytesView> RecordFilter::filter(const record::RecordBatchView& batch, std::optional<std::int64_t> deleteHorizon,
                                        const Judge& judge) {
-  KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(kMaxDecompressedBytes));
+  KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(maxBytes_));
   BatchHeader header = batch.header();
   header.count = 0;
   header.maxTimestamp = record::kNoTimestamp;

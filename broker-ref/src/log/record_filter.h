@@ -23,6 +23,10 @@ class RecordFilter {
  public:
   using Judge = std::function<RecordVerdict(const record::RecordView&)>;
 
+  /// A batch that decompresses to more than `maxBytes` fails with MessageTooLarge.
+  explicit RecordFilter(std::size_t maxBytes) : maxBytes_(maxBytes) {}
+  [[nodiscard]] std::size_t maxBytes() const noexcept { return maxBytes_; }
+
   /// Returns the batch without the removed records: its own bytes if nothing changes, and no bytes if no record is
   /// left. A batch with a record to keep until the horizon gets `deleteHorizon`, unless it has one already. The caller
   /// must have checked the CRC.
@@ -39,6 +43,7 @@ class RecordFilter {
   /// Completes the batch in batch_, whose records follow the space for its header.
   [[nodiscard]] BytesView seal(record::BatchHeader header);
 
+  std::size_t maxBytes_;
   std::vector<std::byte> records_;  ///< the kept records, uncompressed
   std::vector<std::byte> batch_;
 };

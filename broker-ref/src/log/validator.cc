@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <limits>
 #include <optional>
 
 #include "base/bytes.h"
@@ -113,12 +112,11 @@ Result<RecordBatchView> inTopicCodec(const RecordBatchView& batch, const AppendO
                                      const LogConfig& config, std::string_view name, bool& isUnfinished) {
   const auto& target = config.compression;
   if (!target || static_cast<int>(target->type) == batch.header().compressionId()) return batch;
-  const auto maxBatchBytes = static_cast<std::size_t>(config.maxMessageBytes);
   const bool isOnLoop = options.maxDecompressed <= kMaxDecompressedInPlace;
   const std::size_t limit = isOnLoop ? maxRecompressedInPlace(*target)
                             : target->type == record::CompressionType::None
-                                ? maxBatchBytes
-                                : std::max(maxBatchBytes, kMaxRecompressedBytes);
+                                ? static_cast<std::size_t>(config.maxMessageBytes)
+                                : maxRewrittenBytes(config.maxMessageBytes);
   auto converted = recompress(batch, *target, limit);
   if (!converted) {
     isUnfinished = isOnLoop && converted.error().code() == ErrorCode::MessageTooLarge;
@@ -137,6 +135,7 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
   // A topic's limits must never keep a transaction from ending.
   if (options.origin != AppendOrigin::RaftLeader && (fromClient || !isMarker(header)))
     if (Error error = checkSize(batch, config, name)) return error;
+  const std::uint64_t cleanable = config.compact ? maxRewrittenBytes(config.maxMessageBytes) : UINT64_MAX;
   const record::BatchRules rules{
       .requiresKey = config.compact && fromClient,
       .timestampType = header.isControl() ? TimestampType::CreateTime : config.messageTimestampType,
@@ -145,7 +144,7 @@ Error validateOne(const RecordBatchView& batch, const AppendOptions& options, co
       .timestampAfterMaxMillis = fromClient ? config.messageTimestampAfterMaxMs : INT64_MAX,
       .maxDecompressedBytes = config.maxDecompressedMessageBytes,
       .fromClient = fromClient,
-      .maxDecompressed = fromClient ? options.maxDecompressed : std::numeric_limits<std::uint64_t>::max()};
+      .maxDecompressed = fromClient ? std::min(options.maxDecompressed, cleanable) : UINT64_MAX};
   record::ValidationResult verdict = record::validateBatch(batch, rules);
   if (verdict.error) {
     out.isUnfinished = verdict.isUnfinished;

@@ -206,6 +206,14 @@ TEST_F(Compaction, DeleteHorizon) {
   EXPECT_EQ(cleanAfter(51'000), "1:b=1 3:c=1 6:z=z");
 }
 
+TEST_F(Compaction, RefusesABatchThatExpandsTooFar) {
+  store(log(), batchOf({.records = 129, .valueBytes = 1U << 20, .compression = {record::CompressionType::Lz4}}));
+  roll();
+  const Status passed = runPass(log());
+  ASSERT_FALSE(passed);
+  EXPECT_EQ(passed.error().code(), ErrorCode::MessageTooLarge);
+}
+
 TEST_F(Compaction, OffsetJump) {
   write("a=1 b=1");
   store(log(), keyed("a=2"), 0, std::int64_t{1} << 32);

@@ -48,6 +48,16 @@ TEST(Validator, LimitsTheDecompressedSizeOfRecords) {
   EXPECT_FALSE(validate(batchOf(compressed), config).error);
 }
 
+TEST(Validator, ACompactedTopicRejectsABatchThatExpandsTooFarForTheCleaner) {
+  const Buffer batch = batchOf({.records = 65, .valueBytes = 1U << 20, .compression = {record::CompressionType::Lz4}});
+  LogConfig config;
+  EXPECT_FALSE(validate(batch, config).error);
+  config.compact = true;
+  EXPECT_EQ(validate(batch, config).error.code(), ErrorCode::InvalidRecord);
+  config.maxMessageBytes = 66 << 20;
+  EXPECT_FALSE(validate(batch, config).error);
+}
+
 TEST(Validator, ReturnsKafkasErrorCodesForMalformedBatches) {
   auto wrongCrc = bytesOf(batchOf({.records = 3}));
   wrongCrc.back() ^= std::byte{1};

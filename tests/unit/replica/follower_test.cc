@@ -80,6 +80,12 @@ TEST_F(FollowerAtGap, KeepsItsLogIfItHasEveryDeletionThatIsGone) {
   EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 0);
 }
 
+TEST_F(FollowerAtGap, AnyGapMayHideADeletionIfItLeadsWithoutTheRecordsThatCausedTheGap) {
+  ASSERT_EQ(fetch(0), Followed::Appended);
+  ASSERT_TRUE(log_->startLeaderEpoch(1));
+  EXPECT_EQ(log_->compactionHistory().deletionsGoneBelow, 6);
+}
+
 TEST_F(FollowerAtGap, StartsOverIfItLacksOne) { EXPECT_EQ(fetch(4), Followed::Emptied); }
 
 TEST_F(FollowerAtGap, StartsOverIfTheLeaderDoesNotSay) { EXPECT_EQ(fetch(-1), Followed::Emptied); }

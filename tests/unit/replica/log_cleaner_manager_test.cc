@@ -169,6 +169,17 @@ TEST_F(Cleaning, AnyGapMayHideADeletionIfAnotherProgramHasCleanedTheLog) {
   EXPECT_EQ(host(0).compactionHistory().deletionsGoneBelow, 3);
 }
 
+TEST_F(Cleaning, ALogWithoutItsCheckpointStillKnowsThatRecordsWereReplaced) {
+  write(host(0), {"a=1", "a=2"});
+  startCleaner();
+  loop_.advance(Millis(1000));
+  cleaner_.reset();
+  start();
+  ASSERT_TRUE(disk_.remove("/data/replication-offset-checkpoint"));
+  start();
+  EXPECT_EQ(host(0).compactionHistory().replacedBelow, 2);
+}
+
 TEST_F(Cleaning, SyncsTheMarkerThatLetsARecordReplaceAnother) {
   write(host(0), {"a=1"});
   log::test::store(host(0), keyed("a=2", log::test::inTransaction(7)));

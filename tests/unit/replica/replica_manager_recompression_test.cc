@@ -65,7 +65,7 @@ TEST_F(Recompression, RecompressedTooLarge) {
 
 TEST_F(Recompression, RefusesToHoldTooManyDecompressedBytes) {
   leadWith({CompressionType::Lz4});
-  append(batchOf({.valueBytes = log::kMaxRecompressedBytes, .compression = {CompressionType::Zstd, 1}}));
+  append(batchOf({.valueBytes = log::maxRewrittenBytes(0), .compression = {CompressionType::Zstd, 1}}));
   EXPECT_EQ(appended_.at(0).error.code(), ErrorCode::MessageTooLarge);
 }
 
