@@ -19,6 +19,9 @@ namespace {
 constexpr int kMaxRe2Repeat = 1000;  // also for the product of nested repeats
 constexpr int kMaxGroupDepth = 50;
 constexpr std::size_t kMaxTranslatedBytes = 100'000;
+constexpr int kMaxPatternBytes = 16 << 20;
+constexpr int kBytesPerUnit = 256;  // of the budget
+constexpr int kMinPatternUnits = 400;
 constexpr std::string_view kAnyCharacter = R"(\x00-\x{10FFFF})";
 constexpr std::string_view kSpaces =
     R"(\t-\r \xA0\x{1680}\x{2000}-\x{200A}\x{2028}\x{2029}\x{202F}\x{205F}\x{3000}\x{FEFF})";
@@ -280,12 +283,21 @@ Result<JsonPattern> JsonPattern::compile(std::string_view pattern, int& budget) 
     KLAMM_TRY_ASSIGN(translated, PatternTranslator(pattern).run());
   }
   RE2::Options options(RE2::Quiet);
-  options.set_max_mem(16 << 20);
+  options.set_max_mem(kMaxPatternBytes);
   result.program_ = std::make_shared<const RE2>(translated, options);
   const RE2& program = *result.program_;
   if (!program.ok() && program.error_code() != RE2::ErrorPatternTooLarge) return badPattern(program.error());
-  budget -= program.ok() ? program.ProgramSize() + static_cast<int>(translated.size()) : kBudget + 1;
+  const int units = program.ok() ? kMinPatternUnits + program.ProgramSize() : kBudget + 1;
+  budget -= units + static_cast<int>(translated.size());
   if (budget < 0) return patternTooLarge();
+  // A value can fill the rest of that memory with RE2's cache of states, so the pattern keeps only what it has paid
+  // for.
+  if (units >= kMaxPatternBytes / kBytesPerUnit) return result;
+  options.set_max_mem(units * kBytesPerUnit);
+  if (auto smaller = std::make_shared<const RE2>(translated, options); smaller->ok())
+    result.program_ = std::move(smaller);
+  else
+    budget -= kMaxPatternBytes / kBytesPerUnit;
   return result;
 }
 

@@ -18,7 +18,7 @@ namespace klamm::serdes {
 class JsonPattern {
  public:
   /// Fails with IllegalArgument if the pattern is invalid, if RE2 cannot run it, or if Java gives its syntax another
-  /// meaning. Subtracts the pattern's instructions from `budget`, and fails if that is used up.
+  /// meaning. Subtracts a measure of its memory from `budget`, and fails if that is used up.
   [[nodiscard]] static Result<JsonPattern> compile(std::string_view pattern, int& budget);
   /// A budget for all patterns of a schema.
   static constexpr int kBudget = 2'000'000;

@@ -61,9 +61,29 @@ struct Rule {
 /// Checks one value. Its functions recurse, so they keep small frames and leave the message for later.
 class Validation {
  public:
-  explicit Validation(std::size_t valueBytes) : refsLeft_(10'000 + 100 * valueBytes) {}
+  /// Without "$ref", each schema reads each byte only a few times.
+  Validation(std::size_t valueBytes, std::size_t schemas)
+      : refsLeft_(10'000 + 100 * valueBytes),
+        stepsLeft_(1'000'000 + (500 + 16 * std::uint64_t{schemas}) * valueBytes) {}
+
+  void spend(std::size_t steps) {
+    if (steps > stepsLeft_) isOverLimit = true;
+    stepsLeft_ -= std::min<std::uint64_t>(steps, stepsLeft_);
+  }
+
+  std::string identify(const JsonTree& value) {
+    std::string identity = identityOf(value);
+    spend(identity.size());
+    return identity;
+  }
+
+  bool finds(const JsonPattern& pattern, const std::string& key) {
+    spend(1 + key.size());
+    return !isOverLimit && pattern.isFoundIn(key);
+  }
 
   bool matches(const Rules& rules, const JsonTree& value) {
+    spend(1 + value.text.size() + value.items.size());
     if (depth_ == kMaxDepth) isOverLimit = true;
     if (isOverLimit) return false;
     ++depth_;
@@ -107,6 +127,7 @@ class Validation {
   static constexpr int kMaxDepth = 400;
   int depth_ = 0;
   std::size_t refsLeft_;
+  std::uint64_t stepsLeft_;
 };
 
 // ---- The checks ----
@@ -118,8 +139,8 @@ bool checkType(Validation&, const Rule& rule, const JsonTree& value) {
   return allowed == kInteger ? JsonNumber::of(value.text).isInteger() : allowed != 0;
 }
 
-bool checkEnum(Validation&, const Rule& rule, const JsonTree& value) {
-  return rule.identities.contains(identityOf(value));
+bool checkEnum(Validation& run, const Rule& rule, const JsonTree& value) {
+  return rule.identities.contains(run.identify(value));
 }
 
 template <int kSide>
@@ -142,9 +163,9 @@ bool checkPattern(Validation&, const Rule& rule, const JsonTree& value) {
   return rule.patterns[0].isFoundIn(value.text);
 }
 
-bool checkUnique(Validation&, const Rule& rule, const JsonTree& value) {
+bool checkUnique(Validation& run, const Rule& rule, const JsonTree& value) {
   std::set<std::string> seen;
-  const auto isNew = [&](const JsonTree& item) { return seen.insert(identityOf(item)).second; };
+  const auto isNew = [&](const JsonTree& item) { return seen.insert(run.identify(item)).second; };
   return rule.keyword->text == "false" || std::all_of(value.items.begin(), value.items.end(), isNew);
 }
 
@@ -193,7 +214,7 @@ bool checkProperties(Validation& run, const Rule& rule, const JsonTree& value) {
 bool checkPatternProperties(Validation& run, const Rule& rule, const JsonTree& value) {
   for (const JsonTree& member : value.items) {
     for (std::size_t i = 0; i < rule.patterns.size(); ++i)
-      if (rule.patterns[i].isFoundIn(member.key) && !run.matches(*rule.subschemas[i], member)) return false;
+      if (run.finds(rule.patterns[i], member.key) && !run.matches(*rule.subschemas[i], member)) return false;
   }
   return true;
 }
@@ -202,7 +223,7 @@ bool checkOtherProperties(Validation& run, const Rule& rule, const JsonTree& val
   const JsonTree* named = memberOf(rule.schema, "properties");
   for (const JsonTree& member : value.items) {
     bool isKnown = memberOf(named, member.key) != nullptr;
-    for (const JsonPattern& pattern : rule.patterns) isKnown = isKnown || pattern.isFoundIn(member.key);
+    for (const JsonPattern& pattern : rule.patterns) isKnown = isKnown || run.finds(pattern, member.key);
     if (!isKnown && !run.matches(*rule.subschemas[0], member)) return false;
   }
   return true;
@@ -356,7 +377,7 @@ class CompiledSchema {
     auto value = JsonTree::parse(text);
     if (!value) return refuse(value.error().context());
     sortMembers(*value);
-    Validation run(text.size());
+    Validation run(text.size(), rules_.size());
     const bool isValid = run.matches(*root_, *value);
     if (run.isOverLimit)
       return refuse(

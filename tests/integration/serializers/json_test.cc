@@ -3,7 +3,9 @@
 
 #include <tuple>
 
+#include "serdes/json_pattern.h"
 #include "support/fixtures/serdes_fixture.h"
+#include "support/fixtures/slowdown.h"
 
 namespace klamm::test {
 struct Point {
@@ -22,7 +24,7 @@ struct JsonSerdes : SerdesTest {
   JsonSerdes() {
     otherwise = [](const auto&) { return schema("{}", R"(,"schemaType":"JSON","id":1)"); };
   }
-  /// Runs on the 512 KiB stack that threads have on macOS.
+  /// Runs on the 512 KiB stack that threads have on macOS. Sanitizers need larger frames.
   void check(const std::string& text, const std::string& value, const char* outcome) {
     auto run = [&] {
       EXPECT_FAILS(
@@ -32,7 +34,7 @@ struct JsonSerdes : SerdesTest {
     };
     pthread_attr_t attributes;
     pthread_attr_init(&attributes);
-    pthread_attr_setstacksize(&attributes, std::size_t{512} * 1024);
+    pthread_attr_setstacksize(&attributes, std::size_t{kIsSanitized ? 2048 : 512} * 1024);
     const auto start = [](void* call) -> void* { return (*static_cast<decltype(run)*>(call))(), nullptr; };
     pthread_t thread;
     ASSERT_EQ(pthread_create(&thread, &attributes, start, &run), 0);
@@ -185,6 +187,19 @@ TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {
   for (int i = 0; i < 20; ++i)
     doubling += fmt::format(R"(,"{0}":{{"allOf":[{{"$ref":"#/{1}"}},{{"$ref":"#/{1}"}}]}})", i, i + 1);
   check(doubling + '}', "1", "too many steps");
+}
+
+TEST_F(JsonSerdes, LimitsHowOftenALargeValueIsRead) {
+  const std::string value = std::string(14, '[') + '"' + std::string(2000, 'a') + '"' + std::string(14, ']');
+  check(R"({"minLength":1,"items":{"$ref":"#"}})", value, "no failure");
+  check(R"({"minLength":1,"items":{"allOf":[{"$ref":"#"},{"$ref":"#"}]}})", value, "too many steps");
+}
+
+TEST_F(JsonSerdes, LimitsTheMemoryOfAllPatternsTogether) {
+  int budget = 1000;
+  int count = 0;
+  while (serdes::JsonPattern::compile("a[ab]{20}c", budget)) ++count;
+  EXPECT_EQ(count, 2) << "each has a cache, which a value can fill";
 }
 
 }  // namespace
