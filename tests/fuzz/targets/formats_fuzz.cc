@@ -21,7 +21,10 @@ std::shared_ptr<const formats::ParsedSchema> parseAndPrint(serdes::SchemaSource 
     source.text = form;
     const auto again = formats::parseSchema(source);
     demand(again.has_value(), "a printed schema does not parse:", form);
-    demand((*again)->text(false) == (*schema)->text(false), "a printed schema changes:", form);
+    // A descriptor lists maps and groups last, so it keeps only the identity.
+    const bool isText = form == (*schema)->text(false);
+    demand(isText ? (*again)->text(false) == form : (*again)->identity() == (*schema)->identity(),
+           "a printed schema changes:", form);
     demand((*again)->incompatibilities(**schema).empty(), "a schema cannot read its own data:", form);
   }
   source.text = (*schema)->text(true);
