@@ -17,6 +17,8 @@ namespace {
 constexpr std::size_t kMaxListBytes = 32 * 1024 * 1024;
 constexpr std::size_t kMaxConflicts = 20;
 constexpr std::size_t kMaxComparedBytes = 32 * 1024 * 1024;
+constexpr std::size_t kMaxSearchedBytes = 2 * 1024 * 1024;
+constexpr std::size_t kMinParsedBytes = 2048;  // stands for the fixed cost of a parse
 constexpr std::int32_t kLatest = -1;
 
 Refusal unsupported(std::string_view feature) {
@@ -269,20 +271,31 @@ const StoredSchema* Exchange::findSame(const Schema& printed, const std::string&
   const std::string guid = printed.type == SchemaType::Protobuf
                                ? guidOf({printed.type, parse(printed)->identity(), printed.references})
                                : guidOf(printed);
-  std::vector<const StoredSchema*> same;
-  for (const auto& [id, stored] : state_.schemas) {
-    if (stored.schema.type != printed.type || stored.schema.references != printed.references) continue;
+  const auto mayBeSame = [&](const StoredSchema& stored) {
+    return stored.schema.type == printed.type && stored.schema.references == printed.references;
+  };
+  std::size_t bytes = 0;
+  const auto identify = [&](const StoredSchema& stored, std::size_t maxBytes) {
+    if (!stored.printedGuid.empty() || bytes > maxBytes || !mayBeSame(stored)) return;
+    bytes += kMinParsedBytes;
     try {
-      if (stored.printedGuid.empty())
-        stored.printedGuid = guidOf({printed.type, parse(stored.schema)->identity(), printed.references});
+      stored.printedGuid = guidOf({printed.type, parse(stored.schema, &bytes)->identity(), printed.references});
     } catch (const Refusal&) {
       stored.printedGuid = stored.guid;
     }
-    if (stored.printedGuid == guid) same.push_back(&stored);
+  };
+  // After a start, nothing is parsed yet. Missing another subject's schema costs only a second id, so those can wait.
+  const Numbers all = numbersOf(path_.subject, true);
+  for (auto number = all.rbegin(); number != all.rend(); ++number)
+    identify(state_.schemas.at(versionAt(*number).id), kMaxComparedBytes);
+  std::vector<const StoredSchema*> same;
+  for (const auto& [id, stored] : state_.schemas) {
+    identify(stored, kMaxSearchedBytes);
+    if (stored.printedGuid == guid || (mayBeSame(stored) && stored.schema.text == printed.text))
+      same.push_back(&stored);
   }
   if (same.size() < 2) return same.empty() ? nullptr : same.front();
   const Numbers live = numbersOf(path_.subject, false);
-  const Numbers all = numbersOf(path_.subject, true);
   const std::string given = sortedJson(givenText);
   return std::ranges::max(same, {}, [&](const StoredSchema* stored) {
     const std::int32_t id = state_.idFor(stored->guid);

@@ -147,6 +147,21 @@ TEST_F(RegistryApi, BoundsWhatOneTransitiveCheckParses) {
       {{check, "true"}, {R"(PUT /config {"compatibility":"BACKWARD_TRANSITIVE"})", "200"}, {check, "exceed 32 MiB"}});
 }
 
+TEST_F(RegistryApi, ParsesOnlySomeStoredSchemasForOneRequest) {
+  const auto body = [](int number, const char* maximum, const std::string& fields = "") {
+    return bodyOf(R"({"minimum":)" + std::to_string(number) + R"(,"maximum":)" + maximum + '}',
+                  R"(,"schemaType":"JSON")" + fields);
+  };
+  for (int id = 1; id <= 1500; ++id) {
+    std::ostringstream record;
+    record << R"(,"action":"register","version":1,"subject":"s)" << id << R"(","sequence":)" << id << R"(,"id":)" << id;
+    ASSERT_TRUE(state_.apply(body(id, "1e3", record.str())));
+  }
+  expect({{"POST /subjects/s1500" + body(1500, "1E+3"), R"("id":1500)"}});
+  EXPECT_EQ(state_.schemas.at(1499).printedGuid, "");
+  expect({{"POST /subjects/new/versions" + body(1499, "1E+3"), R"("id":1499)"}});
+}
+
 TEST_F(RegistryApi, KeepsAVersionWhileAReadableSchemaRefersToIt) {
   expect({{"POST /subjects/a/versions" + kReferrer, "register it first"},
           {"POST /subjects/f/versions" + kFixed, "200 "},
