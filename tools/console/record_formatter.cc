@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <utility>
+
 #include "base/text.h"
 #include "base/utf8.h"
 #include "common/java_text.h"
@@ -97,6 +99,9 @@ std::string RecordFormatter::decode(const Record& record, SerializationRole role
                      role == SerializationRole::Key ? "key" : "value", record.topic, record.partition, record.offset,
                      field.problem.empty() ? "it has no schema id" : field.problem)});
   }
+  if (!field.warning.empty() && !std::exchange(hasWarned_, true))
+    say(fmt::format("Warning: the record of {}-{} at offset {} is ambiguous: {}", record.topic, record.partition,
+                    record.offset, field.warning));
   std::string text = field.json ? *std::move(field.json) : raw.data ? std::string(asText(*raw.data)) : nullLiteral_;
   if (schemaIds_) text.append(schemaIdSeparator_).append(field.schema ? field.schema->id : nullLiteral_);
   return text;

@@ -38,6 +38,7 @@ class RecordFormatter {
 
   schemas::Decoder* decoder_;
   bool requiresSchema_;
+  mutable bool hasWarned_ = false;
   bool decodesKey_ = false;
   bool decodesValue_ = false;
   bool schemaIds_ = false;

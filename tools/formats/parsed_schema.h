@@ -43,6 +43,9 @@ class ParsedSchema {
   [[nodiscard]] virtual Result<MessagePath> findMessage(std::string_view name) const = 0;
   /// Returns the name for the subject strategies: a full name or a JSON schema's title. Empty if there is none.
   [[nodiscard]] virtual std::string recordName(const MessagePath& message) const = 0;
+  /// Returns the Protobuf message that the path means to a writer that counts maps and groups in their places, as Go's
+  /// client does. Empty unless that is another message than recordName().
+  [[nodiscard]] virtual std::string otherRecordName(const MessagePath& /*message*/) const { return {}; }
   /// Converts a payload, without id and message path, to one line of JSON. Fails if that exceeds `maxBytes`.
   [[nodiscard]] virtual Result<std::string> toJson(BytesView payload, const MessagePath& message,
                                                    std::size_t maxBytes) const = 0;

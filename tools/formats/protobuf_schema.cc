@@ -80,6 +80,16 @@ class ProtobufFormat final : public ParsedSchema {
     return type ? std::string((*type)->full_name()) : "";
   }
 
+  [[nodiscard]] std::string otherRecordName(const MessagePath& message) const override {
+    const pb::Descriptor* type = nullptr;
+    for (const int index : message) {
+      if (index < 0 || index >= (type ? type->nested_type_count() : indexed_.message_type_count())) return {};
+      type = type ? type->nested_type(index) : indexed_.message_type(index);
+    }
+    if (!type || type->options().map_entry() || typeOfPlaceholder(*type)) return {};
+    return type == typeAt(message).value_or(type) ? "" : std::string(type->full_name());
+  }
+
   [[nodiscard]] Result<std::string> toJson(BytesView payload, const MessagePath& message,
                                            std::size_t maxBytes) const override {
     const Silence silence;

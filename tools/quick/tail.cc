@@ -6,6 +6,7 @@
 
 #include <algorithm>
 #include <atomic>
+#include <set>
 
 #include "base/text.h"
 #include "common/styled_text.h"
@@ -248,6 +249,10 @@ class TopicTail {
   schemas::DecodedRecord decode(const Record& record) {
     schemas::DecodedRecord decoded = decoder_->decodeRecord(record);
     for (const auto* field : {&decoded.key, &decoded.value}) {
+      if (!field->warning.empty() && ambiguities_.size() < kMaxWarnings && ambiguities_.insert(field->warning).second)
+        notes_.push_back(fmt::format("warning: the {} at {}:{} is ambiguous: {}",
+                                     field == &decoded.key ? "key" : "value", record.partition, record.offset,
+                                     field->warning));
       if (field->problem.empty() || ++warnings_ > kMaxWarnings) continue;
       notes_.push_back(fmt::format(
           "warning: the {} at {}:{} is not decoded: {}{}{}", field == &decoded.key ? "key" : "value", record.partition,
@@ -326,6 +331,7 @@ class TopicTail {
   bool mayHint_;
   std::vector<std::string> notes_;  ///< for standard error, after the records that they are about
   std::size_t warnings_ = 0;
+  std::set<std::string> ambiguities_;
   inspect::Search search_;
   const inspect::RecordFilter filter_;
   RecordPrinter printer_;

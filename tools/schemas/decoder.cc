@@ -41,6 +41,12 @@ Status Decoder::decodeInto(DecodedField& field, const RawField& raw) {
     field.message = (*parsed)->recordName(message_);
   }
   KLAMM_TRY_ASSIGN(field.json, (*parsed)->toJson(frame.payload, message_, maxJsonBytes_));
+  if (const std::string other = (*parsed)->otherRecordName(message_); !other.empty())
+    field.warning = fmt::format(
+        "it is shown as {}, as Java reads it, but may be {} if Go's client or another writer that counts maps wrote "
+        "it; "
+        "in schema {}, declare the nested messages before the maps",
+        field.message, other, field.schema->id);
   return {};
 }
 

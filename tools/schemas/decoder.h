@@ -51,6 +51,7 @@ struct DecodedField {
   std::shared_ptr<const KnownSchema> schema = {};
   std::string problem = {};  ///< why a field that looks framed has no JSON
   std::string message = {};  ///< the full name of a Protobuf message
+  std::string warning = {};  ///< why the JSON may show the wrong message
 
   [[nodiscard]] std::optional<std::string_view> textOr(std::optional<std::string_view> raw) const {
     return json ? std::optional<std::string_view>(*json) : raw;

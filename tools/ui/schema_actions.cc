@@ -57,6 +57,7 @@ std::optional<std::string> PageDecoder::decode(const inspect::StoredRecord& reco
   if (decoded.schema)
     field["schema"] = {{"type", serdes::schemaTypeName(decoded.schema->type)}, {"id", decoded.schema->id}};
   if (!decoded.message.empty()) field["schema"]["message"] = decoded.message;
+  if (!decoded.warning.empty()) field["warning"] = decoded.warning;
   return std::move(decoded.json);
 }
 

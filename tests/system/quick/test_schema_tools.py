@@ -202,6 +202,18 @@ class SchemaTools(RecordCommandTest):
         found = [one["valueSchema"]["message"] for one in self.records("events")]
         self.assertEqual(found, ["Deleted", "Deleted", "Created"])
 
+    def test_readers_warn_if_an_index_can_mean_two_messages(self):
+        proto = b'syntax = "proto3"; message O { map<string, O> m = 1; message Paid {} message Refunded {} }'
+        self.send(
+            "both", "--schema=/dev/stdin", "--schema-type=protobuf", "--message=O.Refunded", "{}", "{}", data=proto
+        )
+        warning = "shown as O.Refunded, as Java reads it, but may be O.Paid"
+        formatter = "--formatter=io.confluent.kafka.formatter.ProtobufMessageFormatter"
+        for words in (["tail", "both"], self.consumer("both", 2, formatter)):
+            done = run(*self.command(*words))
+            self.assertEqual((done.stdout, done.stderr.decode().count(warning)), (b"{}\n{}\n", 1))
+        self.assertIn(warning, self.console.post("search", topic="both", text="{}")["records"][0]["value"]["warning"])
+
     def test_json_is_validated_on_request(self):
         words, schema = ["checked", "--schema=/dev/stdin", "--schema-type=json"], b'{"minimum": 1}'
         self.send(*words, "0", data=schema)

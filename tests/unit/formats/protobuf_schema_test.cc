@@ -47,6 +47,16 @@ TEST(ProtobufFormat, Trap8EachFormKeepsTheIndexesThatJavaGivesIt) {
   EXPECT_FALSE(source->findMessage("Order.ByNameEntry"));
 }
 
+TEST(ProtobufFormat, KnowsWhenAnIndexCanMeanTwoMessages) {
+  KLAMM_NEEDS_PROTOBUF;
+  const auto mapFirst = proto("message M { map<bool, M> m = 1; message A {} message B {} }");
+  EXPECT_EQ(mapFirst->recordName({0, 1}), "M.B");
+  EXPECT_EQ(mapFirst->otherRecordName({0, 1}), "M.A");
+  for (const MessagePath& path : {MessagePath{}, {0}, {0, 0}, {0, 2}, {0, 3}, {-1}})
+    EXPECT_EQ(mapFirst->otherRecordName(path), "");
+  EXPECT_EQ(proto("message M { message A {} message B {} map<bool, M> m = 1; }")->otherRecordName({0, 1}), "");
+}
+
 TEST(ProtobufFormat, CountsGroupsOnlyInADescriptor) {
   KLAMM_NEEDS_PROTOBUF;
   const auto text =

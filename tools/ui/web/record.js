@@ -25,6 +25,7 @@ const schemaName = ({ type, id, message }) => `${SCHEMA_TYPES[type]} · id ${id}
 
 export function SchemaTag({ field }) {
   if (field?.problem) return html`<span class="badge warn" title=${sentence(field.problem)}>Not decoded</span>`;
+  if (field?.warning) return html`<span class="badge warn" title=${sentence(field.warning)}>Ambiguous</span>`;
   const schema = field?.schema;
   const short = schema && { ...schema, id: schema.id.replace(/-.*/, "…"), message: schema.message?.split(".").pop() };
   return short && html`<span class="tag">${schemaName(short)}</span>`;
@@ -81,6 +82,7 @@ function Block({ title, field, format, file }) {
       </h3>
       <pre class=${text == null ? "dump" : ""}>${text == null ? hexDump(bytes) : tokens ? coloured(tokens) : visible(text)}</pre>
       ${field.problem && html`<${Banner} title="Not decoded.">${sentence(field.problem)}<//>`}
+      ${field.warning && html`<${Banner} title="Ambiguous.">${sentence(field.warning)}<//>`}
       ${field.schema && html`<${SchemaView} schema=${field.schema} />`}
     </div>`;
 }
