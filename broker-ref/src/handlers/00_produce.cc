@@ -45,6 +45,8 @@ struct Pending {
   std::int16_t acks = 0;
   Response response = {};
   std::size_t open = 1;  ///< pending appends, plus one while iterating over the request
+  /// Beyond each batch's first. A compressed batch of 100 bytes can hold a thousand invalid records.
+  int spareRecordErrors = 10'000;
 
   void done(std::size_t topic, std::size_t partition, std::string_view name, log::AppendResult result) {
     auto& out = response.responses[topic].partitionResponses[partition];
@@ -52,11 +54,9 @@ struct Pending {
     out.baseOffset = result.error ? -1 : result.baseOffset;
     out.logAppendTimeMs = result.error ? -1 : result.logAppendTime;
     out.logStartOffset = result.logStartOffset;
-    for (log::RecordError& bad : result.recordErrors) {
-      out.recordErrors.emplace_back();
-      out.recordErrors.back().batchIndex = bad.batchIndex;
-      out.recordErrors.back().batchIndexErrorMessage = std::move(bad.message);
-    }
+    for (log::RecordError& bad : result.recordErrors)
+      if (out.recordErrors.empty() || spareRecordErrors-- > 0)
+        out.recordErrors.push_back({.batchIndex = bad.batchIndex, .batchIndexErrorMessage = std::move(bad.message)});
     if (result.hasClientMessage) out.errorMessage = result.error.context();
     if (protocol::versions::produce_response::kNodeEndpoints.contains(context.version()) &&
         needsLeaderHint(out.errorCode))

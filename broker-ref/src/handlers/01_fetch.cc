@@ -164,6 +164,7 @@ struct Fetch {
     call.onWaiting = [self = responder.get()](Purgatory::Id id) { self->watchClient(id); };
     responder->limit(call);
     std::erase_if(request.topics, [&](const auto& topic) { return responder->rejectIfOverlong(topic); });
+    std::erase_if(request.forgottenTopicsData, [](auto& one) { return one.topic.size() > controller::kMaxTopicName; });
     context.broker.fetches.fetch(std::move(call),
                                  [responder](FetchResult result) { respond(responder, std::move(result)); });
   }

@@ -150,7 +150,7 @@ struct Metadata {
                                     ErrorCode error) {
     Topic rejected;
     rejected.errorCode = error;
-    rejected.name = requested.name;
+    rejected.name = context.version() < kTopicsById ? requested.name.value_or("") : requested.name;
     rejected.topicId = requested.topicId;
     if (!requested.name || error == ErrorCode::TopicAuthorizationFailed) return rejected;
     rejected.isInternal = image::isInternalTopic(*requested.name);

@@ -12,8 +12,10 @@
 
 #include "broker.h"
 #include "fuzz/hostile/long_names.h"
+#include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"
 #include "protocol/08_offset_commit.h"
+#include "protocol/09_offset_fetch.h"
 #include "protocol/10_find_coordinator.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/18_api_versions.h"
@@ -83,14 +85,14 @@ class RequestMemory : public testing::Test {
         .value();
   }
 
-  /// Sends a request with a long client id. Closing the connection is a fair response.
+  /// Sends a request with a long client id.
   void expectProportional(ApiKey api, ConstMessage request, std::int16_t version, std::uint16_t port) {
     const Buffer frame = joined(encodeRequestFrame(api, request, version, 1, kLongName).value());
     const MemoryWatch watch;
     {
       Socket socket = Socket::connect(port);
       socket.send(frame);
-      EXPECT_NE(socket.receive(60s).end, Socket::End::Silence);
+      EXPECT_NE(socket.receive(60s).frame.size(), 0U) << "the request should reach its handler";
     }
     const std::size_t mayHold = kHeldFloor + kHeldPerByte * frame.size();
     for (int i = 0; i < 2000 && watch.held() > mayHold; ++i) std::this_thread::sleep_for(1ms);  // workers free it
@@ -157,6 +159,13 @@ class RequestMemory : public testing::Test {
       retry([&] { return call(request, 8).topics.at(0).partitions.at(0).errorCode; });
     });
   }
+  void commitOffsetsInTransaction() {
+    const TxnOffsetCommitRequest commit{
+        .transactionalId = kLongName, .producerId = subjects_.producerId, .producerEpoch = subjects_.producerEpoch};
+    commitAll(commit, subjects_.topic, [&](const auto& request) {
+      EXPECT_EQ(call(request, 5).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
+    });
+  }
 
   /// Creates a topic with many partitions, and gives the long name to a group, a transaction, an ACL and a setting.
   void storeNames() {
@@ -213,12 +222,33 @@ TEST_F(RequestMemory, IsProportionalWhenStoredOffsetsShareALongGroupId) {
   expectProportional(DeleteGroupsRequest{.groupsNames = {kLongName}}, 2);
   commitOffsets();
   const MemoryWatch watch;
-  const TxnOffsetCommitRequest commit{
-      .transactionalId = kLongName, .producerId = subjects_.producerId, .producerEpoch = subjects_.producerEpoch};
-  commitAll(commit, subjects_.topic, [&](const auto& request) {
-    EXPECT_EQ(call(request, 5).topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
-  });
+  commitOffsetsInTransaction();
   EXPECT_LE(watch.grown(), 2 * kPeakFloor) << "the pending offsets should share the group id";
+}
+
+TEST_F(RequestMemory, IsProportionalWhenARestartLoadsPendingOffsets) {
+  start();
+  storeNames();
+  commitOffsetsInTransaction();
+  const MemoryWatch watch;
+  node_.reset();
+  start();
+  retry([&] { return call(OffsetFetchRequest{.groupId = "another"}, 7).errorCode; });
+  EXPECT_LE(watch.held(), kPeakFloor) << "the new node should hold no more than the old one";
+}
+
+TEST_F(RequestMemory, IsProportionalWhenCompressedBatchesAreFullOfInvalidRecords) {
+  start();
+  storeNames();
+  record::BatchBuilder builder;
+  for (int i = 0; i < 1000; ++i) ASSERT_TRUE(builder.append(INT64_MAX / 2, std::nullopt, std::nullopt));
+  ProduceRequest produce{.acks = 1, .topicData = {{.name = subjects_.topic}}};
+  const Buffer batch = builder.close({.compression = {record::CompressionType::Gzip}}).value();
+  produce.topicData[0].partitionData.assign(100, {.records = Parts(batch)});
+  const auto results = call(produce, 9).responses.at(0).partitionResponses;
+  EXPECT_EQ(results.front().recordErrors.size(), 1000U);
+  EXPECT_EQ(results.back().recordErrors.size(), 1U);
+  expectProportional(produce, 9);
 }
 
 TEST_F(RequestMemory, IsProportionalWhenMembersShareALongGroupId) {
@@ -247,6 +277,17 @@ TEST_F(RequestMemory, IsProportionalWhenALongSettingIsRequestedRepeatedly) {
   const auto merged = call(describe, 4).results;
   ASSERT_EQ(merged.size(), 1U);
   EXPECT_EQ(merged[0].configs.size(), 2U);
+}
+
+TEST_F(RequestMemory, AFetchDoesNotCopyAnOverlongNameForEachForgottenPartition) {
+  start();
+  FetchRequest fetch{.sessionEpoch = 0, .topics = {{.topic = "t", .partitions = {{}}}}};
+  fetch.sessionId = call(fetch, 12).sessionId;
+  fetch.sessionEpoch = 1;
+  fetch.forgottenTopicsData = {{.topic = kLongName, .partitions = std::vector<std::int32_t>(40'000)}};
+  const std::size_t before = klamm::test::allocationCount();
+  EXPECT_EQ(call(fetch, 12).errorCode, ErrorCode::None);
+  EXPECT_LT(klamm::test::allocationCount() - before, 40'000U);
 }
 
 TEST_F(RequestMemory, DescribingTooManyGroupsClosesTheConnection) {

@@ -5,10 +5,13 @@
 namespace klamm::broker::coordinator {
 
 void PendingOffsets::add(const OffsetRecord& record, std::int64_t producerId) {
-  const Key key{record.group, record.topic, record.partition};
+  // Share the id with the group's other offsets, because each record that is loaded from the log has its own copy.
+  const auto first = byKey_.lower_bound({record.group, "", 0});
+  const bool isKnown = first != byKey_.end() && std::get<0>(first->first) == record.group;
+  const Key key{isKnown ? std::get<0>(first->first) : record.group, record.topic, record.partition};
   std::vector<Pending>& all = byKey_[key];
   std::erase_if(all, [&](const Pending& one) { return one.producerId == producerId; });
-  all.push_back({producerId, record});
+  all.push_back({producerId, {std::get<0>(key), record.topic, record.partition, record.value}});
   byProducer_[producerId].insert(key);
 }
 
