@@ -4,6 +4,7 @@
 
 #include <algorithm>
 #include <future>
+#include <memory>
 #include <thread>
 #include <utility>
 
@@ -17,7 +18,7 @@ constexpr Millis kStopCheckInterval{50};
 constexpr Millis kStallLimit{1000};
 /// Writing a whole history back takes longer than one change.
 constexpr Millis kRestoreStallLimit{4000};
-constexpr Millis kTopicCheckInterval{1000};
+constexpr Millis kTopicCheckInterval{200};
 constexpr Millis kReplicaTimeout{300};
 /// Lets a client's own timeout come first, because it names the cause.
 constexpr Millis kTimeoutGrace{500};
@@ -192,7 +193,6 @@ void Store::rewind(std::int64_t start) {
   history_.rewind();
   start_ = position_ = start;
   lastRead_ = -1;
-  lossSeenAt_.reset();
   isInspected_ = false;
 }
 
@@ -302,7 +302,9 @@ void Store::refresh(bool stopsAtOpenTransaction) {
     }
     if (!isInspected_) inspect();
   });
-  if (settlesAt_ && began >= *settlesAt_ && !stopsAtOpenTransaction && !needsRestoring()) settlesAt_.reset();
+  if (needsRestoring()) return;
+  lossSeenAt_.reset();
+  if (settlesAt_ && began >= *settlesAt_ && !stopsAtOpenTransaction) settlesAt_.reset();
 }
 
 void Store::catchUp() {
@@ -359,9 +361,13 @@ bool Store::readUntilStall(std::int64_t end, Millis limit) try {
   if (!consumer_) consumer_.emplace(config_).assign({partition_});
   consumer_->seek(partition_, position_);
   consumer_->resume({partition_});
-  for (TimePoint progress = systemClock().now(); position_ < end;) {
+  for (TimePoint progress = systemClock().now(), checked = progress; position_ < end;) {
     checkTime();
     if (systemClock().now() > progress + limit) return false;
+    if (systemClock().now() > std::max(progress, checked) + kTopicCheckInterval) {
+      requireSameTopic();
+      checked = systemClock().now();
+    }
     const std::int64_t before = position_;
     const auto records = consumer_->poll(kStopCheckInterval);
     for (const auto& record : records) {
@@ -395,7 +401,7 @@ void Store::readRecord(const ConsumerRecord<std::string_view, std::string_view>&
   if (history_.storedReservation() == reservation) return;
   // A registry that starts long afterwards need not wait.
   const bool isRecent = record.timestamp > systemClock().wallMillis() - kMaxSettlingAge.count();
-  if (settlesAt_ || (history_.highestId() > highestId && isRecent)) settlesAt_ = systemClock().now() + kSettlingTime;
+  if (history_.highestId() > highestId && isRecent) settlesAt_ = systemClock().now() + kSettlingTime;
 }
 
 void Store::dropConsumer() {
@@ -433,35 +439,41 @@ std::pair<std::int64_t, std::int64_t> Store::send(std::span<const std::string> r
 
 std::pair<std::int64_t, std::int64_t> Store::sendOnce(std::span<const std::string> records) {
   std::int64_t first = -1;
-  std::int64_t last = -1;
+  const auto last = std::make_shared<std::atomic<std::int64_t>>(-1);
   try {
     producer_->beginTransaction();
     std::size_t unacknowledgedBytes = 0;
     for (const std::string& record : records) {
       auto result = futureOf([&](const DoneCallback& done) {
         producer_->sendOrQueue({.topic = topic_, .partition = 0, .value = record},
-                               [&last, done](const RecordMetadata& sent, const Error& error) {
-                                 last = sent.offset;
+                               [last, done](const RecordMetadata& sent, const Error& error) {
+                                 *last = sent.offset;
                                  done(error);
                                });
       });
       unacknowledgedBytes += record.size();
       if (first >= 0 && &record != &records.back() && unacknowledgedBytes < kMaxUnacknowledgedBytes) continue;
       throwIfError(awaitWhileSameTopic(std::move(result)));  // if an earlier record has failed, the commit fails
-      if (last < 0) throwError({ErrorCode::RequestTimedOut, "the broker did not report the record's offset"});
-      if (first < 0) first = last;
+      if (*last < 0) throwError({ErrorCode::RequestTimedOut, "the broker did not report the record's offset"});
+      if (first < 0) first = *last;
       unacknowledgedBytes = 0;
     }
     if (first < position_) {
       rewind(0);
       throw TopicChanged();
     }
+  } catch (const TopicChanged&) {
+    abandonTransaction();
+    throw;
+  } catch (const KafkaException& failure) {
+    failure.error().abortable() && !isFenced(failure.error()) ? abandonTransaction() : dropProducer();
+    throw;
   } catch (...) {
-    dropProducer();  // also runs the callbacks
+    dropProducer();
     throw;
   }
   isInTransaction_ = true;
-  return {first, last};
+  return {first, last->load()};
 }
 
 void Store::endTransaction(bool commits) try {
@@ -473,15 +485,44 @@ void Store::endTransaction(bool commits) try {
   dropProducer();  // the next read finds the outcome, or forces one
 }
 
-/// Ends the open transaction, and reads past it. Returns true if it was committed.
-bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets) {
+/// The last writer tries to keep its producer, because only that can prove that nobody else has written.
+void Store::abandonTransaction() try {
+  if (!isLastWriter_) return dropProducer();
+  isInTransaction_ = false;
+  auto aborted = futureOf([this](const DoneCallback& done) { producer_->abortTransactionAsync(done); });
+  const TimePoint end = systemClock().now() + kRestoreStallLimit;
+  while (aborted.wait_for(kStopCheckInterval) != std::future_status::ready) {
+    checkTime();
+    if (systemClock().now() > end) return dropProducer();
+    create();  // the abort waits for records that wait for the topic
+  }
+  throwIfError(aborted.get());
+} catch (const KafkaException&) {
+  dropProducer();
+}
+
+/// Ends the open transaction, and reads past it. Returns true if it was committed. `change` is its record, unless it
+/// restores the topic.
+bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets, const std::string* change) {
   const std::int64_t predecessor = lastRead_;
+  const bool wasLastWriter = isLastWriter_;
+  bool commits = false;
   try {
     readTo(offsets.first);
     requireSameTopic();
     isLastWriter_ = true;  // until this producer is dropped
-    endTransaction(lastRead_ == predecessor);
+    commits = lastRead_ == predecessor;
+    endTransaction(commits);
     readTo(offsets.second + 1);
+  } catch (const TopicChanged&) {
+    if (isInTransaction_)
+      abandonTransaction();
+    else if (change == nullptr)
+      isLastWriter_ = isLastWriter_ && wasLastWriter;
+    else  // another registry may have read it, so the last writer must know it too
+      isLastWriter_ = isLastWriter_ && commits && history_.read(*change);
+    rewind(0);
+    throw;
   } catch (...) {
     dropProducer();
     throw;
@@ -497,7 +538,7 @@ bool Store::append(const std::string& record) {
   try {
     for (int failures = 0; lastRead_ == predecessor; backOff(failures++, timeSince(began))) {
       checkTime();
-      if (commitUnlessOvertaken(send({&record, 1}))) return history_.hasChangeAt(place, record);
+      if (commitUnlessOvertaken(send({&record, 1}), &record)) return history_.hasChangeAt(place, record);
     }
     if (settlesAt_) catchUp();
     return false;

@@ -13,7 +13,7 @@
 //     a new one, if the transactional.id exists    5 s    up to a random one, which no client is likely to have cached
 //
 // The wait ends once the topic has a beginning again. A registry that knows more then adds the rest. To give it time,
-// all registries let a new reservation settle for 3 s before they continue.
+// all registries let a new reservation settle for 3 s before they continue. A further deletion restarts neither wait.
 
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
@@ -79,8 +79,9 @@ class Store {
   /// These return the offsets of the first and the last record.
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> send(std::span<const std::string> records);
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> sendOnce(std::span<const std::string> records);
-  bool commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets);
+  bool commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets, const std::string* change = nullptr);
   void endTransaction(bool commits);
+  void abandonTransaction();
   void dropProducer();
   void dropConsumer();
 

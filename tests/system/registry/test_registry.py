@@ -198,6 +198,22 @@ class Faults(unittest.TestCase):
         successor = self.registry()
         self.assertEqual((successor.register("second"), successor.name_of(1)), (2, "first"))
 
+    def test_a_deletion_during_a_write_or_a_restoration_skips_no_id(self):
+        self.cluster = self.enterContext(Console.with_cluster(1, SMALL))
+        registry = self.registry("-X", "client.id=writer")
+        ids = [registry.register("first")]
+        for api in ("Produce", "EndTxn"):
+            for restores in (False, True):
+                self.fault(f"hold-requests {api} client=writer count=all")
+                if restores:
+                    self.delete_topic()
+                number = POOL.submit(registry.register, f"f{len(ids)}")
+                self.fault(f"await-held {api}")
+                self.delete_topic()
+                self.fault("heal")
+                ids.append(number.result())
+        self.assertEqual(ids, [1, 2, 3, 4, 5])
+
     def test_registries_that_know_less_reuse_no_id(self):
         self.cluster = self.enterContext(Console.with_cluster(1, SMALL))
         with Registry(self.cluster.bootstrap, "-X", "client.id=lagging") as lagging, Registry(
