@@ -155,6 +155,8 @@ using Warnings = std::vector<std::string>;
 }
 
 constexpr std::string_view kRetentionRule = "it must be 1 or more, or -1 to keep records without a time limit";
+constexpr BrokerKey kBuffer("log.cleaner.dedupe.buffer.size");
+constexpr std::string_view kBufferRule = "it must exceed 1 MiB for each of log.cleaner.threads";
 
 [[nodiscard]] Status checkLogs(const BrokerConfig& config) {
   // Only the finest unit that is set counts.
@@ -164,9 +166,8 @@ constexpr std::string_view kRetentionRule = "it must be 1 or more, or -1 to keep
   constexpr BrokerKey kMinLag("log.cleaner.min.compaction.lag.ms");
   if (config.number(kMinLag) > config.number("log.cleaner.max.compaction.lag.ms"))
     return invalidValue(config.text(kMinLag), kMinLag, "it must not exceed log.cleaner.max.compaction.lag.ms");
-  constexpr BrokerKey kBuffer("log.cleaner.dedupe.buffer.size");
   if (config.number(kBuffer) / std::max<std::int64_t>(config.number("log.cleaner.threads"), 1) > 1 << 20) return {};
-  return invalidValue(config.text(kBuffer), kBuffer, "it must exceed 1 MiB for each of log.cleaner.threads");
+  return invalidValue(config.text(kBuffer), kBuffer, kBufferRule);
 }
 
 [[nodiscard]] Status checkLimits(const BrokerConfig& config, Warnings& warnings) {
@@ -193,6 +194,7 @@ Status checkBrokerValue(std::string_view key, std::string_view value) {
   if (const ConfigRow* row = findAnyBrokerRow(key)) KLAMM_TRY(checkValue(*row, value));
   const std::int64_t number = parseDecimal<std::int64_t>(value).value_or(0);
   if (key == "log.retention.ms" && number == 0) return invalidValue(value, "log.retention.ms", kRetentionRule);
+  if (key == kBuffer.row().name && number <= 1 << 20) return invalidValue(value, kBuffer, kBufferRule);
   if (key == "log.roll.ms" && number < 1) return invalidValue(value, "log.roll.ms", "it must be 1 or more");
   if (key == "log.roll.jitter.ms" && number < 0)
     return invalidValue(value, "log.roll.jitter.ms", "it must be 0 or more");

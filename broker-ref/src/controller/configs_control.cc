@@ -302,9 +302,9 @@ Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfi
   };
   const auto after = applyChanges(ConfigView(file, image, nodeId), resource, image.configs(resource), requested);
   const std::string mistake = after ? mistakeWith(*after) : "";
-  // A mistake that was there before must not block other changes.
-  return mistake.empty() || mistake == mistakeWith(image.configs(resource)) ? Status()
-                                                                            : fail(ErrorCode::InvalidRequest, mistake);
+  // Mistakes that were there before must not block other changes, and can be repaired one at a time.
+  if (mistake.empty() || !mistakeWith(image.configs(resource)).empty()) return {};
+  return fail(ErrorCode::InvalidRequest, mistake);
 }
 template Status checkWithFile(const image::ClusterImage&, const config::BrokerConfig&, std::int32_t,
                               const IncrementalResource&);

@@ -30,7 +30,8 @@ constexpr auto kUnits = std::to_array<Unit>({
 /// Adds the sources of a broker key, highest precedence first.
 void ConfigView::addBrokerPlaces(std::string_view key, std::vector<ConfigSynonym>& places) const {
   const auto add = [&](const auto& map, ConfigSource source) {
-    if (const auto found = map.find(key); found != map.end() && config::checkBrokerValue(key, found->second))
+    const auto found = map.find(key);  // the file was checked at the start
+    if (found != map.end() && (source == ConfigSource::StaticBroker || config::checkBrokerValue(key, found->second)))
       places.push_back({found->first, found->second, source});
   };
   add(image_.configs({image::ConfigResourceType::Broker, std::to_string(brokerId_)}), ConfigSource::DynamicBroker);

@@ -194,6 +194,11 @@ TEST_F(ConfigsControl, ABrokerChecksAChangeTogetherWithItsFile) {
   EXPECT_FALSE(accepts("log.cleaner.threads", "2", "2000000"));
   store("1", "log.cleaner.threads", "2");
   EXPECT_TRUE(accepts("log.retention.ms", "1000", "2000000")) << "an older mistake must not block other changes";
+  store("1", "log.cleaner.min.compaction.lag.ms", "9");
+  store("1", "log.cleaner.max.compaction.lag.ms", "5");
+  EXPECT_TRUE(accepts("log.cleaner.max.compaction.lag.ms", "10", "2000000")) << "nor the repair of another";
+  EXPECT_EQ(alter({image::ConfigResourceType::Broker, ""}, kSet, "log.cleaner.dedupe.buffer.size", "0"),
+            ErrorCode::InvalidRequest);
 }
 
 TEST_F(ConfigsControl, AnInvalidValueThatWasStoredIsIgnoredAndNamed) {
