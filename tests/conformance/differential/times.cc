@@ -60,7 +60,8 @@ class TimeSteps {
           steps.push_back(find());
           break;
         default:
-          steps.push_back(cut());
+          // Both brokers save the log start on a timer, so it is chance whether a deletion survives the kill.
+          steps.push_back(restarts && std::ssize(steps) < count / 2 ? find() : cut());
       }
     }
     return steps;
