@@ -117,6 +117,8 @@ class MemoryDisk final : public broker::log::Disk {
       all.erase(first,
                 std::find_if(first, all.end(), [&](const auto& item) { return !nameOf(item).starts_with(prefix); }));
     };
+    for (auto at = files_.lower_bound(prefix); at != files_.end() && at->first.starts_with(prefix); ++at)
+      modified_.erase(at->second.get());
     directories_.erase(path);
     eraseFrom(directories_, std::identity());
     eraseFrom(files_, [](const auto& item) -> const std::string& { return item.first; });

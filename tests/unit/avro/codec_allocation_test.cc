@@ -93,10 +93,12 @@ TEST(AvroLimits, Trap5ExponentialSchemasTakeBoundedWork) {
   expectRefused(doubling(""), {}, "beyond the limit");
   EXPECT_THAT(BAD_ARGUMENT(schemaOf(doubling("{}"))), HasSubstr("beyond the limit"));
   EXPECT_TRUE(schemaOf(doubling("")).incompatibilities(schemaOf(doubling(""))).empty());
-  const auto twins = schemaOf(record("A", field("n", "['A'," + record("B", field("n", "['A','B']")) + "]")));
+  const std::string twins = record("A", field("n", "['A'," + record("B", field("n", "['A','B']")) + "]"));
   std::string value = "1";
   for (int i = 0; i < 60; ++i) value = "{'n':" + value + "}";
-  EXPECT_THAT(BAD_DATA(binary(twins, value)), HasSubstr("beyond the limit"));
+  EXPECT_THAT(BAD_DATA(binary(schemaOf(twins), value)), HasSubstr("needs its branch's name"));
+  // Only a default tries each branch for an object.
+  EXPECT_THAT(BAD_ARGUMENT(schemaOf(record("D", field("a", twins, value)))), HasSubstr("beyond the limit"));
 }
 
 TEST(AvroLimits, Trap5QuadraticResolutionIsRefused) {
