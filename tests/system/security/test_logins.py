@@ -273,7 +273,7 @@ class BetweenNodes(SystemTest):
         )
 
         def tool(name, password, *words, **options):
-            with logins.properties_file(alice("SCRAM-SHA-256", password)) as file:
+            with logins.properties_file(alice("SCRAM-SHA-512", password)) as file:
                 return klamm(name, "-b", cluster.bootstrap, "--command-config", file.name, *words, **options)
 
         cluster.format(flags=ADD_SCRAM)
@@ -283,12 +283,14 @@ class BetweenNodes(SystemTest):
         wait_until(lambda: all(map(cluster.snapshots, cluster.nodes)), "each node has a snapshot")
         cluster.kill()
         for node in cluster.nodes:
-            cluster.configure(node, "metadata.log.max.snapshot.interval.ms=3600000\n")
+            cluster.configure(node, "metadata.log.max.snapshot.interval.ms=3600000\nconnections.max.reauth.ms=0\n")
         cluster.start()
-        for name in reversed(MECHANISMS[1:]):
+        # The controllers' mechanism comes last: after its change, no node can log in to forward a request.
+        for name in ("SCRAM-SHA-256", "SCRAM-SHA-512"):
             change = f"--add-config={name}=[password=new]"
             tool("configs", PASSWORD, "--alter", "--entity-type=users", "--entity-name=alice", change)
-        wait_until(lambda: len({cluster.metadata_log(node) for node in cluster.nodes}) == 1, "all nodes have it")
+        # Only the ends are equal: a node that lagged at the kill has received a snapshot.
+        wait_until(lambda: len({cluster.metadata_log(node)[-100:] for node in cluster.nodes}) == 1, "all nodes have it")
         cluster.kill()
         for node in cluster.nodes:
             cluster.configure(node, self.settings("new"))
