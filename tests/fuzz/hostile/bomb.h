@@ -1,7 +1,7 @@
 #pragma once
 // Messages that are small on the wire but large in memory.
 
-#include "protocol/visitor.h"
+#include "support/fixtures/filler.h"
 
 namespace klamm::hostile {
 
@@ -13,12 +13,11 @@ enum class Filling {
 
 /// Fills a new message so that its `target`-th array, in traversal order, has `length` elements. Each enclosing list
 /// has one. Threading: one thread.
-class Bomb final : public protocol::Visitor {
+class Bomb final : public protocol::test::Filler {
  public:
   Bomb(std::int16_t version, std::size_t target, std::size_t length, Filling filling)
-      : version_(version), target_(target), length_(length), filling_(filling) {}
+      : Filler(version), target_(target), length_(length), filling_(filling) {}
 
-  void fill(protocol::MutableStruct value) { value.ops->write(value.object, *this); }
   /// False if the version has too few arrays.
   [[nodiscard]] bool found() const noexcept { return found_; }
 
@@ -31,7 +30,7 @@ class Bomb final : public protocol::Visitor {
   }
   void nullableText(const protocol::Field& f, std::optional<std::string>& value) override {
     if (!carried(f)) return;
-    if (filling_ == Filling::Least && inside_ && f.nullable.contains(version_))
+    if (filling_ == Filling::Least && inside_ && isNullable(f))
       value.reset();
     else
       value = shortText();
@@ -54,17 +53,10 @@ class Bomb final : public protocol::Visitor {
     if (isTarget) inside_ = false;
     return Presence::Present;
   }
-  Presence structure(const protocol::Field& f, protocol::MutableStruct value, bool) override {
-    if (!carried(f)) return Presence::Absent;
-    fill(value);
-    return Presence::Present;
-  }
 
  private:
-  [[nodiscard]] bool carried(const protocol::Field& f) const noexcept { return f.versions.contains(version_); }
   [[nodiscard]] std::string shortText() const { return filling_ == Filling::Plain ? "abcdefgh" : ""; }
 
-  std::int16_t version_;
   std::size_t target_;
   std::size_t length_;
   Filling filling_;

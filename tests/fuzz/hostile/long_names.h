@@ -6,7 +6,7 @@
 #include <string_view>
 #include <utility>
 
-#include "protocol/visitor.h"
+#include "support/fixtures/filler.h"
 
 namespace klamm::hostile {
 
@@ -32,12 +32,11 @@ struct Shape {
 
 /// Fills a new request. The strings inside the long list are short, and those outside it are long. Threading: one
 /// thread.
-class LongNames final : public protocol::Visitor {
+class LongNames final : public protocol::test::Filler {
  public:
   LongNames(std::int16_t version, const Shape& shape, const Subjects& subjects)
-      : version_(version), shape_(shape), subjects_(subjects) {}
+      : Filler(version), shape_(shape), subjects_(subjects) {}
 
-  void fill(protocol::MutableStruct value) { value.ops->write(value.object, *this); }
   /// Returns the name of the long list, which is empty if the request has too few lists.
   [[nodiscard]] std::string_view listName() const noexcept { return listName_; }
   [[nodiscard]] bool usesType() const noexcept { return usesType_; }
@@ -68,7 +67,7 @@ class LongNames final : public protocol::Visitor {
   void nullableText(const protocol::Field& f, std::optional<std::string>& value) override {
     if (!carried(f)) return;
     value = textFor(f.name);
-    if (shape_.isValid && f.nullable.contains(version_) && f.name != "value" && !isStoredId(f.name)) value.reset();
+    if (shape_.isValid && isNullable(f) && f.name != "value" && !isStoredId(f.name)) value.reset();
   }
   void bytes(const protocol::Field&, Buffer&) override {}
   void nullableBytes(const protocol::Field& f, std::optional<Buffer>& value) override {
@@ -92,14 +91,8 @@ class LongNames final : public protocol::Visitor {
     enclosing_ = outer;
     return Presence::Present;
   }
-  Presence structure(const protocol::Field& f, protocol::MutableStruct value, bool) override {
-    if (!carried(f)) return Presence::Absent;
-    fill(value);
-    return Presence::Present;
-  }
 
  private:
-  [[nodiscard]] bool carried(const protocol::Field& f) const noexcept { return f.versions.contains(version_); }
   [[nodiscard]] static bool isStoredId(std::string_view name) {
     return name.starts_with("groupId") || name.ends_with("ransactionalId") || name == "groupsNames" ||
            name == "resourceName";
@@ -112,7 +105,6 @@ class LongNames final : public protocol::Visitor {
     return shape_.isValid && !isStoredId(name) ? "n" : kLongName;
   }
 
-  std::int16_t version_;
   Shape shape_;
   const Subjects& subjects_;
   std::size_t lists_ = 0;

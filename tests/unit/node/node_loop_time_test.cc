@@ -13,6 +13,7 @@
 #include "protocol/decode_limits.h"
 #include "support/fakes/memory_disk.h"
 #include "support/fakes/virtual_loop.h"
+#include "support/fixtures/filler.h"
 #include "support/fixtures/random_message.h"
 #include "work/executor.h"
 
@@ -67,12 +68,11 @@ class LoopMeter final : public Clock, public Executor {
 
 /// Fills a new message. Its `target`-th list gets `length` entries. Enclosing and nested lists get one.
 /// Threading: one thread.
-class Crowd final : public protocol::Visitor {
+class Crowd final : public protocol::test::Filler {
  public:
   Crowd(std::int16_t version, std::size_t target, std::size_t length, bool sameNames)
-      : version_(version), target_(target), length_(length), sameNames_(sameNames) {}
+      : Filler(version), target_(target), length_(length), sameNames_(sameNames) {}
 
-  void fill(protocol::MutableStruct value) { value.ops->write(value.object, *this); }
   [[nodiscard]] const std::string& path() const noexcept { return path_; }
 
  protected:
@@ -115,18 +115,11 @@ class Crowd final : public protocol::Visitor {
     if (isTarget) inside_ = false;
     return Presence::Present;
   }
-  Presence structure(const protocol::Field& f, protocol::MutableStruct value, bool nullable) override {
-    if (!carried(f)) return Presence::Absent;
-    if (nullable) return Presence::Null;
-    fill(value);
-    return Presence::Present;
-  }
+  bool leavesNull(const protocol::Field&) override { return true; }
 
  private:
-  [[nodiscard]] bool carried(const protocol::Field& f) const noexcept { return f.versions.contains(version_); }
   [[nodiscard]] std::string name() const { return sameNames_ || !inside_ ? "t" : "n" + std::to_string(at_); }
 
-  std::int16_t version_;
   std::size_t target_;
   std::size_t length_;
   bool sameNames_;
