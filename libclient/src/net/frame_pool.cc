@@ -26,6 +26,11 @@ FramePool::~FramePool() {
 
 FramePool::Block FramePool::take(std::size_t bytes) {
   const MutexLock lock(mutex_);
+  // The spare does not count as lent: a peer had to send a whole frame of that size to create it.
+  if (bytes > kByteLimit && spare_.capacity > 0 && spare_.capacity / kMaxWaste <= bytes) {
+    ASAN_UNPOISON_MEMORY_REGION(spare_.bytes.get(), spare_.capacity);
+    return std::exchange(spare_, {});
+  }
   std::size_t best = blocks_.size();
   for (std::size_t i = blocks_.size(); i-- > 0;) {  // newest first, since it is most likely to be in the CPU cache
     const std::size_t capacity = blocks_[i].capacity;
@@ -53,11 +58,30 @@ void FramePool::giveBack(Block block) noexcept {
   blocks_.push_back(std::move(block));
 }
 
+void FramePool::releaseLargeFrame(Block block) noexcept {
+  Block previous;  // freed after unlocking
+  const MutexLock lock(mutex_);
+  lent_ -= std::exchange(block.lent, 0);
+  previous = std::exchange(spare_, {});
+  ASAN_UNPOISON_MEMORY_REGION(previous.bytes.get(), previous.capacity);
+  if (--largeFrames_ == 0) return;
+  ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+  spare_ = std::move(block);
+}
+
 Buffer FramePool::frame(Block block, std::size_t length) {
+  if (block.capacity > kByteLimit) {
+    const MutexLock lock(mutex_);
+    ++largeFrames_;
+  }
   const BytesView bytes{block.bytes.get(), length};
   const auto giveBack = [pool = shared_from_this(), capacity = block.capacity,
                          lent = block.lent](std::byte* memory) noexcept {
-    pool->giveBack({std::unique_ptr<std::byte, Free>(memory), capacity, lent});
+    Block released{std::unique_ptr<std::byte, Free>(memory), capacity, lent};
+    if (capacity > kByteLimit)
+      pool->releaseLargeFrame(std::move(released));
+    else
+      pool->giveBack(std::move(released));
   };
   return {std::shared_ptr<const void>(block.bytes.release(), giveBack), bytes};
 }

@@ -18,6 +18,9 @@ namespace klamm::net {
 /// A block is lent as soon as a frame's 4-byte length arrives. The total lent is limited, so peers that send only
 /// lengths cannot tie up unbounded memory. A client caches up to kByteLimit for its lifetime.
 ///
+/// A backlog of many partitions arrives in larger frames. The pool keeps one such block as a spare, but only while
+/// another such frame is in use.
+///
 /// Threading: any thread.
 class FramePool : public std::enable_shared_from_this<FramePool> {
  public:
@@ -52,10 +55,14 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
   [[nodiscard]] Buffer frame(Block block, std::size_t length);
 
  private:
+  void releaseLargeFrame(Block block) noexcept;
+
   Mutex mutex_;
   std::vector<Block> blocks_ KLAMM_GUARDED_BY(mutex_);
   std::size_t bytes_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< total size of blocks_
   std::size_t lent_ KLAMM_GUARDED_BY(mutex_) = 0;
+  Block spare_ KLAMM_GUARDED_BY(mutex_);
+  std::size_t largeFrames_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< frames in use whose blocks exceed kByteLimit
 };
 
 }  // namespace klamm::net

@@ -199,6 +199,20 @@ TEST(FramePool, ReturnsSmallestFittingBlockAndBoundsPoolSize) {
   EXPECT_EQ(pool->take(FramePool::kByteLimit).capacity, 0U);
 }
 
+TEST(FramePool, KeepsOneLargeBlockOnlyWhileAnotherLargeFrameIsInUse) {
+  const auto pool = std::make_shared<FramePool>();
+  constexpr std::size_t kLarge = FramePool::kByteLimit + 1;
+  const auto largeFrame = [&] { return pool->frame(blockOf(kLarge), 1); };
+  Buffer inUse = largeFrame();
+  for (int i = 0; i < 2; ++i) (void)largeFrame();
+  EXPECT_EQ(pool->take(FramePool::kByteLimit).capacity, 0U);
+  EXPECT_EQ(pool->take(kLarge).capacity, kLarge);
+  EXPECT_EQ(pool->take(kLarge).capacity, 0U);
+  (void)largeFrame();
+  inUse = {};
+  EXPECT_EQ(pool->take(kLarge).capacity, 0U) << "an idle client should keep no large block";
+}
+
 TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
   const auto pool = std::make_shared<FramePool>();
   constexpr std::size_t kBlock = FramePool::kByteLimit / 2;
