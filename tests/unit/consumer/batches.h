@@ -18,6 +18,7 @@ struct TestBatch {
   compress::CompressionType codec = compress::CompressionType::None;
   std::optional<std::int64_t> transactionOf = {};  ///< producer id
   std::size_t valueSize = 10;
+  std::string header = "x";
 };
 
 inline std::string valueAt(std::int64_t offset, std::size_t size = 10) {
@@ -33,7 +34,7 @@ inline Buffer makeBatch(const TestBatch& batch) {
     const std::int64_t offset = batch.baseOffset + i;
     const std::string key = "k" + std::to_string(offset);
     const std::string value = valueAt(offset, batch.valueSize);
-    const record::RecordHeader header{"h", asBytes("x")};
+    const record::RecordHeader header{"h", asBytes(batch.header)};
     EXPECT_TRUE(builder.append(1000 + offset, asBytes(key), asBytes(value), {&header, 1}));
   }
   record::BatchFields fields;

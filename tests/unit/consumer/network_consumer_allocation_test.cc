@@ -126,5 +126,17 @@ TEST(ConsumerAllocations, FailureInPollNeitherSkipsNorRepeatsRecords) {
   }
 }
 
+TEST(DecompressionHelper, ALackOfMemoryDoesNotFailTheIoThread) {
+  const Buffer batch = makeBatch({.codec = compress::CompressionType::Zstd});
+  const Buffer following = joined(std::vector(DecompressionHelper::kMinWindow / batch.size() + 1, batch));
+  net::Task task;
+  DecompressionHelper helper([&](net::Task posted) { task = std::move(posted); });
+  const auto window = helper.start(*record::BatchHeader::parse(batch), following);
+  ASSERT_TRUE(window);
+  failAllocations(0);
+  EXPECT_NO_THROW(task());
+  EXPECT_TRUE(stopFailingAllocations());
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -68,6 +68,7 @@ std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {
 }
 
 void NetworkConsumer::grantRoom(std::int32_t partitionBytes) {
+  helper_.disable();  // the room does not cover its memory
   {
     const MutexLock lock(shared_->mutex);
     if (!shared_->subscriptions.grantRoom(partitionBytes)) return;

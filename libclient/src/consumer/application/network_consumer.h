@@ -22,6 +22,7 @@
 #include "consumer/application/engine_link.h"
 #include "consumer/application/reconciler.h"
 #include "consumer/application/unfinished_records.h"
+#include "consumer/fetch/decompression_helper.h"
 #include "consumer/settings.h"
 #include "consumer/shared.h"
 
@@ -196,6 +197,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   Reconciler reconciler_;
   CloseSequence closing_;
   UnfinishedRecords unfinished_;
+  DecompressionHelper helper_{[this](net::Task task) { thread_->post(std::move(task)); }};
 
   std::atomic<std::thread::id> user_{};
   int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks

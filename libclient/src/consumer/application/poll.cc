@@ -283,7 +283,7 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDe
     const std::size_t partitions = out.partitions.size();
     const std::size_t count = out.count;
     const std::uint64_t bytes = taken.bytesTaken();
-    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder, maxBytes);
+    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder, maxBytes, &helper_);
     bool current = false;
     {
       const MutexLock lock(shared_->mutex);

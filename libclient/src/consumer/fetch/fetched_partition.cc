@@ -13,6 +13,10 @@ FetchedPartition::FetchedPartition(FetchedSource source)
             [](const auto& a, const auto& b) { return a.firstOffset < b.firstOffset; });
 }
 
+FetchedPartition::~FetchedPartition() {
+  if (window_) window_->abandon();  // after a seek, the I/O thread has a Fetch to send
+}
+
 std::unique_ptr<FetchedPartition> FetchedPartition::arrive(FetchedSource source, Buffer records) {
   std::unique_ptr<FetchedPartition> fetched(new FetchedPartition(std::move(source)));
   fetched->inspect(records);
@@ -97,7 +101,17 @@ void FetchedPartition::closeBatch() {
   inBatch_ = false;
 }
 
-void FetchedPartition::nextBatch() {
+Result<record::RecordReader> FetchedPartition::recordsOf(const record::RecordBatchView& batch,
+                                                         DecompressionHelper* helper) {
+  if (window_ && !window_->endsBefore(batch)) {
+    if (auto records = window_->take(batch)) return std::move(*records);
+  } else if (helper != nullptr) {
+    window_ = helper->start(batch.header(), batches_.rest());
+  }
+  return batch.records(kMaxDecompressedBatch);
+}
+
+void FetchedPartition::nextBatch(DecompressionHelper* helper) {
   auto batch = batches_.next();
   if (!batch || !*batch) {  // inspect() checked these batches, so any error comes after them
     drained_ = true;
@@ -110,7 +124,7 @@ void FetchedPartition::nextBatch() {
     return;
   }
   position_ = std::max(position_, header_.baseOffset);
-  auto records = (*batch)->records(kMaxDecompressedBatch);
+  auto records = recordsOf(**batch, helper);
   if (!records) {
     damage_ = records.error();
     return;
@@ -155,7 +169,7 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
 }
 
 Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder,
-                              std::size_t maxBytes) {
+                              std::size_t maxBytes, DecompressionHelper* helper) {
   const std::size_t firstRun = out.runs.size();
   const std::size_t before = out.count;
   const std::int64_t from = position_;
@@ -165,7 +179,7 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
     if (!inBatch_) {
       // Assume that the next batch is as large as the last.
       if (position_ > from && opened + header_.sizeInBytes() > maxBytes && position_ < nextFetch_) break;
-      nextBatch();
+      nextBatch(helper);
       if (inBatch_) opened += header_.sizeInBytes();
       continue;
     }

@@ -13,6 +13,7 @@
 
 #include "base/buffer.h"
 #include "base/result.h"
+#include "consumer/fetch/decompression_helper.h"
 #include "consumer/subscription/log_identity.h"
 #include "protocol/01_fetch.h"
 #include "record/batch.h"
@@ -45,6 +46,7 @@ class FetchedPartition {
   [[nodiscard]] static std::unique_ptr<FetchedPartition> arrive(FetchedSource source, Buffer records);
   /// Creates an entry with no records that reports `error` to the application at this offset.
   [[nodiscard]] static std::unique_ptr<FetchedPartition> broken(FetchedSource source, Error error);
+  ~FetchedPartition();
 
   [[nodiscard]] const FetchedSource& source() const noexcept { return source_; }
   /// Returns the number of bytes that this object keeps in memory.
@@ -65,9 +67,10 @@ class FetchedPartition {
   /// Adds up to `limit` records to `out` as one PartitionRun, which is empty if the position only passed hidden
   /// batches. Returns an error, for the record at position(), only if it added nothing. No more records follow after
   /// damage or once drained. A record that `decoder` rejects is offered again in the next call. Stops at the
-  /// end of a batch if another would bring the batches of this call to more than about `maxBytes`.
+  /// end of a batch if another would bring the batches of this call to more than about `maxBytes`. With a `helper`,
+  /// another thread may decompress later batches meanwhile.
   [[nodiscard]] Status take(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder = nullptr,
-                            std::size_t maxBytes = SIZE_MAX);
+                            std::size_t maxBytes = SIZE_MAX, DecompressionHelper* helper = nullptr);
   /// Returns the decompressed size of the records taken so far.
   [[nodiscard]] std::uint64_t bytesTaken() const noexcept { return bytesTaken_; }
   [[nodiscard]] bool drained() const noexcept { return drained_ && !damage_; }
@@ -78,7 +81,9 @@ class FetchedPartition {
  private:
   explicit FetchedPartition(FetchedSource source);
   void inspect(const Buffer& records);
-  void nextBatch();
+  void nextBatch(DecompressionHelper* helper);
+  [[nodiscard]] Result<record::RecordReader> recordsOf(const record::RecordBatchView& batch,
+                                                       DecompressionHelper* helper);
   [[nodiscard]] bool hides(const record::RecordBatchView& batch);
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
@@ -96,6 +101,7 @@ class FetchedPartition {
   record::BatchReader batches_{Buffer{}};
   std::set<std::int64_t> abortedProducers_;
   std::size_t nextAborted_ = 0;
+  std::shared_ptr<BatchWindow> window_;  ///< kept when it is abandoned, so that no batch is in two windows
 
   bool inBatch_ = false;
   record::BatchHeader header_;

@@ -1,0 +1,89 @@
+#include "consumer/fetch/decompression_helper.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <new>
+
+#include "compress/codec.h"
+
+namespace klamm::consumer {
+namespace {
+
+bool hasSlowCodec(const record::BatchHeader& header) noexcept {
+  const auto type = compress::compressionFromId(header.compressionId());
+  return type == compress::CompressionType::Zstd || type == compress::CompressionType::Gzip;
+}
+
+const std::byte* endOfBytes(const Buffer& bytes) noexcept { return bytes.data() + bytes.size(); }
+
+std::vector<record::RecordBatchView> slowBatchesIn(const Buffer& bytes) {
+  std::vector<record::RecordBatchView> batches;
+  record::BatchReader reader(bytes);
+  for (auto batch = reader.next(); batch && *batch; batch = reader.next()) {
+    if (hasSlowCodec((*batch)->header())) batches.push_back(std::move(**batch));
+  }
+  return batches;
+}
+
+/// glibc would return each window's memory to the system, and the page faults would add a quarter to the CPU time. It
+/// keeps up to twice the size of the largest block that has been freed; see mallopt(3). So we free one such block.
+void keepFreedWindowsMapped() noexcept {
+  void* volatile block = std::malloc(BatchWindow::kMaxDecompressed);
+  std::free(block);
+}
+
+}  // namespace
+
+bool BatchWindow::endsBefore(const record::RecordBatchView& batch) const noexcept {
+  return endOfBytes(batches_) < endOfBytes(batch.bytes());
+}
+
+std::optional<record::RecordReader> BatchWindow::take(const record::RecordBatchView& batch) {
+  std::optional<record::RecordReader> records;
+  const MutexLock lock(mutex_);
+  next_ = std::max(next_, endOfBytes(batch.bytes()));
+  for (; !decompressed_.empty() && decompressed_.back().batch < next_; decompressed_.pop_back()) {
+    if (decompressed_.back().batch == batch.bytes().data()) records = std::move(decompressed_.back().records);
+  }
+  return records;
+}
+
+void BatchWindow::abandon() {
+  const MutexLock lock(mutex_);
+  next_ = endOfBytes(batches_);
+  decompressed_ = std::vector<Decompressed>();
+}
+
+void BatchWindow::decompress() {
+  std::size_t room = kMaxDecompressed;
+  for (auto batches = slowBatchesIn(batches_); !batches.empty(); batches.pop_back()) {
+    const std::byte* const start = batches.back().bytes().data();
+    {
+      // The application would open its next batch before we have finished it, and repeat the work.
+      const MutexLock lock(mutex_);
+      if (start <= next_) return;
+    }
+    auto records = batches.back().records(room);
+    if (!records) return;
+    room -= std::min(room, records->bytes().size());
+    const MutexLock lock(mutex_);
+    if (start >= next_) decompressed_.push_back({start, std::move(*records)});
+  }
+}
+
+std::shared_ptr<BatchWindow> DecompressionHelper::start(const record::BatchHeader& open, const Buffer& following) {
+  if (following.size() < kMinWindow || !hasSlowCodec(open) || !post_) return nullptr;
+  if (const auto previous = current_.lock()) previous->abandon();  // its partition may stay paused for long
+  if (!std::exchange(hasStarted_, true)) keepFreedWindowsMapped();
+  auto window = std::make_shared<BatchWindow>(following.slice(0, std::min(following.size(), kMaxWindow)));
+  current_ = window;
+  post_([weak = current_] {
+    try {
+      if (const auto started = weak.lock()) started->decompress();
+    } catch (const std::bad_alloc&) {  // it would fail the consumer, although poll() can do without this work
+    }
+  });
+  return window;
+}
+
+}  // namespace klamm::consumer
