@@ -7,6 +7,7 @@ cleaner, console, quorum, quotas, security and micro; each has its own --help.
 import argparse
 import collections
 import contextlib
+import functools
 import os
 import pathlib
 import re
@@ -55,7 +56,7 @@ def parser_with_rounds(prog, description, rounds, minutes):
 
 
 def arguments():
-    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=13)
+    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=14)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
     add("--list", action="store_true", help="print the cases that would run")
@@ -63,7 +64,10 @@ def arguments():
     add("--quick", action="store_true", help="check the harness with a few short cases; the figures are meaningless")
     add("--report", action="store_true", help="measure nothing: write the page and plots from results.json")
     add("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
+    add("--old", type=pathlib.Path, metavar="FOLDER", help="also measure the start of an older build's klamm-broker")
     options = parser.parse_args()
+    if options.old and not (options.old / "klamm-broker").exists():
+        parser.error(f"{options.old} has no program named klamm-broker")
     if options.quick:
         options.rounds, options.seconds, options.busy_ok = 1, 0.1, True
         options.out = QUICK_OUT if options.out == DOCS else options.out
@@ -236,7 +240,10 @@ def measure_available(selected, results, options):
         for case in selected
         if case.broker != cases.KAFKA or cases.JAVA not in absent
     }
-    errors = measure(cells, [client for client in every if not client.absent], results, options)
+    if options.old and cells.get(cases.START):
+        cells[cases.START].insert(1, cases.OLD_BROKER)
+    found = [client for client in every if not client.absent]
+    errors = measure(cells, found, results, options, functools.partial(Runner, old_folder=options.old))
     return errors + (list(absent.values()) if os.environ.get("CI") else [])
 
 
@@ -259,7 +266,7 @@ def main():
     finally:
         if results.cells:
             report.write(results, options.out)
-            print(report.goal_table(results))
+            print(report.everyday_goal_table(results), report.goal_table(results), sep="\n")
 
 
 if __name__ == "__main__":

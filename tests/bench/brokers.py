@@ -1,18 +1,20 @@
-"""The brokers under test. Each is one node with a temporary data directory."""
+"""The brokers under test. Each has a temporary data directory."""
 import concurrent.futures
 import contextlib
+import functools
 import pathlib
+import re
 import shutil
 import tempfile
 import threading
 import time
 import urllib.request
 
-from klammtest.broker import KlammBroker, overrides
+from klammtest.broker import KlammBroker, KlammCluster, overrides
 from klammtest.cluster import ClusterError
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import reserve_ports, run
-from klammtest.wire import ProtocolError, Wire, check
+from klammtest.run import reserve_ports, run, wait_until
+from klammtest.wire import ProtocolError, check
 
 import cases
 import machine
@@ -63,6 +65,30 @@ class DelayingBroker(KlammBroker):
         self.inject("heal")
 
 
+def metrics_url(process):
+    """Reads the line that follows a node's "ready"."""
+    return process.stdout.readline().split()[1].decode()
+
+
+class CountingCluster(KlammCluster):
+    """Counts the requests that its nodes have completed."""
+
+    def __init__(self, nodes, **options):
+        super().__init__(nodes, **options)
+        self.urls = {}
+
+    def command(self, node):
+        return [*super().command(node), "--metrics-port", "0"]
+
+    def await_ready(self, node):
+        super().await_ready(node)
+        self.urls[node] = metrics_url(self.processes[node])
+
+    def produce_requests(self):
+        pages = "".join(DIRECT.open(url, timeout=30).read().decode() for url in self.urls.values())
+        return sum(map(float, re.findall(r'(?m)^klamm_broker_requests_total{.*api="Produce".*} (\S+)$', pages)))
+
+
 class ScrapedBroker(KlammBroker):
     """Serves metrics, and is scraped every second. A failed scrape fails close()."""
 
@@ -72,7 +98,7 @@ class ScrapedBroker(KlammBroker):
 
     def await_ready(self, node):
         super().await_ready(node)
-        url = self.processes[node].stdout.readline().split()[1].decode()
+        url = metrics_url(self.processes[node])
         self.scrapes = concurrent.futures.ThreadPoolExecutor(1).submit(self.scrape, url)
 
     def scrape(self, url):
@@ -92,7 +118,13 @@ def create_broker(name, bin_folder, home):
     """Returns a broker that will run in its own session, so that this program can still delete topics after Ctrl-C."""
     if name == cases.KAFKA:
         return SmallKafkaCluster(1, QUICK_DELETION, home=home, start_new_session=True)
-    kind = {cases.BROKER: KlammBroker, cases.WITH_TLS: TlsBroker, cases.WITH_DELAY: DelayingBroker}[name]
+    kind = {
+        cases.BROKER: KlammBroker,
+        cases.WITH_TLS: TlsBroker,
+        cases.WITH_DELAY: DelayingBroker,
+        cases.ONE_BROKER: functools.partial(CountingCluster, 1),
+        cases.THREE_BROKERS: functools.partial(CountingCluster, 3),
+    }[name]
     broker = kind(home=home, start_new_session=True)
     broker.program = bin_folder / "klamm-broker"
     return broker
@@ -125,7 +157,7 @@ class Brokers:
 
 
 class Topic:
-    """A topic for one measurement. On exit, deletes the topic and waits until its files are gone.
+    """A topic with one replica, for one measurement. On exit, deletes the topic and waits until its files are gone.
 
     A cleanup error does not hide the original error.
     """
@@ -134,13 +166,25 @@ class Topic:
         self.broker, self.name, self.partitions = broker, name, partitions
 
     def __enter__(self):
-        with Wire(self.broker.bootstrap) as wire:
-            wire.create_topics([self.name], self.partitions, [("file.delete.delay.ms", "100")])
+        with self.broker.connect() as wire:
+            error = wire.create(self.name, self.partitions, [("file.delete.delay.ms", "100")], 30_000)
+            check(error, f"CreateTopics {self.name}")
+        wait_until(lambda: len(self.end_offsets()) == self.partitions, f"all partitions of {self.name} are served", 30)
         return self
 
+    def end_offsets(self):
+        """Returns those of the partitions that a node serves."""
+        offsets = []
+        for node in self.broker.nodes:
+            with self.broker.connect(node) as wire:
+                offsets += [offset for error, offset in wire.list_offsets(self.name, self.partitions) if not error]
+        return offsets
+
     def records(self):
-        with Wire(self.broker.bootstrap) as wire:
-            return wire.end_offsets(self.name, self.partitions)
+        offsets = self.end_offsets()
+        if len(offsets) != self.partitions:
+            raise ProtocolError(f"only {len(offsets)} of the {self.partitions} partitions of {self.name} are served")
+        return sum(offsets)
 
     def __exit__(self, kind, *_):
         if self.broker.closed:
@@ -152,8 +196,9 @@ class Topic:
                 raise
 
     def delete(self):
-        with Wire(self.broker.bootstrap) as wire:
+        with self.broker.connect() as wire:
             check(wire.delete(self.name, 30_000), f"DeleteTopics {self.name}")
         deadline = time.monotonic() + 15
-        while any(self.broker.data().glob(f"{self.name}-*")) and time.monotonic() < deadline:
-            time.sleep(0.02)
+        for node in self.broker.nodes:
+            while any(self.broker.data(node).glob(f"{self.name}-*")) and time.monotonic() < deadline:
+                time.sleep(0.02)

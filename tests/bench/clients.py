@@ -37,6 +37,8 @@ class Client:
     def settings(self, case):
         if case.is_latency:
             return {"linger.ms": 0, "acks": 1, "enable.idempotence": "false"}
+        if case.is_everyday:
+            return {} if case.lingers else {"linger.ms": 0}
         if case.mode == "consume" or not case.pinned:
             return {}
         return {
@@ -100,7 +102,11 @@ class Librdkafka(Client):
     def settings(self, case):
         consumer = {"group.id": "bench", "enable.auto.commit": "false"}
         if case.is_latency:
-            return super().settings(case) | consumer
+            return super().settings(case)
+        if case.is_everyday:
+            return super().settings(case) | {"enable.idempotence": "true", "partitioner": "murmur2_random"}
+        if case.mode == "strings":  # by default, it stalls for a second whenever its queue is full
+            return {"fetch.queue.backoff.ms": 1}
         if case.mode == "consume":  # with the default queue, it stalls for a second whenever the queue is full
             return consumer | ({"check.crcs": "true", "queued.min.messages": 1_000_000} if case.pinned else {})
         if not case.pinned:
@@ -133,6 +139,8 @@ class Franz(Client):
         settings = {"codec": case.codec}  # its default is snappy
         if case.is_latency:
             return settings | {"linger-ms": 0, "acks": "1", "idempotent": "false"}
+        if case.is_everyday:  # its default is 10 ms
+            return settings | {"linger-ms": LINGER_MS if case.lingers else 0}
         if not case.pinned:
             return settings
         limits = {"batch": BATCH, "linger-ms": LINGER_MS, "in-flight": IN_FLIGHT, "buffered-bytes": BUFFER}

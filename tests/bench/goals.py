@@ -1,10 +1,17 @@
 """Judges the figures: the goals, and the cells in which a peer wins."""
+import collections
+
 import cases
 
 EQUAL = 1.15  # two figures count as equal up to this ratio
 LEAD, MAX_MEMORY_MB, MAX_IDLE_COST = 2, 64, 2
-COMPARED = ("rate", "cpu_ns", "memory_mb", "p50_us", "p99_us", "start_ms")
+COMPARED = ("rate", "requests", "cpu_ns", "cpu_us", "memory_mb", "p50_us", "p99_us", "start_ms")
+CPU_SHARE, CPU_SHARE_NO_LINGER, MAX_PARTITIONS_COST = 1 / 2, 2 / 3, 1.5
+BROKER_LIMITS, BROKER_SHARE = {"start_ms": 10, "memory_mb": 10}, 0.7
 MET, MISSED, SLOWER = "met", "**missed**", "**slower**"
+
+# Klamm's `field` in `case`, divided by that of `other` in `other_case`, must be at most `bound`; a rate at least that.
+Comparison = collections.namedtuple("Comparison", "case field other other_case bound")
 
 
 def verdict(is_met):
@@ -52,3 +59,33 @@ def idle_cost(results):
     """Returns the CPU of a write beside idle partitions as a multiple of one without them, and the verdict."""
     alone, beside = (results.median(cases.IDLE, cases.BROKER, field) for field in ("alone_us", "beside_us"))
     return (beside / alone, verdict(beside / alone <= MAX_IDLE_COST * EQUAL)) if alone else (None, "")
+
+
+def everyday(results):
+    """Yields the comparisons at everyday rates, whether or not their figures were measured."""
+    for case in [*cases.RATES, cases.ON_ONE_BROKER]:
+        yield Comparison(case, "requests", cases.JAVA, case, 1)
+    for case in [*cases.RATES[1:], *cases.NO_LINGER]:
+        yield Comparison(case, "cpu_us", cases.LIBRDKAFKA, case, CPU_SHARE if case.lingers else CPU_SHARE_NO_LINGER)
+        yield Comparison(case, "cpu_us", best_peer(results, case, "cpu_us"), case, 1)
+    for case in cases.MANY_PARTITIONS:
+        few = next(one for one in cases.RATES if one.rate == case.rate)
+        yield Comparison(case, "cpu_us", cases.OURS, few, MAX_PARTITIONS_COST)
+    for case in [*cases.RATES, *cases.NO_LINGER]:
+        yield Comparison(case, "p50_us", best_peer(results, case, "p50_us"), case, 1)
+    yield Comparison(cases.STRINGS, "rate", cases.LIBRDKAFKA, cases.STRINGS, LEAD)
+
+
+def judge(results, comparison):
+    """Returns the ratio and the verdict, or None and "" if a figure is missing."""
+    case, field, other, other_case, bound = comparison
+    ours, theirs = results.median(case, cases.OURS, field), results.median(other_case, other, field)
+    if not ours or not theirs:
+        return None, ""
+    return ours / theirs, verdict(not is_better(field, bound * theirs / ours))
+
+
+def light_broker(results, field):
+    """The figure must be within its limit. On a slower machine, a share of an older build's is enough."""
+    ours, old = (results.median(cases.START, broker, field) for broker in (cases.BROKER, cases.OLD_BROKER))
+    return "" if ours is None else verdict(ours <= max(BROKER_LIMITS[field], BROKER_SHARE * (old or 0)) * EQUAL)

@@ -13,16 +13,17 @@ def label(figure):
     return f"{figure:,.0f}" if figure >= 10 else f"{figure:.2g}"
 
 
-def lines(axes, results, selected, names, scale):
-    """Draws each client's rate on a logarithmic axis, and writes Klamm's figures beside its points."""
+def lines(axes, results, selected, names, scale, field="rate"):
+    """Draws each client's `field` on a logarithmic axis, and writes Klamm's figures beside its points."""
     for client, (colour, marker) in STYLES.items():
-        rates = [results.median(case, client, "rate") for case in selected]
-        points = [(at, rate * scale) for at, rate in enumerate(rates) if rate]
+        figures = [results.median(case, client, field) for case in selected]
+        points = [(at, figure * scale) for at, figure in enumerate(figures) if figure]
         is_ours = client == cases.OURS
         if points:
             axes.plot(*zip(*points), color=colour, marker=marker, linewidth=2.6 if is_ours else 1.3, zorder=2 + is_ours)
-        for at, rate in points if is_ours else []:
-            axes.annotate(label(rate), (at, rate), (7, 5), textcoords="offset points", color=colour, weight="bold")
+        offset = (7, 5) if field == "rate" else (-18, -14)  # on the better side, where the peers should not be
+        for at, figure in points if is_ours else []:
+            axes.annotate(label(figure), (at, figure), offset, textcoords="offset points", color=colour, weight="bold")
     axes.set_yscale("log")
     axes.margins(y=0.15)
     axes.yaxis.get_major_locator().set_params(subs=(1, 2, 5), numticks=20)
@@ -52,6 +53,19 @@ def round_trip(figure, results):
         lines(axes, results, selected, names, selected[0].size / 1e6)
         axes.set(title=f"{selected[0].mode.title()}: higher is better", ylabel="MB/s (log scale)")
     return f"{DEFAULTS} 1,000-byte records, one partition. The round trips are injected delays."
+
+
+def everyday(figure, results):
+    panels = {"Default settings": cases.RATES, "linger.ms=0": cases.NO_LINGER}
+    left, right = figure.subplots(1, 2, sharey=True, width_ratios=(3, 2))
+    for axes, (title, selected) in zip((left, right), panels.items()):
+        lines(axes, results, selected, [f"{case.rate:,}" for case in selected], 1, "cpu_us")
+        axes.set(title=f"{title}: lower is better", xlabel="records/s")
+    left.set_ylabel("CPU per record (µs, log scale)")
+    return (
+        "One process sends and reads 100 B with keys; 24 partitions, three brokers. "
+        "Idempotent, no compression; franz-go lingers 5 ms like the others. Java without its JIT threads."
+    )
 
 
 def partitions(figure, results):
@@ -88,6 +102,7 @@ def peak(figure, results):
 
 PICTURES = [
     ("round-trip.png", "Rate against round trip, with default settings", round_trip, 3.5),
+    ("everyday.png", "CPU to send and read a record, against the rate of records", everyday, 3.5),
     ("partitions.png", "Rate against partitions, and CPU per record, with default settings", partitions, 3.0),
     ("peak.png", "Rate with pinned settings, and latency", peak, 2.3),
 ]
@@ -117,9 +132,11 @@ def draw(results, out):
     matplotlib.rcParams.update(
         {"font.size": 9, "axes.spines.top": False, "axes.spines.right": False, "figure.constrained_layout.use": True}
     )
-    for file, _, plot, height in PICTURES:
+    has_everyday = any(results.figures(case, client, "cpu_us") for case in cases.RATES for client in STYLES)
+    pictures = [picture for picture in PICTURES if has_everyday or everyday not in picture]
+    for file, _, plot, height in pictures:
         figure = Figure(figsize=(10, height))
         body, caption = figure.subfigures(2, 1, height_ratios=(height - 0.6, 0.6))
         add_caption(caption, results.runs_in_use()[0], plot(body, results))
         figure.savefig(out / file, dpi=110)
-    return [(file, title) for file, title, *_ in PICTURES]
+    return [(file, title) for file, title, *_ in pictures]

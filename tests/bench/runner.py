@@ -5,8 +5,11 @@ import itertools
 import json
 import time
 
+from klammtest.run import run
+
 import cases
 import clients
+import everyday
 import machine
 import payload
 import startup
@@ -15,6 +18,8 @@ from brokers import Brokers, Topic
 MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
 PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a batch has few repeated lines
 FEW_PARTITIONS = 16  # more partitions are too slow to create for each sample, and too many files for huge pages
+STRINGS_RECORDS, STRINGS_KEYS = 1_000_000, 100_000  # more records would take too long to compress
+STRINGS_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
 LATENCY_FIELDS = ("p50_us", "p99_us")
 
 
@@ -22,10 +27,21 @@ class Wrong(Exception):
     """A client failed, or its count differs from the broker's."""
 
 
+def words(options, settings):
+    pairs = [(f"--{name}", value) for name, value in options.items()]
+    pairs += [("--set", f"{key}={value}") for key, value in settings.items()]
+    return [word for pair in pairs for word in pair]
+
+
 def check_stored(result, stored):
     """A producer exits with records in flight, so the topic may have more records than were acknowledged."""
     if not result["done"] <= stored <= result["sent"]:
         raise Wrong(f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic")
+
+
+def check_timed(result, options, stored):
+    if (result["records"], stored) != (options["count"], options["count"] + options["warmup"]):
+        raise Wrong(f"{result['records']} of {options['count']} records timed; {stored} stored, with the warm-up")
 
 
 def settled(topic):
@@ -40,7 +56,8 @@ def settled(topic):
 class Runner:
     """Owns the brokers, and the topic that the samples of one case share. Threading: one thread."""
 
-    def __init__(self, bin_folder, found, seconds):
+    def __init__(self, bin_folder, found, seconds, old_folder=None):
+        self.old_folder = old_folder
         self.bin, self.clients, self.seconds = bin_folder, {client.name: client for client in found}, seconds
         self.max_bytes = int(MAX_BYTES * min(1, seconds))
         self.brokers, self.warm = Brokers(bin_folder), machine.WarmMemory(self.max_bytes * 5 // 4)
@@ -48,12 +65,16 @@ class Runner:
 
     def sample(self, case, subject):
         if case == cases.START:
-            return startup.start(subject, self.bin, self.warm, self.seconds)
+            name, folder = (cases.BROKER, self.old_folder) if subject == cases.OLD_BROKER else (subject, self.bin)
+            return startup.start(name, folder, self.warm, self.seconds)
         if case == cases.IDLE:
             return startup.idle_partitions(self.bin, self.seconds)
         broker, client = self.broker(case.broker), self.clients[subject]
-        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.is_latency)
-        if case.mode == "consume":
+        machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
+        if case.is_everyday:
+            with Topic(broker, next(self.names), case.partitions) as topic:
+                return self.everyday(case, client, topic)
+        if case.mode in ("consume", "strings"):
             return self.consume(case, client, self.shared_topic(case, broker))
         if case.partitions > FEW_PARTITIONS:
             return self.produce(case, client, self.shared_topic(case, broker))
@@ -93,11 +114,26 @@ class Runner:
             if case.mode == "consume":
                 filling = dataclasses.replace(case, mode="produce", pinned=True, round_trip=0)
                 self.run(filling, clients.Klamm(self.bin), self.shared, self.window(case, 0, 100))
+            elif case.mode == "strings":
+                self.fill_compressed(case, self.shared)
         return self.shared
 
+    def count(self, case):
+        """Returns the maximum number of records in a sample."""
+        if case.mode == "strings":
+            return int(STRINGS_RECORDS * min(1, self.seconds))
+        return self.max_bytes // (case.size + 20)
+
+    def fill_compressed(self, case, topic):
+        options = {"bootstrap": topic.broker.bootstrap, "topic": topic.name, "payload": self.payload(case)}
+        options |= {"size": case.size, "count": self.count(case), "keys": STRINGS_KEYS}
+        settings = STRINGS_PRODUCER | {"compression.type": case.codec}
+        run(*clients.Klamm(self.bin).command("fill"), *words(options, settings))
+        if topic.records() != options["count"]:
+            raise Wrong(f"{options['count']} records sent, but {topic.records()} in the topic")
+
     def window(self, case, warm_up, length=1):
-        millis = 1000 * self.seconds
-        count = self.max_bytes // (case.size + 20)
+        millis, count = 1000 * self.seconds, self.count(case)
         return {"count": count, "warmup-millis": round(warm_up * millis), "millis": round(length * millis)}
 
     def payload(self, case):
@@ -107,17 +143,20 @@ class Runner:
             payload.write(path, case.size, lines)
         return path
 
-    def run(self, case, client, topic, options):
-        """Runs a client's program. Returns the figures that it prints, and its peak memory."""
+    def command(self, case, client, topic, options):
         broker, settings = topic.broker, client.settings(case)
         options = options | client.options(case) | {"bootstrap": broker.bootstrap, "topic": topic.name}
         options |= {"payload": self.payload(case), "size": case.size, "partitions": case.partitions}
         options |= {"keys": int(case.keys), "threads": case.threads}
         if case.broker == cases.WITH_TLS:
             options["bootstrap"], settings = broker.tls_bootstrap, settings | client.tls(broker.authority)
-        command = client.command(case.mode)
-        command += [word for name, value in options.items() for word in (f"--{name}", value)]
-        command += [word for key, value in settings.items() for word in ("--set", f"{key}={value}")]
+        if case.mode == "strings":
+            options["group"] = next(self.names)
+        return [*client.command(case.mode), *words(options, settings)]
+
+    def run(self, case, client, topic, options):
+        """Runs a client's program. Returns the figures that it prints, and its peak memory."""
+        broker, command = topic.broker, self.command(case, client, topic, options)
         warm = None if case.is_latency else self.warm
         with broker.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
             finished = machine.run_measured(command, self.brokers.folder, 30 + 5 * self.seconds, warm=warm)
@@ -126,7 +165,7 @@ class Runner:
         return {"memory_mb": finished.peak} | json.loads(finished.out.strip().splitlines()[-1])
 
     def throughput(self, case, client, topic):
-        warm_up = max(client.warm_up, 1 if case.partitions > FEW_PARTITIONS else 0)
+        warm_up = max(client.warm_up, 1 if case.mode == "produce" and case.partitions > FEW_PARTITIONS else 0)
         result = self.run(case, client, topic, self.window(case, warm_up))
         return result, {field: result[field] for field in ("rate", "cpu_ns", "memory_mb")}
 
@@ -146,10 +185,17 @@ class Runner:
         return sample
 
     def latency(self, case, client, topic):
-        count = int(cases.LATENCY_RATE * self.seconds)
-        options = {"rate": cases.LATENCY_RATE, "count": count, "warmup": int(count * max(1, client.warm_up))}
+        count = int(case.rate * self.seconds)
+        options = {"rate": case.rate, "count": count, "warmup": int(count * max(1, client.warm_up))}
         with machine.sharp_timers():
-            result = self.run(case, client, topic, options)
-        if (result["records"], topic.records()) != (count, count + options["warmup"]):
-            raise Wrong(f"{result['records']} of {count} records timed; {topic.records()} stored, with the warm-up")
+            result = self.run(case, client, topic, options | {"warmup-rate": case.rate})
+        check_timed(result, options, topic.records())
         return {field: result[field] for field in LATENCY_FIELDS}
+
+    def everyday(self, case, client, topic):
+        options = everyday.options(case, client, self.seconds)
+        result, requests = everyday.run(self.command(case, client, topic, options), topic.broker)
+        check_timed(result, options, topic.records())
+        if requests <= 0 or result["cpu_us"] <= 0:
+            raise Wrong(f"impossible figures: {requests} Produce requests, and {result['cpu_us']} µs per record")
+        return everyday.sample(result, requests)

@@ -12,11 +12,14 @@ from unittest import mock
 
 import bench
 import cases
+import clients
+import everyday
 import goals
 import payload
 import report
 import runner
 from cases import FRANZ, JAVA, LIBRDKAFKA, OURS
+from goals import MET, MISSED
 from results import Results
 
 RUN = {"date": "2026-11-21", "commit": "c0ffee", "processors": 2, "model": "x", "idle": 99, "versions": {OURS: "1"}}
@@ -58,10 +61,10 @@ class Figures(WithResults):
         self.assertEqual(goals.against_librdkafka(self.results, FIRST), "")
         self.results.add(FIRST, LIBRDKAFKA, {"rate": 100, "cpu_ns": 100})
         for rate, cpu, verdict in [
-            (175, 114, goals.MET),
-            (173, 50, goals.MISSED),
-            (300, 116, goals.MISSED),
-            (88, 50, goals.MISSED),
+            (175, 114, MET),
+            (173, 50, MISSED),
+            (300, 116, MISSED),
+            (88, 50, MISSED),
             (86, 50, goals.SLOWER),
         ]:
             self.reopen()
@@ -82,7 +85,7 @@ class Figures(WithResults):
         )
         self.assertEqual(sentences, [expected])
         verdicts = [goals.against_all_peers(self.results, case) for case in (FIRST, SECOND)]
-        self.assertEqual(verdicts, [goals.MISSED, goals.MET])
+        self.assertEqual(verdicts, [MISSED, MET])
 
     def test_the_page_says_when_the_machine_was_busy(self):
         self.assertNotIn("busy", report.page(self.results, []))
@@ -106,6 +109,69 @@ class Figures(WithResults):
         self.assertEqual(cases.chosen(["latency", "pinned/*"]), [*cases.PINNED, *cases.LATENCY])
         self.assertRaises(SystemExit, cases.chosen, ["no-such-case"])
         self.assertLessEqual(set(cases.REASONS), {case.name for case in cases.ALL})
+
+
+class Everyday(WithResults):
+    def verdicts(self, case, field, ours):
+        """Replaces Klamm's figure, and returns the verdicts on it."""
+        self.reopen()
+        self.results.add(case, OURS, {field: ours})
+        comparisons = [one for one in goals.everyday(self.results) if (one.case, one.field) == (case, field)]
+        return [goals.judge(self.results, one)[1] for one in comparisons]
+
+    def test_requests_are_compared_with_javas_alone(self):
+        case = cases.RATES[0]
+        self.results.add(case, FRANZ, {"requests": 10})
+        self.assertEqual(self.verdicts(case, "requests", 114), [""])
+        self.results.add(case, JAVA, {"requests": 100})
+        self.assertEqual([self.verdicts(case, "requests", ours) for ours in (114, 116)], [[MET], [MISSED]])
+
+    def test_cpu_must_be_a_share_of_librdkafkas_and_no_more_than_the_cheapest_peers(self):
+        for case, limit in ((cases.RATES[1], 172), (cases.NO_LINGER[0], 229)):
+            for peer, cpu in ((LIBRDKAFKA, 300), (FRANZ, 100), (JAVA, 500)):
+                self.results.add(case, peer, {"cpu_us": cpu})
+            verdicts = [self.verdicts(case, "cpu_us", ours) for ours in (114, limit, limit + 2)]
+            self.assertEqual(verdicts, [[MET, MET], [MET, MISSED], [MISSED, MISSED]])
+
+    def test_many_partitions_are_compared_with_our_own_cost_at_the_same_rate(self):
+        self.results.add(cases.RATES[1], OURS, {"cpu_us": 1000})
+        self.results.add(cases.RATES[2], OURS, {"cpu_us": 100})
+        [case] = cases.chosen(["everyday/10000/p10000"])
+        self.assertEqual([self.verdicts(case, "cpu_us", ours) for ours in (172, 173)], [[MET], [MISSED]])
+
+    def test_the_median_is_compared_with_the_fastest_peers(self):
+        case = cases.NO_LINGER[1]
+        self.results.add(case, LIBRDKAFKA, {"p50_us": 900})
+        self.results.add(case, JAVA, {"p50_us": 100})
+        self.assertEqual([self.verdicts(case, "p50_us", ours) for ours in (114, 116)], [[MET], [MISSED]])
+
+    def test_strings_must_be_read_at_twice_librdkafkas_rate(self):
+        self.results.add(cases.STRINGS, LIBRDKAFKA, {"rate": 100})
+        self.assertEqual([self.verdicts(cases.STRINGS, "rate", ours) for ours in (175, 173)], [[MET], [MISSED]])
+
+    def test_the_broker_must_be_within_its_limit_or_70_percent_of_an_older_build(self):
+        for ours, old, verdict in [(11, None, MET), (12, None, MISSED), (11, 5, MET), (16, 20, MET), (17, 20, MISSED)]:
+            self.results = Results()
+            self.results.begin(RUN)
+            self.results.add(cases.START, cases.BROKER, {"start_ms": ours})
+            if old:
+                self.results.add(cases.START, cases.OLD_BROKER, {"start_ms": old})
+            self.assertEqual(goals.light_broker(self.results, "start_ms"), verdict, (ours, old))
+
+    def test_a_goal_without_figures_is_not_shown_as_met(self):
+        self.results.add(cases.RATES[1], OURS, {"requests": 1, "cpu_us": 1, "p50_us": 1})
+        rows = report.everyday_goal_table(self.results).splitlines()[2:]
+        self.assertEqual({row.split("|")[-2].strip() for row in rows}, {"not measured"})
+
+    def test_the_warm_up_reaches_nearly_all_partitions(self):
+        options = everyday.options(cases.MANY_PARTITIONS[-1], clients.Client(), 0.1)
+        self.assertGreaterEqual(options["warmup"], 4 * 10_000)
+
+    def test_only_the_requests_after_the_warm_up_are_counted(self):
+        cluster = mock.Mock(produce_requests=mock.Mock(side_effect=[500, 530]))
+        program = "echo a log line; echo warm; read go; echo '{\"records\": 60}'; exit $0"
+        self.assertEqual(everyday.run(["sh", "-c", program, 0], cluster), ({"records": 60}, 30))
+        self.assertRaisesRegex(RuntimeError, "exit code 3", everyday.run, ["sh", "-c", program, 3], mock.Mock())
 
 
 class Rounds(WithResults):

@@ -23,13 +23,19 @@ namespace klamm::bench {
 using Clock = std::chrono::steady_clock;
 using Nanos = std::chrono::nanoseconds;
 
+/// Ends the process at once, because other threads may be blocked in the client.
+[[noreturn]] inline void abandon(std::string_view reason) {
+  std::fprintf(stderr, "%.*s\n", static_cast<int>(reason.size()), reason.data());
+  std::_Exit(1);
+}
+
 /// Parses "--name value" pairs, and any number of client settings given as "--set key=value".
 class Arguments {
  public:
   Arguments(int count, char** words) {
     if (count < 2)
       throw std::runtime_error(
-          "usage: PROGRAM produce|consume|latency|end-to-end --bootstrap HOST:PORT --topic TOPIC ...");
+          "usage: PROGRAM produce|consume|strings|latency|end-to-end --bootstrap HOST:PORT --topic TOPIC ...");
     mode_ = words[1];
     for (int at = 2; at + 1 < count; at += 2) {
       const std::string_view name = words[at];
@@ -48,9 +54,10 @@ class Arguments {
     if (found == values_.end()) throw std::runtime_error("--" + name + " is required");
     return found->second;
   }
+  [[nodiscard]] bool has(const std::string& name) const { return values_.contains(name); }
   [[nodiscard]] std::int64_t number(const std::string& name) const { return std::stoll(text(name)); }
   [[nodiscard]] std::int64_t numberOr(const std::string& name, std::int64_t otherwise) const {
-    return values_.contains(name) ? number(name) : otherwise;
+    return has(name) ? number(name) : otherwise;
   }
 
  private:
@@ -120,8 +127,9 @@ class Delays {
     sent_.push_back((now - sent).count());
   }
   [[nodiscard]] std::size_t count() const noexcept { return due_.size(); }
-  void print() {
+  void print(const std::map<std::string, double>& otherFigures = {}) {
     std::printf("{\"records\": %zu", due_.size());
+    for (const auto& [name, figure] : otherFigures) std::printf(", \"%s\": %.2f", name.c_str(), figure);
     printOne("", due_);
     printOne("call_", sent_);
     std::printf("}\n");

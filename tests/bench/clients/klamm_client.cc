@@ -6,12 +6,13 @@
 #include <klamm/producer.h>
 
 #include <atomic>
-#include <cstring>
 #include <exception>
 #include <iostream>
+#include <optional>
 #include <thread>
 
 #include "bench_client.h"
+#include "end_to_end.h"
 #include "throughput.h"
 #include "transaction_load.h"
 
@@ -19,11 +20,6 @@ namespace klamm::bench {
 namespace {
 
 using TextProducer = Producer<std::string_view, std::string_view>;
-
-struct Pending {
-  Clock::time_point due;
-  Clock::time_point sent;
-};
 
 Config configOf(const Arguments& arguments) {
   Config config;
@@ -77,6 +73,27 @@ void consume(const Arguments& arguments) {
   });
 }
 
+/// Reads keys and values into strings, as the only member of the group --group.
+void strings(const Arguments& arguments) {
+  Throughput throughput(arguments);
+  throughput.run([&] {
+    Config config = configOf(arguments);
+    config.set("group.id", arguments.text("group")).set("auto.offset.reset", "earliest");
+    Consumer<std::string, std::string> consumer(config);
+    consumer.subscribe({arguments.text("topic")});
+    for (;;) {
+      std::int64_t records = 0, bytes = 0;
+      for (const auto& record : consumer.poll(Millis(100))) {
+        use(record.key.value());
+        use(record.value.value());
+        ++records;
+        bytes += std::ssize(*record.value);
+      }
+      throughput.read(records, bytes);
+    }
+  });
+}
+
 void latency(const Arguments& arguments) {
   Payload payload(arguments.text("payload"));
   const std::int64_t count = arguments.number("count");
@@ -101,48 +118,27 @@ void latency(const Arguments& arguments) {
   delays.print();
 }
 
-/// Reads all records. Each key holds the times at which the record was due and sent.
-void readAll(const Arguments& arguments, std::int64_t warmup, std::int64_t total, std::atomic<bool>& ready,
-             Delays& delays) {
+void endToEnd(const Arguments& arguments) {
+  EndToEnd load(arguments);
   Consumer<BytesView, BytesView> consumer(Config().set("bootstrap.servers", arguments.text("bootstrap")));
   assignAll(consumer, arguments);
-  const auto deadline = Clock::now() + std::chrono::seconds(100);
-  for (std::int64_t seen = 0; seen < total && Clock::now() < deadline;) {
-    for (const auto& record : consumer.poll(Millis(100))) {
-      Pending one{};
-      std::memcpy(&one, record.key->data(), std::min(sizeof(one), record.key->size()));
-      if (++seen > warmup) delays.add(one.due, one.sent);
+  std::thread reader([&] {
+    while (!load.isAllRead()) {
+      for (const auto& record : consumer.poll(Millis(100))) load.read(record.key.value().data(), record.key->size());
     }
-    ready = true;
-    ready.notify_one();
-  }
-  consumer.close();
-}
-
-void endToEnd(const Arguments& arguments) {
-  Payload payload(arguments.text("payload"));
-  const std::int64_t count = arguments.number("count");
-  const std::int64_t warmup = arguments.numberOr("warmup", 0);
-  Delays delays(count);
-  std::atomic<std::int64_t> failed = 0;
-  std::atomic<bool> ready = false;
-  std::thread reader([&] { readAll(arguments, warmup, count + warmup, ready, delays); });
-  ready.wait(false);
+  });
   TextProducer producer(configOf(arguments));
-  const Schedule schedule(static_cast<double>(arguments.number("rate")));
-  for (std::int64_t n = 0; n < count + warmup; ++n) {
-    const Pending one{schedule.await(n), Clock::now()};
-    producer.send({.topic = arguments.text("topic"),
-                   .key = std::string_view(reinterpret_cast<const char*>(&one), sizeof(one)),
-                   .value = payload.next()},
-                  [&failed](const RecordMetadata&, const Error& error) {
-                    if (error) ++failed;
-                  });
-  }
+  const std::string& topic = arguments.text("topic");
+  const auto onResult = [](const RecordMetadata&, const Error& error) {
+    if (error) abandon(error.message());
+  };
+  load.sendAll([&](std::string_view key,
+                   std::string_view value) { producer.send({.topic = topic, .key = key, .value = value}, onResult); },
+               [&] { producer.flush(); });
   producer.close();
-  requireSent(failed);
   reader.join();
-  delays.print();
+  consumer.close();
+  load.print();
 }
 
 /// The producer of one TransactionLoad. Threading: one thread.
@@ -211,15 +207,17 @@ void groups(const Arguments& arguments) {
   }
 }
 
-/// Writes the backlog for process(). The caller checks that the broker has all of it.
+/// Writes the backlog for process() and strings(). The caller checks that the broker has all of it.
 void fill(const Arguments& arguments) {
   TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
   const std::string value(static_cast<std::size_t>(arguments.number("size")), 'v');
+  std::optional<Payload> payload;
+  if (arguments.has("payload")) payload.emplace(arguments.text("payload"));
   const std::int64_t count = arguments.number("count"), keys = arguments.number("keys");
   for (std::int64_t n = 0; n < count; ++n) {
     const std::string key = std::to_string(n % keys);
-    producer.send({.topic = topic, .key = key, .value = value}, nullptr);
+    producer.send({.topic = topic, .key = key, .value = payload ? payload->next() : value}, nullptr);
   }
 }
 
@@ -265,6 +263,8 @@ void run(const Arguments& arguments) {
     produce(arguments);
   else if (arguments.mode() == "consume")
     consume(arguments);
+  else if (arguments.mode() == "strings")
+    strings(arguments);
   else if (arguments.mode() == "latency")
     latency(arguments);
   else if (arguments.mode() == "end-to-end")

@@ -65,6 +65,8 @@ class Library {
     find("rd_kafka_topic_partition_list_add", addPartition);
     find("rd_kafka_topic_partition_list_destroy", destroyPartitions);
     find("rd_kafka_assign", assign);
+    find("rd_kafka_subscribe", subscribe);
+    find("rd_kafka_poll_set_consumer", pollSetConsumer);
     find("rd_kafka_queue_get_consumer", consumerQueue);
     find("rd_kafka_consume_batch_queue", consumeBatch);
     find("rd_kafka_consumer_poll", consumerPoll);
@@ -97,6 +99,8 @@ class Library {
   Partition* (*addPartition)(PartitionList*, const char* topic, std::int32_t partition) = nullptr;
   void (*destroyPartitions)(PartitionList*) = nullptr;
   int (*assign)(Client*, const PartitionList*) = nullptr;
+  int (*subscribe)(Client*, const PartitionList*) = nullptr;
+  int (*pollSetConsumer)(Client*) = nullptr;
   Queue* (*consumerQueue)(Client*) = nullptr;
   std::ptrdiff_t (*consumeBatch)(Queue*, int millis, Message** messages, std::size_t size) = nullptr;
   Message* (*consumerPoll)(Client*, int millis) = nullptr;

@@ -6,6 +6,7 @@
 #include <thread>
 
 #include "bench_client.h"
+#include "end_to_end.h"
 #include "rdkafka.h"
 #include "throughput.h"
 #include "transaction_load.h"
@@ -28,16 +29,17 @@ struct Pending {
   Clock::time_point sent;
 };
 
+using Settings = std::map<std::string, std::string>;
+
 /// A handle with its configuration. Threading: as librdkafka's.
 class Handle {
  public:
-  Handle(const Arguments& arguments, int type, rdkafka::Delivered delivered = nullptr,
-         const std::string& transactionalId = {})
+  Handle(const Arguments& arguments, int type, rdkafka::Delivered delivered = nullptr, const Settings& more = {})
       : library_(arguments.text("library")) {
     auto* configuration = library_.newConfiguration();
     set(configuration, "bootstrap.servers", arguments.text("bootstrap"));
     for (const auto& [key, value] : arguments.settings()) set(configuration, key, value);
-    if (!transactionalId.empty()) set(configuration, "transactional.id", transactionalId);
+    for (const auto& [key, value] : more) set(configuration, key, value);
     if (delivered != nullptr) library_.setDelivered(configuration, delivered);
     char error[512];
     client_ = library_.newClient(type, configuration, error, sizeof(error));
@@ -118,10 +120,10 @@ void assignAll(Handle& handle, const Arguments& arguments) {
   library.destroyPartitions(list);
 }
 
-void consume(const Arguments& arguments) {
+/// Reads at full speed, and calls onMessage for each record.
+template <class OnMessage>
+void readBatches(const Arguments& arguments, Handle& handle, OnMessage onMessage) {
   Throughput throughput(arguments);
-  Handle handle(arguments, rdkafka::kConsumer);
-  assignAll(handle, arguments);
   auto& library = handle.library();
   auto* queue = library.consumerQueue(handle.get());
   throughput.run([&] {
@@ -131,11 +133,33 @@ void consume(const Arguments& arguments) {
       std::size_t bytes = 0;
       for (Message* message : std::span(messages.data(), static_cast<std::size_t>(count))) {
         if (message->error != 0) handle.fail(message->error);
+        onMessage(*message);
         bytes += message->length;
         library.destroyMessage(message);
       }
       throughput.read(count, static_cast<std::int64_t>(bytes));
     }
+  });
+}
+
+void consume(const Arguments& arguments) {
+  Handle handle(arguments, rdkafka::kConsumer);
+  assignAll(handle, arguments);
+  readBatches(arguments, handle, [](const Message&) {});
+}
+
+void strings(const Arguments& arguments) {
+  Handle handle(arguments, rdkafka::kConsumer, nullptr,
+                {{"group.id", arguments.text("group")}, {"auto.offset.reset", "earliest"}});
+  auto& library = handle.library();
+  library.pollSetConsumer(handle.get());
+  auto* topics = library.newPartitions(1);
+  library.addPartition(topics, arguments.text("topic").c_str(), rdkafka::kAnyPartition);
+  if (const int error = library.subscribe(handle.get(), topics); error != 0) handle.fail(error);
+  library.destroyPartitions(topics);
+  readBatches(arguments, handle, [](const Message& message) {
+    use(std::string(static_cast<const char*>(message.key), message.keyLength));
+    use(std::string(static_cast<const char*>(message.payload), message.length));
   });
 }
 
@@ -167,48 +191,41 @@ void latency(const Arguments& arguments) {
   handle.library().destroyTopic(topic);
 }
 
-/// Each record's key holds its due time, which a consumer in the same process reads.
+/// The sending thread serves the delivery reports, which needs no thread and no wake-up of its own.
 void endToEnd(const Arguments& arguments) {
-  Payload payload(arguments.text("payload"));
-  const std::int64_t count = arguments.number("count");
-  const std::int64_t warmup = arguments.numberOr("warmup", 0);
-  Delays delays(count);
-  std::atomic<std::int64_t> seen = 0;
-  Handle consumer(arguments, rdkafka::kConsumer);
+  EndToEnd load(arguments);
+  Handle consumer(arguments, rdkafka::kConsumer, nullptr, {{"group.id", "unused"}, {"enable.auto.commit", "false"}});
   assignAll(consumer, arguments);
   std::thread reader([&] {
-    const auto deadline = Clock::now() + std::chrono::seconds(100);
-    while (seen < count + warmup && Clock::now() < deadline) {
+    while (!load.isAllRead()) {
       Message* message = consumer.library().consumerPoll(consumer.get(), 100);
       if (message == nullptr) continue;
-      if (message->error == 0 && message->keyLength == sizeof(Pending)) {
-        Pending one{};
-        std::copy_n(static_cast<const char*>(message->key), sizeof(one), reinterpret_cast<char*>(&one));
-        if (++seen > warmup) delays.add(one.due, one.sent);
-      }
+      if (message->error == 0) load.read(message->key, message->keyLength);
       consumer.library().destroyMessage(message);
     }
   });
   Handle producer(arguments, rdkafka::kProducer, onDelivered);
   auto* topic = producer.library().newTopic(producer.get(), arguments.text("topic").c_str(), nullptr);
-  const Schedule schedule(static_cast<double>(arguments.number("rate")));
-  for (std::int64_t n = 0; n < count + warmup; ++n) {
-    Pending one{schedule.await(n), Clock::now()};
-    send(producer, topic, 0, payload.next(), nullptr, {reinterpret_cast<const char*>(&one), sizeof(one)});
-    producer.library().poll(producer.get(), 0);
-  }
-  finish(producer, count + warmup);
+  std::int64_t sent = 0;
+  load.sendAll(
+      [&](std::string_view key, const std::string& value) {
+        send(producer, topic, rdkafka::kAnyPartition, value, nullptr, key);
+        ++sent;
+        producer.library().poll(producer.get(), 0);
+      },
+      [&] { finish(producer, sent); });
   reader.join();
   consumer.library().closeConsumer(consumer.get());
-  delays.print();
   producer.library().destroyTopic(topic);
+  load.print();
 }
 
 /// The producer of one TransactionLoad. Threading: one thread.
 class Writer {
  public:
   Writer(const Arguments& arguments, const TransactionLoad& load)
-      : handle_(arguments, rdkafka::kProducer, onDelivered, load.transactional() ? load.topic : ""),
+      : handle_(arguments, rdkafka::kProducer, onDelivered,
+                load.transactional() ? Settings{{"transactional.id", load.topic}} : Settings()),
         topic_(handle_.library().newTopic(handle_.get(), load.topic.c_str(), nullptr)) {
     deliveries = {};
     if (load.transactional()) check(handle_.library().initTransactions(handle_.get(), 60'000));
@@ -238,6 +255,8 @@ void run(const Arguments& arguments) {
     produce(arguments);
   else if (arguments.mode() == "consume")
     consume(arguments);
+  else if (arguments.mode() == "strings")
+    strings(arguments);
   else if (arguments.mode() == "latency")
     latency(arguments);
   else if (arguments.mode() == "end-to-end")

@@ -1,5 +1,5 @@
 #pragma once
-// The measuring loop of the produce and consume modes, shared by the C++ clients. docs/bench/method.md describes it.
+// The measuring loop of the produce, consume and strings modes, shared by the C++ clients. See docs/bench/method.md.
 
 #include <atomic>
 #include <ctime>
@@ -10,11 +10,8 @@
 
 namespace klamm::bench {
 
-/// Ends the process at once, because other threads may be blocked in the client.
-[[noreturn]] inline void abandon(std::string_view reason) {
-  std::fprintf(stderr, "%.*s\n", static_cast<int>(reason.size()), reason.data());
-  std::_Exit(1);
-}
+/// Keeps the compiler from dropping the copy into `text`.
+inline void use(const std::string& text) { asm volatile("" : : "r"(text.data()) : "memory"); }
 
 /// Counts the records that are acknowledged or read, and times a window in the steady state. Threading: thread-safe.
 class Throughput {

@@ -1,3 +1,6 @@
+import java.io.File;
+import java.io.IOException;
+import java.lang.management.ManagementFactory;
 import java.nio.ByteBuffer;
 import java.nio.file.Files;
 import java.nio.file.Path;
@@ -11,7 +14,10 @@ import java.util.Map;
 import java.util.Properties;
 import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
+import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Supplier;
+import java.util.function.ToIntFunction;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -21,6 +27,7 @@ import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.serialization.ByteArrayDeserializer;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
+import org.apache.kafka.common.serialization.StringDeserializer;
 
 /** Java's clients in the modes of clients/klamm_client.cc. Kafka's own tools have no keys and only millisecond resolution. */
 public final class BenchClient {
@@ -44,7 +51,7 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (List.of("consume", "process").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            (List.of("consume", "strings", "process").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));
@@ -56,8 +63,8 @@ public final class BenchClient {
         sent[counted++] = now - sentAt;
     }
 
-    private static void print() {
-        StringBuilder text = new StringBuilder("{\"records\": " + counted);
+    private static void print(String otherFigures) {
+        StringBuilder text = new StringBuilder("{\"records\": " + counted + otherFigures);
         for (String prefix : List.of("", "call_")) {
             long[] delays = Arrays.copyOf(prefix.isEmpty() ? due : sent, counted);
             Arrays.sort(delays);
@@ -71,15 +78,40 @@ public final class BenchClient {
 
     private interface Send { void at(int n, long due); }
 
-    private static void schedule(Send send) {
-        int count = number("count") + number("warmup");
-        long step = 1_000_000_000L / number("rate"), start = System.nanoTime() + 20_000_000L;
-        for (int n = 0; n < count; n++) {
-            long dueAt = start + n * step, wait;
+    private static void schedule(int first, int end, int rate, Send send) {
+        long step = 1_000_000_000L / rate, start = System.nanoTime() + 20_000_000L;
+        for (int n = first; n < end; n++) {
+            long dueAt = start + (n - first) * step, wait;
             while ((wait = dueAt - System.nanoTime()) > 0) LockSupport.parkNanos(wait);
             send.at(n, dueAt);
         }
     }
+
+    /** Returns the CPU time of one step of a schedule that sends nothing. */
+    private static double pacingMicros(int steps, int rate) {
+        var threads = ManagementFactory.getThreadMXBean();
+        AtomicLong start = new AtomicLong();
+        schedule(0, steps + 1, rate, (n, dueAt) -> {
+            if (n == 0) start.set(threads.getCurrentThreadCpuTime());
+        });
+        return (threads.getCurrentThreadCpuTime() - start.get()) / 1e3 / steps;
+    }
+
+    /** At an everyday rate, the JIT compiler still takes most of the CPU after the warm-up. A service pays that only once. */
+    private static long cpuNanosWithoutCompiler() throws IOException {
+        long nanos = 0;
+        for (File thread : new File("/proc/self/task").listFiles()) {
+            try {
+                if (!Files.readString(thread.toPath().resolve("comm")).contains("CompilerThre"))
+                    nanos += Long.parseLong(Files.readString(thread.toPath().resolve("schedstat")).split(" ")[0]);
+            } catch (IOException error) {
+                if (thread.exists()) throw error;  // idle compiler threads end
+            }
+        }
+        return nanos;
+    }
+
+    private static byte[] key(long n) { return ByteBuffer.allocate(8).putLong(Long.reverseBytes(n)).array(); }
 
     private static List<byte[]> payload() throws Exception {
         List<byte[]> lines = new ArrayList<>();
@@ -141,60 +173,102 @@ public final class BenchClient {
             SplittableRandom random = new SplittableRandom(1);
             for (long first = SENT.getAndAdd(BLOCK); first < limit && !over; first = SENT.getAndAdd(BLOCK)) {
                 for (long n = first; n < first + BLOCK; n++) {
-                    byte[] key = hasKeys ? ByteBuffer.allocate(8).putLong(Long.reverseBytes(n)).array() : null;
+                    byte[] key = hasKeys ? key(n) : null;
                     producer.send(new ProducerRecord<>(topic, key, lines.get(random.nextInt(lines.size()))), onResult);
                 }
             }
         });
     }
 
-    private static void consume() throws Exception {
+    private static <T> void readAll(Supplier<KafkaConsumer<T, T>> open, ToIntFunction<T> sizeOf) throws Exception {
         int size = number("size");
         measure(() -> {
-            for (KafkaConsumer<byte[], byte[]> consumer = consumer();;) {
-                ConsumerRecords<byte[], byte[]> records = consumer.poll(Duration.ofMillis(100));
-                for (ConsumerRecord<byte[], byte[]> record : records) {
-                    if (record.value().length != size) throw new IllegalStateException("a value does not have the size given by --size");
+            for (KafkaConsumer<T, T> consumer = open.get();;) {
+                ConsumerRecords<T, T> records = consumer.poll(Duration.ofMillis(100));
+                for (ConsumerRecord<T, T> record : records) {
+                    if (sizeOf.applyAsInt(record.value()) != size) throw new IllegalStateException("a value does not have the size given by --size");
                 }
                 DONE.addAndGet(records.count());
             }
         });
     }
 
-    private static void readAll(AtomicLong ready) {
-        try (KafkaConsumer<byte[], byte[]> consumer = consumer()) {
-            int total = number("count") + number("warmup"), warmup = number("warmup");
-            for (int seen = 0; seen < total; ready.set(1)) {
-                for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
-                    ByteBuffer moments = ByteBuffer.wrap(record.key());
-                    if (++seen > warmup) add(moments.getLong(), moments.getLong());
-                }
-            }
-        }
+    private static KafkaConsumer<String, String> member() {
+        CONSUMER.put("group.id", VALUES.get("group"));
+        CONSUMER.put("auto.offset.reset", "earliest");
+        KafkaConsumer<String, String> consumer = new KafkaConsumer<>(CONSUMER, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of(VALUES.get("topic")));
+        return consumer;
     }
 
-    private static void latency(boolean endToEnd) throws Exception {
+    private static void latency() throws Exception {
         due = new long[number("count")];
         sent = new long[number("count")];
         List<byte[]> lines = payload();
-        AtomicLong ready = new AtomicLong(), failed = new AtomicLong();
-        Thread reader = new Thread(() -> readAll(ready));
-        if (endToEnd) reader.start();
-        while (endToEnd && ready.get() == 0) Thread.sleep(1);
         int warmup = number("warmup");
         try (KafkaProducer<byte[], byte[]> producer = producer()) {
-            schedule((n, dueAt) -> {
+            schedule(0, warmup + number("count"), number("rate"), (n, dueAt) -> {
                 long now = System.nanoTime();
-                byte[] key = endToEnd ? ByteBuffer.allocate(16).putLong(dueAt).putLong(now).array() : null;
-                producer.send(new ProducerRecord<>(VALUES.get("topic"), key, lines.get(n % lines.size())), (metadata, error) -> {
-                    if (error != null) failed.incrementAndGet();
-                    else if (!endToEnd && n >= warmup) add(dueAt, now);
+                producer.send(new ProducerRecord<>(VALUES.get("topic"), lines.get(n % lines.size())), (metadata, error) -> {
+                    if (error != null) abandon(error);
+                    if (n >= warmup) add(dueAt, now);
                 });
             });
         }
-        if (endToEnd) reader.join();
-        if (failed.get() > 0) throw new IllegalStateException(failed.get() + " records could not be sent");
-        print();
+        print("");
+    }
+
+    private static void awaitRead(int records) throws InterruptedException {
+        for (long deadline = System.nanoTime() + 60_000_000_000L; DONE.get() < records; Thread.sleep(5)) {
+            if (System.nanoTime() > deadline) throw new IllegalStateException("some records were not read within 60 s");
+        }
+    }
+
+    /** The loop of clients/end_to_end.h. */
+    private static void endToEnd() throws Exception {
+        int warmup = number("warmup"), count = number("count"), total = warmup + count;
+        due = new long[count];
+        sent = new long[count];
+        List<byte[]> lines = payload();
+        AtomicLongArray dueByKey = new AtomicLongArray(total), sentByKey = new AtomicLongArray(total);
+        long cpu;
+        try (KafkaConsumer<byte[], byte[]> consumer = consumer(); KafkaProducer<byte[], byte[]> producer = producer()) {
+            Thread reader = new Thread(() -> {
+                while (!over) {  // the CPU time of a thread disappears when it ends
+                    for (ConsumerRecord<byte[], byte[]> record : consumer.poll(Duration.ofMillis(100))) {
+                        int n = (int) Long.reverseBytes(ByteBuffer.wrap(record.key()).getLong());
+                        if (n >= warmup) add(dueByKey.get(n), sentByKey.get(n));
+                        DONE.incrementAndGet();
+                    }
+                }
+            });
+            reader.start();
+            String topic = VALUES.get("topic");
+            Callback onResult = (metadata, error) -> {
+                if (error != null) abandon(error);
+            };
+            Send send = (n, dueAt) -> {
+                dueByKey.set(n, dueAt);
+                sentByKey.set(n, System.nanoTime());
+                producer.send(new ProducerRecord<>(topic, key(n), lines.get(n % lines.size())), onResult);
+            };
+            cpuNanosWithoutCompiler();  // loads its classes
+            schedule(0, warmup, number("warmup-rate"), send);
+            awaitRead(warmup);
+            producer.flush();
+            if ("1".equals(VALUES.get("pause"))) {
+                System.out.println("warm");
+                System.in.read();
+            }
+            long start = cpuNanosWithoutCompiler();
+            schedule(warmup, total, number("rate"), send);
+            awaitRead(total);
+            producer.flush();
+            cpu = cpuNanosWithoutCompiler() - start;
+            over = true;
+            reader.join();
+        }
+        print(String.format(Locale.ROOT, ", \"cpu_us\": %.2f, \"pacing_us\": %.2f", cpu / 1e3 / count, pacingMicros(count / 10 + 1, number("rate"))));
     }
 
     public static void main(String[] words) throws Exception {
@@ -202,9 +276,10 @@ public final class BenchClient {
         read(words);
         switch (words[0]) {
             case "produce" -> produce();
-            case "consume" -> consume();
-            case "latency" -> latency(false);
-            case "end-to-end" -> latency(true);
+            case "consume" -> readAll(BenchClient::consumer, value -> value.length);
+            case "strings" -> readAll(BenchClient::member, String::length);
+            case "latency" -> latency();
+            case "end-to-end" -> endToEnd();
             default -> throw new IllegalArgumentException("unknown mode " + words[0]);
         }
     }

@@ -63,10 +63,14 @@ func (o benchOptions) payload() [][]byte {
 	return bytes.Split(content, []byte("\n"))
 }
 
+func (o benchOptions) seeds() kgo.Opt {
+	return kgo.SeedBrokers(strings.Split(o.values["bootstrap"], ",")...)
+}
+
 func (o benchOptions) producer() []kgo.Opt {
 	codecs := map[string]kgo.CompressionCodec{"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(),
 		"snappy": kgo.SnappyCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression()}
-	options := []kgo.Opt{kgo.SeedBrokers(o.values["bootstrap"]), kgo.DefaultProduceTopic(o.values["topic"]),
+	options := []kgo.Opt{o.seeds(), kgo.DefaultProduceTopic(o.values["topic"]),
 		kgo.ProducerBatchCompression(codecs[o.settings["codec"]])}
 	if size, found := o.setting("batch"); found {
 		options = append(options, kgo.ProducerBatchMaxBytes(int32(size)), kgo.MaxBufferedRecords(1_000_000))
@@ -101,8 +105,14 @@ func (o benchOptions) consumer() []kgo.Opt {
 	for partition := 0; partition < o.number("partitions"); partition++ {
 		offsets[int32(partition)] = kgo.NewOffset().At(0)
 	}
-	return []kgo.Opt{kgo.SeedBrokers(o.values["bootstrap"]),
+	return []kgo.Opt{o.seeds(),
 		kgo.ConsumePartitions(map[string]map[int32]kgo.Offset{o.values["topic"]: offsets})}
+}
+
+func cpuNanos() int64 {
+	var usage syscall.Rusage
+	fatal(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
+	return usage.Utime.Nano() + usage.Stime.Nano()
 }
 
 // throughput is the measuring loop of tests/bench/clients/throughput.h.
@@ -123,9 +133,7 @@ func (t *throughput) await(records, millis int) reading {
 	for t.done.Load() < int64(records) && time.Now().Before(deadline) {
 		time.Sleep(5 * time.Millisecond)
 	}
-	var usage syscall.Rusage
-	fatal(syscall.Getrusage(syscall.RUSAGE_SELF, &usage))
-	return reading{t.done.Load(), usage.Utime.Nano() + usage.Stime.Nano(), time.Now()}
+	return reading{t.done.Load(), cpuNanos(), time.Now()}
 }
 
 func (t *throughput) run(o benchOptions, work func()) {
@@ -170,21 +178,37 @@ func benchProduce(ctx context.Context, o benchOptions) {
 	})
 }
 
-func benchConsume(ctx context.Context, o benchOptions) {
+// readAll reads at full speed. valueSize takes each record, and returns the size of its value.
+func readAll(ctx context.Context, o benchOptions, options []kgo.Opt, valueSize func(*kgo.Record) int) {
 	size, t := o.number("size"), &throughput{}
-	client, err := kgo.NewClient(o.consumer()...)
+	client, err := kgo.NewClient(options...)
 	fatal(err)
 	t.run(o, func() {
 		for {
 			fetches := client.PollFetches(ctx)
 			fatal(fetches.Err())
 			fetches.EachRecord(func(record *kgo.Record) {
-				if len(record.Value) != size {
+				if valueSize(record) != size {
 					fatal(fmt.Errorf("a value does not have the size given by --size"))
 				}
 			})
 			t.done.Add(int64(fetches.NumRecords()))
 		}
+	})
+}
+
+func benchConsume(ctx context.Context, o benchOptions) {
+	readAll(ctx, o, o.consumer(), func(record *kgo.Record) int { return len(record.Value) })
+}
+
+var lastKey, lastValue string // global, so that the compiler keeps the copies
+
+func benchStrings(ctx context.Context, o benchOptions) {
+	options := []kgo.Opt{o.seeds(), kgo.ConsumerGroup(o.values["group"]),
+		kgo.ConsumeTopics(o.values["topic"]), kgo.ConsumeResetOffset(kgo.NewOffset().AtStart())}
+	readAll(ctx, o, options, func(record *kgo.Record) int {
+		lastKey, lastValue = string(record.Key), string(record.Value)
+		return len(lastValue)
 	})
 }
 
@@ -201,30 +225,40 @@ func (d *delays) add(due, sent time.Time) {
 	d.sent = append(d.sent, time.Since(sent).Nanoseconds())
 }
 
-func (d *delays) print() {
-	said := map[string]any{"records": len(d.due)}
+func (d *delays) print(figures map[string]any) {
+	figures["records"] = len(d.due)
 	for prefix, list := range map[string][]int64{"": d.due, "call_": d.sent} {
 		sort.Slice(list, func(a, b int) bool { return list[a] < list[b] })
 		for name, share := range map[string]float64{"p50_us": 0.5, "p99_us": 0.99, "p999_us": 0.999, "max_us": 1} {
-			said[prefix+name] = float64(list[min(int(share*float64(len(list))), len(list)-1)]) / 1000
+			figures[prefix+name] = float64(list[min(int(share*float64(len(list))), len(list)-1)]) / 1000
 		}
 	}
-	text, err := json.Marshal(said)
+	text, err := json.Marshal(figures)
 	fatal(err)
 	fmt.Println(string(text))
 }
 
-// schedule warms up, then calls send with each record's due time.
-func (o benchOptions) schedule(send func(n int, due time.Time)) {
-	count, step := o.number("count")+o.number("warmup"), time.Second/time.Duration(o.number("rate"))
-	start := time.Now().Add(20 * time.Millisecond)
-	for n := 0; n < count; n++ {
-		due := start.Add(time.Duration(n) * step)
+// schedule calls send with the due time of each record from first up to end.
+func schedule(first, end, rate int, send func(n int, due time.Time)) {
+	sleep, start, step := newSleeper(), time.Now().Add(20*time.Millisecond), time.Second/time.Duration(rate)
+	for n := first; n < end; n++ {
+		due := start.Add(time.Duration(n-first) * step)
 		if wait := time.Until(due); wait > 0 {
-			time.Sleep(wait)
+			sleep(wait)
 		}
 		send(n, due)
 	}
+}
+
+// pacingMicros returns the CPU time of one step of a schedule that sends nothing.
+func pacingMicros(steps, rate int) float64 {
+	var start int64
+	schedule(0, steps+1, rate, func(n int, _ time.Time) {
+		if n == 0 {
+			start = cpuNanos()
+		}
+	})
+	return float64(cpuNanos()-start) / 1000 / float64(steps)
 }
 
 func benchLatency(ctx context.Context, o benchOptions) {
@@ -232,7 +266,7 @@ func benchLatency(ctx context.Context, o benchOptions) {
 	client, err := kgo.NewClient(o.producer()...)
 	fatal(err)
 	defer client.Close()
-	o.schedule(func(n int, due time.Time) {
+	schedule(0, warmup+o.number("count"), o.number("rate"), func(n int, due time.Time) {
 		sent := time.Now()
 		client.Produce(ctx, &kgo.Record{Value: lines[n%len(lines)]}, func(_ *kgo.Record, err error) {
 			fatal(err)
@@ -242,45 +276,61 @@ func benchLatency(ctx context.Context, o benchOptions) {
 		})
 	})
 	fatal(client.Flush(ctx))
-	found.print()
+	found.print(map[string]any{})
 }
 
+// benchEndToEnd is the measuring loop of tests/bench/clients/end_to_end.h.
 func benchEndToEnd(ctx context.Context, o benchOptions) {
-	lines, total, found := o.payload(), o.number("count")+o.number("warmup"), &delays{}
+	lines, warmup, count, rate := o.payload(), o.number("warmup"), o.number("count"), o.number("rate")
 	consumer, err := kgo.NewClient(o.consumer()...)
 	fatal(err)
-	defer consumer.Close()
 	producer, err := kgo.NewClient(o.producer()...)
 	fatal(err)
-	defer producer.Close()
-	base, done := time.Now(), make(chan struct{})
+	base, found, allRead := time.Now(), &delays{}, make(chan struct{})
+	times := make([]struct{ due, sent atomic.Int64 }, warmup+count) // by key
 	go func() {
-		for seen := 0; seen < total; {
+		for seen := 0; seen < len(times); {
 			fetches := consumer.PollFetches(ctx)
 			fatal(fetches.Err())
 			fetches.EachRecord(func(record *kgo.Record) {
-				if seen++; seen > o.number("warmup") {
-					due, sent := binary.BigEndian.Uint64(record.Key), binary.BigEndian.Uint64(record.Key[8:])
-					found.add(base.Add(time.Duration(due)), base.Add(time.Duration(sent)))
+				if n := int(binary.LittleEndian.Uint64(record.Key)); n >= warmup {
+					found.add(base.Add(time.Duration(times[n].due.Load())), base.Add(time.Duration(times[n].sent.Load())))
+				}
+				if seen++; seen == warmup || seen == len(times) {
+					allRead <- struct{}{}
 				}
 			})
 		}
-		close(done)
 	}()
-	o.schedule(func(n int, due time.Time) {
-		key := make([]byte, 16)
-		binary.BigEndian.PutUint64(key, uint64(due.Sub(base)))
-		binary.BigEndian.PutUint64(key[8:], uint64(time.Since(base)))
-		producer.Produce(ctx, &kgo.Record{Key: key, Value: lines[n%len(lines)]}, func(_ *kgo.Record, err error) { fatal(err) })
-	})
-	fatal(producer.Flush(ctx))
-	<-done
-	found.print()
+	onResult := func(_ *kgo.Record, err error) { fatal(err) }
+	sendRange := func(first, end, rate int) {
+		schedule(first, end, rate, func(n int, due time.Time) {
+			times[n].due.Store(int64(due.Sub(base)))
+			times[n].sent.Store(int64(time.Since(base)))
+			key := binary.LittleEndian.AppendUint64(nil, uint64(n))
+			producer.Produce(ctx, &kgo.Record{Key: key, Value: lines[n%len(lines)]}, onResult)
+		})
+		if end > first {
+			<-allRead
+		}
+		fatal(producer.Flush(ctx))
+	}
+	sendRange(0, warmup, o.number("warmup-rate"))
+	if o.values["pause"] == "1" {
+		fmt.Println("warm")
+		_, _ = os.Stdin.Read(make([]byte, 1))
+	}
+	start := cpuNanos()
+	sendRange(warmup, warmup+count, rate)
+	cpuMicros := float64(cpuNanos()-start) / 1000 / float64(count)
+	producer.Close()
+	consumer.Close()
+	found.print(map[string]any{"cpu_us": cpuMicros, "pacing_us": pacingMicros(count/10+1, rate)})
 }
 
 func bench(ctx context.Context, mode string, words []string) {
-	modes := map[string]func(context.Context, benchOptions){
-		"produce": benchProduce, "consume": benchConsume, "latency": benchLatency, "end-to-end": benchEndToEnd}
+	modes := map[string]func(context.Context, benchOptions){"produce": benchProduce, "consume": benchConsume,
+		"strings": benchStrings, "latency": benchLatency, "end-to-end": benchEndToEnd}
 	run, found := modes[mode]
 	if !found {
 		fatal(fmt.Errorf("bench has no mode '%s'", mode))

@@ -1,0 +1,7 @@
+//go:build !linux
+
+package main
+
+import "time"
+
+func newSleeper() func(time.Duration) { return time.Sleep }
