@@ -52,7 +52,8 @@ Status RaftDriver::start() {
   // voter can skip the first sync, since no other node relies on its state.
   const bool isAlone = core_.isSoleVoter() && !core_.voterSet().isDynamic();
   if (!isAlone) KLAMM_TRY(log_.syncCut()());
-  KLAMM_TRY(log_.syncNow());
+  // The files of an empty log are synced below, together with the first records.
+  if (!isAlone || log_.end().offset > 0) KLAMM_TRY(log_.syncNow());
   Error failure;
   const auto previousHandler = std::exchange(listener_.failed, [&failure](const Error& error) { failure = error; });
   isStarting_ = true;

@@ -66,6 +66,22 @@ TEST(PowerLoss, KeepsATopicOfAFirstStart) {
   }
 }
 
+TEST(PowerLoss, AtAnyStepOfAFirstStartLeavesADirectoryThatStarts) {
+  for (std::uint64_t seed = 1; seed <= 10; ++seed) {
+    bool hasStarted = false;
+    for (int steps = 0; !hasStarted; ++steps) {
+      test::FaultyDisk disk(seed);
+      SimulatedBroker broker(disk, {.seed = seed, .directories = {kDirectory}});
+      disk.endProcessAfter(steps);
+      hasStarted = broker.start(1).has_value();
+      broker.kill();
+      disk.losePower();
+      const Status again = broker.start(2);
+      ASSERT_TRUE(again) << "seed " << seed << ", step " << steps << ": " << again.error().message();
+    }
+  }
+}
+
 TEST(PowerLoss, LeavesNoGapBetweenRecordsEvenAfterACleanStopBeforeIt) {
   for (std::uint64_t seed = 1; seed <= 60; ++seed) {
     Machine machine(seed);
