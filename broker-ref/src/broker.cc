@@ -84,13 +84,18 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
 struct Broker::Parts {
   explicit Parts(const BrokerOptions& options)
       : options(options),
-        disk(faults::withDiskFaults(log::makeSystemDisk(options.durable), options.faults, isEnding)),
+        disk(log::makeSystemDisk(options.durable)),
         loop(net::makeLoop()),
-        transport(faults::withLinkFaults(net::makeTransport(*loop, options.log), options.faults)),
+        transport(net::makeTransport(*loop, options.log)),
         worker(makeWorker()),
         compute(makeWorker()),
         quorumWorker(makeWorker()),
-        log(server::limitLines(options.log, loop->clock())) {}
+        log(server::limitLines(options.log, loop->clock())) {
+    if (options.faults.board == nullptr) return;
+    disk = faults::withDiskFaults(std::move(disk), options.faults, isEnding);
+    transport = faults::withLinkFaults(std::move(transport), options.faults);
+    hook = faults::makeRequestFaults(*loop, options.faults);
+  }
 
   [[nodiscard]] std::unique_ptr<Executor> makeWorker() {
     return std::make_unique<ThreadExecutor>([this](ThreadExecutor::Task task) { (void)loop->post(std::move(task)); });
@@ -120,7 +125,7 @@ struct Broker::Parts {
   Log log;
   server::CertificateReloader certificates{options.config, log};
   std::unique_ptr<Node> node;
-  std::unique_ptr<server::RequestHook> hook = faults::makeRequestFaults(*loop, options.faults);
+  std::unique_ptr<server::RequestHook> hook;  ///< null without faults
   BrokerContext* context = nullptr;
   std::unique_ptr<server::Server> server;  ///< null on a controller-only node
   BrokerContext* controllerContext = nullptr;

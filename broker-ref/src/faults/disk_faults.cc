@@ -142,7 +142,6 @@ class GatedDisk final : public log::Disk {
 
 std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, Attachment node,
                                           const std::atomic<bool>& isEnding) {
-  if (node.board == nullptr) return disk;
   return std::make_unique<GatedDisk>(std::move(disk), node.board->disks[node.slot], isEnding);
 }
 

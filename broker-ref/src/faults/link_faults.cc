@@ -220,7 +220,6 @@ class FaultyTransport final : public net::Transport {
 }  // namespace
 
 std::unique_ptr<net::Transport> withLinkFaults(std::unique_ptr<net::Transport> transport, Attachment node) {
-  if (node.board == nullptr) return transport;
   return std::make_unique<FaultyTransport>(std::move(transport), node);
 }
 

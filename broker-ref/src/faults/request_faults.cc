@@ -241,7 +241,6 @@ class RequestFaults final : public server::RequestHook {
 }  // namespace
 
 std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, Attachment node) {
-  if (node.board == nullptr) return nullptr;
   return std::make_unique<RequestFaults>(loop, node);
 }
 
