@@ -4,7 +4,7 @@
 #include <cstdint>
 
 #include "base/clock.h"
-#include "base/platform/event.h"
+#include "base/platform/thread_signal.h"
 
 namespace klamm::net {
 
@@ -13,7 +13,7 @@ namespace klamm::net {
 /// Threading: signal() from any thread and from a signal handler; the rest by one thread at a time.
 class Wakeup {
  public:
-  /// Throws KafkaException when the process has no descriptor left.
+  /// May throw KafkaException when the process has no descriptor left.
   explicit Wakeup(const Clock& clock = systemClock());
   Wakeup(const Wakeup&) = delete;
   Wakeup& operator=(const Wakeup&) = delete;
@@ -27,7 +27,7 @@ class Wakeup {
 
  private:
   const Clock& clock_;
-  platform::Event event_;
+  platform::ThreadSignal event_;
   bool isSignalled_ = false;  ///< replaces the event in a simulation, whose threads run one at a time
 };
 
