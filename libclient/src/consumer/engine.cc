@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/simulation.h"
 #include "client/cause.h"
 #include "consumer/fetch/fetch_call.h"
 #include "consumer/group/classic.h"
@@ -115,36 +116,25 @@ void Engine::listenToMetadata() {
 
 Engine::~Engine() { parts_.metadata.removeListener(metadataListener_); }
 
-void Engine::run() {
-  if (running_) {
-    again_ = true;
-    return;
-  }
-  running_ = true;
-  runRounds();
+void Engine::run() { runRounds(&Engine::step); }
+
+void Engine::runRounds(void (Engine::*first)(TimePoint)) {
+  again_ = running_;
+  if (std::exchange(running_, true)) return;
+  (this->*first)(parts_.clock.now());
+  for (int round = 1; round < kMaxRounds && std::exchange(again_, false); ++round) step(parts_.clock.now());
+  if (again_) wakeAt_ = parts_.clock.now();
   running_ = false;
   if (parts_.wakeAt) parts_.wakeAt(wakeAt_);
 }
 
-void Engine::runRounds() {
-  TimePoint now = parts_.clock.now();
-  for (int round = 0; round < kMaxRounds; ++round) {
-    again_ = false;
-    wakeAt_ = TimePoint::max();
-    step(now);
-    if (!again_) return;
-    now = parts_.clock.now();
-  }
-  wakeAt_ = now;
-}
-
 void Engine::step(TimePoint now) {
+  wakeAt_ = TimePoint::max();
   if (!closing_) updateTopicsOfInterest();
   if (settings_.hasGroup) runMembership(now);
   if (commits_) wantBy(commits_->run(now));
   wantBy(queries_.run(now));
-  if (closing_) return;
-  wantBy(positions_.run(now));
+  if (!closing_) wantBy(positions_.run(now));
   runFetcher(now);
 }
 
@@ -198,11 +188,7 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   if (shared_.subscriptions.type() == SubscriptionType::Topics) {
     for (const std::string& name : shared_.subscriptions.topics()) check(name);
   } else if (shared_.subscriptions.type() == SubscriptionType::Assigned) {
-    const std::string* last = nullptr;
-    for (const auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (last == nullptr || *last != partition.topic) check(partition.topic);
-      last = &partition.topic;
-    }
+    for (const std::string& name : shared_.subscriptions.partitions().topics()) check(name);
   }
 }
 
@@ -231,7 +217,7 @@ void Engine::updateTopicsOfInterest() {
       if (!byId && (!isNew || interest_.contains(topic))) topics.insert(topic);
     };
     for (const std::string& topic : subscriptions.topics()) add(topic);
-    for (const auto& [partition, state] : subscriptions.partitions()) add(partition.topic);
+    for (const std::string& topic : subscriptions.partitions().topics()) add(topic);
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
   }
   if (all != allTopics_) {
@@ -312,7 +298,7 @@ void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQuerie
 void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
   const auto onFound = [this, partition](Result<FoundOffsets> found) {
     const MutexLock lock(shared_.mutex);
-    PartitionState* state = shared_.subscriptions.find(*partition);
+    PartitionState* state = shared_.subscriptions.partitions().edit(*partition);
     if (state == nullptr) return;
     state->endLookUp.end();
     std::int64_t& end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
@@ -322,6 +308,7 @@ void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
 }
 
 void Engine::runFetcher(TimePoint now) {
+  if (closing_) return;
   std::vector<Fetcher::Request> requests;
   std::vector<Fetcher::Request> catchUps;
   {
@@ -333,6 +320,8 @@ void Engine::runFetcher(TimePoint now) {
   }
   if (fetcher_.metadataMissing()) parts_.metadata.requestUpdate("the broker for a partition is unknown");
   wantBy(fetcher_.retryAt());
+  // In a simulation, this timer would hide a missing wake-up.
+  if (Simulation::current() == nullptr) wantBy(fetcher_.nextFullLook());
   if (fetcher_.leavesOutPartitions()) wantBy(catchUpFetcher_.retryAt());
   for (Fetcher::Request& request : requests) sendFetch(fetcher_, std::move(request));
   for (Fetcher::Request& request : catchUps) sendFetch(catchUpFetcher_, std::move(request));
@@ -360,7 +349,7 @@ void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
 }
 
 void Engine::fetchBegun(client::NodeId node, const FetchPreview& preview) {
-  if (fetcher_.begun(node, preview)) run();
+  if (fetcher_.begun(node, preview)) runRounds(&Engine::runFetcher);
 }
 
 void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
@@ -389,7 +378,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   if (awaited) shared_.wake.signal();
   if (!hints.empty()) parts_.metadata.applyHints(hints, nodes);
   if (refresh || lost) parts_.metadata.requestUpdate(lost ? "a fetch got no response" : "a fetch was refused");
-  run();
+  runRounds(&Engine::runFetcher);
 }
 
 // ---- end ------------------------------------------------------------------------------------------------------------

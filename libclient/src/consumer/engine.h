@@ -42,7 +42,7 @@ struct EngineParts {
 };
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
-/// do next. No part blocks.
+/// do next. Only a Fetch response takes a shortcut, because it concerns no part but the fetchers. No part blocks.
 ///
 ///     application --callEngine--> join, commit, ... -+
 ///     NetworkClient --answers-----------------------+--> run(): membership, commits, queries, positions,
@@ -100,7 +100,8 @@ class Engine {
   void listenToMetadata();
   void watchMetadata();
   void takeSubscription(TimePoint now);
-  void runRounds();
+  /// Runs `first`, and then full rounds for as long as a part asks for another.
+  void runRounds(void (Engine::*first)(TimePoint));
   void step(TimePoint now);
   void runMembership(TimePoint now);
   /// Sends the pending leave, or looks up the coordinator for it.

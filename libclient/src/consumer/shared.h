@@ -122,7 +122,7 @@ struct ConsumerShared {
     while (!errors.empty()) {
       RaisedError raised = std::move(errors.front());
       errors.pop_front();
-      if (!raised.partition || subscriptions.find(*raised.partition, raised.incarnation) != nullptr)
+      if (!raised.partition || subscriptions.partitions().find(*raised.partition, raised.incarnation) != nullptr)
         return std::move(raised.error);
     }
     return {};

@@ -360,13 +360,8 @@ struct ConsumerFixture {
     Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
           engine_(fixture.settings, shared,
-                  EngineParts{fixture.network,
-                              fixture.metadata,
-                              fixture.coordinators,
-                              fixture.clock,
-                              *fixture.random,
-                              fixture.engineLog,
-                              {}}) {}
+                  EngineParts{fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random,
+                              fixture.engineLog, [&fixture](TimePoint when) { fixture.wakeAt = when; }}) {}
     Engine& engine() override { return engine_; }
     client::Metadata& metadata() override { return fixture.metadata; }
     const Clock& clock() const override { return fixture.clock; }
@@ -446,6 +441,7 @@ struct ConsumerFixture {
   Log engineLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
   bool isBusy = false;  ///< if true, the I/O thread's tasks wait until catchUp()
   std::vector<net::Task> waiting;
+  TimePoint wakeAt = TimePoint::max();  ///< the engine's timer
   ConsumerSettings settings;
   ConsumerShared* shared = nullptr;
   Engine* engine_ = nullptr;

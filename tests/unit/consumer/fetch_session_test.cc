@@ -2,11 +2,16 @@
 
 #include <gtest/gtest.h>
 
+#include <map>
+#include <memory>
+
 namespace klamm::consumer {
 namespace {
 
 const Uuid kA{1, 1};
 const Uuid kB{2, 2};
+
+using FetchTargets = std::map<TopicPartition, FetchTarget>;
 
 FetchTargets targets(std::int64_t offsetA, std::int64_t offsetB) {
   return {{{"a", 0}, {kA, offsetA, 100, 1}}, {{"b", 0}, {kB, offsetB, 100, 1}}};
@@ -14,7 +19,9 @@ FetchTargets targets(std::int64_t offsetA, std::int64_t offsetB) {
 
 protocol::FetchRequest next(FetchSession& session, const FetchTargets& wanted) {
   protocol::FetchRequest request;
-  session.fill(request, wanted);
+  session.dropAll();
+  for (const auto& [name, target] : wanted) session.want({std::make_shared<const TopicPartition>(name), target});
+  session.fill(request);
   return request;
 }
 
@@ -81,6 +88,20 @@ TEST(FetchSession, ForgetsPartitionsThatAreNoLongerWanted) {
   EXPECT_EQ(request.forgottenTopicsData[0].topicId, kB);
   EXPECT_EQ(request.forgottenTopicsData[0].topic, "b");
   EXPECT_EQ(request.forgottenTopicsData[0].partitions, std::vector<std::int32_t>{0});
+}
+
+TEST(FetchSession, ChangesDoNotAffectTheRequestInFlight) {
+  FetchSession session;
+  (void)next(session, targets(3, 0));
+  session.want({std::make_shared<const TopicPartition>(TopicPartition{"a", 0}), {kA, 9, 100, 1}});
+  session.drop({"b", 0});
+  EXPECT_EQ(session.find("", kA, 0)->target.offset, 3);
+  ASSERT_TRUE(session.onResponse(responseOf(77, {{kA, 0}, {kB, 0}})));
+  protocol::FetchRequest request;
+  session.fill(request);
+  EXPECT_EQ(request.topics.at(0).partitions.at(0).fetchOffset, 9);
+  EXPECT_EQ(request.forgottenTopicsData.at(0).topicId, kB);
+  EXPECT_FALSE(session.onResponse(responseOf(77, {{kB, 0}})));
 }
 
 TEST(FetchSession, ForgetsAndReaddsRecreatedTopic) {

@@ -2,99 +2,13 @@
 
 #include <gtest/gtest.h>
 
-#include "batches.h"
-#include "fetch_frame.h"
+#include "fetcher_fixture.h"
 #include "support/fixtures/state_chart.h"
 
 namespace klamm::consumer {
 namespace {
 
 using namespace std::chrono_literals;
-
-class FetcherTest : public ::testing::Test {
- protected:
-  FetcherTest() : subscriptions_(ResetPolicy{ResetPolicy::Kind::Earliest, {}}) {
-    auto topic = std::make_shared<client::TopicMetadata>();
-    topic->name = "t";
-    topic->id = Uuid{1, 2};
-    for (int i = 0; i < 4; ++i) topic->partitions.push_back({.partition = i, .leader = i % 2 + 1, .leaderEpoch = 3});
-    cluster_.topics["t"] = topic;
-    cluster_.nodes = {{1, {1, "one", 1, {}}}, {2, {2, "two", 2, {}}}, {3, {3, "three", 3, {}}}};
-    settings_.partitionMaxBytes = 1000;
-    settings_.maxBytes = 10000;
-  }
-  void assign(const TopicPartitions& partitions) {
-    ASSERT_TRUE(subscriptions_.assignByUser(partitions));
-    for (const TopicPartition& partition : partitions)
-      subscriptions_.startAt(state(partition.partition), {0, {}, 3}, false);
-  }
-  PartitionState& state(std::int32_t partition) { return *subscriptions_.find({"t", partition}); }
-  Fetcher& fetcher() {
-    if (!fetcher_) fetcher_.emplace(settings_);
-    return *fetcher_;
-  }
-  std::vector<Fetcher::Request> plan() {
-    subscriptions_.demand(Demand::Records);
-    return fetcher().plan(subscriptions_, cluster_, now_);
-  }
-  static protocol::FetchResponse::PartitionData data(std::int32_t partition, Buffer records = {},
-                                                     ErrorCode error = ErrorCode::None) {
-    protocol::FetchResponse::PartitionData result;
-    result.partitionIndex = partition;
-    result.errorCode = error;
-    result.highWatermark = 100;
-    result.records = Parts(std::move(records));
-    return result;
-  }
-  static protocol::FetchResponse responseOf(std::vector<protocol::FetchResponse::PartitionData> partitions) {
-    protocol::FetchResponse response;
-    response.sessionId = 1;
-    auto& topic = response.responses.emplace_back();
-    topic.topicId = Uuid{1, 2};
-    topic.partitions = std::move(partitions);
-    return response;
-  }
-  bool respond(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
-    return fetcher().apply(fetcher().digest(node, responseOf(std::move(partitions)), now_), subscriptions_, buffer_,
-                           now_);
-  }
-  /// Delivers only the headers of this response.
-  bool begin(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
-    FetchPreview preview(kFetchVersion);
-    EXPECT_EQ(preview.look(frameOf(responseOf(std::move(partitions)))), FetchPreview::Progress::Known);
-    return fetcher().begun(node, preview);
-  }
-  static Buffer batch(std::int64_t offset, int count = 2) {
-    return makeBatch({.baseOffset = offset, .count = count, .valueSize = 100});
-  }
-  /// Reads partition 0 up to offset 2 in a session, and leaves the next Fetch in flight.
-  void startSession() {
-    assign({{"t", 0}});
-    ASSERT_EQ(plan().size(), 1U);
-    respond(1, {data(0, batch(0))});
-    drainOne();
-    ASSERT_EQ(plan().size(), 1U);
-  }
-  std::vector<std::int64_t> bufferedFrom() const {
-    std::vector<std::int64_t> offsets;
-    for (const auto& one : buffer_) offsets.push_back(one->position());
-    return offsets;
-  }
-  /// Consumes the oldest part of the buffer, as the application would.
-  void drainOne() {
-    PartitionState* owner = subscriptions_.find(*buffer_.front()->source().partition);
-    owner->position.offset = buffer_.front()->nextFetch();
-    owner->bufferedBytes -= buffer_.front()->sizeInBytes();
-    buffer_.pop_front();
-  }
-
-  FetchSettings settings_;
-  SubscriptionState subscriptions_;
-  client::ClusterSnapshot cluster_;
-  std::optional<Fetcher> fetcher_;
-  FetchBuffer buffer_;
-  TimePoint now_ = TimePoint(1h);
-};
 
 TEST_F(FetcherTest, FetchesWholeBatchesWithinTheGrantedRoom) {
   assign({{"t", 0}});
@@ -590,7 +504,7 @@ TEST_F(FetcherTest, ClosesSessionsOnShutdown) {
 
 TEST(PartitionPhases, MatchTheChart) {
   EXPECT_TRUE(
-      klamm::test::chartMatches(PartitionState::kPhases, "libclient/src/consumer/subscription/subscription_state.h"));
+      klamm::test::chartMatches(PartitionState::kPhases, "libclient/src/consumer/subscription/partition_state.h"));
 }
 
 }  // namespace

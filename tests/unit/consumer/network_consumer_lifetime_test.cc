@@ -78,7 +78,7 @@ TEST_F(ConsumerLifetime, AStoredRecordKeepsItsTopicAndHeadersAlive) {
   {
     const TextConsumer consumer = start(fixture);
     const MutexLock lock(fixture.shared->mutex);
-    name = fixture.shared->subscriptions.find(kT0)->name;
+    name = fixture.shared->subscriptions.partitions().find(kT0)->name;
   }
   for (const auto& record : std::exchange(records, {})) stored.push_back(record);
   ASSERT_FALSE(name.expired());

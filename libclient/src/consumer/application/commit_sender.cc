@@ -56,7 +56,7 @@ void CommitSender::start(OffsetCommits::Commit commit) {
     if (shared_.subscriptions.isByGroup())
       commit.committer = assignee_.hasAssignment ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
     for (const auto& [partition, offset] : commit.offsets) {
-      const PartitionState* state = shared_.subscriptions.find(partition);
+      const PartitionState* state = shared_.subscriptions.partitions().find(partition);
       if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
     }
   }

@@ -61,7 +61,7 @@ std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {
   const MutexLock lock(shared_->mutex);
   for (const auto& fetched : shared_->fetched) {
     const FetchedSource& source = fetched->source();
-    if (shared_->subscriptions.find(*source.partition, source.incarnation) != nullptr)
+    if (shared_->subscriptions.partitions().find(source.partition, source.incarnation) != nullptr)
       bytes[*source.partition] += static_cast<std::int64_t>(fetched->memoryInBytes());
   }
   return bytes;
@@ -79,7 +79,7 @@ void NetworkConsumer::grantRoom(std::int32_t partitionBytes) {
 void NetworkConsumer::discardFetched(const TopicPartition& partition) {
   {
     const MutexLock lock(shared_->mutex);
-    PartitionState* state = shared_->subscriptions.find(partition);
+    PartitionState* state = shared_->subscriptions.partitions().edit(partition);
     if (state == nullptr || !state->hasPosition()) return;
     SubscriptionState::refetch(*state);
     std::erase_if(shared_->fetched, [&](const auto& one) { return *one->source().partition == partition; });

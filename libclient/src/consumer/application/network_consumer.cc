@@ -21,9 +21,9 @@ constexpr Millis kCloseTimeout{30'000};
 Error checkTransactionInput(ConsumerShared& shared) {
   const MutexLock lock(shared.mutex);
   if (!shared.holdsForTransactions) return {};
-  for (const auto& [partition, state] : shared.subscriptions.partitions()) {
-    if (state.demand != Demand::Records && !state.readFrom.isZero() && state.readFrom != state.topicId)
-      return Error(ErrorCode::CommitFailed, "the topic of " + partition.toString() + " has a new id");
+  for (const PartitionState* state : shared.subscriptions.partitions().marked()) {
+    if (state->demand != Demand::Records && !state->readFrom.isZero() && state->readFrom != state->topicId)
+      return Error(ErrorCode::CommitFailed, "the topic of " + state->name->toString() + " has a new id");
   }
   return {};
 }

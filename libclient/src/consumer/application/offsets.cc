@@ -100,7 +100,7 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   const auto cluster = thread_->metadata().snapshot();
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
   const MutexLock lock(shared_->mutex);
-  PartitionState* state = shared_->subscriptions.find(partition);
+  PartitionState* state = shared_->subscriptions.partitions().edit(partition);
   if (state == nullptr) return notAssigned(partition);
   shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch});
   unfinished_.noteSeek(partition);
@@ -113,10 +113,10 @@ Error NetworkConsumer::reset(const TopicPartitions& partitions, ResetPolicy::Kin
   auto& subscriptions = shared_->subscriptions;
   const TopicPartitions wanted = partitions.empty() ? subscriptions.assigned() : partitions;
   for (const TopicPartition& partition : wanted) {
-    if (subscriptions.find(partition) == nullptr) return notAssigned(partition);
+    if (subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
   }
   for (const TopicPartition& partition : wanted) {
-    subscriptions.seek(*subscriptions.find(partition), kind);
+    subscriptions.seek(*subscriptions.partitions().edit(partition), kind);
     unfinished_.noteSeek(partition);
   }
   return {};
@@ -142,7 +142,7 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
     {
       const MutexLock lock(shared_->mutex);
       seen = shared_->changes;
-      const PartitionState* state = shared_->subscriptions.find(partition);
+      const PartitionState* state = shared_->subscriptions.partitions().find(partition);
       if (state == nullptr)
         return Error(ErrorCode::IllegalState,
                      "you can only check the position for partitions assigned to this consumer");
@@ -171,10 +171,10 @@ Error NetworkConsumer::positions(OffsetMap& out) {
 Error NetworkConsumer::setPaused(const TopicPartitions& partitions, bool paused) {
   const MutexLock lock(shared_->mutex);
   for (const TopicPartition& partition : partitions) {
-    if (shared_->subscriptions.find(partition) == nullptr) return notAssigned(partition);
+    if (shared_->subscriptions.partitions().find(partition) == nullptr) return notAssigned(partition);
   }
   for (const TopicPartition& partition : partitions) {
-    PartitionState& state = *shared_->subscriptions.find(partition);
+    PartitionState& state = *shared_->subscriptions.partitions().edit(partition);
     if (std::exchange(state.paused, paused) && !paused) shared_->subscriptions.suspend(state);
   }
   return {};
@@ -211,12 +211,12 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
   const auto requested = std::make_shared<const TopicPartition>(partition);
   {
     const MutexLock lock(shared_->mutex);
-    PartitionState* state = shared_->subscriptions.find(partition);
+    const PartitionState* state = shared_->subscriptions.partitions().find(partition);
     if (state == nullptr) return notAssigned(partition);
     const std::int64_t end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
     if (state->hasPosition() && end >= 0) out = std::max<std::int64_t>(0, end - state->position.offset);
     if (end >= 0 || state->endLookUp.isOpen()) return {};
-    state->endLookUp.begin(requested);
+    shared_->subscriptions.partitions().mark(*state).endLookUp.begin(requested);
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.

@@ -187,7 +187,7 @@ Error NetworkConsumer::runEvents(TimePoint now) {
 NetworkConsumer::NextFetched NetworkConsumer::nextFetched(FetchBuffer::iterator from) const {
   for (; from != shared_->fetched.end(); ++from) {
     const FetchedSource& source = (*from)->source();
-    const PartitionState* state = shared_->subscriptions.find(*source.partition, source.incarnation);
+    const PartitionState* state = shared_->subscriptions.partitions().find(source.partition, source.incarnation);
     if (state == nullptr || !state->paused) return {.at = from, .isStale = state == nullptr};
   }
   return {.at = from};
@@ -202,7 +202,8 @@ FetchedPartition* NetworkConsumer::pickFetched(bool& freed) {
 }
 
 bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
-  PartitionState* state = shared_->subscriptions.find(*fetched.source().partition, fetched.source().incarnation);
+  PartitionState* state =
+      shared_->subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
   SubscriptionState::consumed(*state, fetched.position(), fetched.epoch());
   if (!fetched.drained()) return true;
@@ -244,11 +245,11 @@ void NetworkConsumer::putBack(const std::vector<detail::PartitionRun>& unseen,
     auto& subscriptions = shared_->subscriptions;
     if (interrupted != nullptr) {
       const FetchedSource& source = interrupted->source();
-      if (PartitionState* state = subscriptions.find(*source.partition, source.incarnation))
+      if (PartitionState* state = subscriptions.partitions().edit(source.partition, source.incarnation))
         subscriptions.startAt(*state, Position(state->position), false);
     }
     for (const detail::PartitionRun& one : unseen) {
-      PartitionState* state = subscriptions.find(*one.partition);
+      PartitionState* state = subscriptions.partitions().edit(*one.partition);
       if (state != nullptr && state->hasPosition() && one.from < state->position.offset)
         subscriptions.startAt(*state, {one.from, {}, state->position.leaderEpoch}, false);
     }
@@ -322,7 +323,7 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
   {
     const MutexLock lock(shared_->mutex);
     auto& subscriptions = shared_->subscriptions;
-    PartitionState* state = subscriptions.find(*fetched.source().partition, fetched.source().incarnation);
+    PartitionState* state = subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
     if (state == nullptr) return {};
     if (error.code() == ErrorCode::OffsetOutOfRange &&
         subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {

@@ -33,51 +33,94 @@ void addForgotten(std::vector<Request::ForgottenTopic>& topics, const TopicParti
 
 }  // namespace
 
-void FetchSession::fill(Request& request, const FetchTargets& wanted) {
-  const bool allHaveIds =
-      std::none_of(wanted.begin(), wanted.end(), [](const auto& entry) { return entry.second.topicId.isZero(); });
+bool FetchSession::want(RequestedPartition partition) {
+  Entry& entry = entries_[{partition.name->topic, partition.name->partition}];
+  if (!entry.name) entry.name = partition.name;
+  const bool wasSent = entry.sent && entry.sent->incarnation == partition.incarnation;
+  setWanted(entry, std::move(partition));
+  return wasSent;
+}
+
+void FetchSession::drop(const TopicPartition& partition) {
+  if (const auto found = entries_.find({partition.topic, partition.partition}); found != entries_.end())
+    setWanted(found->second, std::nullopt);
+}
+
+void FetchSession::dropAll() {
+  for (auto at = entries_.begin(); wantedCount_ > 0; ++at) setWanted(at->second, std::nullopt);
+}
+
+const RequestedPartition* FetchSession::wanted(const TopicPartition& partition) const {
+  const auto found = entries_.find({partition.topic, partition.partition});
+  return found == entries_.end() || !found->second.wanted ? nullptr : &*found->second.wanted;
+}
+
+void FetchSession::setWanted(Entry& entry, std::optional<RequestedPartition> wanted) {
+  if (entry.wanted == wanted) return;
+  noteChanged(entry);
+  if (entry.wanted) --wantedCount_;
+  if (entry.wanted && entry.wanted->target.topicId.isZero()) --wantedWithoutId_;
+  entry.wanted = std::move(wanted);
+  if (entry.wanted) ++wantedCount_;
+  if (entry.wanted && entry.wanted->target.topicId.isZero()) ++wantedWithoutId_;
+}
+
+void FetchSession::noteChanged(Entry& entry) {
+  if (!std::exchange(entry.isChanged, true)) changed_.push_back(&entry);
+}
+
+void FetchSession::noteSent(Entry& entry) {
+  const bool staysInTopic = entry.sent && entry.wanted && entry.sent->target.topicId == entry.wanted->target.topicId;
+  if (entry.sent && !staysInTopic && --sentTopics_[entry.sent->target.topicId].partitions == 0)
+    sentTopics_.erase(entry.sent->target.topicId);
+  if (entry.wanted && !staysInTopic) {
+    Topic& topic = sentTopics_[entry.wanted->target.topicId];
+    if (topic.partitions++ == 0) topic.name = entry.name->topic;
+  }
+  entry.sent = entry.wanted;
+  entry.isChanged = false;
+  if (!entry.sent) entries_.erase(entries_.find({entry.name->topic, entry.name->partition}));
+}
+
+void FetchSession::fill(Request& request) {
   // A session uses either topic ids or names, never both. An empty request keeps the current mode.
-  const bool idsChanged = !wanted.empty() && !session_.empty() && allHaveIds != usesTopicIds_;
-  if (idsChanged) epoch_ = 0;
-  if (!wanted.empty()) usesTopicIds_ = allHaveIds;
+  const bool hadIds = usesTopicIds_;
+  if (wantedCount_ > 0) usesTopicIds_ = wantedWithoutId_ == 0;
+  if (usesTopicIds_ != hadIds && !sentTopics_.empty()) epoch_ = 0;
   full_ = epoch_ == 0;
   request.sessionId = id_;
   request.sessionEpoch = epoch_;
-  // A response may fill up before it reaches the last partitions. Within a session, the broker serves those next. For a
-  // full request, we list them first.
-  const auto first = full_ ? wanted.upper_bound(lastRead_) : wanted.begin();
-  const auto name = [&](const auto& entry) {
-    const auto& [partition, target] = entry;
-    if (!full_) {
-      const auto known = session_.find(partition);
-      if (known != session_.end() && known->second == target) return;
-      if (known != session_.end() && known->second.topicId != target.topicId) {  // the topic was recreated
-        addForgotten(request.forgottenTopicsData, partition, known->second.topicId);
-      }
-    }
-    addPartition(request.topics, partition, target);
-  };
-  std::for_each(first, wanted.end(), name);
-  std::for_each(wanted.begin(), first, name);
-  if (!full_) {
-    for (const auto& [partition, target] : session_) {
-      if (wanted.count(partition) == 0) addForgotten(request.forgottenTopicsData, partition, target.topicId);
-    }
+  if (full_) {
+    for (auto& [key, entry] : entries_) noteChanged(entry);
   }
-  session_ = wanted;
-  namesById_.clear();
-  for (const auto& [partition, target] : session_) namesById_.emplace(target.topicId, partition.topic);
+  std::sort(changed_.begin(), changed_.end(), [](const Entry* a, const Entry* b) { return *a->name < *b->name; });
+  if (full_) {
+    // A response may fill up before it reaches the last partitions. Within a session, the broker serves those next. For
+    // a full request, we list them first.
+    const auto wasServed = [this](const Entry* entry) { return *entry->name <= lastRead_; };
+    std::rotate(changed_.begin(), std::partition_point(changed_.begin(), changed_.end(), wasServed), changed_.end());
+  }
+  for (Entry* entry : changed_) {
+    const FetchTarget* known = entry->sent && !full_ ? &entry->sent->target : nullptr;
+    const FetchTarget* target = entry->wanted ? &entry->wanted->target : nullptr;
+    if (known != nullptr && (target == nullptr || target->topicId != known->topicId))  // dropped, or recreated
+      addForgotten(request.forgottenTopicsData, *entry->name, known->topicId);
+    if (target != nullptr && (known == nullptr || *known != *target))
+      addPartition(request.topics, *entry->name, *target);
+    noteSent(*entry);
+  }
+  changed_.clear();
 }
 
-const TopicPartition* FetchSession::find(const std::string& topic, const Uuid& topicId, std::int32_t partition) const {
-  TopicPartition wanted{topic, partition};
+const RequestedPartition* FetchSession::find(std::string_view topic, const Uuid& topicId,
+                                             std::int32_t partition) const {
   if (topic.empty()) {
-    const auto name = namesById_.find(topicId);
-    if (name == namesById_.end()) return nullptr;
-    wanted.topic = name->second;
+    const auto sent = sentTopics_.find(topicId);
+    if (sent == sentTopics_.end()) return nullptr;
+    topic = sent->second.name;
   }
-  const auto found = session_.find(wanted);
-  return found == session_.end() ? nullptr : &found->first;
+  const auto found = entries_.find({topic, partition});
+  return found == entries_.end() || !found->second.sent ? nullptr : &*found->second.sent;
 }
 
 bool FetchSession::knowsAll(const protocol::FetchResponse& response) const {
@@ -101,7 +144,7 @@ void FetchSession::noteLastRead(const protocol::FetchResponse& response) {
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
       if (!partition.records || partition.records->size() == 0) continue;
-      lastRead_ = *find(topic.topic, topic.topicId, partition.partitionIndex);
+      lastRead_ = *find(topic.topic, topic.topicId, partition.partitionIndex)->name;
     }
   }
 }

@@ -3,8 +3,15 @@
 
 #include <klamm/record.h>
 
+#include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <unordered_map>
 #include <utility>
 #include <vector>
 
@@ -21,7 +28,16 @@ struct FetchTarget {
   std::int32_t leaderEpoch = -1;
   friend bool operator==(const FetchTarget&, const FetchTarget&) = default;
 };
-using FetchTargets = std::map<TopicPartition, FetchTarget>;
+
+/// A partition in a request, with what is needed to apply the response.
+struct RequestedPartition {
+  std::shared_ptr<const TopicPartition> name = {};
+  FetchTarget target = {};
+  std::uint64_t incarnation = 0;
+  bool fromReplica = false;
+  bool onPromise = false;  ///< the offset was predicted from a partial response
+  friend bool operator==(const RequestedPartition&, const RequestedPartition&) = default;
+};
 
 /// The client's side of the fetch session with one broker.
 ///
@@ -29,11 +45,26 @@ using FetchTargets = std::map<TopicPartition, FetchTarget>;
 ///        ^                                                          |
 ///        +--- error 70 (id 0), error 71 or 106, lost connection (old id: closes it), id 0 in an answer
 ///
+/// want() and drop() affect the next request, and may be called while one is in flight. An incremental request and its
+/// response take time only for the partitions that they name.
+///
 /// Threading: one thread.
 class FetchSession {
  public:
+  FetchSession() = default;
+  FetchSession(FetchSession&&) = default;
+  FetchSession& operator=(FetchSession&&) = default;
+
+  /// Adds or updates a partition for all later requests. Returns true if the last request had the same incarnation.
+  bool want(RequestedPartition partition);
+  void drop(const TopicPartition& partition);
+  void dropAll();
+  /// Returns null unless the next request will have this partition.
+  [[nodiscard]] const RequestedPartition* wanted(const TopicPartition& partition) const;
+  [[nodiscard]] std::size_t wantedCount() const noexcept { return wantedCount_; }
+
   /// Fills in the session fields, partitions and forgotten partitions of the next request.
-  void fill(protocol::FetchRequest& request, const FetchTargets& wanted);
+  void fill(protocol::FetchRequest& request);
   /// Returns true if every partition has a topic id, which versions 13 and later require.
   [[nodiscard]] bool usesTopicIds() const noexcept { return usesTopicIds_; }
   /// Processes a response. Returns false if it must be discarded because of an error or an unrequested partition.
@@ -45,14 +76,35 @@ class FetchSession {
   [[nodiscard]] bool isFull() const noexcept { return full_; }
   /// Records that the response was lost.
   void failed() noexcept { epoch_ = 0; }
-  /// Returns the broker's view of the session as of the last request.
-  [[nodiscard]] const FetchTargets& targets() const noexcept { return session_; }
-  /// Finds a response's partition by topic id or name. Returns null if it is not in the session.
-  [[nodiscard]] const TopicPartition* find(const std::string& topic, const Uuid& topicId, std::int32_t partition) const;
+  /// Finds a partition of the last request by its topic's name, or by the id if the name is empty. Returns null if the
+  /// request did not have it.
+  [[nodiscard]] const RequestedPartition* find(std::string_view topic, const Uuid& topicId,
+                                               std::int32_t partition) const;
   [[nodiscard]] std::int32_t id() const noexcept { return id_; }
   [[nodiscard]] std::int32_t epoch() const noexcept { return epoch_; }
 
  private:
+  using Key = std::pair<std::string_view, std::int32_t>;
+  struct KeyHash {
+    std::size_t operator()(const Key& key) const noexcept {
+      return std::hash<std::string_view>()(key.first) + static_cast<std::size_t>(key.second);
+    }
+  };
+  struct Entry {
+    std::shared_ptr<const TopicPartition> name = {};  ///< owns the text of the key
+    std::optional<RequestedPartition> wanted = {};
+    std::optional<RequestedPartition> sent = {};  ///< in the last request
+    bool isChanged = false;                       ///< it is in changed_
+  };
+  struct Topic {
+    std::string name = {};
+    std::size_t partitions = 0;
+  };
+
+  void setWanted(Entry& entry, std::optional<RequestedPartition> wanted);
+  void noteChanged(Entry& entry);
+  /// Records that the request has the wanted state. May erase the entry.
+  void noteSent(Entry& entry);
   bool knowsAll(const protocol::FetchResponse& response) const;
   void countUp() noexcept;
   void noteLastRead(const protocol::FetchResponse& response);
@@ -62,8 +114,11 @@ class FetchSession {
   bool usesTopicIds_ = false;
   bool full_ = true;
   TopicPartition lastRead_;  ///< the last partition that had records in the answer to a full request
-  FetchTargets session_;
-  std::map<Uuid, std::string> namesById_;
+  std::unordered_map<Key, Entry, KeyHash> entries_;
+  std::vector<Entry*> changed_;  ///< since the last request
+  std::size_t wantedCount_ = 0;
+  std::size_t wantedWithoutId_ = 0;
+  std::map<Uuid, Topic> sentTopics_;
 };
 
 }  // namespace klamm::consumer

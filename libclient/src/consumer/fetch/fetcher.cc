@@ -10,164 +10,13 @@
 #include "client/reaction.h"
 
 namespace klamm::consumer {
-namespace {
-
-/// A request that is unanswered for this long is probably waiting for records.
-constexpr Millis kCatchUpDelay{10};
-
-bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMetadata& partition, client::NodeId node) {
-  const auto& offline = partition.offlineReplicas;
-  return cluster.node(node) != nullptr && std::find(offline.begin(), offline.end(), node) == offline.end();
-}
-
-}  // namespace
-
-std::int32_t Fetcher::limitOf(const PartitionState& state) const noexcept {
-  const std::int32_t limit = std::max(state.grownLimit, settings_.partitionMaxBytes);
-  if (!room_) return limit;
-  // The broker cuts off the batch at the limit, and sends it again in the next response. So ask for whole batches.
-  const std::int64_t batch = std::max(state.batchBytes, 1);
-  const std::int64_t batches = std::max<std::int64_t>(std::min(*room_, limit) / batch, 1);
-  return static_cast<std::int32_t>(std::min<std::int64_t>(batches * batch + batch / 8, limit));
-}
-
-void Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
-                            std::map<client::NodeId, NodePlan>& plans) {
-  if (!state.fetchable() || room_ == 0) return;
-  if (state.retryAt > now) {
-    atLatest(state.retryAt);
-    return;
-  }
-  const client::TopicMetadata* topic = cluster.topic(state.name->topic);
-  const client::PartitionMetadata* partition = cluster.partition(state.name->topic, state.name->partition);
-  if (topic == nullptr || partition == nullptr || partition->leader < 0) {
-    metadataMissing_ = true;
-    return;
-  }
-  if (state.topicId.isZero()) {
-    state.topicId = topic->id;
-    state.clusterId = cluster.clusterId;
-  }
-  if (!topic->id.isZero() && topic->id != state.topicId) return;  // Positions has not seen this metadata yet
-  const bool fromReplica = state.preferredReplica >= 0 && state.preferredUntil > now;
-  if (fromReplica && !isOnline(cluster, *partition, state.preferredReplica)) {
-    // The metadata may be older than the return of this follower. The leader would only name it again.
-    metadataMissing_ = true;
-    state.preferredReplica = -1;
-    state.retryAt = now + settings_.retryBackoff;
-    atLatest(state.retryAt);
-    return;
-  }
-  const client::NodeId node = fromReplica ? state.preferredReplica : partition->leader;
-  if (inFlight_.count(node) != 0) {
-    leavesOutPartitions_ = leavesOutPartitions_ || inFlightWithout(node, state) != nullptr;
-    return;
-  }
-  if (main_ != nullptr && !shouldCatchUp(node, state, now)) return;
-  if (const auto retry = nodeRetryAt_.find(node); retry != nodeRetryAt_.end() && retry->second > now) {
-    atLatest(retry->second);
-    return;
-  }
-  if (main_ != nullptr)
-    state.catchUpOffset = state.nextFetch;
-  else
-    state.plannedIn = plans_;
-  NodePlan& plan = plans[node];
-  KLAMM_CHECK(state.readFrom.isZero() || state.readFrom == state.topicId);
-  KLAMM_CHECK(state.position.offset <= state.nextFetch);
-  if (state.readFrom != state.topicId) plan.requested.firstReads[*state.name] = state.incarnation;
-  const std::int64_t offset = promised(node, state);
-  const bool ahead = offset != state.nextFetch;
-  const std::int32_t limit = limitOf(state);
-  // Keep at most two responses per partition in memory, whether or not we fetch ahead.
-  if (state.bufferedBytes > (ahead ? 0 : static_cast<std::size_t>(limit))) plan.held = true;
-  plan.targets[*state.name] = {topic->id, offset, limit,
-                               state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : partition->leaderEpoch};
-  plan.requested.partitions[*state.name] = {state.name, state.incarnation, offset, fromReplica, ahead};
-}
-
-const Fetcher::InFlight* Fetcher::inFlightWithout(client::NodeId node, const PartitionState& state) const {
-  const auto request = inFlight_.find(node);
-  return request == inFlight_.end() || request->second.plannedIn == state.plannedIn ? nullptr : &request->second;
-}
-
-bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now) {
-  if (settings_.minBytes > 1) return false;  // the application prefers waiting to small responses
-  if (state.bufferedBytes > 0 || state.catchUpOffset == state.nextFetch) return false;
-  const InFlight* waiting = main_->inFlightWithout(node, state);
-  if (waiting == nullptr || main_->arriving_.count(node) != 0) return false;
-  const TimePoint due = waiting->sentAt + kCatchUpDelay;
-  if (due > now) atLatest(due);
-  return due <= now;
-}
-
-/// Returns the next fetch offset: after the buffered records, or after the response that is arriving.
-std::int64_t Fetcher::promised(client::NodeId node, const PartitionState& state) const {
-  const auto arriving = arriving_.find(node);
-  if (arriving == arriving_.end()) return state.nextFetch;
-  const auto requested = arriving->second.partitions.find(*state.name);
-  if (requested == arriving->second.partitions.end() || requested->second.incarnation != state.incarnation)
-    return state.nextFetch;
-  return requested->second.offset <= state.nextFetch ? std::max(requested->second.next, state.nextFetch)
-                                                     : state.nextFetch;
-}
-
-std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
-                                            TimePoint now) {
-  ++plans_;
-  room_ = subscriptions.room();
-  held_ = false;
-  metadataMissing_ = false;
-  leavesOutPartitions_ = false;
-  retryAt_ = TimePoint::max();
-  std::map<client::NodeId, NodePlan> plans;
-  std::size_t buffered = 0;
-  for (auto& [name, state] : subscriptions.partitions()) {
-    if (!state.paused) buffered += state.bufferedBytes;
-    planPartition(state, cluster, now, plans);
-  }
-  // When the buffer is full, pause fetching from all brokers. If they competed for the remaining space, one could
-  // starve.
-  const bool full = buffered > 0 && buffered >= static_cast<std::size_t>(settings_.maxBytes);
-  std::vector<Request> requests;
-  for (auto& [node, plan] : plans) {
-    if (plan.held || full) {
-      held_ = true;
-      continue;
-    }
-    plan.requested.plannedIn = plans_;
-    plan.requested.sentAt = plan.requested.awaitedSince = now;
-    KLAMM_CHECK(!inFlight_.contains(node));
-    inFlight_[node] = std::move(plan.requested);
-    requests.push_back(makeRequest(node, plan.targets));
-  }
-  return requests;
-}
-
-Fetcher::Request Fetcher::makeRequest(client::NodeId node, const FetchTargets& targets) {
-  Request request;
-  request.node = node;
-  request.body.maxWaitMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(settings_.maxWait).count());
-  request.body.minBytes = settings_.minBytes;
-  request.body.maxBytes = settings_.maxBytes;
-  request.body.isolationLevel = settings_.readCommitted ? 1 : 0;
-  request.body.rackId = settings_.rack;
-  FetchSession& session = sessions_[node];
-  session.fill(request.body, targets);
-  request.topicIds = session.usesTopicIds();
-  if (main_ != nullptr) {
-    request.body.maxWaitMs = 0;
-    request.body.sessionEpoch = -1;
-  }
-  return request;
-}
 
 Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requested,
                                                   protocol::FetchResponse::PartitionData& data, bool copies) const {
   PartitionResult result;
   result.name = requested.name;
   result.incarnation = requested.incarnation;
-  result.fetchOffset = requested.offset;
+  result.fetchOffset = requested.target.offset;
   result.fromReplica = requested.fromReplica;
   result.onPromise = requested.onPromise;
   result.error = data.errorCode;
@@ -177,7 +26,7 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
   result.preferredReplica = data.preferredReadReplica;
   Buffer records = data.records ? data.records->buffer() : Buffer();
   if (data.errorCode != ErrorCode::None || records.empty()) return result;
-  FetchedSource source{requested.name,      requested.incarnation,   requested.offset,
+  FetchedSource source{requested.name,      requested.incarnation,   requested.target.offset,
                        settings_.checkCrcs, settings_.readCommitted, {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
   if (copies) records = Buffer::copyOf(records.view());
@@ -186,78 +35,71 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
 }
 
 void Fetcher::firstBytesArrived(client::NodeId node, TimePoint now) {
-  if (const auto request = inFlight_.find(node); request != inFlight_.end()) request->second.firstBytesAt = now;
+  if (auto& request = brokers_[node].inFlight) request->firstBytesAt = now;
 }
 
 bool Fetcher::begun(client::NodeId node, const FetchPreview& preview) {
-  const auto fetches = inFlight_.find(node);
-  if (fetches == inFlight_.end() || arriving_.count(node) != 0) return false;
-  FetchSession& session = sessions_[node];
-  std::vector<const RequestedPartition*> order;
+  Broker& broker = brokers_[node];
+  if (!broker.inFlight || broker.arriving) return false;
+  std::vector<RequestedPartition> order;
+  std::map<const TopicPartition*, Promise> promises;
   for (const FetchPreview::Partition& one : preview.partitions()) {
-    const TopicPartition* name = session.find(one.topic, one.topicId, one.index);
-    const auto found = name == nullptr ? fetches->second.partitions.end() : fetches->second.partitions.find(*name);
-    if (found == fetches->second.partitions.end()) return false;
-    if (one.next >= 0 && one.next <= found->second.offset) return false;  // no progress; leave it to apply()
-    found->second.next = one.next;
-    order.push_back(&found->second);
+    const RequestedPartition* requested = broker.session.find(one.topic, one.topicId, one.index);
+    if (requested == nullptr) return false;
+    if (one.next >= 0 && one.next <= requested->target.offset) return false;  // no progress; leave it to apply()
+    promises[requested->name.get()] = {requested->incarnation, requested->target.offset, one.next};
+    order.push_back(*requested);
   }
-  if (!session.begun(preview.sessionId())) return false;
-  fetches->second.begun = std::move(order);
-  arriving_.insert(inFlight_.extract(fetches));
+  if (!broker.session.begun(preview.sessionId())) return false;
+  broker.arriving.swap(broker.inFlight);
+  broker.arriving->begun = std::move(order);
+  broker.arriving->promises = std::move(promises);
   return true;
 }
 
-/// Removes and returns the oldest pending request to this broker, if any.
-std::optional<Fetcher::InFlight> Fetcher::takeOldest(client::NodeId node) {
-  for (auto* fetches : {&arriving_, &inFlight_}) {
-    if (auto found = fetches->extract(node)) return std::move(found.mapped());
-  }
-  return std::nullopt;
-}
-
-FetchTiming Fetcher::measure(client::NodeId node, const InFlight& request, TimePoint now) {
-  if (const auto next = inFlight_.find(node); next != inFlight_.end()) next->second.awaitedSince = now;
+FetchTiming Fetcher::measure(Broker& broker, const InFlight& request, TimePoint now) {
+  if (broker.inFlight) broker.inFlight->awaitedSince = now;
   const TimePoint firstBytesAt = request.firstBytesAt.value_or(now);
   return {.wait = firstBytesAt - request.awaitedSince,
           .transfer = now - firstBytesAt,
-          .roundTrip = roundTrips_[node].add(firstBytesAt - request.sentAt)};
+          .roundTrip = broker.roundTrip.add(firstBytesAt - request.sentAt)};
 }
 
 Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
   Digest result;
-  const bool begun = arriving_.count(node) != 0;
-  std::optional<InFlight> requested = takeOldest(node);
+  Broker& broker = brokers_[node];
+  const bool begun = broker.arriving.has_value();
+  std::optional<InFlight> requested = std::exchange(begun ? broker.arriving : broker.inFlight, std::nullopt);
   if (!requested) return result;
-  FetchSession& session = sessions_[node];
+  FetchSession& session = broker.session;
   if (!response) {
     session.failed();
-    nodeRetryAt_[node] = now + settings_.retryBackoff;
+    broker.retryAt = now + settings_.retryBackoff;
     result.lostNode = node;
     result.timedOut = response.error().code() == ErrorCode::RequestTimedOut;
     return result;
   }
-  nodeRetryAt_.erase(node);
-  result.timing = measure(node, *requested, now);
+  broker.retryAt = {};
+  result.timing = measure(broker, *requested, now);
   if (!begun && !session.onResponse(*response)) {
     // Replace an evicted session immediately, but back off if a full request also fails.
-    if (session.isFull()) nodeRetryAt_[node] = now + settings_.retryBackoff;
+    if (session.isFull()) broker.retryAt = now + settings_.retryBackoff;
     result.wantsNewMetadata =
         client::reactionTo(protocol::ApiKey::Fetch, response->errorCode) == client::Reaction::RefreshMetadata;
     return result;
   }
   // Records that wait for room must not keep the other partitions' part of the response in memory.
-  const bool copies = room_ && requested->partitions.size() > 1;
+  const bool copies = room_ && requested->partitionCount > 1;
   std::size_t place = 0;
   for (auto& topic : response->responses) {
+    if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
     for (auto& data : topic.partitions) {
       const RequestedPartition* of = nullptr;
       if (begun) {  // the session may have different partitions by now
-        if (place < requested->begun.size()) of = requested->begun[place++];
+        if (place < requested->begun.size()) of = &requested->begun[place++];
         if (of != nullptr && of->name->partition != data.partitionIndex) of = nullptr;
-      } else if (const TopicPartition* name = session.find(topic.topic, topic.topicId, data.partitionIndex)) {
-        if (const auto found = requested->partitions.find(*name); found != requested->partitions.end())
-          of = &found->second;
+      } else {
+        of = session.find(topic.topic, topic.topicId, data.partitionIndex);
       }
       if (of == nullptr) continue;
       if (data.currentLeader.leaderId >= 0) {
@@ -287,21 +129,26 @@ bool Fetcher::fits(PartitionResult& result, const PartitionState& state) {
   return true;
 }
 
-bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
-  bool refresh = result.wantsNewMetadata;
-  if (result.lostNode >= 0) {  // fall back from an unresponsive follower to the leader
-    for (auto& [name, state] : subscriptions.partitions()) {
-      if (state.preferredReplica == result.lostNode) state.preferredReplica = -1;
-      state.grownLimit = result.timedOut ? 0 : state.grownLimit / 2;  // large responses may be the cause
-    }
+void Fetcher::applyLoss(const Digest& result, AssignedPartitions& partitions) {
+  for (const auto& [name, state] : partitions) {
+    // Fall back from an unresponsive follower to the leader.
+    if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
+    // Large responses may be the cause.
+    if (state.grownLimit > 0) partitions.mark(state).grownLimit = result.timedOut ? 0 : state.grownLimit / 2;
   }
+}
+
+bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
+  AssignedPartitions& partitions = subscriptions.partitions();
+  bool refresh = result.wantsNewMetadata;
+  if (result.lostNode >= 0) applyLoss(result, partitions);
   for (const auto& [name, incarnation] : result.firstReads) {
-    if (PartitionState* state = subscriptions.find(name, incarnation)) state->tieToTopic();
+    if (PartitionState* state = partitions.edit(name, incarnation)) state->tieToTopic();
   }
   const bool adapts = settings_.growthBudget > 0 && main_ == nullptr;
   Samples samples;
   for (PartitionResult& one : result.partitions) {
-    PartitionState* state = subscriptions.find(*one.name, one.incarnation);
+    PartitionState* state = partitions.edit(one.name, one.incarnation);
     if (state == nullptr || !fits(one, *state)) continue;  // the position has jumped
     if (one.error != ErrorCode::None) {
       refresh = applyError(one, *state, buffer, now) || refresh;
@@ -326,7 +173,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
     if (adapts && (sample.isBehind || limitOf(*state) > settings_.partitionMaxBytes))
       samples.emplace_back(state, sample);
   }
-  if (!samples.empty()) adaptLimits(samples, subscriptions, now);
+  if (!samples.empty()) adaptLimits(samples, partitions, now);
   return refresh;
 }
 
@@ -348,10 +195,12 @@ bool Fetcher::isBehind(const PartitionState& state) const noexcept {
   return state.nextFetch < (settings_.readCommitted ? state.lastStableOffset : state.highWatermark);
 }
 
-void Fetcher::adaptLimits(const Samples& samples, SubscriptionState& subscriptions, TimePoint now) const {
+/// Unmarked partitions take no part in the budget; see isAtRest().
+void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const {
   for (const auto& [state, sample] : samples) state->adaptedAt = now;
   std::size_t sharers = 0;
-  for (auto& [name, state] : subscriptions.partitions()) {
+  for (PartitionState* marked : partitions.marked()) {
+    PartitionState& state = *marked;
     // A paused partition keeps its share while it has records buffered. No other limit covers those.
     const bool isBusy = state.paused ? state.bufferedBytes > 0 : isBehind(state);
     if (!isBusy && now - state.adaptedAt > FetchGrowth::kIdleTime) state.grownLimit = 0;
@@ -360,7 +209,7 @@ void Fetcher::adaptLimits(const Samples& samples, SubscriptionState& subscriptio
   const FetchGrowth growth(settings_.partitionMaxBytes, std::min(settings_.growthBudget, settings_.maxBytes));
   for (const auto& [state, sample] : samples) state->grownLimit = growth.next(limitOf(*state), sample, sharers);
   const std::int32_t share = growth.share(sharers);
-  for (auto& [name, state] : subscriptions.partitions()) state.grownLimit = std::min(state.grownLimit, share);
+  for (PartitionState* state : partitions.marked()) state->grownLimit = std::min(state->grownLimit, share);
 }
 
 void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
@@ -396,8 +245,9 @@ bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBu
 
 std::vector<Fetcher::Request> Fetcher::closeSessions() {
   std::vector<Request> requests;
-  for (const auto& [node, session] : sessions_) {
-    if (session.id() == 0 || inFlight_.count(node) != 0) continue;
+  for (auto& [node, broker] : brokers_) {
+    const FetchSession session = std::exchange(broker.session, {});
+    if (session.id() == 0 || broker.inFlight) continue;
     Request request;
     request.node = node;
     request.body.minBytes = 0;
@@ -406,7 +256,6 @@ std::vector<Fetcher::Request> Fetcher::closeSessions() {
     request.topicIds = session.usesTopicIds();
     requests.push_back(std::move(request));
   }
-  sessions_.clear();
   return requests;
 }
 

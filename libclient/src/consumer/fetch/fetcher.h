@@ -63,6 +63,9 @@ struct FetchSettings {
 /// part of it. A second Fetcher catches up on such partitions. Its requests use another connection, have no session and
 /// do not wait. If both fetch the same offset, the later response is dropped.
 ///
+/// plan() visits only the marked partitions (see AssignedPartitions). It removes the mark of an idle partition: one
+/// that is settled, and is either in its broker's session or not fetchable. The session keeps asking for it.
+///
 /// Threading: one thread. The caller holds the lock that guards the arguments.
 class Fetcher {
  public:
@@ -86,6 +89,9 @@ class Fetcher {
   [[nodiscard]] bool leavesOutPartitions() const noexcept { return leavesOutPartitions_; }
   /// Returns when the next backoff expires.
   [[nodiscard]] TimePoint retryAt() const noexcept { return retryAt_; }
+  /// Returns when plan() will visit all partitions again, so that a change without a mark cannot stall a partition.
+  [[nodiscard]] TimePoint nextFullLook() const noexcept { return room_ == 0 ? TimePoint::max() : nextFullLook_; }
+  static constexpr Duration kFullLookInterval = std::chrono::seconds(10);
 
   /// The requested partitions whose position is not tied to a topic id yet, with their incarnations.
   using FirstReads = std::map<TopicPartition, std::uint64_t>;
@@ -125,43 +131,76 @@ class Fetcher {
   [[nodiscard]] std::vector<Request> closeSessions();
 
  private:
-  struct RequestedPartition {
-    std::shared_ptr<const TopicPartition> name = {};
+  struct Promise {
     std::uint64_t incarnation = 0;
-    std::int64_t offset = 0;
-    bool fromReplica = false;
-    bool onPromise = false;  ///< `offset` was predicted from a partial response
-    std::int64_t next = -1;  ///< the predicted end offset, once the response has begun
+    std::int64_t from = 0;   ///< the requested offset
+    std::int64_t next = -1;  ///< the predicted end offset
   };
   struct InFlight {
-    std::uint64_t plannedIn = 0;
     TimePoint sentAt = {};
     TimePoint awaitedSince = {};  ///< when it was sent, or when the previous response ended if that was later
     std::optional<TimePoint> firstBytesAt = {};
+    std::size_t partitionCount = 0;
     FirstReads firstReads = {};
-    std::map<TopicPartition, RequestedPartition> partitions = {};
-    /// The partitions in response order, once the response has begun. The pointers survive a move.
-    std::vector<const RequestedPartition*> begun = {};
+    /// The partitions in response order, once the response has begun. The session may have others by its end.
+    std::vector<RequestedPartition> begun = {};
+    std::map<const TopicPartition*, Promise> promises = {};  ///< by the names in `begun`
   };
-  struct NodePlan {
-    FetchTargets targets = {};
-    InFlight requested = {};
+  struct Broker {
+    FetchSession session = {};
+    std::optional<InFlight> inFlight = {};  ///< the session's last request
+    std::optional<InFlight> arriving = {};  ///< partially received; it precedes inFlight
+    TimePoint retryAt = {};
+    RoundTripEstimate roundTrip = {};
+    // Collected by plan().
     bool held = false;
+    FirstReads firstReads = {};
+  };
+  /// Where the metadata says to fetch a partition.
+  struct Route {
+    client::NodeId node = -1;  ///< -1 if the leader is unknown
+    Uuid topicId = {};
+    std::int32_t leaderEpoch = -1;
+    bool fromReplica = false;
+    bool isReplicaOffline = false;
+  };
+  /// Everything outside a partition's own state that its request depends on.
+  struct Surroundings {
+    std::uint64_t clusterVersion = 0;
+    std::uint64_t assignmentVersion = 0;
+    std::optional<std::int32_t> room = {};
+    friend bool operator==(const Surroundings&, const Surroundings&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
 
-  void planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now,
-                     std::map<client::NodeId, NodePlan>& plans);
-  /// Returns the request in flight to this broker if it lacks the partition's current position, or null.
-  [[nodiscard]] const InFlight* inFlightWithout(client::NodeId node, const PartitionState& state) const;
+  /// Marks the partitions whose request may have changed although their state has not.
+  void markAffected(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster, TimePoint now);
+  /// Checks that a visit to the unmarked partitions would change nothing.
+  void checkIdlePartitions(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster,
+                           TimePoint now) const;
+  [[nodiscard]] static Route routeOf(const PartitionState& state, const client::ClusterSnapshot& cluster,
+                                     TimePoint now);
+  /// Returns the route if the partition can be fetched now.
+  [[nodiscard]] std::optional<Route> usableRoute(PartitionState& state, const client::ClusterSnapshot& cluster,
+                                                 TimePoint now);
+  /// Updates the partition in the sessions. Returns true if it is idle.
+  [[nodiscard]] bool planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now);
+  void planCatchUp(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now);
+  /// Adds the partition to the broker's next request. Returns true if its last request had this position too.
+  bool want(Broker& broker, const PartitionState& state, RequestedPartition requested);
+  [[nodiscard]] RequestedPartition requestFor(const Broker& broker, const PartitionState& state,
+                                              const Route& route) const;
+  /// Returns true if the partition takes no part in FetchGrowth's budget, and has no other work pending.
+  [[nodiscard]] bool isAtRest(const PartitionState& state) const noexcept;
   [[nodiscard]] bool shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now);
-  [[nodiscard]] Request makeRequest(client::NodeId node, const FetchTargets& targets);
-  [[nodiscard]] std::int64_t promised(client::NodeId node, const PartitionState& state) const;
-  [[nodiscard]] std::optional<InFlight> takeOldest(client::NodeId node);
+  [[nodiscard]] std::vector<Request> startRequests(std::size_t buffered, TimePoint now);
+  [[nodiscard]] Request makeRequest(client::NodeId node, FetchSession& session) const;
+  [[nodiscard]] static std::int64_t promised(const Broker& broker, const PartitionState& state);
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
-  [[nodiscard]] FetchTiming measure(client::NodeId node, const InFlight& request, TimePoint now);
+  [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
   [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
-  void adaptLimits(const Samples& samples, SubscriptionState& subscriptions, TimePoint now) const;
+  static void applyLoss(const Digest& result, AssignedPartitions& partitions);
+  void adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
   [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
   [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,
@@ -173,12 +212,10 @@ class Fetcher {
 
   FetchSettings settings_;
   const Fetcher* main_;
-  std::map<client::NodeId, FetchSession> sessions_;
-  std::map<client::NodeId, InFlight> inFlight_;
-  std::map<client::NodeId, InFlight> arriving_;  ///< partially received; these precede inFlight_
-  std::map<client::NodeId, TimePoint> nodeRetryAt_;
-  std::map<client::NodeId, RoundTripEstimate> roundTrips_;
-  std::uint64_t plans_ = 0;           ///< number of calls of plan()
+  std::map<client::NodeId, Broker> brokers_;
+  std::optional<Surroundings> surroundings_;    ///< at the last full look
+  TimePoint replicaExpiry_ = TimePoint::max();  ///< no idle partition's preferred replica expires earlier
+  TimePoint nextFullLook_ = TimePoint::max();
   std::optional<std::int32_t> room_;  ///< SubscriptionState::room() at the last plan()
   bool held_ = false;
   bool metadataMissing_ = false;

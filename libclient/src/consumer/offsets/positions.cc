@@ -50,9 +50,9 @@ TimePoint Positions::run(TimePoint now) {
   reset(*cluster, now);
   validate(*cluster, now);
   const MutexLock lock(shared_.mutex);
-  for (const auto& [partition, state] : shared_.subscriptions.partitions()) {
-    if (state.phase != Phase::Fetching && !state.looksUp && state.retryAt > now)
-      wakeAt = std::min(wakeAt, state.retryAt);
+  for (const PartitionState* state : shared_.subscriptions.partitions().marked()) {
+    if (state->phase != Phase::Fetching && !state->looksUp && state->retryAt > now)
+      wakeAt = std::min(wakeAt, state->retryAt);
   }
   if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its demand
   return wakeAt;
@@ -67,13 +67,14 @@ void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapsho
 
 void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
-  for (auto& [partition, state] : shared_.subscriptions.partitions()) noteMetadata(state, cluster);
+  AssignedPartitions& partitions = shared_.subscriptions.partitions();
+  for (const auto& [partition, state] : partitions) noteMetadata(partitions.mark(state), cluster);
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
 }
 
 void Positions::retryLater(const std::vector<Pending>& requested, TimePoint now) {
   for (const Pending& one : requested) {
-    if (PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation)) {
+    if (PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation)) {
       state->looksUp = false;
       state->retryAt = now + settings_.retryBackoff;
       shared_.subscriptions.suspend(*state);
@@ -98,11 +99,9 @@ void Positions::lookUpCommitted(TimePoint now) {
   const auto requested = std::make_shared<std::vector<Pending>>();
   {
     const MutexLock lock(shared_.mutex);
-    auto& subscriptions = shared_.subscriptions;
-    for (const TopicPartition& partition : subscriptions.initializing(now)) {
-      PartitionState* state = subscriptions.find(partition);
+    for (PartitionState* state : shared_.subscriptions.needingLookUp(Phase::Initializing, now)) {
       if (settings_.hasGroup && commits_ != nullptr) {
-        requested->push_back({partition, state->incarnation, -1});
+        requested->push_back({*state->name, state->incarnation, -1});
         state->looksUp = true;
       } else {
         startWithoutCommit(*state);
@@ -129,7 +128,7 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
       retryLater(requested, now);
     }
     for (const Pending& one : requested) {
-      PartitionState* state = subscriptions.find(one.partition, one.incarnation);
+      PartitionState* state = subscriptions.partitions().edit(one.partition, one.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
       state->looksUp = false;
       if (const auto found = offsets->find(one.partition); found != offsets->end()) {
@@ -154,8 +153,9 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
   std::vector<LeaderQuery> requests;
   {
     const MutexLock lock(shared_.mutex);
-    for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (!state.needsLookUp(Phase::AwaitReset, now)) continue;
+    for (PartitionState* due : shared_.subscriptions.needingLookUp(Phase::AwaitReset, now)) {
+      PartitionState& state = *due;
+      const TopicPartition& partition = *state.name;
       if (state.resetTo.kind == ResetPolicy::Kind::None) {
         state.log.lastBatch.reset();  // the seek that answers this error is meant for the new topic
         raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
@@ -167,7 +167,7 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     if (targets.empty()) return;
     requests = queriesByLeader(targets, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
     for (const auto& [partition, timestamp] : targets)
-      shared_.subscriptions.find(partition)->looksUp = !withoutLeader.contains(partition);
+      shared_.subscriptions.partitions().edit(partition)->looksUp = !withoutLeader.contains(partition);
   }
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
@@ -212,7 +212,7 @@ void Positions::resetFound(const std::vector<Pending>& requested, Result<protoco
 
 void Positions::applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) {
   auto& subscriptions = shared_.subscriptions;
-  PartitionState* state = subscriptions.find(pending.partition, pending.incarnation);
+  PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
   state->looksUp = false;
   if (found.error != ErrorCode::None) {
@@ -240,8 +240,9 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   bool leaderMissing = false;
   {
     const MutexLock lock(shared_.mutex);
-    for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (!state.needsLookUp(Phase::AwaitValidation, now)) continue;
+    for (PartitionState* due : shared_.subscriptions.needingLookUp(Phase::AwaitValidation, now)) {
+      PartitionState& state = *due;
+      const TopicPartition& partition = *state.name;
       const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
       if (known == nullptr || known->leader < 0) {
         leaderMissing = true;  // the next snapshot calls this again
@@ -285,7 +286,7 @@ void Positions::validated(const std::vector<Pending>& requested,
     const MutexLock lock(shared_.mutex);
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion) {
       for (const Pending& one : requested) {
-        PartitionState* state = shared_.subscriptions.find(one.partition, one.incarnation);
+        PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation);
         if (state != nullptr && state->phase == Phase::AwaitValidation) shared_.subscriptions.validated(*state);
       }
     } else if (!response) {
@@ -322,7 +323,7 @@ void Positions::validated(const std::vector<Pending>& requested,
 void Positions::applyValidation(const Pending& pending,
                                 const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end) {
   auto& subscriptions = shared_.subscriptions;
-  PartitionState* state = subscriptions.find(pending.partition, pending.incarnation);
+  PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitValidation) return;
   state->looksUp = false;
   const bool undefined = end.endOffset < 0 || end.leaderEpoch < 0;

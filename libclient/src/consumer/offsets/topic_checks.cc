@@ -95,8 +95,10 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
   bool hasDecided = false;
   {
     const MutexLock lock(shared_.mutex);
-    for (auto& [partition, state] : shared_.subscriptions.partitions()) {
-      if (!state.isInDoubt) continue;
+    for (PartitionState* marked : shared_.subscriptions.partitions().marked()) {
+      if (!marked->isInDoubt) continue;
+      PartitionState& state = *marked;
+      const TopicPartition& partition = *state.name;
       hasDoubts_ = true;
       if (decideWithoutRequest(shared_.subscriptions, state, cluster)) hasDecided = true;
       if (state.retryAt > now) wakeAt = std::min(wakeAt, state.retryAt);
@@ -129,7 +131,7 @@ void TopicChecks::checked(const Check& check, const Result<protocol::FetchRespon
   bool hasFailed = false;
   {
     const MutexLock lock(shared_.mutex);
-    PartitionState* state = shared_.subscriptions.find(check.partition, check.incarnation);
+    PartitionState* state = shared_.subscriptions.partitions().edit(check.partition, check.incarnation);
     if (state != nullptr && state->isInDoubt && state->log.lastBatch) {
       state->looksUp = false;
       const Result<bool> isThere = hasBatch(response, *state->log.lastBatch);

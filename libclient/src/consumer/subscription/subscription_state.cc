@@ -1,5 +1,6 @@
 #include "consumer/subscription/subscription_state.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "base/check.h"
@@ -90,9 +91,9 @@ void SubscriptionState::unsubscribe() {
 bool SubscriptionState::demand(Demand level) noexcept {
   bool changed = std::exchange(isNew_, false);
   if (!awaitsPoll_) return changed;
-  for (auto& [partition, state] : partitions_) {
-    if (state.demand >= level) continue;
-    state.demand = level;
+  for (PartitionState* state : partitions_.marked()) {
+    if (state->demand >= level) continue;
+    state->demand = level;
     changed = true;
   }
   awaitsPoll_ = level != Demand::Records;
@@ -103,6 +104,13 @@ void SubscriptionState::suspend(PartitionState& state) noexcept {
   state.demand = Demand::None;
   state.catchUpOffset = -1;
   awaitsPoll_ = true;
+}
+
+void SubscriptionState::markAll() noexcept {
+  for (const auto& [partition, state] : partitions_) {
+    partitions_.mark(state);
+    awaitsPoll_ = awaitsPoll_ || state.demand != Demand::Records;
+  }
 }
 
 bool SubscriptionState::isSubscribedTo(const std::string& regex) const { return matches_ && pattern_ == regex; }
@@ -134,29 +142,25 @@ PartitionState SubscriptionState::makeState(const TopicPartition& partition) {
 }
 
 void SubscriptionState::assignByGroup(const TopicPartitions& partitions) {
-  std::map<TopicPartition, PartitionState> next;
+  AssignedPartitions::States added;
   for (const TopicPartition& partition : partitions) {
-    if (!partitions_.contains(partition)) next.try_emplace(partition, makeState(partition));
+    if (partitions_.find(partition) == nullptr) added.try_emplace(partition, makeState(partition));
   }
-  // Nothing below allocates, so the assignment changes completely or not at all.
-  for (const TopicPartition& partition : partitions) next.insert(partitions_.extract(partition));
-  partitions_.swap(next);
+  partitions_.replace(partitions, std::move(added));
   markLeaving();
   awaitsPoll_ = true;
 }
 
 void SubscriptionState::markRevoked(const TopicPartitions& partitions) noexcept {
   for (const TopicPartition& partition : partitions) {
-    PartitionState* state = find(partition);
+    PartitionState* state = partitions_.edit(partition);
     if (state != nullptr && !std::exchange(state->isRevoked, true)) refetch(*state);
   }
 }
 
 void SubscriptionState::dropRevoked() noexcept {
-  for (auto at = partitions_.begin(); at != partitions_.end();) {
-    const auto one = at++;
-    if (!one->second.isRevoked) continue;
-    auto node = partitions_.extract(one);
+  for (AssignedPartitions::States dropped = partitions_.takeRevoked(); !dropped.empty();) {
+    auto node = dropped.extract(dropped.begin());
     if (node.mapped().readFrom.isZero()) continue;
     revoked_.erase(node.key());
     revoked_.insert(std::move(node));
@@ -170,16 +174,6 @@ TopicPartitions SubscriptionState::assigned() const {
   return result;
 }
 
-PartitionState* SubscriptionState::find(const TopicPartition& partition) {
-  const auto found = partitions_.find(partition);
-  return found == partitions_.end() ? nullptr : &found->second;
-}
-
-PartitionState* SubscriptionState::find(const TopicPartition& partition, std::uint64_t incarnation) {
-  PartitionState* state = find(partition);
-  return state != nullptr && state->incarnation == incarnation ? state : nullptr;
-}
-
 void SubscriptionState::transitionTo(PartitionState& state, Phase to) {
   // Validation needs a position. All other transitions are legal, since a seek is always allowed.
   if (to == Phase::AwaitValidation && state.phase == Phase::AwaitReset && state.position.offset < 0) return;
@@ -189,7 +183,6 @@ void SubscriptionState::transitionTo(PartitionState& state, Phase to) {
 
 void SubscriptionState::jump(PartitionState& state) {
   ++state.incarnation;
-  state.plannedIn = 0;
   state.bufferedBytes = 0;
   state.grownLimit = 0;
   state.blocked = false;
@@ -203,9 +196,11 @@ void SubscriptionState::refetch(PartitionState& state) {
 }
 
 void SubscriptionState::markLeaving() {
-  for (auto& [partition, state] : partitions_) {
+  for (const auto& [partition, current] : partitions_) {
     const bool leaves = type_ == SubscriptionType::Topics && !topics_.contains(partition.topic);
-    if (leaves && !state.leaves) refetch(state);
+    if (leaves == current.leaves) continue;
+    PartitionState& state = partitions_.mark(current);
+    if (leaves) refetch(state);
     state.leaves = leaves;
   }
 }
@@ -303,10 +298,9 @@ OffsetFate SubscriptionState::fateOf(const TopicPartition& partition, std::int64
                                      const Uuid& topicId) const {
   if (readFrom.isZero()) return OffsetFate::Valid;
   const bool isCurrent = topicId.isZero() || topicId == readFrom;
-  const auto found = partitions_.find(partition);
-  if (found == partitions_.end() || found->second.readFrom.isZero())
-    return isCurrent ? OffsetFate::Valid : OffsetFate::Unknown;
-  const PartitionState& state = found->second;
+  const PartitionState* found = partitions_.find(partition);
+  if (found == nullptr || found->readFrom.isZero()) return isCurrent ? OffsetFate::Valid : OffsetFate::Unknown;
+  const PartitionState& state = *found;
   if (state.isInDoubt || (!topicId.isZero() && topicId != state.topicId)) return OffsetFate::Undecided;
   if (state.readFrom != state.topicId || !state.log.isKnownAs(readFrom) || isFromDeletedTopic(state, offset))
     return OffsetFate::Obsolete;
@@ -353,8 +347,9 @@ void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::
 void SubscriptionState::holdResets(bool holds) {
   holdsResets_ = holds;
   hasNewHold_ = false;
-  for (auto& [partition, state] : partitions_) {
-    if (!state.wasReset) continue;
+  for (const auto& [partition, current] : partitions_) {
+    if (!current.wasReset) continue;
+    PartitionState& state = partitions_.mark(current);
     if (holds && state.phase == Phase::Fetching) refetch(state);
     if (!holds && state.isHeld) suspend(state);
     state.isHeld = holds;
@@ -368,19 +363,20 @@ void SubscriptionState::noteReset(PartitionState& state) noexcept {
 
 OffsetMap SubscriptionState::heldResets() const {
   OffsetMap result;
-  for (const auto& [partition, state] : partitions_) {
-    if (state.isHeld && state.hasPosition() && !state.isInDoubt)
-      result.emplace(partition, OffsetAndMetadata{state.position.offset, state.position.offsetEpoch});
+  for (const PartitionState* state : partitions_.marked()) {
+    if (state->isHeld && state->hasPosition() && !state->isInDoubt)
+      result.emplace(*state->name, OffsetAndMetadata{state->position.offset, state->position.offsetEpoch});
   }
   return result;
 }
 
 void SubscriptionState::releaseResets(const OffsetMap& committed) noexcept {
   for (const auto& [partition, offset] : committed) {
-    PartitionState* state = find(partition);
-    if (state == nullptr || !state->isHeld || state->position.offset != offset.offset) continue;
-    state->wasReset = state->isHeld = false;
-    suspend(*state);  // so that the next poll starts its fetch
+    const PartitionState* held = partitions_.find(partition);
+    if (held == nullptr || !held->isHeld || held->position.offset != offset.offset) continue;
+    PartitionState& state = partitions_.mark(*held);
+    state.wasReset = state.isHeld = false;
+    suspend(state);  // so that the next poll starts its fetch
   }
 }
 
@@ -393,11 +389,12 @@ OffsetMap SubscriptionState::allConsumed() const {
   return result;
 }
 
-TopicPartitions SubscriptionState::initializing(TimePoint now) const {
-  TopicPartitions result;
-  for (const auto& [partition, state] : partitions_) {
-    if (state.needsLookUp(Phase::Initializing, now)) result.push_back(partition);
+std::vector<PartitionState*> SubscriptionState::needingLookUp(Phase phase, TimePoint now) {
+  std::vector<PartitionState*> result;
+  for (PartitionState* state : partitions_.marked()) {
+    if (state->needsLookUp(phase, now)) result.push_back(state);
   }
+  std::sort(result.begin(), result.end(), [](const auto* a, const auto* b) { return *a->name < *b->name; });
   return result;
 }
 

@@ -14,24 +14,16 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "base/pending_response.h"
 #include "base/result.h"
-#include "base/state_table.h"
 #include "base/uuid.h"
-#include "consumer/subscription/log_identity.h"
+#include "consumer/subscription/assigned_partitions.h"
+#include "consumer/subscription/partition_state.h"
 #include "consumer/subscription/reset_policy.h"
 #include "consumer/subscription/topic_pattern.h"
 
 namespace klamm::consumer {
 
 enum class SubscriptionType : std::uint8_t { None, Topics, Pattern, BrokerPattern, Assigned };
-
-/// What the I/O thread may request for a partition. It starts nothing that the application has not asked for.
-enum class Demand : std::uint8_t {
-  None,
-  Position,  ///< position() needs it looked up or validated
-  Records,   ///< poll() also needs it fetched
-};
 
 /// What a topic id in new metadata means for a position.
 enum class TopicChange : std::uint8_t {
@@ -48,85 +40,6 @@ enum class OffsetFate : std::uint8_t {
   Undecided,  ///< the topic has a new id, and the check is not finished
   Obsolete,   ///< its topic was deleted
   Unknown,    ///< the topic has a new id, and the consumer no longer has the partition
-};
-
-/// The next offset to read, with the epochs needed to detect truncation (KIP-320). Threading: value type.
-struct Position {
-  std::int64_t offset = 0;
-  std::optional<std::int32_t> offsetEpoch = {};  ///< leader epoch of the record before `offset`
-  std::int32_t leaderEpoch = -1;                 ///< the leader's epoch when the position was last checked; -1: unknown
-};
-
-/// One assigned partition.
-///
-///     position:   the next offset for the application          ( <= nextFetch )
-///     nextFetch:  the next offset to ask the broker for; the records in between are buffered
-///     incarnation grows with every jump of the position: records fetched under an older one are discarded
-///
-/// Threading: part of SubscriptionState.
-struct PartitionState {
-  enum class Phase : std::uint8_t { Initializing, AwaitReset, AwaitValidation, Fetching };
-  ///     Initializing, AwaitValidation, Fetching   -> AwaitReset       there is no valid offset, or a seek to an end
-  ///     Initializing, AwaitReset, Fetching        -> AwaitValidation  the position may have been truncated
-  ///     Initializing, AwaitReset, AwaitValidation -> Fetching         the position is found, validated or set
-  static constexpr StateTable<Phase, 4> kPhases{
-      "PartitionState",
-      {{Phase::Initializing, "Initializing", {Phase::AwaitReset, Phase::AwaitValidation, Phase::Fetching}},
-       {Phase::AwaitReset, "AwaitReset", {Phase::AwaitValidation, Phase::Fetching}},
-       {Phase::AwaitValidation, "AwaitValidation", {Phase::AwaitReset, Phase::Fetching}},
-       {Phase::Fetching, "Fetching", {Phase::AwaitReset, Phase::AwaitValidation}}}};
-
-  std::shared_ptr<const TopicPartition> name = {};
-  Phase phase = Phase::Initializing;
-  Demand demand = Demand::None;
-  Position position = {};
-  Uuid topicId = {};           ///< from the metadata; zero if unknown
-  std::string clusterId = {};  ///< from the same metadata
-  /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
-  /// seek.
-  Uuid readFrom = {};
-  LogIdentity log = {};    ///< the log that was last read; it survives a seek
-  bool isInDoubt = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
-  /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
-  /// this one returns.
-  std::optional<std::pair<LogIdentity, Position>> interrupted = {};
-  std::int64_t nextFetch = 0;
-  std::uint64_t plannedIn = 0;      ///< the last Fetcher::plan() that included this incarnation
-  std::int64_t catchUpOffset = -1;  ///< where the last catch-up fetch started; see Fetcher
-  std::uint64_t incarnation = 0;
-  std::size_t bufferedBytes = 0;
-  std::int32_t batchBytes = 0;  ///< the size of the last batch that was fetched
-  std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
-  TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
-  ResetPolicy resetTo = {};
-  TimePoint retryAt = {};  ///< end of the backoff after a failure
-  bool paused = false;
-  bool blocked = false;    ///< damaged data is buffered; fetching stops until the application seeks
-  bool looksUp = false;    ///< a lookup or check is pending
-  bool leaves = false;     ///< its topic was unsubscribed, so the group is about to revoke it
-  bool isRevoked = false;  ///< the application is giving it up, and must get no more of its records
-  bool wasReset = false;   ///< a reset has moved the position, and no loop has committed it since
-  bool isHeld = false;     ///< nothing is fetched until a loop has committed that position
-  std::int64_t highWatermark = -1;
-  std::int64_t lastStableOffset = -1;
-  std::int64_t logStartOffset = -1;
-  PendingResponse endLookUp = {};      ///< pending end offset lookup
-  std::int32_t preferredReplica = -1;  ///< read from this follower (KIP-392) until preferredUntil
-  TimePoint preferredUntil = {};
-
-  [[nodiscard]] bool hasPosition() const noexcept {
-    return phase == Phase::Fetching || phase == Phase::AwaitValidation;
-  }
-  [[nodiscard]] bool fetchable() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
-           !isHeld && !isInDoubt;
-  }
-  /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
-  [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
-    return phase == of && demand != Demand::None && !looksUp && !isInDoubt && retryAt <= now;
-  }
-  /// Records that the position belongs to the topic's current id.
-  void tieToTopic();
 };
 
 /// Holds the subscription and positions, but no request state. The I/O thread advances the partitions' phases and the
@@ -175,10 +88,10 @@ class SubscriptionState {
   [[nodiscard]] TopicPartitions assigned() const;
   [[nodiscard]] std::size_t assignedCount() const noexcept { return partitions_.size(); }
 
-  [[nodiscard]] PartitionState* find(const TopicPartition& partition);
-  [[nodiscard]] std::map<TopicPartition, PartitionState>& partitions() noexcept { return partitions_; }
-  /// Returns null if the partition is not assigned or its position has jumped since `incarnation`.
-  [[nodiscard]] PartitionState* find(const TopicPartition& partition, std::uint64_t incarnation);
+  [[nodiscard]] AssignedPartitions& partitions() noexcept { return partitions_; }
+  [[nodiscard]] const AssignedPartitions& partitions() const noexcept { return partitions_; }
+  /// Marks every partition, and lets the next poll() raise any demand that is missing.
+  void markAll() noexcept;
 
   /// Returns auto.offset.reset, unless alwaysResetToEarliest() has replaced it for the partition's topic.
   [[nodiscard]] ResetPolicy defaultReset(const PartitionState& state) const noexcept;
@@ -233,8 +146,8 @@ class SubscriptionState {
 
   /// Returns the positions to commit.
   [[nodiscard]] OffsetMap allConsumed() const;
-  /// Returns the partitions whose committed offset has to be looked up.
-  [[nodiscard]] TopicPartitions initializing(TimePoint now) const;
+  /// Returns the partitions that need the request that ends this phase, sorted by name.
+  [[nodiscard]] std::vector<PartitionState*> needingLookUp(PartitionState::Phase phase, TimePoint now);
 
  private:
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
@@ -250,9 +163,9 @@ class SubscriptionState {
   std::string pattern_;
   TopicMatcher matches_;  ///< of pattern_
   std::string brokerPattern_;
-  std::map<TopicPartition, PartitionState> partitions_;
+  AssignedPartitions partitions_;
   /// Partitions that were read and then revoked. Deleting a topic causes a rebalance, which must not hide the new id.
-  std::map<TopicPartition, PartitionState> revoked_;
+  AssignedPartitions::States revoked_;
   ResetPolicy defaultReset_;
   std::set<std::string> resetToEarliest_;
   std::optional<std::int32_t> room_;

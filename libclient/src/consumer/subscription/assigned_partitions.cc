@@ -1,0 +1,73 @@
+#include "consumer/subscription/assigned_partitions.h"
+
+#include <limits>
+#include <utility>
+
+namespace klamm::consumer {
+
+std::vector<std::string> AssignedPartitions::topics() const {
+  std::vector<std::string> topics;
+  for (auto at = begin(); at != end();
+       at = states_.upper_bound({topics.back(), std::numeric_limits<std::int32_t>::max()}))
+    topics.push_back(at->first.topic);
+  return topics;
+}
+
+const PartitionState* AssignedPartitions::find(const TopicPartition& partition) const noexcept {
+  const auto found = states_.find(partition);
+  return found == states_.end() ? nullptr : &found->second;
+}
+
+const PartitionState* AssignedPartitions::find(const TopicPartition& partition,
+                                               std::uint64_t incarnation) const noexcept {
+  const PartitionState* state = find(partition);
+  return state != nullptr && state->incarnation == incarnation ? state : nullptr;
+}
+
+PartitionState& AssignedPartitions::mark(const PartitionState& state) noexcept {
+  auto& writable = const_cast<PartitionState&>(state);
+  if (!std::exchange(writable.isMarked, true)) marked_.push_back(&writable);
+  return writable;
+}
+
+void AssignedPartitions::replace(const TopicPartitions& names, States added) {
+  decltype(byName_) byName(names.size());
+  for (const TopicPartition& name : names) {
+    const PartitionState* kept = find(name);
+    const PartitionState& state = kept != nullptr ? *kept : added.at(name);
+    byName.emplace(state.name.get(), &state);
+  }
+  marked_.reserve(names.size());
+  // Nothing below allocates, and the states keep their addresses.
+  for (const TopicPartition& name : names) added.insert(states_.extract(name));
+  states_.swap(added);
+  byName_.swap(byName);
+  marked_.clear();
+  for (auto& [name, state] : states_) {
+    state.isMarked = false;
+    mark(state);
+  }
+  ++version_;
+}
+
+AssignedPartitions::States AssignedPartitions::takeRevoked() noexcept {
+  std::erase_if(marked_, [](const PartitionState* state) { return state->isRevoked; });
+  States revoked;
+  for (auto at = states_.begin(); at != states_.end();) {
+    const auto one = at++;
+    if (!one->second.isRevoked) continue;
+    byName_.erase(one->second.name.get());
+    revoked.insert(states_.extract(one));
+  }
+  ++version_;
+  return revoked;
+}
+
+void AssignedPartitions::clear() noexcept {
+  marked_.clear();
+  byName_.clear();
+  states_.clear();
+  ++version_;
+}
+
+}  // namespace klamm::consumer
