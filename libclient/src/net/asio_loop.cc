@@ -2,6 +2,8 @@
 
 #include <klamm/exceptions.h>
 
+#include <algorithm>
+#include <array>
 #include <asio/error.hpp>
 #include <asio/executor_work_guard.hpp>
 #include <asio/io_context.hpp>
@@ -59,10 +61,16 @@ struct AsioLoop::Reactor {
     WakeMemory* memory;
   };
 
+  struct Timer {
+    asio::steady_timer timer;
+    TimePoint armedFor = TimePoint::max();
+  };
+
   WakeMemory wakeMemory;
   asio::io_context context{1};
   asio::executor_work_guard<asio::io_context::executor_type> work{context.get_executor()};
-  asio::steady_timer timer{context};
+  /// With a single one, each short timer would cancel and restore the wait for a timeout, at two system calls.
+  std::array<Timer, 2> timers = {Timer{asio::steady_timer(context)}, Timer{asio::steady_timer(context)}};
 
   /// Throws KafkaException if the process is out of file descriptors. The client's constructor propagates the
   /// exception.
@@ -145,9 +153,8 @@ TimerId AsioLoop::schedule(TimePoint when, Task task) {
   timers_.emplace(std::pair(when, id), std::move(task));
   try {
     armTimer();
-  } catch (...) {  // the wait for the other timers is already cancelled, and the caller may carry on
+  } catch (...) {  // a wait for other timers may be cancelled already, and the caller may carry on
     cancel(id);
-    armedFor_ = TimePoint::max();
     post([this] { armTimer(); });
     throw;
   }
@@ -163,16 +170,22 @@ void AsioLoop::cancel(TimerId timer) {
 
 /// Arms the reactor for the earliest timer.
 void AsioLoop::armTimer() {
-  if (timers_.empty() || timers_.begin()->first.first >= armedFor_) return;
-  armedFor_ = timers_.begin()->first.first;
-  reactor_->timer.expires_at(armedFor_);  // this cancels the current wait
-  reactor_->timer.async_wait([this](const asio::error_code& error) {
-    if (!error) runTimers();  // an error means that the timer was rearmed
+  auto& [first, second] = reactor_->timers;
+  if (timers_.empty()) return;
+  const TimePoint when = timers_.begin()->first.first;
+  if (when >= std::min(first.armedFor, second.armedFor)) return;
+  Reactor::Timer& later = first.armedFor >= second.armedFor ? first : second;
+  later.armedFor = TimePoint::max();
+  later.timer.expires_at(when);  // this cancels its current wait
+  later.timer.async_wait([this, &later](const asio::error_code& error) {
+    if (error) return;  // it was rearmed
+    later.armedFor = TimePoint::max();
+    runTimers();
   });
+  later.armedFor = when;
 }
 
 void AsioLoop::runTimers() {
-  armedFor_ = TimePoint::max();
   const TimePoint now = clock_.now();
   // Run one at a time, since a task may cancel or schedule timers. Timers added during this round wait for the next, so
   // a timer that reschedules itself cannot starve the loop.

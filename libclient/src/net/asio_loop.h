@@ -59,7 +59,6 @@ class AsioLoop final : public Loop {
   std::map<std::pair<TimePoint, TimerId>, Task> timers_;
   std::map<TimerId, TimePoint> timesById_;
   TimerId lastTimer_ = 0;
-  TimePoint armedFor_ = TimePoint::max();
 };
 
 }  // namespace klamm::net

@@ -6,6 +6,7 @@
 #include <functional>
 
 #include "base/clock.h"
+#include "net/delayed_post.h"
 #include "net/loop.h"
 
 namespace klamm::producer {
@@ -18,18 +19,21 @@ namespace klamm::producer {
 /// Threading: any thread may call ringAt(). `ring` runs on the loop. Stop the loop before destroying the alarm.
 class Alarm {
  public:
-  Alarm(net::Loop& loop, std::function<void()> ring) : loop_(loop), ring_(std::move(ring)) {}
+  Alarm(net::Loop& loop, std::function<void()> ring);
 
   void ringAt(TimePoint when);
 
  private:
   static constexpr std::int64_t kNever = INT64_MAX;
   void arm();
+  void ringOrArm();
+  void ring();
 
   net::Loop& loop_;
   const std::function<void()> ring_;
   std::atomic<std::int64_t> earliest_ = kNever;  ///< nanoseconds of the steady clock
   net::TimerId timer_ = 0;                       ///< loop thread only
+  net::DelayedPost post_;
 };
 
 }  // namespace klamm::producer

@@ -315,17 +315,12 @@ Result<std::int32_t> NetworkProducer::choosePartition(const Topic& topic, const 
   }
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
   detail::ThreadSpare<std::vector<std::int32_t>> spare;
-  std::vector<std::int32_t>& available = *spare;
-  available.clear();
-  for (const OpenBatches* queue : table.queues) {
-    if (queue->hints.hasLeader.load(std::memory_order_relaxed)) available.push_back(queue->partition);
-  }
   const auto count = static_cast<std::int32_t>(table.queues.size());
   const std::int32_t chosen = partitioner_->partition({.topic = record.topic,
                                                        .key = record.key,
                                                        .value = record.value,
                                                        .partitionCount = count,
-                                                       .available = available});
+                                                       .available = topic.available(table, *spare)});
   if (chosen >= 0 && chosen < count) return chosen;
   return fail(ErrorCode::IllegalArgument,
               fmt::format("the partitioner returned {}, but the partition count is {}", chosen, count));
@@ -376,8 +371,7 @@ void NetworkProducer::deferDrive() noexcept {
 /// does not apply to a partition whose leader has moved.
 void NetworkProducer::wakeSender(const RecordAccumulator::Appended& appended) {
   if (appended.newBatch) touch(appended.queue->topic);
-  if (!appended.readyNow)
-    return alarm_.ringAt(TimePoint(Duration(appended.queue->readyAt.load(std::memory_order_acquire))));
+  if (!appended.readyNow) return alarm_.ringAt(appended.queue->readyTime());
   if (sendsOnCaller_) {
     if (!appended.queue->awaitsResponse()) sender_.drive();
     return;

@@ -61,6 +61,7 @@ struct OpenBatches {
   std::atomic<bool> isAwaited = false;    ///< the first batch has waiters
   LeaderHints hints;
 
+  [[nodiscard]] TimePoint readyTime() const noexcept { return TimePoint(Duration(readyAt.load())); }
   /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
   [[nodiscard]] bool awaitsResponse() const noexcept {
     const BrokerFlow* flow = hints.broker.load();

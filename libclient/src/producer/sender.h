@@ -5,6 +5,7 @@
 #include <memory>
 #include <optional>
 #include <set>
+#include <span>
 #include <unordered_map>
 #include <variant>
 #include <vector>
@@ -31,7 +32,8 @@ namespace klamm::producer {
 /// The sending half of the producer. It takes events and returns actions, which SenderDriver carries out.
 ///
 /// A request has at most one batch per partition. Each broker gets up to max.in.flight.requests.per.connection
-/// requests; RequestWindow further limits small ones.
+/// requests; RequestWindow further limits small ones. A request takes along the batches that linger for its broker,
+/// except during a burst of full batches.
 ///
 /// A partition's batches are sent in record order, and a retry goes ahead of newer batches. With idempotence, the
 /// broker rejects a batch that overtakes another, and an acknowledgement is held until all earlier batches of its
@@ -58,9 +60,11 @@ class Sender {
     RequestLimit limit = {};
     BrokerFlow flow = {};
     TimePoint lastDrained;
+    TimePoint burstEnds = TimePoint::min();  ///< a request before this time belongs to the same burst as the last
     std::vector<OpenBatches*> ready = {};
-    std::size_t turn = 0;          ///< the index in `ready` at which the next request starts
-    std::size_t waiters = 0;       ///< threads that wait for the requests in flight
+    std::vector<OpenBatches*> lingering = {};  ///< the other queues that it leads, unless they are empty or blocked
+    std::size_t turn = 0;                      ///< the index in `ready` at which the next request starts
+    std::size_t waiters = 0;                   ///< threads that wait for the requests in flight
     bool isSlowAndShared = false;  ///< the last request with waiters had a crowd, and took longer than linger.ms
 
     /// With a request each, more threads than this would take all slots, and the rest would wait a whole round trip.
@@ -141,10 +145,14 @@ class Sender {
     return queue.topic.sendStates[static_cast<std::size_t>(queue.partition)];
   }
 
-  /// The bytes that a request can still take.
+  /// The size of a request and its limits.
   struct Room {
-    std::size_t forGrown = SIZE_MAX;
-    std::size_t forOthers = SIZE_MAX;
+    std::size_t limit;
+    std::size_t grownLimit;  ///< applies instead once the request has a grown batch
+    std::size_t used = kRequestOverhead;
+
+    /// Counts the batch if it fits. The first always does.
+    [[nodiscard]] bool take(const Batch& batch) noexcept;
   };
 
   // sender_drain.cc: drains the queues into requests.
@@ -154,10 +162,14 @@ class Sender {
   /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
   [[nodiscard]] bool leavesLine(OpenBatches& queue);
   TimePoint fillRequests(Node& node, TimePoint now, Actions& actions);
+  /// Returns when the next of the broker's remaining batches becomes ready.
+  [[nodiscard]] TimePoint nextReadyAt(const Node& node, TimePoint now) const;
   [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now, TimePoint& next);
+  void fill(Request& request, std::span<OpenBatches* const> along, TimePoint now);
+  enum class Linger : bool { Respect, Skip };
   /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `room` prevents that.
-  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, Room room, TimePoint now);
-  [[nodiscard]] bool mayDrainFirst(OpenBatches& queue, TimePoint now) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, Room& room, TimePoint now, Linger linger);
+  [[nodiscard]] bool mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) const KLAMM_REQUIRES(queue.lock);
   void onDrained(Batch& batch, TimePoint now);
   /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
   /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
@@ -237,7 +249,7 @@ class Sender {
 
   std::vector<OpenBatches*> active_;  ///< non-empty queues; those that have waited longest come first
   std::unordered_map<client::NodeId, std::unique_ptr<Node>> nodes_;
-  std::vector<Node*> readyNodes_;
+  std::vector<Node*> activeNodes_;  ///< those with ready or lingering queues
   std::vector<std::shared_ptr<Request>> inFlight_;
   /// Acknowledgements that overtook an earlier batch. IdempotentState::mayDrain() allows at most four per partition.
   Completions held_;

@@ -14,9 +14,19 @@ namespace {
 /// While a request is in flight, a batch that can still grow waits this long after it, or until linger.ms has passed.
 /// Otherwise a fast application would fill the broker's slots with small batches, and then wait a whole round trip.
 constexpr Millis kGrowthPause{1};
+/// Requests that follow each other within this time are a burst. Taking batches along in each would keep them small.
+constexpr Millis kBurstGap{5};
 constexpr std::int16_t kLastVersionByName = protocol::versions::produce_request::topic_data::kName.last;
 /// The first Produce version that implies transactions v2.
 constexpr std::int16_t kFirstVersionOfV2 = 12;
+
+/// Returns true if a request that this queue starts takes the lingering batches along. A batch that has lingered to its
+/// end does so even in a burst. That happens only once in linger.ms, because no other batch is then left to linger.
+bool takesAlong(const Sender::Node& node, const OpenBatches& first, TimePoint now) {
+  const TimePoint readyAt = first.readyTime();
+  const bool isFull = readyAt == TimePoint();
+  return now >= node.burstEnds || (!isFull && readyAt <= now);
+}
 
 }  // namespace
 
@@ -33,18 +43,22 @@ Sender::Sender(RecordAccumulator& accumulator, const client::NetworkClient& netw
 
 TimePoint Sender::drain(TimePoint now, Actions& actions) {
   TimePoint next = TimePoint::max();
-  for (Node* node : readyNodes_) {
+  for (Node* node : activeNodes_) {
     node->ready.clear();
+    node->lingering.clear();
     node->turn = 0;
   }
-  readyNodes_.clear();
+  activeNodes_.clear();
   if (settings_.idempotent && !fatal_) idempotence_.settle();
   refreshActive();
   if (!fatal_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
     const bool hurry = accumulator_.skipsLinger();
     for (OpenBatches* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
-    for (Node* node : readyNodes_) next = std::min(next, fillRequests(*node, now, actions));
+    for (Node* node : activeNodes_) {
+      if (!node->ready.empty()) next = std::min(next, fillRequests(*node, now, actions));
+      next = std::min(next, nextReadyAt(*node, now));
+    }
   }
   if (!active_.empty() || !inFlight_.empty()) next = std::min(next, nextSweep_);
   if ((fatal_ || permit_.dropWith) && !active_.empty()) next = now;  // tick() fails the newly queued batches
@@ -81,7 +95,6 @@ bool Sender::leavesLine(OpenBatches& queue) {
 }
 
 TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions) {
-  const TimePoint readyAt{Duration(queue.readyAt.load())};
   if (stateOf(queue).leader < 0) {
     actions.topicsInUse.insert(&queue.topic);
     actions.metadataUpdate = "a partition with records to send has no leader";
@@ -94,13 +107,21 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
     return TimePoint::max();  // the coordinator's response will drive again
   std::unique_ptr<Node>& node = nodes_[stateOf(queue).leader];
   if (node == nullptr) node = std::make_unique<Node>(stateOf(queue).leader, settings_.maxInFlight, now);
-  // A broker without a free slot needs no timer: its next response will drive again.
-  const TimePoint next = readyAt > now && node->inFlight < settings_.maxInFlight ? readyAt : TimePoint::max();
-  if (readyAt > now && !hurry && !(queue.isAwaited.load() && node->servesWaiters())) return next;
   if (queue.hints.broker.load() != &node->flow) queue.hints.broker.store(&node->flow);
-  if (node->ready.empty()) readyNodes_.push_back(node.get());
-  node->ready.push_back(&queue);
-  return next;  // a batch in backoff waits even during a flush
+  if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node.get());
+  const bool isReady = queue.readyTime() <= now || hurry || (queue.isAwaited.load() && node->servesWaiters());
+  (isReady ? node->ready : node->lingering).push_back(&queue);
+  return TimePoint::max();
+}
+
+TimePoint Sender::nextReadyAt(const Node& node, TimePoint now) const {
+  TimePoint next = TimePoint::max();
+  if (node.inFlight >= settings_.maxInFlight) return next;  // the next response will drive again
+  for (const OpenBatches* queue : node.lingering) next = std::min(next, queue->readyTime());
+  for (const OpenBatches* queue : node.ready) {  // the batch behind a drained one, or one in backoff during a flush
+    if (const TimePoint readyAt = queue->readyTime(); readyAt > now) next = std::min(next, readyAt);
+  }
+  return next;
 }
 
 bool Sender::isMuted(const OpenBatches& queue) const {
@@ -133,6 +154,7 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
     if (request == nullptr) break;
     sent = true;
     node.lastDrained = now;
+    node.burstEnds = now + kBurstGap;
     ++node.inFlight;
     node.waiters += request->waiters;
     if (request->bytes() < RequestWindow::kSmall) request->smallInFlight = ++node.smallInFlight;
@@ -158,25 +180,9 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
   }
   auto request = std::make_shared<Request>();
   request->node = &node;
-  request->batches.reserve(count);
-  if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
-    for (OpenBatches* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
-  }
-  // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
-  const std::size_t grownLimit = std::min(
-      settings_.maxRequestSize, kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize));
-  std::size_t limit = settings_.maxRequestSize;
-  std::size_t size = kRequestOverhead;
-  Room room;
-  // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
-  for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
-    const std::size_t before = request->batches.size();
-    if (!drainFirst(*node.ready[node.turn % count], *request, room, now)) break;
-    if (request->batches.size() == before) continue;
-    size += request->batches.back()->size;
-    if (request->batches.back()->isGrown) limit = grownLimit;
-    room = {.forGrown = grownLimit - std::min(size, grownLimit), .forOthers = limit - std::min(size, limit)};
-  }
+  std::span<OpenBatches* const> along;
+  if (takesAlong(node, *node.ready[node.turn % count], now)) along = node.lingering;
+  fill(*request, along, now);
   if (request->batches.empty()) return nullptr;
   request->sentAt = now;
   bool allHaveIds = true;
@@ -187,6 +193,37 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
   else if (transactions_ != nullptr)
     request->maxVersion = kFirstVersionOfV2 - 1;
   return request;
+}
+
+/// Adds the first batch of each ready queue, and then of each queue in `along`, while they fit.
+void Sender::fill(Request& request, std::span<OpenBatches* const> along, TimePoint now) {
+  Node& node = *request.node;
+  const std::size_t count = node.ready.size();
+  request.batches.reserve(count + along.size());
+  if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
+    for (OpenBatches* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
+    for (OpenBatches* queue : along) makeRoom(stateOf(*queue).sequences.inFlight, 1);
+  }
+  // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
+  const std::size_t grown = kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize);
+  Room room{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
+  const Linger linger = accumulator_.skipsLinger() ? Linger::Skip : Linger::Respect;
+  // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
+  for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
+    if (!drainFirst(*node.ready[node.turn % count], request, room, now, linger)) return;
+  }
+  if (request.batches.empty()) return;
+  for (OpenBatches* queue : along) {
+    if (!drainFirst(*queue, request, room, now, Linger::Skip)) return;
+  }
+}
+
+bool Sender::Room::take(const Batch& batch) noexcept {
+  const std::size_t allowed = batch.isGrown ? grownLimit : limit;
+  if (used > kRequestOverhead && used + batch.size > allowed) return false;
+  limit = allowed;
+  used += batch.size;
+  return true;
 }
 
 bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const {
@@ -205,29 +242,26 @@ bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now
                               std::min(settings_.batchSize, RequestWindow::kSmall);
 }
 
-bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now) const {
+bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) const {
   if (queue.batches.empty()) return false;
   const Batch& first = *queue.batches.front();
   if (first.is(BatchState::Compressing)) return false;  // the compressing thread will drive again
-  if (first.inRetry()
-          ? first.retryAt > now
-          : TimePoint(Duration(queue.readyAt.load())) > now && !accumulator_.skipsLinger() && first.waiters == 0) {
-    return false;
-  }
+  const bool lingers = linger == Linger::Respect && first.waiters == 0 && queue.readyTime() > now;
+  if (first.inRetry() ? first.retryAt > now : lingers) return false;
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
 }
 
-bool Sender::drainFirst(OpenBatches& queue, Request& request, Room room, TimePoint now) {
+bool Sender::drainFirst(OpenBatches& queue, Request& request, Room& room, TimePoint now, Linger linger) {
   if (isMuted(queue)) return true;
   for (bool mayCut = settings_.growsBatches();; mayCut = false) {
     Batch* first = nullptr;
     {
       const SpinGuard guard(queue.lock);
-      if (!mayDrainFirst(queue, now)) return true;
+      if (!mayDrainFirst(queue, now, linger)) return true;
       first = queue.batches.front().get();
       if (first->encoded.empty()) weigh(*first);
       if (!mayCut || !needsCut(*first, *request.node)) {
-        if (first->size > (first->isGrown ? room.forGrown : room.forOthers)) return false;
+        if (!room.take(*first)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
         request.waiters += first->waiters;

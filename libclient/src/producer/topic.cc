@@ -1,6 +1,7 @@
 #include "producer/topic.h"
 
 #include <algorithm>
+#include <optional>
 
 namespace klamm::producer {
 
@@ -13,6 +14,8 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
   while (queues.size() < metadata.partitions.size()) {
     queues.push_back(std::make_unique<OpenBatches>(*this, static_cast<std::int32_t>(queues.size())));
   }
+  bool allLed = true;
+  bool anyNear = false;
   for (std::size_t i = 0; i < metadata.partitions.size(); ++i) {
     const client::PartitionMetadata& partition = metadata.partitions[i];
     OpenBatches& queue = *queues[i];
@@ -23,14 +26,30 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
     state.leaderEpoch = partition.leaderEpoch;
     queue.hints.hasLeader.store(partition.leader >= 0, std::memory_order_relaxed);
     queue.hints.isNear.store(nearNodes.contains(partition.leader), std::memory_order_relaxed);
+    allLed = allLed && partition.leader >= 0;
+    anyNear = anyNear || nearNodes.contains(partition.leader);
   }
+  hasAllLeaders.store(allLed, std::memory_order_relaxed);
+  hasNearLeader.store(anyNear, std::memory_order_relaxed);
   const PartitionTable* current = table.load(std::memory_order_relaxed);
   if (metadata.partitions.empty() || (current != nullptr && current->queues.size() == metadata.partitions.size()))
     return;
   auto next = std::make_unique<PartitionTable>();
-  for (std::size_t i = 0; i < metadata.partitions.size(); ++i) next->queues.push_back(queues[i].get());
+  for (std::size_t i = 0; i < metadata.partitions.size(); ++i) {
+    next->queues.push_back(queues[i].get());
+    next->partitions.push_back(queues[i]->partition);
+  }
   tables.push_back(std::move(next));
   table.store(tables.back().get(), std::memory_order_release);
+}
+
+std::span<const std::int32_t> Topic::available(const PartitionTable& current, std::vector<std::int32_t>& spare) const {
+  if (hasAllLeaders.load(std::memory_order_relaxed)) return current.partitions;
+  spare.clear();
+  for (const OpenBatches* queue : current.queues) {
+    if (queue->hints.hasLeader.load(std::memory_order_relaxed)) spare.push_back(queue->partition);
+  }
+  return spare;
 }
 
 std::size_t Topic::ungrownSize(std::size_t batchSize) const noexcept {
@@ -60,27 +79,20 @@ Topic& TopicTable::findOrAdd(std::string_view name) {
 
 namespace {
 
-bool isEligible(const OpenBatches& queue) noexcept {
-  return queue.hints.hasLeader.load(std::memory_order_relaxed) && !queue.hints.slow.load(std::memory_order_relaxed);
-}
+/// How many partitions of a large topic compete for being the sticky one.
+constexpr std::size_t kStickySample = 32;
 
-}  // namespace
-
-std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Random& random) {
-  const bool onlyNear = std::any_of(table.queues.begin(), table.queues.end(), [](const OpenBatches* queue) {
-    return queue->hints.isNear.load(std::memory_order_relaxed) && isEligible(*queue);
-  });
+/// Picks one of the queues whose leader accepts records, if there is any.
+std::optional<std::int32_t> pickAmong(std::span<OpenBatches* const> queues, bool onlyNear, bool adaptive,
+                                      Random& random) {
   const auto isCandidate = [onlyNear](const OpenBatches& queue) {
-    return isEligible(queue) && (!onlyNear || queue.hints.isNear.load(std::memory_order_relaxed));
+    return queue.hints.hasLeader.load(std::memory_order_relaxed) && !queue.hints.slow.load(std::memory_order_relaxed) &&
+           (!onlyNear || queue.hints.isNear.load(std::memory_order_relaxed));
   };
   std::uint64_t longest = 0;
-  std::uint64_t eligible = 0;
-  for (const OpenBatches* queue : table.queues) {
-    if (!isCandidate(*queue)) continue;
-    ++eligible;
-    longest = std::max<std::uint64_t>(longest, queue->length.load(std::memory_order_relaxed));
+  for (const OpenBatches* queue : queues) {
+    if (isCandidate(*queue)) longest = std::max<std::uint64_t>(longest, queue->length.load(std::memory_order_relaxed));
   }
-  if (eligible == 0) return static_cast<std::int32_t>(random.below(table.queues.size()));
   const auto weightOf = [&](const OpenBatches& queue) -> std::uint64_t {
     if (!isCandidate(queue)) return 0;
     if (!adaptive) return 1;
@@ -88,14 +100,33 @@ std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Ran
     return length >= longest ? 1 : longest + 1 - length;  // the queue may have grown since we computed `longest`
   };
   std::uint64_t sum = 0;
-  for (const OpenBatches* queue : table.queues) sum += weightOf(*queue);
-  std::uint64_t at = random.below(std::max<std::uint64_t>(sum, 1));
-  for (const OpenBatches* queue : table.queues) {
+  for (const OpenBatches* queue : queues) sum += weightOf(*queue);
+  if (sum == 0) return std::nullopt;
+  std::uint64_t at = random.below(sum);
+  std::optional<std::int32_t> last;  // the weights may have shrunk meanwhile
+  for (const OpenBatches* queue : queues) {
     const std::uint64_t weight = weightOf(*queue);
-    if (at < weight) return queue->partition;
+    if (weight > 0) last = queue->partition;
+    if (at < weight) break;
     at -= weight;
   }
-  return static_cast<std::int32_t>(random.below(table.queues.size()));
+  return last;
+}
+
+}  // namespace
+
+std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Random& random) {
+  const auto& all = table.queues;
+  const bool onlyNear = all.front()->topic.hasNearLeader.load(std::memory_order_relaxed);
+  std::optional<std::int32_t> picked;
+  if (all.size() > kStickySample) {
+    std::array<OpenBatches*, kStickySample> sample;
+    for (OpenBatches*& queue : sample) queue = all[random.below(all.size())];
+    picked = pickAmong(sample, onlyNear, adaptive, random);
+  }
+  if (!picked) picked = pickAmong(all, onlyNear, adaptive, random);
+  if (!picked && onlyNear) picked = pickAmong(all, false, adaptive, random);
+  return picked ? *picked : static_cast<std::int32_t>(random.below(all.size()));
 }
 
 }  // namespace klamm::producer

@@ -9,6 +9,7 @@
 #include <deque>
 #include <memory>
 #include <set>
+#include <span>
 #include <string>
 #include <string_view>
 #include <unordered_map>
@@ -28,6 +29,7 @@ namespace klamm::producer {
 /// A topic's current queues. The count shrinks only if the topic is recreated. Threading: immutable.
 struct PartitionTable {
   std::vector<OpenBatches*> queues = {};
+  std::vector<std::int32_t> partitions = {};  ///< 0, 1, 2 and so on; one for each queue
 };
 
 /// A name's length and its first and last eight bytes (fewer for a short name). This identifies names of up to 16 bytes
@@ -74,7 +76,9 @@ struct Topic {
   std::atomic<const PartitionTable*> table = nullptr;  ///< null until metadata arrives
   /// Once the topic has this many partitions, a queued record is next in line. QueuedRecords sets it.
   std::atomic<std::size_t> heldFrom = kNotHeld;
-  std::atomic<std::int32_t> sticky = -1;    ///< the current partition for records without a key
+  std::atomic<std::int32_t> sticky = -1;  ///< the current partition for records without a key
+  std::atomic<bool> hasAllLeaders = false;
+  std::atomic<bool> hasNearLeader = false;  ///< see LeaderHints::isNear
   std::atomic<float> ratio = 1.0F;          ///< how well the records compress
   std::atomic<bool> resetRatio = false;     ///< a batch was too large in spite of its estimate
   std::atomic<std::int64_t> touchedAt = 0;  ///< wall clock milliseconds of the last Metadata::touch
@@ -98,6 +102,9 @@ struct Topic {
   [[nodiscard]] bool isHeld(std::size_t partitions) const noexcept {
     return partitions >= heldFrom.load(std::memory_order_acquire);
   }
+  /// Returns the partitions that have a leader. If some have none, the result is in `spare`. Any thread may call it.
+  [[nodiscard]] std::span<const std::int32_t> available(const PartitionTable& current,
+                                                        std::vector<std::int32_t>& spare) const;
   /// Estimates how many bytes of records compress to `batchSize`. Any thread may call it.
   [[nodiscard]] std::size_t ungrownSize(std::size_t batchSize) const noexcept;
   /// Updates partitions and leaders. Requires the sender's lock. `nearNodes` are the brokers in the producer's rack.
@@ -133,6 +140,7 @@ class TopicTable {
 
 /// Picks the next partition for records without a key (KIP-794). Chooses among partitions that have a leader,
 /// preferring the producer's rack (KIP-1123). With `adaptive`, partitions with shorter queues are picked more often.
+/// In a large topic it normally compares only a random sample of the partitions.
 /// Source: org.apache.kafka.clients.producer.internals.BuiltInPartitioner. Threading: any thread.
 [[nodiscard]] std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Random& random);
 

@@ -7,6 +7,7 @@
 #include <thread>
 #include <vector>
 
+#include "net/delayed_post.h"
 #include "net/transport.h"
 #include "net/wakeup.h"
 
@@ -68,6 +69,26 @@ TEST(Loop, RejectsTasksAfterItHasStopped) {
   });
   loop->run();
   EXPECT_FALSE(loop->post([] { FAIL(); }));
+}
+
+TEST(DelayedPost, LeavesTheLoopAloneUntilItsTime) {
+  const auto loop = makeLoop();
+  int runs = 0;
+  DelayedPost distant(*loop, [&] { ++runs; });
+  DelayedPost near(*loop, [&] { loop->stop(); });
+  distant.postBy(loop->now() + std::chrono::hours(1));
+  std::thread runner([&] { loop->run(); });
+  near.postBy(loop->now() + Millis(5));
+  runner.join();
+  EXPECT_EQ(runs, 0);
+}
+
+TEST(DelayedPost, ALaterTimeDoesNotPostponeAnEarlierOne) {
+  const auto loop = makeLoop();
+  DelayedPost post(*loop, [&] { loop->stop(); });
+  post.postBy(loop->now() + Millis(5));
+  post.postBy(loop->now() + std::chrono::hours(1));
+  loop->run();  // hangs otherwise
 }
 
 TEST(Wakeup, SignalBeforeWaitWakesItOnce) {

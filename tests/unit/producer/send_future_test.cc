@@ -26,7 +26,7 @@ class SendFutures : public ::testing::Test {
   TextProducer start() {
     auto own = std::make_unique<LoopClient>(log);
     client = own.get();
-    client->metadata().setTopic("t", {1, 1});
+    client->metadata().setTopic("t", {1, 2});
     return TextProducer(
         std::make_unique<NetworkProducer>(settings, std::move(own), nullptr, systemClock(), systemRandom()));
   }

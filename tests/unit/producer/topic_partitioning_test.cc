@@ -171,6 +171,16 @@ TEST_F(Partitioning, OmitsSlowBrokers) {
   for (int i = 0; i < 100; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random), 1);
 }
 
+TEST_F(Partitioning, ALargeTopicIsSampledEvenlyAndItsOnlyUsablePartitionIsFound) {
+  setLeaders(std::vector<client::NodeId>(1000, 1));
+  for (std::size_t i = 0; i < 500; ++i) topic.queues[i]->length = 9;
+  std::map<std::int32_t, int> hundreds;
+  for (int i = 0; i < 5500; ++i) ++hundreds[nextStickyPartition(*topic.table.load(), true, *random) / 100];
+  for (std::int32_t i = 0; i < 10; ++i) EXPECT_NEAR(hundreds[i], i < 5 ? 100 : 1000, i < 5 ? 50 : 150) << i;
+  for (const auto& queue : topic.queues) queue->hints.slow = queue->partition != 777;
+  for (int i = 0; i < 20; ++i) EXPECT_EQ(nextStickyPartition(*topic.table.load(), true, *random), 777);
+}
+
 TEST(RoundRobinPartitioner, CyclesThroughPartitionsThatHaveALeader) {
   RoundRobinPartitioner partitioner;
   const std::int32_t available[] = {0, 2};

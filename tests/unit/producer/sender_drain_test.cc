@@ -1,0 +1,90 @@
+// Tests which batches a request takes along.
+
+#include "unit/producer/sender_harness.h"
+
+namespace klamm::producer {
+namespace {
+
+using Partitions = std::vector<std::int32_t>;
+
+class LingeringBatches : public SenderHarness {
+ protected:
+  void SetUp() override {
+    settings.idempotent = false;
+    settings.linger = 50ms;
+    settings.batchSize = 300;
+    start({1, 1, 1, 2});
+  }
+  /// Fills a batch, and leaves one record in the next.
+  void fill(std::int32_t partition) {
+    send(std::string(150, 'x'), partition);
+    send(std::string(150, 'y'), partition);
+  }
+  /// Answers the only request, and returns its partitions.
+  Partitions answer(ErrorCode error = ErrorCode::None) {
+    EXPECT_EQ(waiting(), 1U);
+    Taken request = take();
+    Partitions partitions;
+    for (const SentBatch& batch : batchesOf(request)) partitions.push_back(batch.partition);
+    refuse(std::move(request), error);
+    return partitions;
+  }
+};
+
+TEST_F(LingeringBatches, JoinARequestToTheirBroker) {
+  send("a", 0);
+  advance(30ms);
+  send("b", 1);
+  send("c", 3);
+  advance(10ms);
+  send("d", 2);
+  advance(10ms);
+  EXPECT_EQ(answer(), (Partitions{0, 1, 2}));
+  advance(29ms);
+  EXPECT_EQ(waiting(), 0U) << "the other broker's batch should linger on";
+  advance(1ms);
+  EXPECT_EQ(answer(), Partitions{3});
+}
+
+TEST_F(LingeringBatches, LeaveNoTimerBehind) {
+  send("a", 0);
+  advance(30ms);
+  send("b", 1);
+  advance(20ms);
+  EXPECT_EQ(answer(), (Partitions{0, 1}));
+  EXPECT_GT(wakeAt, clock.now() + 1s);
+}
+
+TEST_F(LingeringBatches, JoinAFullBatchUnlessItIsPartOfABurst) {
+  send("a", 1);
+  fill(0);
+  EXPECT_EQ(answer(), (Partitions{0, 1}));
+  send("b", 1);
+  send("c", 2);
+  for (int millis = 1; millis < 50; ++millis) {
+    advance(1ms);
+    send(std::string(150, 'z'), 0);
+    EXPECT_EQ(answer(), Partitions{0});
+  }
+  advance(1ms);
+  EXPECT_EQ(answer().size(), 3U) << "the end of a linger should take the youngest batch along too";
+}
+
+TEST_F(LingeringBatches, DoNotIncludeARetryDuringItsBackoff) {
+  send("a", 0);
+  advance(50ms);
+  EXPECT_EQ(answer(ErrorCode::NotEnoughReplicas), Partitions{0});
+  send("b", 1);
+  advance(50ms);
+  EXPECT_EQ(answer(), Partitions{1});
+}
+
+TEST_F(LingeringBatches, LeaveOnTimeBehindAnUnansweredFullBatch) {
+  fill(0);
+  EXPECT_EQ(next().values.size(), 1U);
+  advance(50ms);
+  EXPECT_EQ(answer(), Partitions{0});
+}
+
+}  // namespace
+}  // namespace klamm::producer
