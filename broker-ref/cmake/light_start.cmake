@@ -2,23 +2,17 @@
 if(NOT LINUX)
   return()
 endif()
-include(CheckCXXSourceCompiles)
-
-# klamm_link_if_supported(NAME OPTION CONDITION): passes OPTION to the linker if it accepts it and the preprocessor's CONDITION holds.
-function(klamm_link_if_supported name option condition)
-  set(CMAKE_REQUIRED_QUIET ON)
-  set(CMAKE_REQUIRED_LINK_OPTIONS ${option} LINKER:--fatal-warnings)
-  check_cxx_source_compiles("#include <stdlib.h>\n#if ${condition}\nint main() {}\n#endif" KLAMM_LINKS_${name})
-  if(KLAMM_LINKS_${name})
-    target_link_options(klamm-broker PRIVATE ${option})
-  endif()
-endfunction()
 
 # Shrinks the table of relocations from 400 KB to 6 KB. An older loader would ignore the packed ones.
-klamm_link_if_supported(PACKED_RELOCATIONS LINKER:-z,pack-relative-relocs "__GLIBC__ * 100 + __GLIBC_MINOR__ >= 236")
-set(text_order ${CMAKE_CURRENT_LIST_DIR}/text_order.ld)
-klamm_link_if_supported(TEXT_ORDER -T${text_order} 1)
-set_property(TARGET klamm-broker APPEND PROPERTY LINK_DEPENDS ${text_order})
+include(CheckCXXSourceCompiles)
+block()
+  set(CMAKE_REQUIRED_QUIET ON)
+  set(CMAKE_REQUIRED_LINK_OPTIONS LINKER:-z,pack-relative-relocs LINKER:--fatal-warnings)
+  check_cxx_source_compiles("#include <stdlib.h>\n#if __GLIBC__ * 100 + __GLIBC_MINOR__ >= 236\nint main() {}\n#endif" KLAMM_PACKS_RELOCATIONS)
+  if(KLAMM_PACKS_RELOCATIONS)
+    target_link_options(klamm-broker PRIVATE LINKER:-z,pack-relative-relocs)
+  endif()
+endblock()
 
 # Loads a shared OpenSSL on first use. The stubs define its functions, so the linker drops the library.
 if(NOT (PROJECT_IS_TOP_LEVEL AND OPENSSL_SSL_LIBRARY AND CMAKE_SYSTEM_PROCESSOR MATCHES "^(x86_64|aarch64)$" AND CMAKE_SIZEOF_VOID_P EQUAL 8))
