@@ -26,8 +26,11 @@ FramePool::~FramePool() {
 
 FramePool::Block FramePool::take(std::size_t bytes) {
   const MutexLock lock(mutex_);
-  // The spare does not count as lent: a peer had to send a whole frame of that size to create it.
-  if (bytes > kByteLimit && spare_.capacity > 0 && spare_.capacity / kMaxWaste <= bytes) {
+  // The spare may exceed kMaxLent, so it counts as kByteLimit, and only until its frame is complete.
+  const bool spareFits = bytes > kByteLimit && spare_.capacity > 0 && spare_.capacity / kMaxWaste <= bytes;
+  if (spareFits && lent_ + kByteLimit <= kMaxLent) {
+    spare_.lent = kByteLimit;
+    lent_ += spare_.lent;
     ASAN_UNPOISON_MEMORY_REGION(spare_.bytes.get(), spare_.capacity);
     return std::exchange(spare_, {});
   }
@@ -61,7 +64,6 @@ void FramePool::giveBack(Block block) noexcept {
 void FramePool::releaseLargeFrame(Block block) noexcept {
   Block previous;  // freed after unlocking
   const MutexLock lock(mutex_);
-  lent_ -= std::exchange(block.lent, 0);
   previous = std::exchange(spare_, {});
   ASAN_UNPOISON_MEMORY_REGION(previous.bytes.get(), previous.capacity);
   if (--largeFrames_ == 0) return;
@@ -73,6 +75,7 @@ Buffer FramePool::frame(Block block, std::size_t length) {
   if (block.capacity > kByteLimit) {
     const MutexLock lock(mutex_);
     ++largeFrames_;
+    lent_ -= std::exchange(block.lent, 0);
   }
   const BytesView bytes{block.bytes.get(), length};
   const auto giveBack = [pool = shared_from_this(), capacity = block.capacity,

@@ -213,6 +213,24 @@ TEST(FramePool, KeepsOneLargeBlockOnlyWhileAnotherLargeFrameIsInUse) {
   EXPECT_EQ(pool->take(kLarge).capacity, 0U) << "an idle client should keep no large block";
 }
 
+TEST(FramePool, PeersThatSendOnlyLengthsCannotCollectEveryLargeBlock) {
+  const auto pool = std::make_shared<FramePool>();
+  constexpr std::size_t kLarge = FramePool::kByteLimit + 1;
+  const Buffer inUse = pool->frame(blockOf(kLarge), 1);
+  const auto takeSpare = [&] {
+    (void)pool->frame(blockOf(kLarge), 1);  // another connection's traffic
+    return pool->take(kLarge);
+  };
+  FramePool::Block first = takeSpare();
+  FramePool::Block second = takeSpare();
+  ASSERT_EQ(second.capacity, kLarge);
+  EXPECT_EQ(takeSpare().capacity, 0U);
+  const Buffer complete = pool->frame(std::move(first), 1);
+  pool->giveBack(std::move(second));
+  EXPECT_EQ(takeSpare().capacity, kLarge);
+  EXPECT_EQ(takeSpare().capacity, kLarge) << "complete and abandoned frames should no longer count";
+}
+
 TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
   const auto pool = std::make_shared<FramePool>();
   constexpr std::size_t kBlock = FramePool::kByteLimit / 2;
