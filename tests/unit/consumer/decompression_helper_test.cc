@@ -138,6 +138,15 @@ TEST_F(DecompressingAhead, ReturnsEachRecordOnceWhileAnotherThreadDecompresses) 
   }
 }
 
+TEST(BatchWindow, KeepsALimitedNumberOfTinyBatches) {
+  const Buffer batches = joined(std::vector(2000, makeBatch({.codec = CompressionType::Zstd})));
+  BatchWindow window(batches);
+  window.decompress();
+  int ready = 0;
+  for (record::BatchReader reader(batches); !reader.rest().empty();) ready += window.take(**reader.next()) ? 1 : 0;
+  EXPECT_EQ(ready, 1024);
+}
+
 TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
   const Backlog backlog(10);
   for (const bool isRationed : {false, true}) {

@@ -9,6 +9,9 @@
 namespace klamm::consumer {
 namespace {
 
+/// A batch counts as at least this size. A crafted one of 100 bytes can reserve a buffer of 64 KiB.
+constexpr std::size_t kMinBatchCost = std::size_t{8} * 1024;
+
 bool hasSlowCodec(const record::BatchHeader& header) noexcept {
   const auto type = compress::compressionFromId(header.compressionId());
   return type == compress::CompressionType::Zstd || type == compress::CompressionType::Gzip;
@@ -27,6 +30,7 @@ std::vector<record::RecordBatchView> slowBatchesIn(const Buffer& bytes) {
 
 /// glibc would return each window's memory to the system, and the page faults would add a quarter to the CPU time. It
 /// keeps up to twice the size of the largest block that has been freed; see mallopt(3). So we free one such block.
+/// Freeing a large frame has the same effect. Neither overrides thresholds that the application has set.
 void keepFreedWindowsMapped() noexcept {
   void* volatile block = std::malloc(BatchWindow::kMaxDecompressed);
   std::free(block);
@@ -56,7 +60,7 @@ void BatchWindow::abandon() {
 
 void BatchWindow::decompress() {
   std::size_t room = kMaxDecompressed;
-  for (auto batches = slowBatchesIn(batches_); !batches.empty(); batches.pop_back()) {
+  for (auto batches = slowBatchesIn(batches_); !batches.empty() && room > 0; batches.pop_back()) {
     const std::byte* const start = batches.back().bytes().data();
     {
       // The application would open its next batch before we have finished it, and repeat the work.
@@ -65,7 +69,7 @@ void BatchWindow::decompress() {
     }
     auto records = batches.back().records(room);
     if (!records) return;
-    room -= std::min(room, records->bytes().size());
+    room -= std::min(room, std::max(records->bytes().size(), kMinBatchCost));
     const MutexLock lock(mutex_);
     if (start >= next_) decompressed_.push_back({start, std::move(*records)});
   }
