@@ -120,6 +120,8 @@ def main():
     version = re.fullmatch(r"libssl\.so\.(\d+)[.\d]*", pathlib.Path(ssl).name)[1]
     names = symbols("U", nm, "-u", *archives) & symbols("T", nm, "-D", "--defined-only", ssl, crypto)
     names.discard("OPENSSL_init_crypto")  # the loader defines it
+    # The loader needs at least one slot. If nm cannot read objects for link-time optimization, OpenSSL stays linked.
+    names.add("RAND_bytes")
     pathlib.Path(output).write_text(source(version, sorted(names)))
 
 

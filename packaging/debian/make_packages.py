@@ -87,7 +87,11 @@ def depends_of(stage, work, others):
     (work / "debian").mkdir(exist_ok=True)
     (work / "debian" / "control").write_text("Source: klamm\n\nPackage: klamm\nArchitecture: any\n")
     output = run("dpkg-shlibdeps", "--warnings=0", "-O", *[f"-e{path}" for path in binaries], cwd=work)
-    return re.search(r"shlibs:Depends=(.*)", output).group(1)
+    depends = re.search(r"shlibs:Depends=(.*)", output).group(1)
+    if "GLIBC_ABI_DT_RELR" not in run("readelf", "--version-info", *binaries):
+        return depends
+    # Packed relocations need glibc 2.36, but Debian 12's dpkg-shlibdeps overlooks them.
+    return re.sub(r"(?<=libc6 \(>= 2\.)\d+", lambda minor: str(max(int(minor[0]), 36)), depends)
 
 
 def document(stage, name):

@@ -1,10 +1,12 @@
 #!/usr/bin/env python3
-"""Checks the files in packaging/debian: the version, and a locked-down service."""
+"""Checks the files in packaging/debian: the version, the dependencies, and a locked-down service."""
 import pathlib
 import re
+import runpy
 import shutil
 import subprocess
 import sys
+import tempfile
 import unittest
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
@@ -15,6 +17,17 @@ class Changelog(unittest.TestCase):
     def test_has_the_project_version(self):
         version = re.search(r"project\(klamm VERSION (\S+)", (ROOT / "CMakeLists.txt").read_text())[1]
         self.assertEqual(re.match(r"klamm \((.*)-\d+\)", (PACKAGING / "debian" / "changelog").read_text())[1], version)
+
+
+class Dependencies(unittest.TestCase):
+    @unittest.skipUnless(shutil.which("dpkg-shlibdeps"), "dpkg-dev is not installed")
+    def test_packed_relocations_need_glibc_2_36(self):
+        work = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
+        link = ["/usr/bin/cc", "-xc", "-", "-pie", "-Wl,-z,pack-relative-relocs,--fatal-warnings", "-o", work / "main"]
+        if not shutil.which(link[0]) or subprocess.run(link, input=b"int main(void) { return 0; }").returncode != 0:
+            self.skipTest("the system's linker cannot pack relocations")
+        depends = runpy.run_path(str(PACKAGING / "debian" / "make_packages.py"))["depends_of"](work, work, [])
+        self.assertGreaterEqual(int(re.search(r"libc6 \(>= 2\.(\d+)", depends)[1]), 36)
 
 
 class Service(unittest.TestCase):

@@ -29,7 +29,7 @@ klamm_system_test(bad_input TIER quick TARGETS programs)
 klamm_system_test(server_scripts TIER quick TARGETS programs)
 klamm_system_test(environment TIER quick TARGETS programs)
 get_target_property(loads_openssl klamm-broker KLAMM_LOADS_OPENSSL)
-if(loads_openssl)
+if(loads_openssl AND NOT CMAKE_CROSSCOMPILING)  # an emulator has its own threads and libraries
   klamm_system_test(light_start TIER quick TARGETS programs)
 endif()
 klamm_system_test(verifiable_invariants TIER full)

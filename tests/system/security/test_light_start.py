@@ -2,12 +2,13 @@
 import os
 import pathlib
 import re
+import sys
 import tempfile
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest
-from klammtest.run import BIN, klamm, run
+from klammtest.run import BIN, ROOT, klamm, run
 from klammtest.wire import Wire
 
 SCRAM_USER = [
@@ -66,6 +67,11 @@ class LightStartTest(SystemTest):
             done = run(BIN / "klamm-broker", listeners, env=environment, check=False)
             self.assertEqual(done.returncode, 1)
             self.assertRegex(done.stderr.decode(), r"klamm-broker: .* need OpenSSL .*package libssl.*libcrypto\.so")
+
+    def test_the_loader_has_a_slot_even_if_nm_lists_no_symbols(self):
+        stubs = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "stubs.cc"
+        run(sys.executable, ROOT / "broker-ref/cmake/openssl_stubs.py", stubs, "true", "libssl.so.3", "libcrypto.so")
+        self.assertIn("klamm_openssl_slots[1]", stubs.read_text())
 
 
 if __name__ == "__main__":
