@@ -295,11 +295,10 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
   return true;
 }
 
-/// Wakes the followers only after the requests that have already arrived are handled, so that one Fetch response
+/// Wakes the readers only after the requests that have already arrived are handled, so that one Fetch response
 /// carries all of their records.
 void ReplicaManager::onAppended(Partition& partition, std::uint64_t bytes) {
   scheduleFlush(partition);
-  if (partition.assignment().isr.size() < 2) return progressed(partition, bytes);
   if (appended_.empty()) {
     (void)loop_.post(lifetime_.guard([this] {
       for (const auto& [where, sum] : std::exchange(appended_, {}))

@@ -17,6 +17,22 @@ namespace {
 constexpr std::size_t kSlicesPerWrite = 128;
 /// The budget charged per system call, so that a response with many small ranges cannot starve other connections.
 constexpr std::uint64_t kBytesPerCall = 1024;
+/// Up to this many queued bytes leave in one write. Each sendfile would be a TCP segment, and wake the peer.
+constexpr std::uint64_t kMaxCopied = std::uint64_t{32} * 1024;
+
+/// Fills `room` from a range of a file, starting `skip` bytes into it.
+Status readRange(const FileRange& range, std::uint64_t skip, std::span<std::byte> room) {
+  for (std::size_t done = 0; done < room.size();) {
+    const ssize_t count = ::pread(range.file->descriptor(), room.data() + done, room.size() - done,
+                                  static_cast<off_t>(range.offset + skip + done));
+    if (count < 0 && errno == EINTR) continue;
+    if (count < 0)
+      return fail(ErrorCode::IoFailed, std::string("reading a file range to send: ") + std::strerror(errno));
+    if (count == 0) return fail(ErrorCode::IoFailed, "a file is shorter than the range to send");
+    done += static_cast<std::size_t>(count);
+  }
+  return {};
+}
 
 }  // namespace
 
@@ -28,6 +44,7 @@ void OutputQueue::push(Parts parts) {
 }
 
 Result<std::uint64_t> OutputQueue::writeTo(int socket, std::uint64_t budget, bool files) {
+  if (files && bytes_ + frontBytesSent_ <= kMaxCopied) KLAMM_TRY(readFiles());
   std::uint64_t total = 0;
   for (std::uint64_t spent = 0; !parts_.empty() && spent < budget; spent += kBytesPerCall) {
     const bool file = std::holds_alternative<FileRange>(parts_.front());
@@ -44,6 +61,19 @@ Result<std::uint64_t> OutputQueue::writeTo(int socket, std::uint64_t budget, boo
     drop(static_cast<std::uint64_t>(written));
   }
   return total;
+}
+
+Status OutputQueue::readFiles() {
+  for (Part& part : parts_) {
+    const auto* range = std::get_if<FileRange>(&part);
+    if (range == nullptr) continue;
+    const auto size = static_cast<std::size_t>(range->length);
+    auto memory = allocateShared(size);
+    const std::span<std::byte> bytes(memory.get(), size);
+    KLAMM_TRY(readRange(*range, 0, bytes));
+    part = Buffer(std::move(memory), bytes);
+  }
+  return {};
 }
 
 /// Gathers slices up to the next file range. Slices are never empty, so this never attempts an empty write.
@@ -77,20 +107,13 @@ Result<std::size_t> OutputQueue::copyTo(std::span<std::byte> room, bool files) {
         std::min<std::uint64_t>(room.size() - total, sizeOf(parts_.front()) - frontBytesSent_));
     if (const auto* buffer = std::get_if<Buffer>(&parts_.front())) {
       std::memcpy(room.data() + total, buffer->data() + frontBytesSent_, wanted);
-      total += wanted;
-      drop(wanted);
-      continue;
+    } else if (files) {
+      KLAMM_TRY(readRange(std::get<FileRange>(parts_.front()), frontBytesSent_, room.subspan(total, wanted)));
+    } else {
+      break;
     }
-    if (!files) break;
-    const auto& range = std::get<FileRange>(parts_.front());
-    const ssize_t count = ::pread(range.file->descriptor(), room.data() + total, wanted,
-                                  static_cast<off_t>(range.offset + frontBytesSent_));
-    if (count < 0 && errno == EINTR) continue;
-    if (count < 0)
-      return fail(ErrorCode::IoFailed, std::string("reading a file range to send: ") + std::strerror(errno));
-    if (count == 0) return fail(ErrorCode::IoFailed, "a file is shorter than the range to send");
-    total += static_cast<std::size_t>(count);
-    drop(static_cast<std::uint64_t>(count));
+    total += wanted;
+    drop(wanted);
   }
   return total;
 }

@@ -17,8 +17,9 @@ class OutputQueue {
  public:
   void push(Parts parts);
   /// Writes without blocking until the socket is full, the queue is empty or about `budget` bytes are sent (fewer for
-  /// many small parts). Returns the bytes written. Uses gather writes for slices and sendfile for file ranges. sendfile
-  /// may wait for the disk or raise SIGPIPE, so pass `files` = false to stop at the first file range.
+  /// many small parts). Returns the bytes written. Uses gather writes for slices and sendfile for file ranges, unless
+  /// little is queued. Files may wait for the disk or raise SIGPIPE, so pass `files` = false to stop at the first file
+  /// range.
   [[nodiscard]] Result<std::uint64_t> writeTo(int socket, std::uint64_t budget, bool files);
   /// Dequeues bytes into `room`, for callers that must transform them. Reads file ranges if `files` is true, and
   /// otherwise stops at the first one. Returns the number of bytes copied. It fills `room` unless it stops at a file
@@ -28,6 +29,8 @@ class OutputQueue {
   [[nodiscard]] bool empty() const noexcept { return parts_.empty(); }
 
  private:
+  /// Replaces the file ranges by their bytes.
+  [[nodiscard]] Status readFiles();
   [[nodiscard]] std::int64_t writeSlices(int socket) const;
   [[nodiscard]] std::int64_t writeFile(int socket, std::uint64_t budget) const;
   void drop(std::uint64_t written);

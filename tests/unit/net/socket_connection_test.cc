@@ -459,6 +459,23 @@ TEST(Connection, SendsFileRangesBetweenSlices) {
   EXPECT_TRUE(server->frames().front() == expected);
 }
 
+TEST(OutputQueue, SendsSmallFileRangesInOneWrite) {
+  int sockets[2];
+  ASSERT_EQ(::socketpair(AF_UNIX, SOCK_DGRAM, 0, sockets), 0);  // each write is one message
+  const FileHandle writer(sockets[0]), reader(sockets[1]);
+  const auto file = numberedFile(100);
+  Parts parts(Buffer::copyOf("head"));
+  parts.add(FileRange{file, 13, 3});
+  parts.add(Part(Buffer::copyOf("-")));
+  parts.add(FileRange{file, 98, 2});
+  OutputQueue queue;
+  queue.push(std::move(parts));
+  ASSERT_TRUE(queue.writeTo(writer.descriptor(), 1 << 20, true));
+  std::string message(100, '\0');
+  message.resize(static_cast<std::size_t>(::recv(reader.descriptor(), message.data(), message.size(), 0)));
+  EXPECT_EQ(message, "head345-89");
+}
+
 TEST(Connection, ClosesWithErrorIfFileIsShorterThanRange) {
   Loopback net;
   auto server = std::make_shared<Recorder>();

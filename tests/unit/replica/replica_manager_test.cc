@@ -189,15 +189,17 @@ TEST_F(ReplicaManagerTest, LosingLeadershipFailsWaitingRequests) {
   EXPECT_TRUE(watcher->resigned);
 }
 
-TEST_F(ReplicaManagerTest, ALongPollIsWokenByAnAppend) {
+TEST_F(ReplicaManagerTest, ALongPollIsWokenOnceByTheAppendsOfARequest) {
   lead();
   fetch({.maxWait = Millis(500)}, 0);
   EXPECT_TRUE(fetched_.empty());
   const Buffer batch = batchOf({.records = 2});
   append(batch);
+  append(batch);
+  loop_.runPosted();
   ASSERT_EQ(fetched_.size(), 1U);
-  EXPECT_EQ(fetched_[0][0].records.size(), batch.size());
-  EXPECT_EQ(fetched_[0][0].highWatermark, 2);
+  EXPECT_EQ(fetched_[0][0].records.size(), 2 * batch.size());
+  EXPECT_EQ(fetched_[0][0].highWatermark, 4);
   loop_.advance(Millis(1000));
   EXPECT_EQ(fetched_.size(), 1U);
 }
@@ -220,8 +222,10 @@ TEST_F(ReplicaManagerTest, WaitsForMinBytes) {
   fetch({.maxWait = Millis(500), .minBytes = static_cast<std::int32_t>(3 * batch.size())}, 0);
   append(batch);
   append(batch);
+  loop_.runPosted();
   EXPECT_TRUE(fetched_.empty());
   append(batch);
+  loop_.runPosted();
   ASSERT_EQ(fetched_.size(), 1U);
   EXPECT_EQ(fetched_[0][0].records.size(), 3 * batch.size());
 }
@@ -259,6 +263,7 @@ TEST_F(ReplicaManagerTest, ThousandsOfLongPollsAreWokenAndExpiredInSlices) {
   for (int i = 0; i < 1000; ++i) fetch({.maxWait = Millis(500)}, 0);
   loop_.setTick(std::chrono::microseconds(100));
   append(batchOf({.records = 2}));
+  loop_.runOne();
   EXPECT_LT(fetched_.size(), 200U);
   loop_.runPosted();
   EXPECT_EQ(fetched_.size(), 1000U);
