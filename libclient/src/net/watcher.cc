@@ -10,8 +10,21 @@
 namespace klamm::net {
 
 struct Watcher::State {
-  explicit State(asio::io_context& context) : descriptor(context) {}
+  State(asio::io_context& context, int watched) : descriptor(context), number(watched) {}
+
+  /// Registers the descriptor again, for reading only. No wait may be pending. If that fails, waits end at once until
+  /// a later attempt succeeds.
+  void forgetWriting() {
+    if (descriptor.is_open()) descriptor.release();
+    asio::error_code error;
+    descriptor.assign(number, error);
+    watchesWriting = static_cast<bool>(error);
+  }
+
   asio::posix::stream_descriptor descriptor;
+  const int number;
+  /// After one wait for writing, Asio keeps watching for that. Each wait for reading would then wake the loop at once.
+  bool watchesWriting = false;
 };
 
 /// Shared with pending reactor waits, which may complete after the watcher is destroyed.
@@ -24,7 +37,7 @@ struct Watcher::Life {
 Result<std::unique_ptr<Watcher>> Watcher::watch(AsioLoop& loop, int descriptor, WatchTarget& target) {
   try {
     // Construct the watcher before assigning the descriptor, so that an exception cannot close it.
-    std::unique_ptr<Watcher> watcher(new Watcher(std::make_unique<State>(loop.context()), target));
+    std::unique_ptr<Watcher> watcher(new Watcher(std::make_unique<State>(loop.context(), descriptor), target));
     asio::error_code error;
     watcher->state_->descriptor.assign(descriptor, error);
     if (error) return fail(ErrorCode::IoFailed, "cannot watch a descriptor: " + error.message());
@@ -44,6 +57,7 @@ Watcher::~Watcher() {
 
 void Watcher::wantRead() {
   if (life_->reading) return;
+  if (state_->watchesWriting && !life_->writing) state_->forgetWriting();
   life_->reading = true;
   state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_read, [life = life_](const asio::error_code&) {
     life->reading = false;
@@ -53,7 +67,7 @@ void Watcher::wantRead() {
 
 void Watcher::wantWrite() {
   if (life_->writing) return;
-  life_->writing = true;
+  life_->writing = state_->watchesWriting = true;
   state_->descriptor.async_wait(asio::posix::stream_descriptor::wait_write, [life = life_](const asio::error_code&) {
     life->writing = false;
     if (life->target != nullptr) life->target->onWritable();
