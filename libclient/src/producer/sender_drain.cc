@@ -87,10 +87,12 @@ bool Sender::leavesLine(OpenBatches& queue) {
   const bool hadTurn = std::exchange(stateOf(queue).wasDrained, false);
   if (!hadTurn && queue.readyAt.load() != OpenBatches::kNever) return false;
   const SpinGuard guard(queue.lock);
-  if (queue.batches.empty())
-    queue.listed = false;
-  else
+  if (!queue.batches.empty()) {
     accumulator_.list(queue);
+    return true;
+  }
+  queue.listed = false;
+  queue.hints.slow.store(false, std::memory_order_relaxed);  // markSlow() sees only the queues that are ready
   return true;
 }
 

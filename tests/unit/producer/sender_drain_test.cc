@@ -86,5 +86,33 @@ TEST_F(LingeringBatches, LeaveOnTimeBehindAnUnansweredFullBatch) {
   EXPECT_EQ(answer(), Partitions{0});
 }
 
+using SlowBrokers = SenderHarness;
+
+TEST_F(SlowBrokers, APartitionIsUsableAgainOnceItsBatchWasTakenAlong) {
+  settings.idempotent = false;
+  settings.linger = 50ms;
+  settings.maxInFlight = 1;
+  settings.availabilityTimeout = 10ms;
+  start({1, 1, 1});
+  send("a", 0);
+  advance(50ms);
+  Taken first = take();
+  send("b", 1);
+  advance(20ms);
+  send("c", 2);
+  const LeaderHints& hints = lastAppended.queue->hints;
+  {
+    const RecordAccumulator::LingerSuspension flush(*accumulator);
+    sender->drive();
+  }
+  EXPECT_TRUE(hints.slow);
+  refuse(std::move(first), ErrorCode::None);
+  advance(30ms);
+  Taken second = take();
+  EXPECT_EQ(batchesOf(second).size(), 2U);
+  refuse(std::move(second), ErrorCode::None);
+  EXPECT_FALSE(hints.slow);
+}
+
 }  // namespace
 }  // namespace klamm::producer
