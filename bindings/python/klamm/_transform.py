@@ -48,7 +48,8 @@ class TransformLoop:
         try:
             records = await consumer.poll(_POLL_TIMEOUT, None)
             read = {(record.topic, record.partition) for record in records}
-            offsets = {partition: at for partition, at in consumer.positions().items() if partition in read}
+            positions = consumer.positions() if read else {}
+            offsets = {partition: at for partition, at in positions.items() if partition in read}
             await self._commit_resets(read)  # first, because the function may raise
             if records and not await self._attempt(records, offsets):
                 self._put_back()

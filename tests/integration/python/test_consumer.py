@@ -168,3 +168,15 @@ def test_the_exactly_once_loop_repeats_what_has_failed(kafka, member):
             klamm.consume_transform_produce(consumer, producer, transform)
     assert kafka.values("out") == kafka.values("t")
     assert kafka.await_committed("g", "t", 0, 10) == 10
+
+
+def test_the_transform_loop_reads_no_positions_after_an_empty_poll(kafka, member, monkeypatch):
+    reads = []
+    monkeypatch.setattr(klamm._consumer.ConsumerCore, "positions", lambda core: reads.append(core) or {})
+    member |= {"enable.auto.commit": False, "isolation.level": "read_committed"}
+    with klamm.Consumer(member, ["t"]) as consumer:
+        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            producer.init_transactions()
+            with pytest.raises(ZeroDivisionError):  # the polls before the reset's commit are empty
+                klamm.consume_transform_produce(consumer, producer, lambda record: 1 / 0)
+            assert len(reads) == 1
