@@ -349,7 +349,7 @@ void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
 }
 
 void Engine::fetchBegun(client::NodeId node, const FetchPreview& preview) {
-  if (fetcher_.begun(node, preview)) runRounds(&Engine::runFetcher);
+  if (fetcher_.begun(node, preview)) continueFetching();
 }
 
 void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
@@ -378,7 +378,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   if (awaited) shared_.wake.signal();
   if (!hints.empty()) parts_.metadata.applyHints(hints, nodes);
   if (refresh || lost) parts_.metadata.requestUpdate(lost ? "a fetch got no response" : "a fetch was refused");
-  runRounds(&Engine::runFetcher);
+  continueFetching();
 }
 
 // ---- end ------------------------------------------------------------------------------------------------------------

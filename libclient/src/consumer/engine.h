@@ -42,7 +42,8 @@ struct EngineParts {
 };
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
-/// do next. Only a Fetch response takes a shortcut, because it concerns no part but the fetchers. No part blocks.
+/// do next. A Fetch response and free buffer room take a shortcut, because they concern only the fetchers. No part
+/// blocks.
 ///
 ///     application --callEngine--> join, commit, ... -+
 ///     NetworkClient --answers-----------------------+--> run(): membership, commits, queries, positions,
@@ -61,6 +62,8 @@ class Engine {
 
   /// Performs all work that is due.
   void run();
+  /// Sends the Fetch requests that are due. Unlike run(), it takes no time for idle topics.
+  void continueFetching() { runRounds(&Engine::runFetcher); }
   /// Returns why the last attempt to reach a broker failed, or no error once a connection succeeds. Any thread may call
   /// it.
   [[nodiscard]] Error lastConnectionFailure() const {

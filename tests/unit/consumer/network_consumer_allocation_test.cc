@@ -56,6 +56,40 @@ TEST(ConsumerAllocations, DoNotDependOnRecordCount) {
   }
 }
 
+/// Returns the number of allocations that the I/O thread needs to fetch again after a poll() has freed the buffer.
+std::size_t allocationsOfHeldFetch(int pausedTopics) {
+  ConsumerSettings settings;
+  settings.reset.kind = ResetPolicy::Kind::Earliest;
+  settings.fetch.partitionMaxBytes = 1;
+  ConsumerFixture fixture(settings, false);
+  fixture.broker.append({"t", 0}, 2);
+  TopicPartitions partitions;
+  for (int i = 0; i < pausedTopics; ++i) {
+    partitions.push_back({"idle" + std::to_string(i), 0});
+    fixture.metadata.setTopic(partitions.back().topic, 1);
+  }
+  const TopicPartitions paused = partitions;
+  partitions.push_back({"t", 0});
+  EXPECT_FALSE(fixture.backend->assign(partitions));
+  EXPECT_FALSE(fixture.backend->pause(paused));
+  fixture.prefetch();
+  fixture.isBusy = true;
+  EXPECT_EQ(fixture.poll().size(), 2U);
+  EXPECT_EQ(fixture.waiting.size(), 1U);
+  const std::size_t before = allocationCount();
+  for (net::Task& task : std::exchange(fixture.waiting, {})) task();
+  const std::size_t count = allocationCount() - before;
+  fixture.broker.append({"t", 0}, 3);
+  fixture.broker.pump(fixture.network);
+  EXPECT_EQ(fixture.poll().size(), 3U);
+  fixture.catchUp();
+  return count;
+}
+
+TEST(ConsumerAllocations, HeldFetchDoesNotDependOnIdleTopics) {
+  EXPECT_EQ(allocationsOfHeldFetch(50), allocationsOfHeldFetch(1));
+}
+
 /// A group's only member, which reads two partitions of eight records each.
 struct Reading {
   Reading() : fixture(settings()) {

@@ -57,7 +57,11 @@ void EngineLink::continueFetching() {
     const MutexLock lock(shared_.mutex);
     held = std::exchange(shared_.fetcherHeld, false);
   }
-  if (held) postRun();
+  try {
+    if (held) call([](Engine& engine) { engine.continueFetching(); });
+  } catch (const std::bad_alloc&) {
+    isRunDue_ = true;
+  }
 }
 
 void EngineLink::demand(Demand level) {

@@ -66,7 +66,7 @@ class EngineLink {
 
   /// Schedules the engine. If memory runs out, the next demand() retries.
   void postRun() noexcept;
-  /// Returns true if the last postRun() ran out of memory.
+  /// Returns true if scheduling the engine ran out of memory.
   [[nodiscard]] bool isRunDue() const noexcept { return isRunDue_; }
   /// Schedules the engine if the fetcher is waiting for the buffer to drain.
   void continueFetching();
