@@ -18,6 +18,7 @@ TEST_F(Flushing, ResponsesAndConsumersWaitForAFlushThatLaterAppendsShare) {
   append(idempotent(5, 0, 0), 1);
   append(idempotent(5, 0, 0), 1);  // a retry
   for (int i = 0; i < 10; ++i) append(batchOf({}), i % 2 == 0 ? 1 : -1);
+  loop_.runPosted();
   EXPECT_TRUE(appended_.empty());
   EXPECT_TRUE(fetched_.empty());
   worker_.release();
