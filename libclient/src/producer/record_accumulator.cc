@@ -243,8 +243,7 @@ RecordAccumulator::Appended RecordAccumulator::appended(OpenBatches& queue, Batc
   if (fills || memory != Memory::Same) [[unlikely]] {
     result.grew = batch.isFilled;
     batch.isFilled = batch.isFilled || fills;
-    queue.updateReady(settings_);
-    if (!queue.listed) list(queue);
+    markChanged(queue);
     // Order matters: either a concurrent flush finds the queue in the inbox, or we see the flush here.
     result.readyNow =
         fills || (newBatch && (queue.batches.size() > 1 || settings_.linger == Duration::zero() || skipsLinger()));
@@ -345,6 +344,11 @@ Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, Tim
 void RecordAccumulator::resumeLinger() noexcept {
   const int suspensions = lingerSuspensions_.fetch_sub(1, std::memory_order_acq_rel);
   KLAMM_CHECK(suspensions > 0);
+}
+
+void RecordAccumulator::markChanged(OpenBatches& queue) {
+  queue.updateReady(settings_);
+  if (!queue.listed && !queue.batches.empty()) list(queue);
 }
 
 void RecordAccumulator::list(OpenBatches& queue) noexcept {

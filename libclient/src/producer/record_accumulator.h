@@ -110,6 +110,8 @@ class RecordAccumulator {
   [[nodiscard]] QueuedRecords& queued() noexcept { return queued_; }
   [[nodiscard]] MemoryPool& pool() const noexcept { return *pool_; }
   [[nodiscard]] const ProducerSettings& settings() const noexcept { return settings_; }
+  /// Call this after each change of a queue's batches. The sender visits a queue from then until it is empty.
+  void markChanged(OpenBatches& queue) KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
   /// Adds the queue to the sender's inbox. It must not be there yet.
   void list(OpenBatches& queue) noexcept KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
 

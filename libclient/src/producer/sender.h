@@ -157,6 +157,8 @@ class Sender {
 
   // sender_drain.cc: drains the queues into requests.
   void refreshActive();
+  /// Checks with a full scan that no queue has changed without RecordAccumulator::markChanged().
+  void checkIdleQueues();
   [[nodiscard]] bool isInTransaction(OpenBatches& queue);
   TimePoint examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions);
   /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
@@ -200,8 +202,6 @@ class Sender {
   [[nodiscard]] Completion finishWith(Batch& batch, Error error) noexcept;
   void retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& actions);
   void requeue(std::unique_ptr<Batch>&& batch);
-  /// Makes drain() see batches that have returned to the queue.
-  void noteReturned(OpenBatches& queue) KLAMM_REQUIRES(queue.lock);
   void expire(TimePoint now, Actions& actions);
   void expireQueue(OpenBatches& queue, TimePoint now, Actions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/simulation.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
@@ -50,6 +51,7 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   }
   activeNodes_.clear();
   if (settings_.idempotent && !fatal_) idempotence_.settle();
+  if (Simulation::current() != nullptr) checkIdleQueues();
   refreshActive();
   if (!fatal_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
@@ -73,6 +75,17 @@ void Sender::refreshActive() {
   // The transaction cannot end while we hold the lock, because its queued batches cannot complete.
   permit_ = transactions_->permit();
   idempotence_.setIdentity(permit_.identity);
+}
+
+void Sender::checkIdleQueues() {
+  if (fatal_) return;  // takeRemaining() leaves no marks
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    for (const auto& queue : topic->queues) {
+      const SpinGuard guard(queue->lock);
+      KLAMM_CHECK(queue->batches.empty() == (queue->readyAt.load() == OpenBatches::kNever));
+      KLAMM_CHECK(queue->batches.empty() || queue->listed);
+    }
+  }
 }
 
 bool Sender::isInTransaction(OpenBatches& queue) {
@@ -271,7 +284,7 @@ bool Sender::drainFirst(OpenBatches& queue, Request& request, Room& room, TimePo
         first->moveTo(BatchState::InFlight);
         queue.lastPending = std::max(first->pending.sizeInBytes(), queue.lastPending / 2);
         queue.lastSize = first->plainSize;
-        queue.updateReady(settings_);
+        accumulator_.markChanged(queue);
         break;
       }
       if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);

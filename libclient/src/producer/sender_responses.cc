@@ -8,6 +8,7 @@
 
 #include "base/backoff.h"
 #include "base/check.h"
+#include "base/simulation.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
@@ -299,12 +300,7 @@ void Sender::requeue(std::unique_ptr<Batch>&& batch) {
   Batch& returned = *batch;
   queue.insertInOrder(std::move(batch));
   returned.moveTo(BatchState::Queued);
-  noteReturned(queue);
-}
-
-void Sender::noteReturned(OpenBatches& queue) {
-  queue.updateReady(settings_);
-  if (!queue.listed) accumulator_.list(queue);
+  accumulator_.markChanged(queue);
 }
 
 void Sender::tick(Actions& actions) {
@@ -367,7 +363,7 @@ std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Action
   failBatch(*queue.batches.front(), std::move(error), queue.batches.front()->hasSequence(), actions);
   std::unique_ptr<Batch> failed = std::move(queue.batches.front());
   queue.batches.pop_front();
-  queue.updateReady(settings_);
+  accumulator_.markChanged(queue);
   return failed;
 }
 
@@ -445,8 +441,14 @@ std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapsh
 }
 
 void Sender::onMetadata(const client::ClusterSnapshot& snapshot) {
-  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older)
+  if (Simulation::current() != nullptr) checkIdleQueues();
+  for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     applyTopic(*topic, snapshot);
+    for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a partition for good
+      const SpinGuard guard(queue->lock);
+      accumulator_.markChanged(*queue);
+    }
+  }
 }
 
 void Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {

@@ -134,7 +134,7 @@ void Sender::cutFirst(OpenBatches& queue, Batch& first, const Node& node) {
   const SpinGuard guard(queue.lock);
   whole = std::move(queue.batches.front());
   queue.batches.pop_front();
-  queue.updateReady(settings_);
+  accumulator_.markChanged(queue);
 }
 
 bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions) {
@@ -167,7 +167,7 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   queue.topic.resetRatio.store(true, std::memory_order_relaxed);
   batch.reset();
   const SpinGuard guard(queue.lock);
-  noteReturned(queue);
+  accumulator_.markChanged(queue);
   return true;
 }
 
@@ -285,7 +285,7 @@ void Sender::succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& ac
     succeed(part, -1, record::kNoTimestamp, actions);
     queue.batches.pop_front();
   }
-  queue.updateReady(settings_);
+  accumulator_.markChanged(queue);
 }
 
 void Sender::failParts(OpenBatches& queue, std::int32_t wholeEnd, const Error& error, Actions& actions) {

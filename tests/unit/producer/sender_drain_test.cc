@@ -79,6 +79,20 @@ TEST_F(LingeringBatches, DoNotIncludeARetryDuringItsBackoff) {
   EXPECT_EQ(answer(), Partitions{1});
 }
 
+TEST_F(LingeringBatches, AreFoundWithTheNextMetadataIfTheirMarkWasMissed) {
+  send("a", 0);
+  std::vector<OpenBatches*> lost;
+  accumulator->takeInbox(lost);
+  for (OpenBatches* queue : lost) {
+    const SpinGuard guard(queue->lock);
+    queue->listed = false;
+  }
+  advance(1s);
+  ASSERT_EQ(waiting(), 0U);
+  metadata.setTopic("t", {1, 1, 1, 2});
+  EXPECT_EQ(answer(), Partitions{0});
+}
+
 TEST_F(LingeringBatches, LeaveOnTimeBehindAnUnansweredFullBatch) {
   fill(0);
   EXPECT_EQ(next().values.size(), 1U);
