@@ -102,7 +102,10 @@ ALL = list(dict.fromkeys([*EVERYDAY, STRINGS, START, *FULL_SPEED, *LATENCY, IDLE
 QUICK = [RATES[1], STRINGS, PRODUCE[1], CONSUME[1], PARTITIONS[1], TLS, ON_KAFKA[3], PINNED[2], LATENCY[1], START, IDLE]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
-REASONS = {LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely."}
+REASONS = {
+    LATENCY[0].name: "One stall of the machine decides a sample's p99, so all clients vary widely.",
+    NO_LINGER[1].name: "Its records wait longer, so more of them share a request.",
+}
 
 
 def chosen(patterns):
