@@ -51,7 +51,6 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   }
   activeNodes_.clear();
   if (settings_.idempotent && !fatal_) idempotence_.settle();
-  if (Simulation::current() != nullptr) checkIdleQueues();
   refreshActive();
   if (!fatal_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
@@ -64,6 +63,8 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   }
   if (!active_.empty() || !inFlight_.empty()) next = std::min(next, nextSweep_);
   if ((fatal_ || permit_.dropWith) && !active_.empty()) next = now;  // tick() fails the newly queued batches
+  // This comes last, because waiting for the queues' locks any earlier would hide races with send().
+  if (Simulation::current() != nullptr) checkIdleQueues();
   return next;
 }
 
