@@ -23,7 +23,7 @@ def options(case, client, seconds):
 def run(command, cluster):
     """Returns the figures that the program prints, and the Produce requests after its warm-up.
 
-    The program pauses when it has read its warm-up, so no request is in flight while the brokers are asked.
+    The program pauses when it has read its warm-up, so no request is in flight while we read the counters.
     """
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
     with machine.sharp_timers():

@@ -134,7 +134,7 @@ TimePoint Sender::nextReadyAt(const Node& node, TimePoint now) const {
   TimePoint next = TimePoint::max();
   if (node.inFlight >= settings_.maxInFlight) return next;  // the next response will drive again
   for (const OpenBatches* queue : node.lingering) next = std::min(next, queue->readyTime());
-  for (const OpenBatches* queue : node.ready) {  // the batch behind a drained one, or one in backoff during a flush
+  for (const OpenBatches* queue : node.ready) {  // the batch after a drained one, or one in backoff during a flush
     if (const TimePoint readyAt = queue->readyTime(); readyAt > now) next = std::min(next, readyAt);
   }
   return next;

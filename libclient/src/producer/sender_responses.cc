@@ -444,7 +444,7 @@ void Sender::onMetadata(const client::ClusterSnapshot& snapshot) {
   if (Simulation::current() != nullptr) checkIdleQueues();
   for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     applyTopic(*topic, snapshot);
-    for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a partition for good
+    for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a queue permanently
       const SpinGuard guard(queue->lock);
       accumulator_.markChanged(*queue);
     }
