@@ -109,11 +109,11 @@ target_compile_definitions(unit_net PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_D
 klamm_unit_tests(client klamm_client klamm_test_support)
 target_link_libraries(unit_client PRIVATE klamm_producer klamm_consumer klamm_admin)  # for the settings of each
 if(KLAMM_BUILD_TOOLS)
-  klamm_unit_tests(formats klamm_formats)
+  klamm_unit_tests(schemas klamm_formats)
   klamm_unit_tests(registry klamm_registry klamm_http)
   klamm_unit_tests(tools klamm_tools klamm_record klamm_protocol)
   if(KLAMM_BUILD_BROKER)
-    klamm_unit_tests(storage klamm_tools klamm_config klamm_raft)
+    klamm_unit_tests(kafka klamm_tools klamm_config klamm_raft)
   endif()
 endif()
 if(KLAMM_BUILD_BROKER)

@@ -1,9 +1,10 @@
 # Everything except main(), so that tests can link it. Tools that use internal headers have their own directories.
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
 list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
-list(FILTER sources EXCLUDE REGEX "/tools/(formats|registry)/[^/]*$")
+list(FILTER sources EXCLUDE REGEX "/tools/(schemas/formats|registry)/[^/]*$")
+list(APPEND sources ${CMAKE_CURRENT_SOURCE_DIR}/registry/command.cc)
 if(NOT KLAMM_BUILD_BROKER)
-  list(FILTER sources EXCLUDE REGEX /tools/storage/[^/]*$)  # formats directories with the broker's code
+  list(FILTER sources EXCLUDE REGEX /tools/kafka/storage/[^/]*$)  # formats directories with the broker's code
   file(GLOB reader CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/broker-ref/src/config/*.cc)  # reads server.properties
   list(APPEND sources ${reader})
 endif()
@@ -23,7 +24,7 @@ endif()
 target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their include path also has config/ and faults/nodes.h
 
 # The schema formats.
-klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
+klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/schemas/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
             PRIVATE klamm_security klamm_dep::json)
 klamm_optimize_less(klamm_formats)
 if(KLAMM_HAS_PROTOBUF)
@@ -36,9 +37,12 @@ else()
 endif()
 
 # The schema registry, which is also a library for tests.
-klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/include DEPENDS klamm_formats
+klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/registry/include DEPENDS klamm_formats
             PRIVATE klamm klamm_security klamm_http klamm_dep::json)
-klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/include;${PROJECT_SOURCE_DIR}/libclient/include"
+get_target_property(registry_sources klamm_registry SOURCES)
+list(FILTER registry_sources EXCLUDE REGEX /command.cc$)
+set_property(TARGET klamm_registry PROPERTY SOURCES ${registry_sources})
+klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/registry/include;${PROJECT_SOURCE_DIR}/libclient/include"
                     klamm_registry)
 target_link_libraries(klamm_tools PRIVATE klamm_registry)
 

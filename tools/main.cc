@@ -11,7 +11,7 @@
 #include <string_view>
 #include <vector>
 
-#include "common/catalogue.h"
+#include "catalogue.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {

@@ -4,8 +4,8 @@
 #include <fstream>
 #include <string>
 
-#include "common/manual.h"
 #include "common/terminal.h"
+#include "manual.h"
 
 namespace klamm::tools {
 namespace {

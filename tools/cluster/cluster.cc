@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
-#include "api_versions/api_versions.h"
 #include "cluster/start.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "kafka/api_versions/api_versions.h"
 
 namespace klamm::tools {
 namespace {

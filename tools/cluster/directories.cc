@@ -18,9 +18,9 @@
 #include "base/platform/system.h"
 #include "base/random.h"
 #include "base/uuid.h"
+#include "common/server_config.h"
 #include "config/file_check.h"
 #include "net/transport.h"
-#include "server_config/server_config.h"
 
 namespace klamm::tools {
 namespace {

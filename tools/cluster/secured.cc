@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "cluster/directories.h"
-#include "server_config/server_config.h"
+#include "common/server_config.h"
 
 #ifdef KLAMM_WITH_BROKER
 #include "authentication/local_security.h"

@@ -19,11 +19,11 @@
 #include "cluster/processes.h"
 #include "cluster/secured.h"
 #include "cluster/supervisor.h"
+#include "common/server_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "faults/http.h"
 #include "faults/injector.h"
-#include "server_config/server_config.h"
 
 namespace klamm::tools {
 namespace {

@@ -5,8 +5,8 @@
 #include <string>
 #include <vector>
 
-#include "formats/parsed_schema.h"
 #include "registry/fields.h"
+#include "schemas/formats/parsed_schema.h"
 
 namespace klamm::registry {
 

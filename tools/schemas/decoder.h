@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "formats/parsed_schema.h"
+#include "schemas/formats/parsed_schema.h"
 #include "schemas/registry_options.h"
 #include "serdes/caches.h"
 #include "serdes/wire_format.h"

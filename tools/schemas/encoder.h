@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "formats/parsed_schema.h"
+#include "schemas/formats/parsed_schema.h"
 #include "schemas/registry_options.h"
 #include "serdes/json_validator.h"
 #include "serdes/wire_format.h"

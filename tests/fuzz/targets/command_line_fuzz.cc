@@ -1,10 +1,10 @@
 // Passes the input's lines to every tool as arguments, and to the console producer as records.
 
 #include "common/arguments.h"
+#include "common/line_reader.h"
 #include "common/tools.h"
-#include "console/line_reader.h"
 #include "fuzz/targets/fuzz.h"
-#include "groups/reset.h"
+#include "kafka/groups/reset.h"
 
 namespace {
 

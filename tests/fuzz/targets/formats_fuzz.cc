@@ -3,8 +3,8 @@
 
 #include <limits>
 
-#include "formats/parsed_schema.h"
 #include "fuzz/targets/fuzz.h"
+#include "schemas/formats/parsed_schema.h"
 #include "security/crypto.h"
 #include "serdes/json_validator.h"
 

@@ -1,9 +1,9 @@
-#include "common/completion.h"
+#include "completion.h"
 
 #include <gtest/gtest.h>
 
-#include "common/catalogue.h"
-#include "common/manual.h"
+#include "catalogue.h"
+#include "manual.h"
 
 namespace klamm::tools {
 namespace {

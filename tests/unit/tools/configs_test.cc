@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
 #include "common/tools.h"
-#include "configs/changes.h"
-#include "configs/entity.h"
-#include "replicas/json.h"
+#include "kafka/configs/changes.h"
+#include "kafka/configs/entity.h"
+#include "kafka/replicas/json.h"
 
 namespace klamm::tools {
 namespace {

@@ -5,7 +5,7 @@
 #include <fstream>
 #include <limits>
 
-#include "dump_log/dumpers.h"
+#include "kafka/dump_log/dumpers.h"
 #include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
 

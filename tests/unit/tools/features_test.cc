@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "common/tools.h"
-#include "features/levels.h"
+#include "kafka/features/levels.h"
 
 namespace klamm::tools {
 namespace {

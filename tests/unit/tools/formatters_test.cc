@@ -1,6 +1,6 @@
 // The expected lines were printed by the formatters of Apache Kafka 4.4.0 for the same bytes.
 
-#include "console/formatters.h"
+#include "kafka/console/formatters.h"
 
 #include <gtest/gtest.h>
 #include <unistd.h>

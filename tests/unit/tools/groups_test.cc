@@ -1,9 +1,9 @@
 #include <gtest/gtest.h>
 
-#include "groups/csv.h"
-#include "groups/reset.h"
-#include "groups/tables.h"
-#include "topics/describe.h"
+#include "kafka/groups/csv.h"
+#include "kafka/groups/reset.h"
+#include "kafka/groups/tables.h"
+#include "kafka/topics/describe.h"
 
 namespace klamm::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "console/line_reader.h"
+#include "common/line_reader.h"
 
 #include <gtest/gtest.h>
 

@@ -6,9 +6,9 @@
 #include <ctime>
 
 #include "common/arguments.h"
-#include "perf/date_format.h"
-#include "perf/latency_histogram.h"
-#include "perf/pace.h"
+#include "kafka/perf/date_format.h"
+#include "kafka/perf/latency_histogram.h"
+#include "kafka/perf/pace.h"
 
 namespace klamm::tools {
 namespace {

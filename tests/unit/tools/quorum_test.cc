@@ -3,7 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "common/tools.h"
-#include "quorum/describe.h"
+#include "kafka/quorum/describe.h"
 
 namespace klamm::tools {
 namespace {

@@ -1,4 +1,4 @@
-#include "console/record_formatter.h"
+#include "kafka/console/record_formatter.h"
 
 #include <fcntl.h>
 #include <gtest/gtest.h>

@@ -3,8 +3,8 @@
 #include <gtest/gtest.h>
 
 #include "common/tools.h"
-#include "replicas/json.h"
-#include "replicas/reassign.h"
+#include "kafka/replicas/json.h"
+#include "kafka/replicas/reassign.h"
 
 namespace klamm::tools {
 namespace {

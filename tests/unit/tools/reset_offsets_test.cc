@@ -7,7 +7,7 @@
 #include <fstream>
 
 #include "common/tools.h"
-#include "groups/reset.h"
+#include "kafka/groups/reset.h"
 
 namespace klamm::tools {
 namespace {

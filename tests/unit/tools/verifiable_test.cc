@@ -7,8 +7,8 @@
 #include <fstream>
 #include <sstream>
 
-#include "verifiable/events.h"
-#include "verifiable/numbered_records.h"
+#include "kafka/verifiable/events.h"
+#include "kafka/verifiable/numbered_records.h"
 
 namespace klamm::tools {
 namespace {

@@ -1,0 +1,361 @@
+// klamm consumer-groups: Kafka's ConsumerGroupCommand.
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <klamm/admin.h>
+
+#include <algorithm>
+#include <set>
+
+#include "base/text.h"
+#include "common/client_config.h"
+#include "common/name_pattern.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "kafka/groups/partitions.h"
+#include "kafka/groups/reset.h"
+#include "kafka/groups/tables.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kConsumerGroupsOptions[] = {
+    kBootstrapServer,
+    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    {"list", Takes::Nothing, "", "List the consumer groups."},
+    {"describe", Takes::Nothing, "", "Show a group: its offsets, members or state."},
+    {"delete", Takes::Nothing, "", "Delete groups that have no members."},
+    {"reset-offsets", Takes::Nothing, "", "Plan new offsets for a group without members; set them with --execute."},
+    {"delete-offsets", Takes::Nothing, "", "Delete a group's offsets for the given topics."},
+    {"group", Takes::Value, "GROUP", "The group; may be repeated."},
+    {"all-groups", Takes::Nothing, "", "All groups."},
+    {"offsets", Takes::Nothing, "", "--describe: offsets and lag of each partition. The default."},
+    {"members", Takes::Nothing, "", "--describe: the members."},
+    {"state", Takes::OptionalValue, "STATE,...",
+     "--describe: the state. --list: show states, or only groups in the given states."},
+    {"type", Takes::OptionalValue, "TYPE,...",
+     "--list: show types, or only groups of the given types: classic, consumer."},
+    {"verbose", Takes::Nothing, "", "--describe: more columns."},
+    {"timeout", Takes::Value, "MS", "Timeout (default: default.api.timeout.ms if it is set, otherwise 30000)."},
+    {"topic", Takes::Value, "TOPIC[:0,1,...]",
+     "--reset-offsets, --delete-offsets: the topic, or some of its partitions."},
+    {"all-topics", Takes::Nothing, "", "--reset-offsets: all topics for which the group has committed offsets."},
+    {"to-earliest", Takes::Nothing, "", "--reset-offsets: to the beginning."},
+    {"to-latest", Takes::Nothing, "", "--reset-offsets: to the end."},
+    {"to-current", Takes::Nothing, "", "--reset-offsets: to the committed offset."},
+    {"to-offset", Takes::Value, "OFFSET", "--reset-offsets: to this offset."},
+    {"shift-by", Takes::Value, "N", "--reset-offsets: forwards, or backwards when negative."},
+    {"to-datetime", Takes::Value, "TIME",
+     "--reset-offsets: to a time, YYYY-MM-DDTHH:mm:ss.sss[Z|+hh:mm]; UTC without a zone."},
+    {"by-duration", Takes::Value, "PnDTnHnMnS", "--reset-offsets: to the time this long ago."},
+    {"from-file", Takes::Value, "FILE", "--reset-offsets: to the offsets in a CSV file (see --export)."},
+    {"dry-run", Takes::Nothing, "", "--reset-offsets: only show the new offsets."},
+    {"execute", Takes::Nothing, "", "--reset-offsets: set the new offsets."},
+    {"export", Takes::Nothing, "", "--reset-offsets: show the new offsets as CSV."},
+    {"validate-regex", Takes::Value, "REGEX", "Validate a topic regular expression (RE2 syntax)."},
+};
+
+constexpr RetiredOption kConsumerGroupsRetired[] = {
+    {"zookeeper", "--zookeeper was removed together with ZooKeeper: use --bootstrap-server HOST:PORT"},
+    {"broker-list", "--broker-list was replaced: use --bootstrap-server HOST:PORT"},
+    {"new-consumer", "--new-consumer was removed: there is only one consumer"},
+};
+
+constexpr Command kConsumerGroupsCommand = {
+    "consumer-groups",
+    "Lists and describes consumer groups, resets and deletes their offsets.",
+    "--bootstrap-server HOST:PORT (--list | --describe | --delete | --reset-offsets | --delete-offsets) [options]",
+    "  klamm consumer-groups --bootstrap-server localhost:9092 --list --state\n"
+    "  klamm consumer-groups --bootstrap-server localhost:9092 --describe --group billing --members\n"
+    "  klamm consumer-groups --bootstrap-server localhost:9092 --reset-offsets --group billing --topic orders "
+    "--to-earliest --execute\n",
+    kConsumerGroupsOptions,
+    kConsumerGroupsRetired};
+
+constexpr std::string_view kConsumerGroupsActions[] = {"list",          "describe",       "delete",
+                                                       "reset-offsets", "delete-offsets", "validate-regex"};
+constexpr std::string_view kStates[] = {"Dead",   "CompletingRebalance", "Reconciling", "Assigning",
+                                        "Stable", "PreparingRebalance",  "Empty"};
+constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
+
+void rejectCombination(const Arguments& arguments, std::string_view option,
+                       std::initializer_list<std::string_view> others) {
+  arguments.rejectTogether(option, {others.begin(), others.size()});
+}
+
+void checkCombinations(const Arguments& arguments) {
+  const auto count = std::count_if(std::begin(kConsumerGroupsActions), std::end(kConsumerGroupsActions),
+                                   [&](std::string_view action) { return arguments.has(action); });
+  if (arguments.has("describe")) {
+    if (arguments.has("group") == arguments.has("all-groups"))
+      throw UsageError("Option [describe] takes one of these options: [group], [all-groups]");
+    if (arguments.has("members") + arguments.has("offsets") + arguments.has("state") > 1)
+      throw UsageError("Option [describe] takes at most one of these options: [members], [offsets], [state]");
+    if (arguments.has("state") && !arguments.all("state").front().empty())
+      throw UsageError("Option [describe] does not take a value for [state]");
+  }
+  if (count != 1)
+    throw UsageError(
+        "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, "
+        "--validate-regex");
+  // Silently ignoring an option could delete more than the user intended.
+  if (arguments.has("delete") && arguments.has("topic"))
+    throw UsageError("Option [delete] deletes whole groups: use [delete-offsets] for the offsets of a topic");
+  rejectCombination(arguments, "group", {"all-groups", "list"});
+  rejectCombination(arguments, "topic", {"list", "describe"});
+  for (const std::string_view option : {"members", "offsets", "verbose"})
+    rejectCombination(arguments, option, {"list", "delete", "reset-offsets", "delete-offsets"});
+  if (arguments.has("delete") && !arguments.has("group") && !arguments.has("all-groups"))
+    throw UsageError("Option [delete] takes one of these options: [group], [all-groups]");
+  if (arguments.has("delete-offsets") && (!arguments.has("group") || !arguments.has("topic")))
+    throw UsageError("Option [delete-offsets] takes the following options: [topic], [group]");
+}
+
+/// Without --timeout, the configured timeout applies.
+std::optional<Millis> timeoutOption(const Arguments& arguments) {
+  const auto timeout = arguments.int64("timeout");
+  return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
+}
+
+/// Returns the admin client's configuration. As in Kafka's tool, the default timeout is 30 s.
+Config groupsConfig(const Arguments& arguments) {
+  Config config = adminConfig(arguments, "klamm-consumer-groups");
+  if (!config.has("default.api.timeout.ms") && !config.has("request.timeout.ms"))
+    config.set("default.api.timeout.ms", "30000");
+  return config;
+}
+
+/// Normalizes a state or type for comparison: lower case, without spaces or underscores.
+std::string plain(std::string_view text) {
+  std::string copy = lowerCase(text);
+  std::erase_if(copy, [](char c) { return c == ' ' || c == '_'; });
+  return copy;
+}
+
+/// Returns Kafka's spelling of `word`, or an empty view if it is unknown.
+std::string_view knownAs(std::string_view word, std::span<const std::string_view> known) {
+  const auto found =
+      std::find_if(known.begin(), known.end(), [&](std::string_view name) { return plain(name) == plain(word); });
+  return found == known.end() ? std::string_view() : *found;
+}
+
+/// Splits a list such as "stable,empty" and returns Kafka's spelling of each item.
+std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_view option,
+                                     std::span<const std::string_view> known) {
+  std::vector<std::string> chosen;
+  const std::string text = arguments.textOr(option, "");
+  for (const std::string& word : splitList(text)) {
+    const std::string_view name = knownAs(word, known);
+    if (name.empty())
+      throw UsageError(fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option == "type" ? "types" : option, text,
+                                   option, fmt::join(known, ", ")));
+    chosen.emplace_back(name);
+  }
+  return chosen;
+}
+
+void list(Admin& admin, const Arguments& arguments) {
+  ListGroupsOptions options{.timeout = timeoutOption(arguments)};
+  options.groupStates = chosenAmong(arguments, "state", kStates);
+  options.groupTypes = chosenAmong(arguments, "type", kTypes);
+  print(listTable(admin.listConsumerGroups(options).get(), arguments.has("type"), arguments.has("state")));
+}
+
+/// Explains the state of a group on standard error. Returns true if there is a table to print.
+bool explainState(const ConsumerGroupDescription& group, std::size_t rows) {
+  if (group.state == "Dead")
+    say(fmt::format("\nError: Consumer group '{}' does not exist.", group.groupId));
+  else if (group.state == "Empty")
+    say(fmt::format("\nConsumer group '{}' has no active members.", group.groupId));
+  else if (group.state != "Stable")
+    say(fmt::format("\nWarning: Consumer group '{}' is rebalancing.", group.groupId));
+  return group.state != "Dead" && rows > 0;
+}
+
+/// Returns one row per assigned partition, grouped by member, then one per unassigned partition that has an offset.
+std::vector<GroupPartition> partitionsOf(const ConsumerGroupDescription& group, const OffsetMap& committed) {
+  std::vector<GroupPartition> rows;
+  std::set<TopicPartition> assigned;
+  const auto add = [&](const TopicPartition& partition) -> GroupPartition& {
+    GroupPartition& row = rows.emplace_back();
+    row.topic = partition.topic;
+    row.partition = partition.partition;
+    if (const auto found = committed.find(partition); found != committed.end()) {
+      row.committed = found->second.offset;
+      row.leaderEpoch = found->second.leaderEpoch;
+    }
+    return row;
+  };
+  for (MemberDescription& member : byPartitions(group.members)) {
+    std::sort(member.assignment.begin(), member.assignment.end());
+    for (const TopicPartition& partition : member.assignment) {
+      assigned.insert(partition);
+      GroupPartition& row = add(partition);
+      row.consumerId = member.memberId;
+      row.host = member.host;
+      row.clientId = member.clientId;
+    }
+  }
+  for (const auto& [partition, offset] : committed)
+    if (!assigned.contains(partition)) add(partition);
+  return rows;
+}
+
+void fillEnds(Admin& admin, std::optional<Millis> timeout, std::vector<GroupPartition>& rows) {
+  TopicPartitions partitions;
+  for (const GroupPartition& row : rows) partitions.push_back({row.topic, row.partition});
+  if (partitions.empty()) return;
+  std::map<TopicPartition, OffsetSpec> wanted;
+  for (const TopicPartition& partition : findPartitions(admin, partitions, timeout).led)
+    wanted[partition] = OffsetSpec::latest();
+  if (wanted.empty()) return;
+  const auto ends = admin.listOffsets(std::move(wanted), {.timeout = timeout});
+  for (GroupPartition& row : rows) {
+    const auto end = ends.values.find({row.topic, row.partition});
+    if (end == ends.values.end()) continue;  // the topic was deleted, but its offsets remain
+    try {
+      row.end = end->second.get().offset;
+    } catch (const KafkaException&) {
+      // The column stays empty.
+    }
+  }
+}
+
+bool describe(Admin& admin, const Arguments& arguments) {
+  const std::optional<Millis> timeout = timeoutOption(arguments);
+  std::vector<std::string> groups = arguments.all("group");
+  if (arguments.has("all-groups"))
+    for (const GroupListing& group : admin.listConsumerGroups({.timeout = timeout}).get())
+      groups.push_back(group.groupId);
+  bool fine = true;
+  const bool verbose = arguments.has("verbose");
+  const auto described = admin.describeConsumerGroups(groups, {.timeout = timeout});
+  for (const auto& [name, future] : described.values) {
+    try {
+      const ConsumerGroupDescription group = future.get();
+      std::string table;
+      if (arguments.has("members")) {
+        if (explainState(group, 1)) table = membersTable(group, verbose);
+      } else if (arguments.has("state")) {
+        if (explainState(group, 1)) table = stateTable(group, verbose);
+      } else {
+        OffsetMap committed;
+        for (const auto& [key, offsets] :
+             admin.listConsumerGroupOffsets({{name, std::nullopt}}, {.timeout = timeout}).values)
+          committed = offsets.get();
+        auto rows = partitionsOf(group, committed);
+        fillEnds(admin, timeout, rows);
+        if (explainState(group, rows.size())) table = offsetsTable(name, rows, verbose);
+      }
+      if (!table.empty()) print("\n" + table);
+    } catch (const GroupIdNotFoundException&) {
+      say(fmt::format("\nError: Consumer group '{}' does not exist.", name));
+      fine = false;
+    }
+  }
+  return fine;
+}
+
+bool deleteGroups(Admin& admin, const Arguments& arguments) {
+  std::vector<std::string> groups = arguments.all("group");
+  if (arguments.has("all-groups"))
+    for (const GroupListing& group : admin.listConsumerGroups({.timeout = timeoutOption(arguments)}).get())
+      groups.push_back(group.groupId);
+  std::vector<std::string> deleted;
+  std::string failures;
+  for (const auto& [name, result] : admin.deleteConsumerGroups(groups, {.timeout = timeoutOption(arguments)}).values) {
+    try {
+      result.get();
+      deleted.push_back("'" + name + "'");
+    } catch (const KafkaException& error) {
+      failures += fmt::format("* Group '{}' could not be deleted due to: {}\n", name, error.what());
+    }
+  }
+  if (failures.empty()) {
+    print(fmt::format("Deletion of requested consumer groups ({}) was successful.\n", fmt::join(deleted, ", ")));
+    return true;
+  }
+  failures.pop_back();  // say() ends the line
+  say("\nError: Deletion of some consumer groups failed:\n" + failures);
+  if (!deleted.empty())
+    print(fmt::format("\nThese consumer groups were deleted successfully: {}\n", fmt::join(deleted, ", ")));
+  return false;
+}
+
+bool deleteOffsets(Admin& admin, const Arguments& arguments) {
+  const std::string group = arguments.required("group");
+  TopicPartitions partitions;
+  Table table({{"TOPIC", 15}, {"PARTITION", 10}, {"STATUS", 15}});
+  bool fine = true;
+  for (const std::string& word : arguments.all("topic")) {
+    const auto [topic, numbers] = parseTopicPartitions(word);
+    for (const std::int32_t number : numbers) partitions.push_back({topic, number});
+    if (!numbers.empty()) continue;
+    try {
+      const TopicDescription described =
+          admin.describeTopics({topic}, {.timeout = timeoutOption(arguments)}).values.at(topic).get();
+      for (const auto& partition : described.partitions) partitions.push_back({topic, partition.partition});
+    } catch (const KafkaException& error) {
+      table.add({topic, "-", fmt::format("Error: {}", error.what())});
+      fine = false;
+    }
+  }
+  if (!partitions.empty()) {
+    for (const auto& [partition, result] :
+         admin.deleteConsumerGroupOffsets(group, partitions, {.timeout = timeoutOption(arguments)}).values) {
+      std::string status = "Successful";
+      try {
+        result.get();
+      } catch (const KafkaException& error) {
+        status = fmt::format("Error: {}", error.what());
+        fine = false;
+      }
+      table.add({partition.topic, std::to_string(partition.partition), status});
+    }
+  }
+  if (fine)
+    print(fmt::format("Request succeeded for deleting offsets from group {}.\n\n{}", group, table.text(true)));
+  else
+    print("Encountered some partition-level error, see the follow-up details.\n\n" + table.text(true));
+  return fine;
+}
+
+void validateRegex(const std::string& regex) {
+  const NamePattern pattern(regex);
+  print(pattern.error().empty() ? fmt::format("The regular expression `{}` is valid.\n", regex)
+                                : fmt::format("The regular expression `{}` is invalid: {}.\n", regex, pattern.error()));
+}
+
+}  // namespace
+
+const Command& consumerGroupsCommand() noexcept { return kConsumerGroupsCommand; }
+
+int runConsumerGroups(const Call& call) {
+  const auto arguments = readCall(kConsumerGroupsCommand, call);
+  if (!arguments) return 0;
+  checkCombinations(*arguments);
+  if (const auto regex = arguments->text("validate-regex")) {
+    validateRegex(*regex);
+    return 0;
+  }
+  Admin admin(groupsConfig(*arguments));
+  bool fine = true;
+  try {
+    if (arguments->has("list"))
+      list(admin, *arguments);
+    else if (arguments->has("describe"))
+      fine = describe(admin, *arguments);
+    else if (arguments->has("delete"))
+      fine = deleteGroups(admin, *arguments);
+    else if (arguments->has("delete-offsets"))
+      fine = deleteOffsets(admin, *arguments);
+    else
+      fine = resetOffsets(admin, *arguments);
+  } catch (const KafkaException& error) {
+    say(fmt::format("\nError: Executing consumer group command failed due to {}", error.what()));
+    return 1;
+  }
+  return fine ? 0 : 1;
+}
+
+}  // namespace klamm::tools

@@ -1,0 +1,383 @@
+// klamm producer-perf-test: measures producer throughput and latency.
+
+#include <fmt/format.h>
+#include <klamm/producer.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <fstream>
+#include <random>
+
+#include "common/client_config.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "kafka/perf/latency_histogram.h"
+#include "kafka/perf/pace.h"
+#include "kafka/perf/print_metrics.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kProducerPerfOptions[] = {
+    kBootstrapServer,
+    {"topic", Takes::Value, "TOPIC", "The topic to send to. Required."},
+    {"num-records", Takes::Value, "N", "How many records to send. Required."},
+    {"throughput", Takes::Value, "N", "Records per second, approximately; -1: no limit. Required."},
+    {"record-size", Takes::Value, "BYTES", "Each value has this many random capital letters."},
+    {"payload-file", Takes::Value, "FILE", "Values picked at random from the lines of a text file."},
+    {"payload-delimiter", Takes::Value, "TEXT", "The line delimiter of the payload file (default \\n)."},
+    {"payload-monotonic", Takes::Nothing, "", "The values are the numbers 0, 1, 2, ..."},
+    {"command-property", Takes::Value, "KEY=VALUE ...", "Producer settings."},
+    {"command-config", Takes::Value, "FILE", "A .properties file with producer settings."},
+    {"warmup-records", Takes::Value, "N", "Also print a summary that leaves out the first N records."},
+    {"reporting-interval", Takes::Value, "MS", "Time between progress lines (default 5000)."},
+    {"print-metrics", Takes::Nothing, "", "Print the metrics of the producer."},
+    {"producer-props", Takes::Value, "", ""},
+    {"producer.config", Takes::Value, "", ""},
+    {"transactional-id", Takes::Value, "ID", "Send in transactions, with this transactional id."},
+    {"transaction-duration-ms", Takes::Value, "MS",
+     "Send in transactions, and commit each after this time (default 3000)."},
+};
+
+constexpr Command kProducerPerfCommand = {
+    "producer-perf-test",
+    "Sends records and reports the throughput and latency.",
+    "--bootstrap-server HOST:PORT --topic TOPIC --num-records N --throughput N --record-size BYTES [options]",
+    "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000 --throughput -1 "
+    "\\\n"
+    "      --record-size 100 --command-property batch.size=1000000 linger.ms=5\n"
+    "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic delay --num-records 100000 --throughput "
+    "10000 \\\n"
+    "      --record-size 100 --command-property linger.ms=0\n",
+    kProducerPerfOptions,
+    {},
+    true};
+
+using SteadyTime = Pace::Clock::time_point;
+
+/// Generates record values. Threading: one thread.
+class Payloads {
+ public:
+  explicit Payloads(const Arguments& arguments) {
+    const auto size = arguments.int32("record-size");
+    const int given =
+        (size ? 1 : 0) + (arguments.has("payload-file") ? 1 : 0) + (arguments.has("payload-monotonic") ? 1 : 0);
+    if (given != 1)
+      throw UsageError("Exactly one of --record-size, --payload-file and --payload-monotonic is required.");
+    if (size) fillWithLetters(*size);
+    if (arguments.has("payload-file"))
+      readLines(arguments.required("payload-file"), arguments.textOr("payload-delimiter", "\\n"));
+  }
+
+  /// Returns the value of record `n`, which is valid until the next call.
+  std::string_view next(std::uint64_t n) {
+    if (!lines_.empty()) return nextLine();
+    if (size_ >= 0) return nextLetters(static_cast<std::size_t>(size_));
+    number_ = std::to_string(n);
+    return number_;
+  }
+
+ private:
+  /// Values are consecutive slices of one pool of letters. Generating new letters would take longer than sending them.
+  /// So would random slices, which the CPU cannot prefetch.
+  static constexpr std::size_t kLetters = 1 << 20;
+
+  /// Chooses lines two records in advance. Prefetches the next line's bytes and the location of the line after it, so
+  /// that they load while the current record is being sent.
+  std::string_view nextLine() {
+    const std::string_view line = std::exchange(line_, *picked_);
+    picked_ = &lines_[((random_() >> 32) * lines_.size()) >> 32];
+    __builtin_prefetch(picked_);
+    constexpr std::size_t cacheLine = 64;
+    for (std::size_t at = 0; at < std::min(line_.size(), 4 * cacheLine); at += cacheLine)
+      __builtin_prefetch(line_.data() + at);
+    return line;
+  }
+  std::string_view nextLetters(std::size_t size) {
+    if (at_ + size > letters_.size()) at_ = (random_() >> 32) % size;  // avoid repeating the same values
+    return {letters_.data() + std::exchange(at_, at_ + size), size};
+  }
+  void fillWithLetters(std::int32_t size) {
+    if (size <= 0) throw UsageError("--record-size must be greater than 0");
+    size_ = size;
+    std::uniform_int_distribution<int> letter('A', 'Z');
+    letters_.resize(kLetters + 2 * static_cast<std::size_t>(size));
+    for (char& c : letters_) c = static_cast<char>(letter(random_));
+  }
+  void readLines(const std::string& path, std::string delimiter) {
+    if (delimiter == "\\n") delimiter = "\n";
+    if (delimiter.empty()) throw UsageError("--payload-delimiter is empty");
+    std::ifstream file(path, std::ios::binary);
+    if (!file) throw UsageError("File does not exist or cannot be read: " + path);
+    letters_.assign(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());
+    if (letters_.empty()) throw UsageError("File does not contain any data: " + path);
+    for (std::size_t at = 0; at < letters_.size();) {
+      const std::size_t end = std::min(letters_.find(delimiter, at), letters_.size());
+      lines_.push_back(std::string_view(letters_).substr(at, end - at));
+      at = end + delimiter.size();
+    }
+    say(fmt::format("Number of records read: {}", lines_.size()));
+    picked_ = lines_.data();
+    static_cast<void>(nextLine());
+    static_cast<void>(nextLine());
+  }
+
+  /// Costs only one multiplication and one addition; the upper half of the bits is random enough to pick lines.
+  std::linear_congruential_engine<std::uint64_t, 6364136223846793005U, 1442695040888963407U, 0> random_{1};
+  std::int32_t size_ = -1;
+  std::string letters_;  ///< the pool of letters, or the payload file's contents
+  std::size_t at_ = 0;
+  std::vector<std::string_view> lines_;
+  std::string_view line_ = {};                ///< the next line
+  const std::string_view* picked_ = nullptr;  ///< the line after line_
+  std::string number_;
+};
+
+/// Accumulates records, bytes and latencies over an interval. Threading: one thread at a time.
+class Tally {
+ public:
+  explicit Tally(SteadyTime start) : start_(start) {}
+  void add(std::uint64_t records, std::uint64_t bytes, Micros delay) noexcept {
+    bytes_ += bytes;
+    delays_.add(delay, records);
+  }
+  void add(const Tally& others) noexcept {
+    bytes_ += others.bytes_;
+    delays_.add(others.delays_);
+  }
+  void restart(SteadyTime now) {
+    start_ = now;
+    bytes_ = 0;
+    delays_.clear();
+  }
+  [[nodiscard]] SteadyTime start() const noexcept { return start_; }
+
+  void printWindow(SteadyTime now) const {
+    print(fmt::format(
+        "{} records sent, {:.1f} records/sec ({:.2f} MB/sec), {:.1f} ms avg latency, {:.1f} ms max latency.\n",
+        delays_.count(), perSecond(static_cast<double>(delays_.count()), now), perSecond(mebibytes(), now),
+        delays_.averageMillis(), maxMillis()));
+  }
+  void printTotal(std::string_view kind, SteadyTime now) const {
+    const auto millis = [&](double share) { return delays_.percentile(share).count() / 1000; };
+    print(fmt::format(
+        "{} {}records sent, {:.6f} records/sec ({:.2f} MB/sec), {:.2f} ms avg latency, {:.2f} ms max latency, {} ms "
+        "50th, {} ms 95th, {} ms 99th, {} ms 99.9th.\n",
+        delays_.count(), kind, perSecond(static_cast<double>(delays_.count()), now), perSecond(mebibytes(), now),
+        delays_.averageMillis(), maxMillis(), millis(0.5), millis(0.95), millis(0.99), millis(0.999)));
+  }
+
+ private:
+  [[nodiscard]] double perSecond(double amount, SteadyTime now) const noexcept {
+    return amount / std::max(1e-3, std::chrono::duration<double>(now - start_).count());
+  }
+  [[nodiscard]] double mebibytes() const noexcept { return static_cast<double>(bytes_) / (1024.0 * 1024.0); }
+  [[nodiscard]] double maxMillis() const noexcept { return static_cast<double>(delays_.max().count()) / 1000.0; }
+
+  SteadyTime start_;
+  std::uint64_t bytes_ = 0;
+  LatencyHistogram delays_;
+};
+
+/// Collects the callbacks' results. Threading: acknowledged() and failed() on the producer's I/O thread, the rest after
+/// the producer is closed.
+class Statistics {
+ public:
+  Statistics(SteadyTime start, Millis interval, std::uint64_t warmup)
+      : interval_(interval), warmupLeft_(warmup), hasWarmup_(warmup > 0), all_(start), window_(start), steady_(start) {}
+
+  /// `sent` is when send() was called. Records with the same send time all use the first one's latency, which saves
+  /// clock reads.
+  void acknowledged(SteadyTime sent, std::size_t bytes) {
+    if (sent != run_.sent || hasWarmup_) beginRun(sent);
+    ++run_.records;
+    run_.bytes += bytes;
+  }
+  void failed(const Error& error) {
+    ++failures_;
+    if (error.code() != ErrorCode::Closed && failures_ <= kMaxErrorsShown) reportError(error.message());
+  }
+  void printTotal(SteadyTime now) {
+    endRun();
+    endWindow();
+    all_.printTotal("", now);
+    if (hasWarmup_ && warmupLeft_ == 0) steady_.printTotal("steady state ", now);
+  }
+  [[nodiscard]] std::uint64_t failures() const noexcept { return failures_; }
+
+ private:
+  static constexpr std::uint64_t kMaxErrorsShown = 10;
+  /// Records that were sent at one moment.
+  struct Run {
+    SteadyTime sent = {};
+    Micros delay = {};
+    std::uint64_t records = 0;
+    std::uint64_t bytes = 0;
+  };
+  void beginRun(SteadyTime sent) {
+    endRun();
+    if (sent != run_.sent) {
+      now_ = Pace::Clock::now();
+      if (now_ - window_.start() >= interval_) {
+        window_.printWindow(now_);
+        endWindow();
+      }
+    }
+    run_ = {.sent = sent, .delay = std::chrono::duration_cast<Micros>(now_ - sent)};
+  }
+  void endRun() {
+    if (run_.records == 0) return;
+    window_.add(run_.records, run_.bytes, run_.delay);
+    if (hasWarmup_ && warmupLeft_ == 0) {
+      steady_.add(run_.records, run_.bytes, run_.delay);
+    } else if (hasWarmup_ && --warmupLeft_ == 0) {  // with a warmup, each run is one record
+      print("In steady state.\n");
+      steady_.restart(now_);
+    }
+    run_.records = 0;
+  }
+  void endWindow() {
+    all_.add(window_);
+    window_.restart(now_);
+  }
+
+  Millis interval_;
+  std::uint64_t warmupLeft_;
+  bool hasWarmup_;
+  Tally all_;  ///< excludes the current window
+  Tally window_;
+  Tally steady_;
+  Run run_;
+  SteadyTime now_{};
+  std::uint64_t failures_ = 0;
+};
+
+PropertyMap producerProperties(const Arguments& arguments) {
+  PropertyMap properties =
+      readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-props"});
+  for (auto& [key, value] : parsePairs(arguments.words()))
+    properties[key] = std::move(value);  // --command-property a=1 b=2
+  mergeBootstrap(properties, arguments);
+  if (const auto id = arguments.text("transactional-id")) properties["transactional.id"] = *id;
+  if (arguments.has("transaction-duration-ms"))
+    properties.try_emplace("transactional.id",
+                           fmt::format("performance-producer-{}-{}", ::getpid(),
+                                       std::chrono::system_clock::now().time_since_epoch().count()));
+  properties.try_emplace("client.id", "perf-producer-client");
+  return properties;
+}
+
+using PerfProducer = Producer<std::string_view, std::string_view>;
+
+/// Groups the records into transactions of a fixed duration. Does nothing if no duration is set. Threading: one thread.
+class TimedTransactions {
+ public:
+  TimedTransactions(PerfProducer& producer, std::optional<Millis> duration) : producer_(producer), duration_(duration) {
+    if (duration_) producer_.initTransactions();
+  }
+  void beforeSend() {
+    if (!duration_ || std::exchange(isOpen_, true)) return;
+    producer_.beginTransaction();
+    start_ = Pace::Clock::now();
+  }
+  /// Commits the transaction if it is due, and then updates `now`.
+  void afterSend(SteadyTime& now) {
+    if (!isOpen_ || std::chrono::duration_cast<Millis>(now - start_) < duration_) return;
+    commit();
+    now = Pace::Clock::now();
+  }
+  void commit() {
+    if (std::exchange(isOpen_, false)) producer_.commitTransaction();
+  }
+
+ private:
+  PerfProducer& producer_;
+  std::optional<Millis> duration_;
+  bool isOpen_ = false;
+  SteadyTime start_{};
+};
+
+std::optional<Millis> transactionDuration(const Arguments& arguments, const PropertyMap& properties) {
+  const Millis duration(arguments.int64("transaction-duration-ms").value_or(3000));
+  if (duration <= Millis(0)) throw UsageError("--transaction-duration-ms must be greater than zero");
+  return properties.contains("transactional.id") ? std::optional(duration) : std::nullopt;
+}
+
+void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t count, Payloads& payloads,
+             const Pace& pace, TimedTransactions& transactions, Statistics& statistics, const StopSignal& stop) {
+  constexpr std::uint64_t shareOneClock =
+      16;  // Reading the clock costs as much as a send. At full speed, 16 records take less than 10 us.
+  SteadyTime now{};
+  for (std::uint64_t n = 0; n < count && stop.stopped() == 0; ++n) {
+    if (pace.limited() || n % shareOneClock == 0) {
+      pace.await(n, [&stop] { return stop.stopped() != 0; });
+      now = Pace::Clock::now();
+    }
+    const std::string_view value = payloads.next(n);
+    if (stop.stopped() != 0) return;  // the producer may be closed
+    transactions.beforeSend();
+    producer.send({.topic = topic, .value = value},
+                  [&statistics, now, bytes = value.size()](const RecordMetadata&, const Error& error) {
+                    if (error)
+                      statistics.failed(error);
+                    else
+                      statistics.acknowledged(now, bytes);
+                  });
+    transactions.afterSend(now);
+  }
+  if (stop.stopped() == 0) transactions.commit();  // otherwise close() aborts it
+}
+
+}  // namespace
+
+const Command& producerPerfTestCommand() noexcept { return kProducerPerfCommand; }
+
+int runProducerPerfTest(const Call& call) {
+  const auto arguments = readCall(kProducerPerfCommand, call);
+  if (!arguments) return 0;
+  const std::string topic = arguments->required("topic");
+  static_cast<void>(arguments->required("num-records"));
+  static_cast<void>(arguments->required("throughput"));
+  const std::int64_t count = *arguments->int64("num-records");
+  const std::int64_t warmup = arguments->int64("warmup-records").value_or(0);
+  const std::int64_t interval = arguments->int64("reporting-interval").value_or(5000);
+  if (count <= 0) throw UsageError("--num-records must be greater than zero");
+  if (interval <= 0) throw UsageError("--reporting-interval must be greater than zero");
+  if (warmup < 0 || warmup >= count)
+    throw UsageError(
+        "The value for --warmup-records must be strictly fewer than the number of records in the test, --num-records.");
+  if (warmup > 0)
+    print(fmt::format("Warmup first {} records. Steady state results will print after the complete test summary.\n",
+                      warmup));
+
+  Payloads payloads(*arguments);
+  const PropertyMap properties = producerProperties(*arguments);
+  const std::optional<Millis> duration = transactionDuration(*arguments, properties);
+  const StopSignal stop;
+  const SteadyTime start = Pace::Clock::now();
+  Statistics statistics(start, Millis(interval), static_cast<std::uint64_t>(warmup));
+  PerfProducer producer(clientConfig(properties, ClientKind::Producer));
+  const Pace pace(static_cast<double>(*arguments->int64("throughput")), start);
+  runUntilStopped(
+      stop,
+      [&] {
+        try {
+          TimedTransactions transactions(producer, duration);
+          sendAll(producer, topic, static_cast<std::uint64_t>(count), payloads, pace, transactions, statistics, stop);
+          producer.flush();
+        } catch (const IllegalStateException&) {
+          if (stop.stopped() == 0) throw;  // a signal closes the producer, even during a commit
+        }
+      },
+      [&] { producer.close(kTimeoutAfterSignal); });
+  const SteadyTime end = Pace::Clock::now();
+  const Metrics metrics = arguments->has("print-metrics") ? producer.metrics() : Metrics();
+  producer.close();
+  statistics.printTotal(end);
+  print(metricsTable(metrics));
+  if (statistics.failures() > 0) reportError(fmt::format("{} records could not be sent", statistics.failures()));
+  if (stop.stopped() != 0) return stop.exitCode();
+  return statistics.failures() > 0 ? 1 : 0;
+}
+
+}  // namespace klamm::tools

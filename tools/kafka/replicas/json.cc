@@ -1,0 +1,174 @@
+#include "kafka/replicas/json.h"
+
+#include <fmt/format.h>
+
+#include <limits>
+#include <nlohmann/json.hpp>
+
+#include "common/lists.h"
+#include "common/tools.h"
+#include "kafka/verifiable/events.h"
+
+namespace klamm::tools {
+namespace {
+
+using Json = nlohmann::json;
+
+constexpr const char* kAnyLogDir = "any";
+
+void require(bool holds, const char* expected, const Json& value) {
+  if (!holds)
+    throw ToolError(
+        fmt::format("Expected {}, received {}", expected, value.is_primitive() ? value.dump() : value.type_name()));
+}
+
+std::int32_t integerOf(const Json& value) {
+  using Limits = std::numeric_limits<std::int32_t>;
+  require(value.is_number_integer() && value.get<double>() >= Limits::min() && value.get<double>() <= Limits::max(),
+          "a 32-bit integer", value);
+  return value.get<std::int32_t>();
+}
+
+std::int64_t offsetOf(const Json& value) {
+  require(value.is_number_integer() && (!value.is_number_unsigned() || value.get<std::int64_t>() >= 0),
+          "a 64-bit integer", value);
+  return value.get<std::int64_t>();
+}
+
+std::string stringOf(const Json& value) {
+  require(value.is_string(), "a string", value);
+  return value.get<std::string>();
+}
+
+const Json& field(const Json& object, const char* name) {
+  require(object.is_object(), "a JSON object", object);
+  if (!object.contains(name)) throw ToolError(fmt::format("No such field exists: `{}`", name));
+  return object[name];
+}
+
+template <class Item>
+std::vector<Item> listOf(const Json& array, Item (*convert)(const Json&)) {
+  require(array.is_array(), "a JSON array", array);
+  std::vector<Item> items;
+  for (const Json& item : array) items.push_back(convert(item));
+  return items;
+}
+
+std::string topicOf(const Json& entry) { return stringOf(field(entry, "topic")); }
+
+TopicPartition partitionOf(const Json& entry) {
+  const std::int32_t index = integerOf(field(entry, "partition"));
+  return {topicOf(entry), index};
+}
+
+Json parseObject(const std::string& text) {
+  try {
+    Json root = Json::parse(text);
+    require(root.is_object(), "a JSON object", root);
+    return root;
+  } catch (const Json::exception& error) {
+    const std::string_view reason = error.what();  // "[json.exception.parse_error.101] parse error at ..."
+    throw ToolError(fmt::format("The input string is not a valid JSON: {}", reason.substr(reason.find(' ') + 1)));
+  }
+}
+
+/// Returns the named list from a version 1 file, or an empty list if it is missing.
+Json parseVersioned(const std::string& text, const char* list) {
+  Json root = parseObject(text);
+  const std::int32_t version = root.contains("version") ? integerOf(root["version"]) : 1;
+  if (version != 1) throw ToolError(fmt::format("Not supported version field value {}", version));
+  return root.contains(list) ? std::move(root[list]) : Json::array();
+}
+
+void addEntry(ReassignmentPlan& plan, const Json& entry) {
+  const TopicPartition partition = partitionOf(entry);
+  const auto replicas = listOf(field(entry, "replicas"), integerOf);
+  plan.replicas[partition] = replicas;
+  if (!entry.contains("log_dirs")) return;
+  const auto paths = listOf(entry["log_dirs"], stringOf);
+  if (paths.size() != replicas.size())
+    throw ToolError(
+        fmt::format("Size of replicas list [{}] is different from size of log dirs list [{}] for partition {}",
+                    joinList(replicas, ", "), joinList(paths, ", "), partition.toString()));
+  for (std::size_t i = 0; i < paths.size(); ++i)
+    if (paths[i] != kAnyLogDir) plan.logDirs[{partition.topic, partition.partition, replicas[i]}] = paths[i];
+}
+
+std::string jsonString(const std::string& text) {
+  return Json(text).dump(-1, ' ', false, Json::error_handler_t::replace);
+}
+
+std::string logDirJson(const std::string& path, const LogDirDescription& logDir, const std::set<std::string>& topics) {
+  std::vector<std::string> entries;
+  for (const auto& [partition, replica] : logDir.replicaInfos) {
+    if (!topics.empty() && !topics.contains(partition.topic)) continue;
+    entries.push_back(fmt::format(R"({{"partition":{},"size":{},"offsetLag":{},"isFuture":{}}})",
+                                  jsonString(partition.toString()), replica.size, replica.offsetLag, replica.isFuture));
+  }
+  return fmt::format(R"({{"partitions":[{}],"error":{},"logDir":{}}})", joinList(entries),
+                     logDir.error ? jsonString(javaClassOf(logDir.error.code())) : "null", jsonString(path));
+}
+
+}  // namespace
+
+TopicPartitions parseElectionJson(const std::string& text) {
+  const Json root = parseObject(text);
+  if (!root.contains("partitions")) throw ToolError("Replica election data is missing \"partitions\" field");
+  TopicPartitions partitions = listOf(root["partitions"], partitionOf);
+  if (const auto repeated = duplicatesIn(partitions); !repeated.empty())
+    throw ToolError("Replica election data contains duplicate partitions: [" + joinList(repeated, ", ") + "]");
+  return partitions;
+}
+
+std::vector<std::string> parseTopicsJson(const std::string& text) {
+  auto topics = listOf(parseVersioned(text, "topics"), topicOf);
+  if (const auto repeated = duplicatesIn(topics); !repeated.empty())
+    throw ToolError("List of topics to reassign contains duplicate entries: [" + joinList(repeated, ", ") + "]");
+  return topics;
+}
+
+ReassignmentPlan parsePlanJson(const std::string& text) {
+  const Json entries = parseVersioned(text, "partitions");
+  if (const auto repeated = duplicatesIn(listOf(entries, partitionOf)); !repeated.empty())
+    throw ToolError("Partition reassignment contains duplicate topic partitions: " + joinList(repeated));
+  ReassignmentPlan plan;
+  for (const Json& entry : entries) addEntry(plan, entry);
+  return plan;
+}
+
+std::string planJson(const ReassignmentPlan& plan) {
+  std::vector<std::string> entries;
+  for (const auto& [partition, replicas] : plan.replicas) {
+    std::vector<std::string> paths;
+    for (const std::int32_t broker : replicas) {
+      const auto found = plan.logDirs.find({partition.topic, partition.partition, broker});
+      paths.push_back(jsonString(found == plan.logDirs.end() ? kAnyLogDir : found->second));
+    }
+    entries.push_back(fmt::format(R"({{"topic":{},"partition":{},"replicas":[{}],"log_dirs":[{}]}})",
+                                  jsonString(partition.topic), partition.partition, joinList(replicas),
+                                  joinList(paths)));
+  }
+  return fmt::format(R"({{"version":1,"partitions":[{}]}})", joinList(entries));
+}
+
+std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text) {
+  const Json entries = parseVersioned(text, "partitions");
+  if (entries.empty() && !parseObject(text).contains("partitions")) throw ToolError("Missing partitions field");
+  if (const auto repeated = duplicatesIn(listOf(entries, partitionOf)); !repeated.empty())
+    throw ToolError("Offset json file contains duplicate topic partitions: " + joinList(repeated));
+  std::map<TopicPartition, RecordsToDelete> offsets;
+  for (const Json& entry : entries) offsets[partitionOf(entry)] = {offsetOf(field(entry, "offset"))};
+  return offsets;
+}
+
+std::string logDirsJson(const LogDirsByBroker& brokers, const std::set<std::string>& topics) {
+  std::vector<std::string> entries;
+  for (const auto& [broker, logDirs] : brokers) {
+    std::vector<std::string> described;
+    for (const auto& [path, logDir] : logDirs) described.push_back(logDirJson(path, logDir, topics));
+    entries.push_back(fmt::format(R"({{"broker":{},"logDirs":[{}]}})", broker, joinList(described)));
+  }
+  return fmt::format(R"({{"brokers":[{}],"version":1}})", joinList(entries));
+}
+
+}  // namespace klamm::tools

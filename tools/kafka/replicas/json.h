@@ -1,0 +1,29 @@
+#pragma once
+// The JSON that leader-election, reassign-partitions, log-dirs and delete-records read and print. Bad input throws
+// ToolError.
+
+#include <cstdint>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "kafka/replicas/plan.h"
+
+namespace klamm::tools {
+
+/// {"partitions": [{"topic": "t", "partition": 0}]}
+[[nodiscard]] TopicPartitions parseElectionJson(const std::string& text);
+/// {"version": 1, "topics": [{"topic": "t"}]}
+[[nodiscard]] std::vector<std::string> parseTopicsJson(const std::string& text);
+/// {"version": 1, "partitions": [{"topic": "t", "partition": 0, "replicas": [1, 2], "log_dirs": ["any", "/data"]}]}
+[[nodiscard]] ReassignmentPlan parsePlanJson(const std::string& text);
+[[nodiscard]] std::string planJson(const ReassignmentPlan& plan);
+/// {"version": 1, "partitions": [{"topic": "t", "partition": 0, "offset": 5}]}
+[[nodiscard]] std::map<TopicPartition, RecordsToDelete> parseOffsetsJson(const std::string& text);
+
+using LogDirsByBroker = std::map<std::int32_t, std::map<std::string, LogDirDescription>>;
+/// Lists the replicas of `topics`, or all replicas if it is empty.
+[[nodiscard]] std::string logDirsJson(const LogDirsByBroker& brokers, const std::set<std::string>& topics);
+
+}  // namespace klamm::tools

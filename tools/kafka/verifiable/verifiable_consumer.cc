@@ -1,0 +1,206 @@
+// klamm verifiable-consumer: reads a topic as a group member and reports its assignments, records and commits.
+
+#include <klamm/consumer.h>
+
+#include <chrono>
+
+#include "base/text.h"
+#include "common/client_config.h"
+#include "common/close_consumer.h"
+#include "common/terminal.h"
+#include "common/tools.h"
+#include "kafka/verifiable/events.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kVerifiableConsumerOptions[] = {
+    kBootstrapServer,
+    {"topic", Takes::Value, "TOPIC", "The topic to read. Required."},
+    {"group-id", Takes::Value, "GROUP", "The consumer group. Required."},
+    {"group-protocol", Takes::Value, "PROTOCOL", "classic (default) or consumer."},
+    {"group-remote-assignor", Takes::Value, "NAME", "The broker's assignor, with --group-protocol consumer."},
+    {"group-instance-id", Takes::Value, "NAME", "The name of a static member."},
+    {"max-messages", Takes::Value, "N", "Exit after N records; -1: run until interrupted (default -1)."},
+    {"session-timeout", Takes::Value, "MS", "A classic group removes a member that sends no heartbeat for this long."},
+    {"close-timeout", Takes::Value, "MS", "Maximum time to commit and leave the group at the end."},
+    {"verbose", Takes::Nothing, "", "Print a line for each record."},
+    {"enable-autocommit", Takes::Nothing, "", "Commit periodically instead of after each poll."},
+    {"reset-policy", Takes::Value, "POLICY",
+     "earliest, latest or none: where to start without a commit (default earliest)."},
+    {"assignment-strategy", Takes::Value, "CLASS,...",
+     "A classic group's assignors, as Java class names or short names (default range)."},
+    {"command-config", Takes::Value, "FILE", "A .properties file with consumer settings. Options take precedence."},
+    {"consumer.config", Takes::Value, "", ""},
+    {"broker-list", Takes::Value, "", ""},
+};
+
+constexpr Command kVerifiableConsumerCommand = {
+    "verifiable-consumer",
+    "Reads a topic as a member of a group and prints a line of JSON per event: assigned, consumed, committed, revoked.",
+    "--bootstrap-server HOST:PORT --topic TOPIC --group-id GROUP [options]",
+    "  klamm verifiable-consumer --bootstrap-server localhost:9092 --topic orders --group-id audit --verbose\n",
+    kVerifiableConsumerOptions};
+
+using TextConsumer = Consumer<std::string_view, std::string_view>;
+using TextRecords = ConsumerRecords<std::string_view, std::string_view>;
+
+/// Each protocol has its own option for the assignor. Kafka's system tests may pass both.
+void mergeProtocol(PropertyMap& properties, const Arguments& arguments) {
+  const std::string protocol = lowerCase(arguments.textOr("group-protocol", "classic"));
+  properties["group.protocol"] = protocol;
+  if (protocol == "consumer")
+    mergeOption(properties, arguments, "group-remote-assignor", "group.remote.assignor", "");
+  else
+    properties["partition.assignment.strategy"] =
+        arguments.textOr("assignment-strategy", "org.apache.kafka.clients.consumer.RangeAssignor");
+  const std::string unused = protocol == "consumer" ? "assignment-strategy" : "group-remote-assignor";
+  if (arguments.has(unused)) say("Warning: --" + unused + " has no effect with --group-protocol " + protocol + ".");
+}
+
+std::optional<Millis> closeTimeoutOf(const Arguments& arguments) {
+  const auto timeout = arguments.int32("close-timeout");
+  if (timeout && *timeout < 0) throw UsageError("--close-timeout must be 0 or more");
+  return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
+}
+
+PropertyMap consumerProperties(const Arguments& arguments) {
+  PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "", ""});
+  mergeBrokerList(properties, arguments);
+  properties["group.id"] = arguments.required("group-id");
+  mergeProtocol(properties, arguments);
+  if (const auto timeout = arguments.int32("session-timeout"))
+    properties["session.timeout.ms"] = std::to_string(*timeout);
+  if (const auto name = arguments.text("group-instance-id")) properties["group.instance.id"] = *name;
+  properties["enable.auto.commit"] = arguments.has("enable-autocommit") ? "true" : "false";
+  properties["auto.offset.reset"] = arguments.textOr("reset-policy", "earliest");
+  return properties;
+}
+
+/// Threading: see RebalanceListener.
+class PrintingListener final : public RebalanceListener {
+ public:
+  explicit PrintingListener(VerifiableEvents& events) : events_(events) {}
+  void onPartitionsRevoked(const TopicPartitions& partitions) override { events_.partitionsRevoked(partitions); }
+  void onPartitionsAssigned(const TopicPartitions& partitions) override { events_.partitionsAssigned(partitions); }
+
+ private:
+  VerifiableEvents& events_;
+};
+
+/// The loop that reads, reports and commits, in that order. Threading: one thread.
+class VerifiableReading {
+ public:
+  VerifiableReading(TextConsumer& consumer, VerifiableEvents& events, const Arguments& arguments)
+      : consumer_(consumer),
+        events_(events),
+        left_(arguments.int32("max-messages").value_or(-1)),
+        limited_(left_ >= 0),
+        verbose_(arguments.has("verbose")),
+        autoCommit_(arguments.has("enable-autocommit")) {}
+
+  void run() {
+    while ((!limited_ || left_ > 0) && !events_.failed()) {
+      const TextRecords records = consumer_.poll(kMaxPollWait);
+      if (records.isEmpty()) continue;
+      const OffsetMap offsets = printRecords(records);
+      if (events_.failed())
+        rewind(records);
+      else if (!autoCommit_)
+        commit(offsets);
+    }
+  }
+
+ private:
+  static constexpr Millis kMaxPollWait = std::chrono::hours(24);
+
+  /// Reports the records and returns their next offsets. Only reported records may be committed.
+  OffsetMap printRecords(const TextRecords& records) {
+    OffsetMap offsets;
+    std::vector<ConsumedRange> ranges;
+    for (const TopicPartition& partition : records.partitions()) {
+      ConsumedRange range{.partition = partition};
+      for (const auto& record : records.records(partition)) {
+        if (limited_ && left_ == 0) {
+          consumer_.seek(partition, record.offset);  // not reported, so auto-commit must not cover it
+          break;
+        }
+        if (range.count++ == 0) range.minOffset = record.offset;
+        range.maxOffset = record.offset;
+        if (limited_) --left_;
+        if (verbose_) events_.recordData(record);
+      }
+      if (range.count == 0) continue;
+      offsets[partition] = {.offset = range.maxOffset + 1};
+      ranges.push_back(std::move(range));
+    }
+    events_.recordsConsumed(records.count(), ranges);
+    return offsets;
+  }
+
+  /// The report of these records was lost, so no commit may cover them.
+  void rewind(const TextRecords& records) {
+    for (const TopicPartition& partition : records.partitions())
+      consumer_.seek(partition, (*records.records(partition).begin()).offset);
+  }
+
+  void commit(const OffsetMap& offsets, std::optional<Millis> timeout = std::nullopt) {
+    try {
+      if (timeout)
+        consumer_.commitSync(offsets, *timeout);
+      else
+        consumer_.commitSync(offsets);
+    } catch (const WakeupException&) {  // happens once, at shutdown; commit the reported records first
+      commit(offsets, kTimeoutAfterSignal);
+      throw;
+    } catch (const FencedInstanceIdException&) {
+      throw;
+    } catch (const KafkaException& error) {
+      events_.offsetsCommitted(offsets, error.error());
+      return;
+    }
+    events_.offsetsCommitted(offsets, {});
+  }
+
+  TextConsumer& consumer_;
+  VerifiableEvents& events_;
+  std::int64_t left_;
+  const bool limited_;
+  const bool verbose_;
+  const bool autoCommit_;
+};
+
+}  // namespace
+
+const Command& verifiableConsumerCommand() noexcept { return kVerifiableConsumerCommand; }
+
+int runVerifiableConsumer(const Call& call) {
+  const auto arguments = readCall(kVerifiableConsumerCommand, call.words.empty() ? Call{call.name, {"--help"}} : call);
+  if (!arguments) return 0;
+  const std::string topic = arguments->required("topic");
+  const auto closeTimeout = closeTimeoutOf(*arguments);
+  VerifiableEvents events(1, [] {
+    return std::int64_t(
+        std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count());
+  });
+  TextConsumer consumer(clientConfig(consumerProperties(*arguments), ClientKind::Consumer));
+  VerifiableReading reading(consumer, events, *arguments);
+  const StopSignal stop([](void* waiting) noexcept { static_cast<TextConsumer*>(waiting)->wakeup(); }, &consumer);
+  events.startupComplete();
+  try {
+    consumer.subscribe({topic}, std::make_shared<PrintingListener>(events));
+    reading.run();
+  } catch (const WakeupException&) {
+  } catch (const KafkaException& error) {
+    reportError(error.what());
+  }
+  const bool wasStopped = stop.stopped() != 0;
+  if (wasStopped) events.shutdownRequested();
+  // As in Kafka's tool, only signals affect the exit code.
+  static_cast<void>(closeConsumer(consumer, stop, closeTimeout));
+  events.shutdownComplete();
+  if (!wasStopped) events.shutdownRequested();
+  return wasStopped ? stop.exitCode() : 0;
+}
+
+}  // namespace klamm::tools

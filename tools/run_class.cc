@@ -1,0 +1,59 @@
+// klamm run-class: runs the command that replaces one of Kafka's main classes.
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <cstddef>
+
+#include "catalogue.h"
+#include "common/terminal.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kRunClassOptions[] = {
+    {"daemon", Takes::Nothing, "", "Run kafka.Kafka in the background."},
+    {"name", Takes::Value, "", ""},
+    {"loggc", Takes::Nothing, "", ""},
+};
+
+constexpr Command kRunClassCommand = {
+    "run-class",
+    "Runs the command that replaces one of Kafka's main classes. It does not start Java.",
+    "[-daemon] CLASS [options of the command]",
+    "  klamm run-class kafka.tools.DumpLogSegments --files 00000000000000000000.log\n"
+    "  klamm run-class org.apache.kafka.tools.GetOffsetShell --bootstrap-server localhost:9092 --topic orders\n",
+    kRunClassOptions,
+    {},
+    true};
+
+/// Returns the position of the class name. The words after it belong to the class.
+std::size_t classPosition(const std::vector<std::string>& words) {
+  std::size_t at = 0;
+  while (at < words.size() && words[at].starts_with('-')) at += words[at] == "-name" ? 2U : 1U;
+  return std::min(at, words.size());
+}
+
+}  // namespace
+
+const Command& runClassCommand() noexcept { return kRunClassCommand; }
+
+int runRunClass(const Call& call) {
+  const auto name = call.words.begin() + static_cast<std::ptrdiff_t>(classPosition(call.words));
+  const auto arguments = readCall(kRunClassCommand, {call.name, {call.words.begin(), name}});
+  if (!arguments) return 0;
+  if (name == call.words.end()) throw UsageError("Specify a class, such as kafka.tools.DumpLogSegments");
+  const Tool* tool = findToolOfClass(*name);
+  if (tool == nullptr)
+    throw ToolError(fmt::format("Klamm has no command for the class {}, and cannot run Java. See klamm help", *name));
+  for (const std::string_view option : {"name", "loggc"})
+    if (arguments->has(option)) say(fmt::format("Warning: -{} has no effect without Java.", option));
+  Call inner{fmt::format("{} {}", call.name, *name), {name + 1, call.words.end()}};
+  if (arguments->has("daemon")) {
+    if (tool->run != runServerStart) throw UsageError("-daemon is supported only for kafka.Kafka");
+    inner.words.insert(inner.words.begin(), "-daemon");
+  }
+  return tool->run(inner);
+}
+
+}  // namespace klamm::tools

@@ -1,0 +1,132 @@
+// Confluent's rules for Protobuf. They are stricter than the wire format: message types must keep their names.
+
+#include <fmt/format.h>
+
+#include <set>
+
+#include "schemas/formats/protobuf.h"
+
+namespace klamm::formats {
+namespace {
+
+/// Types of one family can replace each other.
+Field::Type familyOf(const Field& field) {
+  switch (field.type()) {
+    case Field::TYPE_INT32:
+    case Field::TYPE_UINT32:
+    case Field::TYPE_UINT64:
+    case Field::TYPE_BOOL:
+    case Field::TYPE_ENUM:
+      return Field::TYPE_INT64;
+    case Field::TYPE_SINT32:
+      return Field::TYPE_SINT64;
+    case Field::TYPE_SFIXED32:
+      return Field::TYPE_FIXED32;
+    case Field::TYPE_SFIXED64:
+      return Field::TYPE_FIXED64;
+    case Field::TYPE_STRING:
+      return Field::TYPE_BYTES;
+    default:
+      return field.type();
+  }
+}
+
+class ProtoComparison {
+ public:
+  std::vector<std::string> run(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
+    if (reader.package() != writer.package())
+      return {fmt::format("package: it is '{}' for the writer, but '{}' for the reader", writer.package(),
+                          reader.package())};
+    for (const pb::Descriptor* written : messagesOf(writer)) {
+      if (const pb::Descriptor* read = reader.pool()->FindMessageTypeByName(written->full_name()))
+        enqueue(read, written);
+      else
+        report(written->full_name(), "the reader lacks this message");
+    }
+    for (std::size_t next = 0; next < queue_.size();) {
+      const auto [read, written] = queue_[next++];
+      compareMessages(*read, *written);
+    }
+    return std::move(problems_);
+  }
+
+ private:
+  using Pair = std::pair<const pb::Descriptor*, const pb::Descriptor*>;
+
+  void report(std::string_view path, std::string_view change) {
+    if (problems_.size() < kMaxIncompatibilities) problems_.push_back(fmt::format("{}: {}", path, change));
+  }
+
+  void enqueue(const pb::Descriptor* reader, const pb::Descriptor* writer) {
+    if (seen_.emplace(reader, writer).second) queue_.emplace_back(reader, writer);
+  }
+
+  void compareMessages(const pb::Descriptor& reader, const pb::Descriptor& writer) {
+    for (const Field* read : fieldsOf(reader)) {
+      const Field* written = writer.FindFieldByNumber(read->number());
+      if (read->is_required() && !(written && written->is_required()))
+        report(read->full_name(), "the reader requires this field, but the writer does not");
+      if (written) compareFields(*read, *written);
+    }
+    for (const Field* written : fieldsOf(writer)) {
+      const Field* read = reader.FindFieldByNumber(written->number());
+      if (!read && written->is_required()) report(written->full_name(), "the reader lacks this required field");
+      const pb::OneofDescriptor* oneof = written->real_containing_oneof();
+      const pb::OneofDescriptor* kept = oneof ? reader.FindOneofByName(oneof->name()) : nullptr;
+      if (kept && !(read && read->containing_oneof() == kept))
+        report(written->full_name(), fmt::format("the reader's oneof '{}' lacks this field", kept->name()));
+    }
+    for (int i = 0; i < reader.real_oneof_decl_count(); ++i) checkExclusive(*reader.oneof_decl(i), writer);
+  }
+
+  void checkExclusive(const pb::OneofDescriptor& oneof, const pb::Descriptor& writer) {
+    const Field* previous = nullptr;
+    for (const Field* read : fieldsOf(oneof)) {
+      const Field* written = writer.FindFieldByNumber(read->number());
+      if (!written) continue;
+      if (previous && (!written->containing_oneof() || written->containing_oneof() != previous->containing_oneof()))
+        return report(oneof.full_name(),
+                      fmt::format("the writer can set both '{}' and '{}', but the reader's oneof keeps only one",
+                                  previous->name(), written->name()));
+      previous = written;
+    }
+  }
+
+  void compareFields(const Field& reader, const Field& writer) {
+    const pb::Descriptor* read = reader.message_type();
+    const pb::Descriptor* written = writer.message_type();
+    const bool isRenamed =
+        read && written && read->full_name() != written->full_name() && !(reader.is_map() && writer.is_map());
+    if (familyOf(reader) != familyOf(writer) || isRenamed)
+      report(reader.full_name(), fmt::format("field {} is {} for the writer, but {} for the reader", reader.number(),
+                                             typeOf(writer), typeOf(reader)));
+    else if (read)
+      enqueue(read, written);
+    else if (reader.is_packable() != writer.is_packable())
+      report(reader.full_name(),
+             fmt::format("this numeric field is repeated only for the {}", reader.is_repeated() ? "reader" : "writer"));
+  }
+
+  std::set<Pair> seen_;
+  std::vector<Pair> queue_;
+  std::vector<std::string> problems_;
+};
+
+}  // namespace
+
+std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file) {
+  auto all = childrenOf(file, &pb::FileDescriptor::message_type, file.message_type_count());
+  for (std::size_t next = 0; next < all.size();) {
+    const pb::Descriptor& outer = *all[next++];
+    for (int i = 0; i < outer.nested_type_count(); ++i)
+      if (!outer.nested_type(i)->options().map_entry()) all.push_back(outer.nested_type(i));
+  }
+  std::erase_if(all, [](const pb::Descriptor* type) { return typeOfPlaceholder(*type) != nullptr; });
+  return all;
+}
+
+std::vector<std::string> compareProtos(const pb::FileDescriptor& reader, const pb::FileDescriptor& writer) {
+  return ProtoComparison().run(reader, writer);
+}
+
+}  // namespace klamm::formats
