@@ -23,11 +23,11 @@ klamm_optimize_less(klamm_replication ${src}/replication/replica_fetcher.cc)
 klamm_optimize_less(klamm_node)
 
 include(web_layers.cmake)
-klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client klamm_http)
+klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client klamm_http_server)
 klamm_optimize_less(klamm_faults)
 
 # The embeddable broker: everything but main().
-add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded.cc ${src}/faults_api.cc ${src}/test_kit.cc ${src}/async_log.cc)
+add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded/embedded.cc ${src}/embedded/faults_api.cc ${src}/embedded/test_kit.cc ${src}/async_log.cc)
 klamm_compile_settings(klamm_broker)
 klamm_precompile(klamm_broker)
 klamm_optimize_less(klamm_broker)
@@ -45,13 +45,13 @@ if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
 endif()
 
 # Only the program serves metrics, so that the library needs no prometheus-cpp.
-add_library(klamm_broker_metrics STATIC ${src}/metrics_endpoint.cc)
+add_library(klamm_broker_metrics STATIC ${src}/program/metrics_endpoint.cc)
 klamm_compile_settings(klamm_broker_metrics)
 klamm_precompile(klamm_broker_metrics)
 klamm_optimize_less(klamm_broker_metrics)
-target_link_libraries(klamm_broker_metrics PUBLIC klamm_broker PRIVATE klamm_exposition)
+target_link_libraries(klamm_broker_metrics PUBLIC klamm_broker PRIVATE klamm_metrics)
 
-add_executable(klamm-broker ${src}/main.cc ${src}/environment.cc)
+add_executable(klamm-broker ${src}/program/main.cc ${src}/program/environment.cc)
 klamm_compile_settings(klamm-broker)
 klamm_optimize_less(klamm-broker)
 target_link_libraries(klamm-broker PRIVATE klamm_broker_metrics klamm_dep::cli11)

@@ -9,7 +9,7 @@ set(KLAMM_SOVERSION 1)
 
 set(client_layers klamm_base klamm_compress klamm_record klamm_protocol klamm_net klamm_security klamm_client klamm_producer klamm_consumer klamm_admin klamm_processing)
 set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator
-                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http klamm_faults klamm_broker)
+                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http_server klamm_faults klamm_broker)
 # The client layers that the broker depends on. The broker's shared library includes them.
 set(common_layers klamm_base klamm_compress klamm_record klamm_protocol klamm_net klamm_security klamm_client klamm_producer klamm_consumer klamm_admin)
 # What the client links, as names of klamm_libraries.cmake.
@@ -111,7 +111,7 @@ if(KLAMM_BUILD_BROKER)
   install(TARGETS klamm-broker RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT klamm-broker)
 endif()
 if(KLAMM_BUILD_TOOLS)
-  klamm_add_on(registry klamm_serdes libklamm-registry1 klamm_registry klamm_formats klamm_http)
+  klamm_add_on(registry klamm_serdes libklamm-registry1 klamm_registry klamm_formats klamm_http_server)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/tools/registry/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   klamm_link_flags(registry_flags ${registry_needs})
   klamm_pkg_config(klamm_registry "A schema registry inside a process" klamm_serdes "${registry_flags}")

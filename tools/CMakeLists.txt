@@ -21,7 +21,7 @@ if(KLAMM_BUILD_BROKER)
 else()
   include(${PROJECT_SOURCE_DIR}/broker-ref/web_layers.cmake)
 endif()
-target_link_libraries(klamm_tools PRIVATE klamm_http klamm_exposition)  # their include path also has config/ and faults/nodes.h
+target_link_libraries(klamm_tools PRIVATE klamm_http_server klamm_metrics)  # their include path also has config/ and faults/nodes.h
 
 # The schema formats.
 klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/schemas/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
@@ -38,7 +38,7 @@ endif()
 
 # The schema registry, which is also a library for tests.
 klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/registry/include DEPENDS klamm_formats
-            PRIVATE klamm klamm_security klamm_http klamm_dep::json)
+            PRIVATE klamm klamm_security klamm_http_server klamm_dep::json)
 get_target_property(registry_sources klamm_registry SOURCES)
 list(FILTER registry_sources EXCLUDE REGEX /command.cc$)
 set_property(TARGET klamm_registry PROPERTY SOURCES ${registry_sources})

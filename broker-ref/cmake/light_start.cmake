@@ -27,9 +27,9 @@ block()
     add_custom_command(OUTPUT ${stubs} DEPENDS ${generator} klamm_net klamm_security klamm_authentication VERBATIM
                        COMMAND ${Python3_EXECUTABLE} ${generator} ${stubs} ${CMAKE_NM} ${ssl} ${OPENSSL_CRYPTO_LIBRARY}
                                $<TARGET_FILE:klamm_net> $<TARGET_FILE:klamm_security> $<TARGET_FILE:klamm_authentication>)
-    target_sources(klamm-broker PRIVATE ${stubs} ${src}/openssl_loader.cc)
+    target_sources(klamm-broker PRIVATE ${stubs} ${src}/program/openssl_loader.cc)
     # Link-time optimization cannot see what assembly defines or uses.
-    set_property(SOURCE ${stubs} ${src}/openssl_loader.cc PROPERTY COMPILE_OPTIONS -fno-lto)
+    set_property(SOURCE ${stubs} ${src}/program/openssl_loader.cc PROPERTY COMPILE_OPTIONS -fno-lto)
     set_property(TARGET klamm-broker PROPERTY KLAMM_LOADS_OPENSSL TRUE)
   endif()
 endblock()

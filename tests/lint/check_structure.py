@@ -43,13 +43,13 @@ SEAMS = [
     (r"(?<!\w)::(socket|sendmsg|recvmsg|accept4?|epoll_\w+)\(", ["libclient/src/net/", PLATFORM]),
     (
         r"((?<!\w)::connect|\bplatform::(openSocket|acceptSocket|sendSlices|sendFile))\(",
-        ["libclient/src/net/", "broker-ref/src/http/"],
+        ["libclient/src/net/", "broker-ref/src/http_server/"],
     ),
     (
         r"\bstd::(abort|exit|terminate)\(|\bassert\(",
-        ["tools/", "examples/", "broker-ref/src/main.cc", "libclient/src/base/check.cc"],
+        ["tools/", "examples/", "broker-ref/src/program/main.cc", "libclient/src/base/check.cc"],
     ),
-    (r"\bstd::(cout|cerr|clog)\b|\b(printf|puts|perror)\(", ["tools/", "examples/", "broker-ref/src/main.cc"]),
+    (r"\bstd::(cout|cerr|clog)\b|\b(printf|puts|perror)\(", ["tools/", "examples/", "broker-ref/src/program/main.cc"]),
 ]
 
 

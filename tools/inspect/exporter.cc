@@ -5,12 +5,12 @@
 #include <optional>
 #include <string>
 
-#include "exposition/page.h"
+#include "metrics/page.h"
 
 namespace klamm::tools::inspect {
 namespace {
 
-using broker::exposition::Page;
+using broker::metrics::Page;
 
 void exportBrokers(Page& page, const Snapshot& snapshot) {
   std::size_t listed = 0;
@@ -59,7 +59,7 @@ void exportOffsets(Page& page, const Snapshot& snapshot, const std::string& name
     }
   }
   // promtool rejects a gauge whose name ends in _sum.
-  page.metric(name + "_sum", help + ", summed over a topic.", broker::exposition::Type::Untyped);
+  page.metric(name + "_sum", help + ", summed over a topic.", broker::metrics::Type::Untyped);
   for (const GroupStatus& group : snapshot.groups) {
     std::map<std::string, std::optional<double>> sums;
     for (const GroupPartition& each : group.partitions) {

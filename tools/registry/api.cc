@@ -4,7 +4,7 @@
 #include <span>
 
 #include "base/text.h"
-#include "http/host.h"
+#include "http_server/host.h"
 #include "registry/exchange.h"
 
 namespace klamm::registry {

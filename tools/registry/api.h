@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-#include "http/server.h"
+#include "http_server/server.h"
 #include "registry/state.h"
 
 namespace klamm::registry {

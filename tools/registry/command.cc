@@ -6,7 +6,7 @@
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
-#include "http/host.h"
+#include "http_server/host.h"
 #include "quick/topic_check.h"
 
 namespace klamm::tools {

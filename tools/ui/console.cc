@@ -5,8 +5,8 @@
 #include <stdexcept>
 
 #include "base/platform/heap.h"
-#include "http/host.h"
-#include "http/server.h"
+#include "http_server/host.h"
+#include "http_server/server.h"
 #include "inspect/exporter.h"
 #include "security/crypto.h"
 #include "ui/actions.h"

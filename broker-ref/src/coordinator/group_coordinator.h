@@ -9,8 +9,8 @@
 #include <vector>
 
 #include "base/logging.h"
+#include "coordinator/group/consumer/regex_resolver.h"
 #include "coordinator/group/group_shard.h"
-#include "coordinator/group/regex_resolver.h"
 #include "coordinator/shard_host.h"
 #include "image/cluster_image.h"
 #include "net/loop.h"

@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "faults/injector.h"
-#include "http/server.h"
+#include "http_server/server.h"
 
 namespace klamm::broker::faults {
 namespace {

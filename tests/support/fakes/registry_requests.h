@@ -4,7 +4,7 @@
 #include <sstream>
 #include <string>
 
-#include "http/server.h"
+#include "http_server/server.h"
 
 namespace klamm::test {
 

@@ -1,4 +1,4 @@
-#include "metrics_endpoint.h"
+#include "program/metrics_endpoint.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,6 +1,6 @@
 // Properties of the broker's assignors, over random groups.
 
-#include "coordinator/group/assignors.h"
+#include "coordinator/group/consumer/assignors.h"
 
 #include <gtest/gtest.h>
 

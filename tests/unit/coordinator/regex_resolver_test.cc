@@ -1,4 +1,4 @@
-#include "coordinator/group/regex_resolver.h"
+#include "coordinator/group/consumer/regex_resolver.h"
 
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/virtual_loop.h"

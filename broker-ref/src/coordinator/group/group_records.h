@@ -12,7 +12,7 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "base/uuid.h"
-#include "coordinator/group/consumer_records.h"
+#include "coordinator/group/consumer/consumer_records.h"
 #include "coordinator/step.h"
 #include "protocol/records/group_metadata_value.h"
 

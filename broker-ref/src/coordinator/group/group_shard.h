@@ -10,11 +10,11 @@
 #include <vector>
 
 #include "base/logging.h"
-#include "coordinator/group/consumer_protocol.h"
+#include "coordinator/group/consumer/consumer_protocol.h"
 #include "coordinator/group/group_list.h"
-#include "coordinator/group/offset_store.h"
-#include "coordinator/group/pending_offsets.h"
-#include "coordinator/group/topic_ledger.h"
+#include "coordinator/group/offsets/offset_store.h"
+#include "coordinator/group/offsets/pending_offsets.h"
+#include "coordinator/group/offsets/topic_ledger.h"
 
 namespace klamm::broker::coordinator {
 

@@ -1,0 +1,113 @@
+#pragma once
+// The rules for joining, assignment, heartbeats and leaving.
+
+#include <klamm/error.h>
+
+#include <string>
+
+#include "base/logging.h"
+#include "base/random.h"
+#include "coordinator/group/classic/classic_group.h"
+#include "coordinator/group/group_config.h"
+#include "coordinator/group/group_records.h"
+#include "coordinator/group/request_info.h"
+#include "coordinator/timer_queue.h"
+
+namespace klamm::broker::coordinator {
+
+/// Starting with this JoinGroup version, a new member first gets an id and must rejoin with it (KIP-394). A client that
+/// dies in between leaves no stale member.
+inline constexpr std::int16_t kKnownIdRequired = 4;
+
+/// Applies the classic group protocol to a ClassicGroup and holds no group state itself. Durable changes go into the
+/// Step's records and take effect on replay. Other changes apply immediately.
+///
+///     member: JoinGroup ---- waits until all have joined ----> generation, leader; only the leader learns all members
+///             SyncGroup ---- waits for the leader's SyncGroup, which is stored ----> assignment
+///             Heartbeat, OffsetCommit: extend the session; REBALANCE_IN_PROGRESS means "rejoin"
+///
+/// Threading: the shard's thread.
+class ClassicProtocol {
+ public:
+  ClassicProtocol(const GroupConfig& config, TimerQueue& timers, Random& random, const Log& log)
+      : config_(config), timers_(timers), random_(random), log_(log) {}
+
+  /// Handles a JoinGroup for an existing or just-created group.
+  void join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
+            Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
+  void sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
+            Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step);
+  [[nodiscard]] ErrorCode heartbeat(ClassicGroup& group, const protocol::HeartbeatRequest& request, Moment now);
+  [[nodiscard]] protocol::LeaveGroupResponse leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
+                                                   Moment now, Step& step);
+
+  /// Checks that the sender may commit offsets for the group now.
+  [[nodiscard]] ErrorCode validateCommit(const ClassicGroup& group, const protocol::OffsetCommitRequest& request,
+                                         bool isTransactional) const;
+  /// Extends a member's session after a commit.
+  void keepSession(ClassicGroup& group, const std::string& memberId, Moment now);
+
+  /// Handles one of the group's expired timers.
+  void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, Step& step);
+  /// Restarts the members' sessions after loading.
+  void onLoaded(ClassicGroup& group, Moment now, Step& step);
+  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
+  /// Fails all parked requests with `error` because the group is leaving this coordinator.
+  void abandon(ClassicGroup& group, ErrorCode error, Step& step);
+
+ private:
+  /// The state of one JoinGroup while it is handled.
+  struct JoinCall {
+    const RequestInfo& info;
+    protocol::JoinGroupRequest request;
+    MemberTerms terms;
+    Respond<protocol::JoinGroupResponse> respond;
+    Moment now;
+    Step& step;
+
+    void reject(ErrorCode error, std::string memberId);
+  };
+
+  // join.cc: joining
+  [[nodiscard]] bool hasRoomFor(const ClassicGroup& group, const JoinCall& call) const;
+  void joinAsNew(ClassicGroup& group, JoinCall& call);
+  void joinAsKnown(ClassicGroup& group, JoinCall& call);
+  void addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call);
+  void updateMember(ClassicGroup& group, ClassicMember& member, JoinCall& call);
+  void replaceStaticMember(ClassicGroup& group, const std::string& newMemberId, JoinCall& call);
+  void storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
+                         const std::optional<std::string>& oldLeader, JoinCall& call, const std::string& newMemberId);
+  void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
+
+  // classic_protocol.cc: the phases of a rebalance
+  void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
+  void completeJoinIfAllJoined(ClassicGroup& group, Moment now, Step& step);
+  void completeJoin(ClassicGroup& group, Moment now, Step& step);
+  void storeEmptyGeneration(ClassicGroup& group, Step& step);
+  void respondToJoins(ClassicGroup& group, Moment now, Step& step);
+  void continueInitialWait(ClassicGroup& group, Moment now, Step& step);
+  void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, Step& step);
+  void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, Step& step);
+  void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, Step& step);
+  void expirePendingSync(ClassicGroup& group, Moment now, Step& step);
+  void removeMember(ClassicGroup& group, const std::string& memberId, Step& step);
+  /// Continues after a removal. Removing a full member invalidates the current generation.
+  void continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now, Step& step);
+  [[nodiscard]] ErrorCode leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
+                                   Step& step);
+  [[nodiscard]] std::string shown(const std::string& text) const;
+  void scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout, Moment now);
+
+  const GroupConfig& config_;
+  TimerQueue& timers_;
+  Random& random_;
+  const Log& log_;
+};
+
+/// Builds the response that ends a member's join phase. Only the leader gets the member list.
+[[nodiscard]] protocol::JoinGroupResponse joinedResponse(const ClassicGroup& group, const std::string& memberId,
+                                                         bool withMembers);
+/// Makes client-supplied text safe to log: no control characters and at most `maxBytes`.
+[[nodiscard]] std::string printable(std::string_view text, std::size_t maxBytes);
+
+}  // namespace klamm::broker::coordinator

@@ -1,0 +1,218 @@
+// Handles JoinGroup: admission, member ids and starting rebalances.
+
+#include "coordinator/group/classic/classic_protocol.h"
+#include "protocol/field_versions.h"
+
+namespace klamm::broker::coordinator {
+namespace {
+
+std::size_t termsSize(const MemberTerms& terms) {
+  std::size_t sum = 0;
+  for (const MemberProtocol& protocol : terms.protocols) sum += protocol.name.size() + protocol.metadata.size();
+  return sum;
+}
+
+/// Returns text such as "member m joins (<the client's reason>)".
+std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t maxBytes, const std::string& memberId,
+                       std::string_view what) {
+  return fmt::format("member {} {} ({})", printable(memberId, maxBytes), what,
+                     printable(request.reason.value_or("no reason given"), maxBytes));
+}
+
+}  // namespace
+
+MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
+  MemberTerms terms{.rebalanceTimeout = Millis(request.rebalanceTimeoutMs),
+                    .sessionTimeout = Millis(request.sessionTimeoutMs)};
+  terms.protocols.reserve(request.protocols.size());
+  for (const auto& protocol : request.protocols)
+    terms.protocols.push_back({.name = protocol.name, .metadata = Buffer::copyOf(protocol.metadata.view())});
+  return terms;
+}
+
+void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
+  protocol::JoinGroupResponse response;
+  response.errorCode = error;
+  response.memberId = std::move(memberId);
+  step.reply(std::move(respond), std::move(response));
+}
+
+bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call) const {
+  const std::string& memberId = call.request.memberId;
+  const auto it = group.members().find(memberId);
+  const bool isMember = it != group.members().end();
+  const std::size_t others = group.protocolBytes() - (isMember ? it->second.protocolBytes() : 0);
+  if (others + termsSize(call.terms) > config_.maxGroupBytes) return false;
+
+  const auto limit = static_cast<std::size_t>(config_.maxSize);
+  switch (group.state()) {
+    case GroupState::Empty:
+    case GroupState::Dead:
+      return true;
+    case GroupState::PreparingRebalance:
+      return (isMember && it->second.isAwaitingJoin()) || group.awaitingJoinCount() < limit;
+    case GroupState::CompletingRebalance:
+    case GroupState::Stable:
+      return isMember || group.members().size() < limit;
+  }
+  return false;
+}
+
+void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
+                           Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
+  MemberTerms terms = termsOf(request);
+  JoinCall call{.info = info,
+                .request = std::move(request),
+                .terms = std::move(terms),
+                .respond = std::move(respond),
+                .now = now,
+                .step = step};
+  if (!hasRoomFor(group, call)) {
+    const bool wasMember = group.hasMember(call.request.memberId);
+    removeMember(group, call.request.memberId, step);
+    call.reject(ErrorCode::GroupMaxSizeReached, "");
+    continueAfterLeave(group, wasMember, "a member's metadata is too large for the group", now, step);
+  } else if (call.request.memberId.empty()) {
+    joinAsNew(group, call);
+  } else {
+    joinAsKnown(group, call);
+  }
+}
+
+void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
+  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, "");
+  if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
+    return call.reject(ErrorCode::InconsistentGroupProtocol, "");
+  }
+  const std::string memberId = ClassicGroup::newMemberId(call.info.clientId, call.request.groupInstanceId, random_);
+  if (call.request.groupInstanceId) {
+    if (group.staticMemberId(*call.request.groupInstanceId) != nullptr)
+      return replaceStaticMember(group, memberId, call);
+    return addMember(group, memberId, call);
+  }
+  if (call.info.version < kKnownIdRequired) return addMember(group, memberId, call);
+  if (group.pendingJoin().size() >= config_.maxPendingMembers) return call.reject(ErrorCode::GroupMaxSizeReached, "");
+  group.addPendingJoin(memberId);
+  scheduleSession(group, memberId, call.terms.sessionTimeout, call.now);
+  call.reject(ErrorCode::MemberIdRequired, memberId);
+}
+
+void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
+  const std::string memberId = call.request.memberId;
+  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, memberId);
+  if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
+    return call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
+  }
+  if (group.pendingJoin().contains(memberId)) {
+    // Only dynamic members get a pending member id (KIP-394), so a static member must not join with one.
+    if (call.request.groupInstanceId) return call.reject(ErrorCode::UnknownServerError, "");
+    return addMember(group, memberId, call);
+  }
+  if (const ErrorCode error = group.validateMember(memberId, call.request.groupInstanceId); error != ErrorCode::None) {
+    return call.reject(error, memberId);
+  }
+  ClassicMember& member = group.member(memberId);
+  const bool sameProtocols = member.terms().protocols == call.terms.protocols;
+  switch (group.state()) {
+    case GroupState::PreparingRebalance:
+      return updateMember(group, member, call);
+    case GroupState::CompletingRebalance:
+      // If the metadata is unchanged, the member probably missed the first response, so send it again.
+      if (sameProtocols) return respondWithCurrentGeneration(group, member, call);
+      return updateMember(group, member, call);
+    case GroupState::Stable:
+      // A JoinGroup from the leader always starts a rebalance. The leader may have seen a change, such as new
+      // partitions, that does not affect its subscription.
+      if (group.isLeader(memberId) || !sameProtocols) return updateMember(group, member, call);
+      return respondWithCurrentGeneration(group, member, call);
+    case GroupState::Empty:
+    case GroupState::Dead:
+      return call.reject(ErrorCode::UnknownMemberId, memberId);
+  }
+}
+
+void ClassicProtocol::respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call) {
+  const bool withMembers = group.isIn(GroupState::CompletingRebalance) && group.isLeader(member.memberId);
+  call.step.reply(std::move(call.respond), joinedResponse(group, member.memberId, withMembers));
+}
+
+void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call) {
+  ClassicMember member(std::move(call.terms), std::move(call.respond));
+  member.memberId = memberId;
+  member.groupInstanceId = call.request.groupInstanceId;
+  member.clientId = call.info.clientId;
+  member.clientHost = call.info.clientHost;
+  member.protocolType = call.request.protocolType;
+  member.isNew = true;
+  group.add(std::move(member));
+  if (group.initialWait()) group.initialWait()->memberAdded = true;
+  // A new member sends no heartbeats until its join completes. This timeout removes it if its client has gone away.
+  scheduleSession(group, memberId, config_.newMemberJoinTimeout, call.now);
+  rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, memberId, "joins"), call.now,
+                          call.step);
+}
+
+void ClassicProtocol::updateMember(ClassicGroup& group, ClassicMember& member, JoinCall& call) {
+  // Fail any earlier JoinGroup from this member that is parked on another connection.
+  protocol::JoinGroupResponse superseded;
+  superseded.errorCode = ErrorCode::RebalanceInProgress;
+  superseded.memberId = member.memberId;
+  call.step.reply(group.exchangeJoin(member, std::move(call.respond)), std::move(superseded));
+  (void)group.setTerms(member, std::move(call.terms));
+  rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, member.memberId, "rejoins"), call.now,
+                          call.step);
+}
+
+void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string& newMemberId, JoinCall& call) {
+  const std::string oldMemberId = *group.staticMemberId(*call.request.groupInstanceId);
+  const std::optional<std::string> oldLeader = group.leaderId();
+  ClassicMember& member = group.member(oldMemberId);
+  // Two processes share the instance id. Fence the older one's parked requests.
+  protocol::JoinGroupResponse fencedJoin;
+  fencedJoin.errorCode = ErrorCode::FencedInstanceId;
+  fencedJoin.memberId = oldMemberId;
+  call.step.reply(group.exchangeJoin(member, nullptr), std::move(fencedJoin));
+  protocol::SyncGroupResponse fencedSync;
+  fencedSync.errorCode = ErrorCode::FencedInstanceId;
+  call.step.reply(std::move(member.awaitingSync), std::move(fencedSync));
+
+  timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = oldMemberId});
+  group.replaceStatic(oldMemberId, newMemberId);
+  MemberTerms oldTerms = group.setTerms(member, std::move(call.terms));
+  scheduleSession(group, newMemberId, member.terms().sessionTimeout, call.now);
+
+  if (group.isIn(GroupState::Stable) && group.protocolName() == group.selectProtocol()) {
+    return storeStaticMember(group, oldMemberId, std::move(oldTerms), oldLeader, call, newMemberId);
+  }
+  (void)group.exchangeJoin(member, std::move(call.respond));
+  const std::string reason =
+      joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + shown(oldMemberId));
+  // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
+  if (group.canRebalance()) return prepareRebalance(group, reason, call.now, call.step);
+  completeJoinIfAllJoined(group, call.now, call.step);
+}
+
+void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
+                                        const std::optional<std::string>& oldLeader, JoinCall& call,
+                                        const std::string& newMemberId) {
+  // The generation and the assignment stay; only the new id is stored.
+  const bool canSkip = protocol::versions::join_group_response::kSkipAssignment.contains(call.info.version);
+  protocol::JoinGroupResponse response = joinedResponse(group, newMemberId, canSkip && group.isLeader(newMemberId));
+  response.skipAssignment = canSkip && group.isLeader(newMemberId);
+  // A client that cannot skip assignment must not think it is the leader, or it would compute an assignment that the
+  // other members never receive.
+  if (!canSkip) response.leader = oldLeader.value_or("");
+  call.step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
+  call.step.reply(std::move(call.respond), std::move(response));
+  log_.info("group {}: static member {} is now {}, generation {} is unchanged", shown(group.groupId()),
+            shown(oldMemberId), shown(newMemberId), group.generation());
+  call.step.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](Step&, Moment later) {
+    group.replaceStatic(newMemberId, oldMemberId);
+    ClassicMember& member = group.member(oldMemberId);
+    (void)group.setTerms(member, oldTerms);
+    timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = newMemberId});
+    scheduleSession(group, oldMemberId, member.terms().sessionTimeout, later);
+  };
+}
+
+}  // namespace klamm::broker::coordinator

@@ -1,0 +1,512 @@
+// Heartbeats, patterns, timeouts and offset checks of consumer groups.
+
+#include "coordinator/group/consumer/consumer_protocol.h"
+
+#include <fmt/ranges.h>
+
+#include "base/check.h"
+#include "base/text.h"
+
+namespace klamm::broker::coordinator {
+namespace {
+
+using protocol::ConsumerGroupHeartbeatRequest;
+using protocol::ConsumerGroupHeartbeatResponse;
+using Kind = TimerKey::Kind;
+
+/// Delay before retrying a removal whose records were rejected.
+constexpr Millis kRemovalRetryDelay{1'000};
+/// How long after a search that is unanswered, or whose result was rejected, a heartbeat may ask for another.
+constexpr Millis kResolveTimeout{10'000};
+/// Kafka's interval for resolving a pattern although no topic was created.
+constexpr std::int64_t kPatternRefreshMillis = 600'000;
+constexpr std::int16_t kCommitHasMemberEpoch = 9;
+constexpr std::int16_t kTxnCommitReportsStaleEpoch = 6;
+
+bool isBlank(const std::optional<std::string>& text) { return text && trimmed(*text).empty(); }
+
+/// Returns why the request is malformed, or null.
+const char* defectOf(const ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
+  const std::int32_t epoch = request.memberEpoch;
+  if ((version >= 1 || epoch > 0 || epoch == kLeaveEpoch) && isBlank(request.memberId))
+    return "The member id is empty.";
+  if (isBlank(request.groupId)) return "The group id is empty.";
+  if (isBlank(request.instanceId)) return "The instance id is empty.";
+  if (isBlank(request.rackId)) return "The rack id is empty.";
+  if (epoch < kStaticLeaveEpoch) return "The member epoch must be -2 or more.";
+  if (epoch == kStaticLeaveEpoch && !request.instanceId) return "Leaving with epoch -2 requires an instance id.";
+  if (epoch != 0) return nullptr;
+  if (request.rebalanceTimeoutMs == -1) return "Joining requires a rebalance timeout.";
+  if (!request.topicPartitions || !request.topicPartitions->empty())
+    return "Joining requires an empty list of owned partitions.";
+  if (!request.subscribedTopicNames && !request.subscribedTopicRegex) return "Joining requires topics or a pattern.";
+  return nullptr;
+}
+
+std::size_t entriesOf(const ConsumerGroupHeartbeatRequest& request) {
+  std::size_t entries = request.subscribedTopicNames ? request.subscribedTopicNames->size() : 0;
+  if (request.topicPartitions)
+    for (const auto& topic : *request.topicPartitions) entries += 1 + topic.partitions.size();
+  return entries;
+}
+
+/// The previous epoch means that a response was lost. That is harmless if the member owns nothing it should not.
+Status checkEpoch(const CurrentAssignment& current, const ConsumerGroupHeartbeatRequest& request) {
+  if (request.memberEpoch == current.epoch) return {};
+  if (request.memberEpoch < current.epoch && request.memberEpoch == current.previousEpoch && request.topicPartitions) {
+    const Assignment owned = flattened(*request.topicPartitions);
+    if (std::all_of(owned.begin(), owned.end(), [&](const PartitionId& one) { return current.assigned.contains(one); }))
+      return {};
+  }
+  return fail(ErrorCode::FencedMemberEpoch,
+              fmt::format("The member's epoch is {}, not {}. It must give up its partitions and rejoin.", current.epoch,
+                          request.memberEpoch));
+}
+
+/// A request leaves out the fields that have not changed.
+MemberMetadata updatedBy(const ConsumerHeartbeat& call, MemberMetadata metadata) {
+  const ConsumerGroupHeartbeatRequest& request = call.request;
+  if (request.instanceId) metadata.instanceId = request.instanceId;
+  if (request.rackId) metadata.rackId = request.rackId;
+  if (request.rebalanceTimeoutMs != -1) metadata.rebalanceTimeout = Millis(request.rebalanceTimeoutMs);
+  if (request.serverAssignor) metadata.assignor = request.serverAssignor;
+  if (request.subscribedTopicNames) metadata.topics = TopicNames(*request.subscribedTopicNames);
+  if (request.subscribedTopicRegex) metadata.pattern = *request.subscribedTopicRegex;
+  metadata.clientId = call.info.clientId;
+  metadata.clientHost = call.info.clientHost;
+  metadata.classic.reset();
+  return metadata;
+}
+
+/// A very large group waits longer. If assigning took as long as the interval, every join would run the assignor.
+bool isAssignmentDue(const ConsumerGroup& group, Millis interval, Moment now) {
+  constexpr std::int64_t kMembersPerMillisecond = 20;
+  if (!group.attempt().running.expired()) return false;
+  if (interval == Millis(0)) return true;
+  const std::int64_t wait =
+      std::max<std::int64_t>(interval.count(), std::ssize(group.members()) / kMembersPerMillisecond);
+  // A timestamp in the future comes from a clock that was set back, or from another broker's.
+  const auto isRecent = [&](std::int64_t at) { return at <= now.wallMillis && at > now.wallMillis - wait; };
+  return !isRecent(group.target().timestamp) && !isRecent(group.attempt().rejectedAt);
+}
+
+void addChanges(ConsumerGroup::TopicChanges& changes, const TopicNames& topics, int change) {
+  for (const std::string& topic : topics.list()) changes[topic] += change;
+}
+
+void describePartitions(const Assignment& partitions, const image::ClusterImage& image,
+                        protocol::ConsumerGroupDescribeResponse::Assignment& described) {
+  groupByTopic(partitions, described.topicPartitions);
+  std::erase_if(described.topicPartitions, [&](const auto& topic) { return image.topic(topic.topicId) == nullptr; });
+  for (auto& topic : described.topicPartitions) topic.topicName = image.topic(topic.topicId)->name;
+}
+
+/// Returns true if the member has owned each of the partitions since the request's epoch (KIP-1251).
+bool hasOwnedSince(const CurrentAssignment& current, const protocol::OffsetCommitRequest& request) {
+  const auto holds = [&](const OwnedPartitions& owned, const PartitionId& partition) {
+    const auto it = owned.find(partition);
+    return it != owned.end() && it->second <= request.generationIdOrMemberEpoch;
+  };
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const PartitionId id{topic.topicId, partition.partitionIndex};
+      if (!holds(current.assigned, id) && !holds(current.revoking, id)) return false;
+    }
+  }
+  return true;
+}
+
+}  // namespace
+
+Status validateHeartbeat(const ConsumerHeartbeat& call, const GroupConfig& config) {
+  const ConsumerGroupHeartbeatRequest& request = call.request;
+  if (const char* defect = defectOf(request, call.info.version)) return fail(ErrorCode::InvalidRequest, defect);
+  if (entriesOf(request) > config.maxHeartbeatEntries) {
+    return fail(ErrorCode::InvalidRequest,
+                fmt::format("The request names more than {} topics and partitions.", config.maxHeartbeatEntries));
+  }
+  if (!request.serverAssignor || image::contains(config.assignors, *request.serverAssignor)) return {};
+  return fail(ErrorCode::UnsupportedAssignor,
+              fmt::format("ServerAssignor {} is not supported. Supported assignors: {}.", *request.serverAssignor,
+                          fmt::join(config.assignors, ", ")));
+}
+
+void ConsumerHeartbeat::reject(const Error& error, Step& step) {
+  ConsumerGroupHeartbeatResponse response{.errorCode = error.code()};
+  if (!error.context().empty()) response.errorMessage = error.context();
+  step.reply(std::move(respond), std::move(response));
+}
+
+const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
+  return findGroup<ConsumerGroup>(groups_, groupId);
+}
+
+Millis ConsumerProtocol::setting(const std::string& groupId, std::string_view key, const GroupSetting& range) const {
+  const image::ConfigMap& own = image_->configs({image::ConfigResourceType::Group, groupId});
+  const auto it = own.find(key);
+  const auto value = it == own.end() ? std::nullopt : parseDecimal<std::int64_t>(trimmed(it->second));
+  // The broker's limits may have changed since the value was stored.
+  return value ? std::clamp(Millis(*value), range.min, range.max) : range.value;
+}
+
+// --- heartbeats ------------------------------------------------------------------------------------------------------
+
+void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step) {
+  const std::string& groupId = call->request.groupId;
+  const std::int32_t epoch = call->request.memberEpoch;
+  if (const ConsumerGroup* group = find(groupId))
+    return epoch < 0 ? serveLeave(*group, *call, now, step) : serve(*group, call, now, step);
+  const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
+  if (epoch != 0) {
+    const std::string_view reason = classic == nullptr ? "not found" : "is not a consumer group";
+    return call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), step);
+  }
+  if (classic != nullptr) return upgrade(*classic, call, now, step);
+  if (groups_.size() >= config_.maxGroups) return call->reject(ErrorCode::CoordinatorNotAvailable, step);
+  serve(ConsumerGroup(groupId), call, now, step);
+}
+
+Status ConsumerProtocol::checkRoom(std::size_t members) const {
+  if (members < static_cast<std::size_t>(config_.consumerMaxSize)) return {};
+  return fail(ErrorCode::GroupMaxSizeReached,
+              fmt::format("The group is full: group.consumer.max.size is {}.", config_.consumerMaxSize));
+}
+
+Status ConsumerProtocol::checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
+                                           const std::vector<std::string>& topics) const {
+  if (topics.size() > config_.maxMemberTopics) {
+    return fail(ErrorCode::GroupMaxSizeReached,
+                fmt::format("A member may name at most {} topics.", config_.maxMemberTopics));
+  }
+  // A member that only repeats its subscription must not lose its place.
+  const bool grows = member == nullptr || topics.size() > member->metadata.topics.list().size();
+  if (!grows || group.subscribedNames() + topics.size() <= config_.maxGroupTopics) return {};
+  return fail(ErrorCode::GroupMaxSizeReached,
+              fmt::format("The group's different subscriptions may name at most {} topics.", config_.maxGroupTopics));
+}
+
+Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const {
+  const ConsumerGroupHeartbeatRequest& request = call.request;
+  const ConsumerMember* instance = group.staticMember(request.instanceId);
+  const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
+  if (member == nullptr) KLAMM_TRY(checkRoom(group.members().size()));
+  if (request.memberEpoch > 0) {
+    KLAMM_TRY_ASSIGN(member, group.identify(request.memberId, request.instanceId));
+    KLAMM_TRY(checkEpoch(member->current, request));
+  } else if (instance != nullptr && instance->id != request.memberId && !instance->isClassic() &&
+             instance->current.epoch != kStaticLeaveEpoch) {
+    // A classic static member never leaves, so it is replaced at once.
+    return fail(ErrorCode::UnreleasedInstanceId,
+                fmt::format("Member {} still uses instance id {}.", instance->id, *request.instanceId));
+  }
+  if (request.subscribedTopicNames) KLAMM_TRY(checkSubscription(group, member, *request.subscribedTopicNames));
+  KLAMM_TRY(call.pattern);
+  return member;
+}
+
+void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
+                             Step& step) {
+  ConsumerGroupHeartbeatRequest& request = call->request;
+  if (request.memberId.empty()) request.memberId = Uuid::random(random_).toString();
+  const auto admitted = admit(group, *call);
+  if (!admitted) return call->reject(admitted.error(), step);
+  const ConsumerMember* before = *admitted;
+  const auto update = std::make_shared<Update>(Update{.groupId = request.groupId, .memberId = request.memberId});
+  if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
+  update->report.subscriptionChanged =
+      store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), step);
+  update->done = [this, call](const Update& updated, Step& next, ErrorCode error, Moment later) {
+    if (error != ErrorCode::None) return call->reject(error, next);
+    finish(*call, updated.assignmentChanged, later, next);
+  };
+  afterReplay(&ConsumerProtocol::assign, update, now, step);
+}
+
+void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, Step& step) {
+  const ConsumerGroupHeartbeatRequest& request = call.request;
+  const ConsumerGroup& group = *find(request.groupId);
+  const ConsumerMember& member = *group.member(request.memberId);
+  KLAMM_CHECK(member.current.epoch <= group.epoch().epoch);
+  resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, step);
+  const Millis interval = setting(request.groupId, "consumer.heartbeat.interval.ms", config_.heartbeatInterval);
+  ConsumerGroupHeartbeatResponse response{.memberId = member.id,
+                                          .memberEpoch = member.current.epoch,
+                                          .heartbeatIntervalMs = static_cast<std::int32_t>(interval.count())};
+  // A client sends every field when it joins and after a failure. It may then have missed its assignment.
+  const bool isFull = request.rebalanceTimeoutMs != -1 && request.topicPartitions &&
+                      (request.subscribedTopicNames || request.subscribedTopicRegex);
+  if (isFull || assignmentChanged) {
+    response.assignment = ConsumerGroupHeartbeatResponse::Assignment();
+    groupByTopic(partitionsOf(member.current.assigned), response.assignment->topicPartitions);
+  }
+  step.reply(std::move(call.respond), std::move(response));
+}
+
+bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
+                             const MemberMetadata& metadata, Step& step) {
+  const std::string& groupId = group.groupId();
+  const bool replaces = before != nullptr && (before->id != memberId || before->current.epoch == kStaticLeaveEpoch);
+  if (!replaces && before != nullptr && before->metadata == metadata) return false;
+  if (replaces) group.collectTombstones(before->id, step.records);
+  step.records.emplace_back(ConsumerRecord::of(groupId, memberId, metadata));
+  if (replaces) {
+    CurrentAssignment inherited = before->current;
+    inherited.epoch = inherited.previousEpoch = 0;
+    step.records.emplace_back(ConsumerRecord::of(groupId, memberId, before->target));
+    step.records.emplace_back(ConsumerRecord::of(groupId, memberId, std::move(inherited)));
+  }
+  if (replaces || before == nullptr) log_.info("group {}: member {} joins", shown(groupId), shown(memberId));
+
+  const MemberMetadata old = before != nullptr ? before->metadata : MemberMetadata();
+  const bool patternChanged = metadata.pattern != old.pattern;
+  // A first pattern adds no topics until it is resolved.
+  const bool needsAssignment =
+      metadata.topics != old.topics ||
+      (patternChanged && (!old.pattern.empty() || group.resolved(metadata.pattern) != nullptr)) ||
+      group.assignor(config_.assignors, old.assignor, metadata.assignor) != group.assignor(config_.assignors);
+  updateEpoch(group, before != nullptr ? Members{before} : Members(), &metadata, needsAssignment, step);
+  return patternChanged || metadata.topics != old.topics;
+}
+
+void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
+                                   bool needsAssignment, Step& step) {
+  ConsumerGroup::TopicChanges changes;
+  std::map<std::string, int> patternsLeft;
+  for (const ConsumerMember* member : leaving) {
+    addChanges(changes, member->metadata.topics, -1);
+    ++patternsLeft[member->metadata.pattern];
+  }
+  if (joining != nullptr) {
+    addChanges(changes, joining->topics, 1);
+    patternsLeft.erase(joining->pattern);
+  }
+  for (const auto& [pattern, members] : patternsLeft) {
+    const ResolvedPattern* resolved = group.resolved(pattern);
+    if (resolved == nullptr || group.subscribersOfPattern(pattern) != members) continue;
+    addChanges(changes, resolved->topics, -1);
+    step.records.emplace_back(ConsumerRecord::tombstone<ResolvedPattern>(group.sharedId(), pattern));
+  }
+  const std::int64_t hash = group.metadataHash(*image_, changes);
+  if (needsAssignment || hash != group.epoch().metadataHash)
+    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
+}
+
+void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step) {
+  step.andThen(now, [this, stage, update](Step& next, ErrorCode error, Moment later) {
+    if (error != ErrorCode::None || stage == nullptr) return update->done(*update, next, error, later);
+    (this->*stage)(*find(update->groupId), update, later, next);
+  });
+}
+
+void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+                              Step& step) {
+  keepSession(group, *group.member(update->memberId), now);
+  updateEpoch(group, {}, nullptr, false, step);
+  if (!step.records.empty()) return afterReplay(&ConsumerProtocol::assign, update, now, step);
+
+  if (group.target().epoch < group.epoch().epoch &&
+      isAssignmentDue(group, setting(group.groupId(), "consumer.assignment.interval.ms", config_.assignmentInterval),
+                      now)) {
+    const auto query = std::make_shared<TargetAssignmentBuilder>(group, image_, group.assignor(config_.assignors));
+    group.attempt().running = query;
+    if (group.members().size() * group.topics().size() > config_.maxAssignedOnLoop) {
+      step.effects.emplace_back(query);
+    } else {
+      query->run();
+      onAssigned(query, now, step);
+    }
+  }
+  afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, step);
+}
+
+void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, Step& step) {
+  const ConsumerGroup* group = find(query->groupId());
+  if (group == nullptr || group->attempt().running.lock() != query) return;  // it was deleted, converted or reloaded
+  group->attempt().running.reset();
+  query->collect(*group, now.wallMillis, step.records);
+  if (step.records.empty()) return;
+  // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
+  step.atomic = false;
+  step.ifRejected = [group](Step&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
+  log_.info("group {}: epoch {}, {} members", shown(group->groupId()), group->epoch().epoch, group->members().size());
+}
+
+void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+                               Step& step) {
+  const ConsumerMember& member = *group.member(update->memberId);
+  auto next = buildCurrentAssignment(group, member, update->report, *image_);
+  if (!next) return afterReplay(nullptr, update, now, step);
+  update->assignmentChanged = next->assigned != member.current.assigned;
+  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
+  step.then = [this, &group, &member, update](Step& following, ErrorCode error, Moment later) {
+    if (error == ErrorCode::None) watchRevocation(group, member, later);
+    update->done(*update, following, error, later);
+  };
+}
+
+// --- leaving ---------------------------------------------------------------------------------------------------------
+
+void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, Step& step) {
+  const auto sender = group.identify(call.request.memberId, call.request.instanceId);
+  if (!sender) return call.reject(sender.error(), step);
+  const ConsumerMember& member = **sender;
+  step.reply(std::move(call.respond),
+             ConsumerGroupHeartbeatResponse{.memberId = member.id, .memberEpoch = call.request.memberEpoch});
+  if (call.request.memberEpoch == kLeaveEpoch) return remove(group, {&member}, "it left", now, step);
+  // The member keeps its partitions until its session ends. Its successor has owned them from the start.
+  CurrentAssignment kept = member.current;
+  kept.epoch = kStaticLeaveEpoch;
+  kept.revoking.clear();
+  for (auto& [partition, epoch] : kept.assigned) epoch = 0;
+  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
+  step.then = [this, &group, &member](Step&, ErrorCode error, Moment later) {
+    if (error == ErrorCode::None) watchRevocation(group, member, later);
+  };
+}
+
+void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
+                              Step& step) {
+  for (const ConsumerMember* member : members)
+    log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
+  if (!canDowngrade(group, members)) return erase(group, members, step);
+  downgrade(group, members, true, nullptr, now, step);
+  // The classic group's record may exceed a batch. The others then stay in the consumer group.
+  step.ifRejected = [this, &group, members](Step& next, Moment) { erase(group, members, next); };
+}
+
+void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, Step& step) {
+  for (const ConsumerMember* member : members) group.collectTombstones(member->id, step.records);
+  updateEpoch(group, members, nullptr, true, step);
+  if (members.size() == group.members().size())
+    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
+}
+
+// --- timers ----------------------------------------------------------------------------------------------------------
+
+void ConsumerProtocol::keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
+  const Millis timeout = member.isClassic()
+                             ? member.metadata.classic->sessionTimeout
+                             : setting(group.groupId(), "consumer.session.timeout.ms", config_.consumerSessionTimeout);
+  timers_.schedule({Kind::Session, group.groupId(), member.id}, now.at + timeout);
+}
+
+void ConsumerProtocol::watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
+  if (member.isClassic()) return;  // it is asked to rejoin instead
+  const TimerKey key{Kind::Rebalance, group.groupId(), member.id};
+  if (member.current.revoking.empty()) return timers_.cancel(key);
+  timers_.schedule(key, now.at + member.metadata.rebalanceTimeout);
+}
+
+void ConsumerProtocol::cancelTimers(const std::string& groupId, const std::string& memberId) {
+  for (const Kind kind : {Kind::Session, Kind::Rebalance, Kind::Sync}) timers_.cancel({kind, groupId, memberId});
+}
+
+void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, Step& step) {
+  const ConsumerMember* member = group.member(timer.memberId);
+  if (member == nullptr || timer.kind == Kind::Pattern) return;
+  remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now, step);
+  step.ifRejected = [this, timer, otherwise = std::move(step.ifRejected)](Step& next, Moment later) {
+    timers_.schedule(timer, later.at + kRemovalRetryDelay);
+    if (otherwise) otherwise(next, later);
+  };
+}
+
+void ConsumerProtocol::onLoaded(const ConsumerGroup& group, Moment now) {
+  patternsValidFrom_ = image_->offset();  // topics may have been created since the patterns were stored
+  for (const auto& [id, member] : group.members()) {
+    keepSession(group, member, now);
+    watchRevocation(group, member, now);
+  }
+}
+
+// --- patterns --------------------------------------------------------------------------------------------------------
+
+void ConsumerProtocol::onTopics(std::shared_ptr<const image::ClusterImage> image, std::size_t deleted) {
+  if (image == nullptr) return;
+  const bool hasNewTopics = image->topics().size() + deleted > image_->topics().size();
+  if (hasNewTopics || &image->acls() != &image_->acls()) patternsValidFrom_ = image->offset();
+  image_ = std::move(image);
+}
+
+void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::string& pattern,
+                                      const TopicPermission& mayDescribe, Moment now, Step& step) {
+  if (pattern.empty()) return;
+  const ResolvedPattern* resolved = group.resolved(pattern);
+  if (resolved != nullptr && resolved->version >= patternsValidFrom_ &&
+      resolved->timestamp > now.wallMillis - kPatternRefreshMillis)
+    return;
+  const TimerKey running{Kind::Pattern, group.groupId(), pattern};
+  if (timers_.isScheduled(running)) return;
+  timers_.schedule(running, now.at + kResolveTimeout);
+  step.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
+}
+
+void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step) {
+  const TimerKey running{Kind::Pattern, query.groupId, query.pattern};
+  timers_.cancel(running);
+  const ConsumerGroup* group = find(query.groupId);
+  if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || result.version < patternsValidFrom_)
+    return;
+  step.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, result));
+  step.ifRejected = [this, running](Step&, Moment later) { timers_.schedule(running, later.at + kResolveTimeout); };
+  const TopicNames before = group->matchesOf(query.pattern);
+  if (before == result.topics) return;
+  ConsumerGroup::TopicChanges changes;
+  addChanges(changes, before, -1);
+  addChanges(changes, result.topics, 1);
+  const GroupEpoch next{group->epoch().epoch + 1, group->metadataHash(*image_, changes)};
+  step.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
+}
+
+// --- offsets and administration --------------------------------------------------------------------------------------
+
+ErrorCode ConsumerProtocol::validateCommit(const ConsumerGroup& group, const RequestInfo& info,
+                                           const protocol::OffsetCommitRequest& request) {
+  const std::int32_t epoch = request.generationIdOrMemberEpoch;
+  const bool isTransactional = info.producer.id >= 0;
+  if (epoch < 0 && group.members().empty()) return ErrorCode::None;
+  // Producers older than KIP-447 do not send a member id.
+  if (isTransactional && epoch == -1 && request.memberId.empty() && !request.groupInstanceId) return ErrorCode::None;
+  const ConsumerMember* member = group.member(request.memberId);
+  if (member == nullptr) return ErrorCode::UnknownMemberId;
+  if (!isTransactional && !member->isClassic() && info.version < kCommitHasMemberEpoch)
+    return ErrorCode::UnsupportedVersion;
+  if (epoch == member->current.epoch || (epoch < member->current.epoch && hasOwnedSince(member->current, request)))
+    return ErrorCode::None;
+  const bool knowsEpochs = !member->isClassic() && (!isTransactional || info.version >= kTxnCommitReportsStaleEpoch);
+  return knowsEpochs ? ErrorCode::StaleMemberEpoch : ErrorCode::IllegalGeneration;
+}
+
+ErrorCode ConsumerProtocol::validateFetch(const ConsumerGroup& group,
+                                          const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request) {
+  if (!request.memberId && request.memberEpoch < 0) return ErrorCode::None;
+  const ConsumerMember* member = request.memberId ? group.member(*request.memberId) : nullptr;
+  if (member == nullptr) return ErrorCode::UnknownMemberId;
+  if (request.memberEpoch == member->current.epoch) return ErrorCode::None;
+  return member->isClassic() ? ErrorCode::IllegalGeneration : ErrorCode::StaleMemberEpoch;
+}
+
+protocol::ConsumerGroupDescribeResponse::DescribedGroup ConsumerProtocol::describe(const ConsumerGroup& group) const {
+  protocol::ConsumerGroupDescribeResponse::DescribedGroup described{
+      .groupId = group.groupId(),
+      .groupState = std::string(kConsumerGroupStates.at(static_cast<std::size_t>(group.state()))),
+      .groupEpoch = group.epoch().epoch,
+      .assignmentEpoch = group.target().epoch,
+      .assignorName = group.assignor(config_.assignors)};
+  for (const auto& [id, member] : group.members()) {
+    described.members.push_back({.memberId = id,
+                                 .instanceId = member.metadata.instanceId,
+                                 .rackId = member.metadata.rackId,
+                                 .memberEpoch = member.current.epoch,
+                                 .clientId = member.metadata.clientId,
+                                 .clientHost = member.metadata.clientHost,
+                                 .subscribedTopicNames = member.metadata.topics.toVector(),
+                                 .subscribedTopicRegex = member.metadata.pattern,
+                                 .memberType = static_cast<std::int8_t>(member.isClassic() ? 0 : 1)});
+    describePartitions(member.owned(), *image_, described.members.back().assignment);
+    describePartitions(member.target, *image_, described.members.back().targetAssignment);
+  }
+  return described;
+}
+
+}  // namespace klamm::broker::coordinator

@@ -1,0 +1,215 @@
+#include "coordinator/group/consumer/consumer_records.h"
+
+#include "protocol/records/consumer_group_current_member_assignment_key.h"
+#include "protocol/records/consumer_group_current_member_assignment_value.h"
+#include "protocol/records/consumer_group_member_metadata_key.h"
+#include "protocol/records/consumer_group_member_metadata_value.h"
+#include "protocol/records/consumer_group_metadata_key.h"
+#include "protocol/records/consumer_group_metadata_value.h"
+#include "protocol/records/consumer_group_partition_metadata_key.h"
+#include "protocol/records/consumer_group_partition_metadata_value.h"
+#include "protocol/records/consumer_group_regular_expression_key.h"
+#include "protocol/records/consumer_group_regular_expression_value.h"
+#include "protocol/records/consumer_group_target_assignment_member_key.h"
+#include "protocol/records/consumer_group_target_assignment_member_value.h"
+#include "protocol/records/consumer_group_target_assignment_metadata_key.h"
+#include "protocol/records/consumer_group_target_assignment_metadata_value.h"
+#include "protocol/stored_record.h"
+
+namespace klamm::broker::coordinator {
+namespace {
+
+/// Converts a part of a group to and from Kafka's messages.
+template <class Part>
+struct Schema;
+
+template <>
+struct Schema<GroupEpoch> {
+  using Key = protocol::ConsumerGroupMetadataKey;
+  using Value = protocol::ConsumerGroupMetadataValue;
+  static Value write(const GroupEpoch& part) { return {.epoch = part.epoch, .metadataHash = part.metadataHash}; }
+  static GroupEpoch read(const Value& value) { return {value.epoch, value.metadataHash}; }
+};
+
+template <>
+struct Schema<PartitionMetadata> {
+  using Key = protocol::ConsumerGroupPartitionMetadataKey;
+  using Value = protocol::ConsumerGroupPartitionMetadataValue;
+  static Value write(const PartitionMetadata&) { return {}; }
+  static PartitionMetadata read(const Value&) { return {}; }
+};
+
+template <>
+struct Schema<MemberMetadata> {
+  using Key = protocol::ConsumerGroupMemberMetadataKey;
+  using Value = protocol::ConsumerGroupMemberMetadataValue;
+  static Value write(const MemberMetadata& part) {
+    Value value{.instanceId = part.instanceId,
+                .rackId = part.rackId,
+                .clientId = part.clientId,
+                .clientHost = part.clientHost,
+                .subscribedTopicNames = part.topics.toVector(),
+                .subscribedTopicRegex = part.pattern,
+                .rebalanceTimeoutMs = static_cast<std::int32_t>(part.rebalanceTimeout.count()),
+                .serverAssignor = part.assignor,
+                .classicMemberMetadata = std::nullopt};
+    if (!part.classic) return value;
+    auto& classic = value.classicMemberMetadata.emplace(Value::ClassicMemberMetadata());
+    classic.sessionTimeoutMs = static_cast<std::int32_t>(part.classic->sessionTimeout.count());
+    for (const MemberProtocol& one : part.classic->protocols)
+      classic.supportedProtocols.push_back({.name = one.name, .metadata = one.metadata});
+    return value;
+  }
+  static MemberMetadata read(const Value& value) {
+    MemberMetadata part{.instanceId = value.instanceId,
+                        .rackId = value.rackId,
+                        .clientId = value.clientId,
+                        .clientHost = value.clientHost,
+                        .topics = TopicNames(value.subscribedTopicNames),
+                        .pattern = value.subscribedTopicRegex.value_or(""),
+                        .rebalanceTimeout = Millis(value.rebalanceTimeoutMs),
+                        .assignor = value.serverAssignor};
+    // A missing tag decodes as an empty struct, not as null.
+    if (!value.classicMemberMetadata || value.classicMemberMetadata->supportedProtocols.empty()) return part;
+    part.classic.emplace().sessionTimeout = Millis(value.classicMemberMetadata->sessionTimeoutMs);
+    for (const auto& one : value.classicMemberMetadata->supportedProtocols)
+      part.classic->protocols.push_back({one.name, Buffer::copyOf(one.metadata.view())});
+    return part;
+  }
+};
+
+template <>
+struct Schema<TargetEpoch> {
+  using Key = protocol::ConsumerGroupTargetAssignmentMetadataKey;
+  using Value = protocol::ConsumerGroupTargetAssignmentMetadataValue;
+  static Value write(const TargetEpoch& part) {
+    return {.assignmentEpoch = part.epoch, .assignmentTimestamp = part.timestamp};
+  }
+  static TargetEpoch read(const Value& value) { return {value.assignmentEpoch, value.assignmentTimestamp}; }
+};
+
+template <>
+struct Schema<Assignment> {
+  using Key = protocol::ConsumerGroupTargetAssignmentMemberKey;
+  using Value = protocol::ConsumerGroupTargetAssignmentMemberValue;
+  static Value write(const Assignment& part) {
+    Value value;
+    groupByTopic(part, value.topicPartitions);
+    return value;
+  }
+  static Assignment read(const Value& value) { return flattened(value.topicPartitions); }
+};
+
+template <>
+struct Schema<CurrentAssignment> {
+  using Key = protocol::ConsumerGroupCurrentMemberAssignmentKey;
+  using Value = protocol::ConsumerGroupCurrentMemberAssignmentValue;
+  using Topics = std::vector<Value::TopicPartitions>;
+
+  static Topics write(const OwnedPartitions& owned) {
+    Topics topics;
+    groupByTopic(partitionsOf(owned), topics);
+    auto next = owned.begin();
+    for (auto& topic : topics) {
+      auto& epochs = topic.assignmentEpochs.emplace();
+      while (epochs.size() < topic.partitions.size()) epochs.push_back((next++)->second);
+    }
+    return topics;
+  }
+  /// Records from before Kafka 4.3 have no epoch for each partition.
+  static OwnedPartitions read(const Topics& topics, std::int32_t memberEpoch) {
+    OwnedPartitions owned;
+    for (const auto& topic : topics) {
+      const bool hasEpochs = topic.assignmentEpochs && topic.assignmentEpochs->size() == topic.partitions.size();
+      for (std::size_t i = 0; i < topic.partitions.size(); ++i)
+        owned[{topic.topicId, topic.partitions[i]}] =
+            hasEpochs ? (*topic.assignmentEpochs)[i] : std::max(memberEpoch, 0);
+    }
+    return owned;
+  }
+  static Value write(const CurrentAssignment& part) {
+    return {.memberEpoch = part.epoch,
+            .previousMemberEpoch = part.previousEpoch,
+            .state = static_cast<std::int8_t>(part.state),
+            .assignedPartitions = write(part.assigned),
+            .partitionsPendingRevocation = write(part.revoking)};
+  }
+  static CurrentAssignment read(const Value& value) {
+    return {value.memberEpoch, value.previousMemberEpoch, MemberState{value.state},
+            read(value.assignedPartitions, value.memberEpoch),
+            read(value.partitionsPendingRevocation, value.memberEpoch)};
+  }
+};
+
+template <>
+struct Schema<ResolvedPattern> {
+  using Key = protocol::ConsumerGroupRegularExpressionKey;
+  using Value = protocol::ConsumerGroupRegularExpressionValue;
+  static Value write(const ResolvedPattern& part) {
+    return {.topics = part.topics.toVector(), .version = part.version, .timestamp = part.timestamp};
+  }
+  static ResolvedPattern read(const Value& value) { return {TopicNames(value.topics), value.version, value.timestamp}; }
+};
+
+/// Returns the key's field for ConsumerRecord::name, or null if it has none.
+template <class Key>
+std::string* nameIn(Key& key) {
+  if constexpr (requires { key.memberId; }) return &key.memberId;
+  if constexpr (requires { key.regularExpression; }) return &key.regularExpression;
+  return nullptr;
+}
+
+template <class Part>
+Result<StoredRecord> writePart(const ConsumerRecord& record, const std::optional<Part>& part) {
+  typename Schema<Part>::Key key;
+  key.groupId = record.group.text();
+  if (std::string* name = nameIn(key)) *name = record.name;
+  StoredRecord stored;
+  KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));
+  if (!part) return stored;
+  KLAMM_TRY_ASSIGN(stored.value, protocol::encodeVersioned(Schema<Part>::write(*part), 0));
+  return stored;
+}
+
+/// Tries each of the parts in turn.
+template <class Part, class... Others>
+Result<std::optional<ConsumerRecord>> readPart(std::int16_t type, const Buffer& keyBytes,
+                                               const std::optional<Buffer>& valueBytes) {
+  using Key = typename Schema<Part>::Key;
+  if (type != Key::kApiKey) {
+    if constexpr (sizeof...(Others) > 0) return readPart<Others...>(type, keyBytes, valueBytes);
+    return std::optional<ConsumerRecord>();
+  }
+  KLAMM_TRY_ASSIGN(Key key, protocol::decodeKey<Key>(keyBytes));
+  const std::string* field = nameIn(key);
+  const std::string name = field == nullptr ? std::string() : *field;
+  if (!valueBytes) return ConsumerRecord::tombstone<Part>(key.groupId, name);
+  KLAMM_TRY_ASSIGN(const auto value, protocol::decodeVersioned<typename Schema<Part>::Value>(*valueBytes));
+  return ConsumerRecord::of(key.groupId, name, Schema<Part>::read(value));
+}
+
+}  // namespace
+
+Assignment partitionsOf(const OwnedPartitions& owned) {
+  Assignment partitions;
+  partitions.reserve(owned.size());
+  for (const auto& [partition, epoch] : owned) partitions.push_back(partition);
+  return partitions;
+}
+
+TopicNames::TopicNames(std::vector<std::string> names) {
+  sortDistinct(names);
+  if (!names.empty()) names_ = std::make_shared<const std::vector<std::string>>(std::move(names));
+}
+
+Result<StoredRecord> serializeConsumerRecord(const ConsumerRecord& record) {
+  return std::visit([&](const auto& part) { return writePart(record, part); }, record.value);
+}
+
+Result<std::optional<ConsumerRecord>> deserializeConsumerRecord(std::int16_t type, const Buffer& key,
+                                                                const std::optional<Buffer>& value) {
+  return readPart<CurrentAssignment, Assignment, MemberMetadata, GroupEpoch, TargetEpoch, ResolvedPattern,
+                  PartitionMetadata>(type, key, value);
+}
+
+}  // namespace klamm::broker::coordinator

@@ -1,0 +1,184 @@
+#pragma once
+// The records of consumer groups (KIP-848) in __consumer_offsets.
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <span>
+#include <string>
+#include <variant>
+#include <vector>
+
+#include "base/result.h"
+#include "base/uuid.h"
+#include "coordinator/group/classic/classic_member.h"
+#include "coordinator/group/shared_id.h"
+#include "coordinator/step.h"
+
+namespace klamm::broker::coordinator {
+
+// Threading: all types in this file are value types.
+
+struct PartitionId {
+  Uuid topic = {};
+  std::int32_t index = 0;
+  friend auto operator<=>(const PartitionId&, const PartitionId&) = default;
+};
+
+/// Sorted and without duplicates.
+using Assignment = std::vector<PartitionId>;
+/// Maps each partition to the member epoch in which the member got it.
+using OwnedPartitions = std::map<PartitionId, std::int32_t>;
+
+[[nodiscard]] Assignment partitionsOf(const OwnedPartitions& owned);
+
+template <class T>
+void sortDistinct(std::vector<T>& list) {
+  std::sort(list.begin(), list.end());
+  list.erase(std::unique(list.begin(), list.end()), list.end());
+}
+
+/// Converts from the layout of messages, a list of {topicId, partitions}.
+template <class Topic>
+[[nodiscard]] Assignment flattened(const std::vector<Topic>& topics) {
+  Assignment flat;
+  for (const Topic& topic : topics)
+    for (const std::int32_t index : topic.partitions) flat.push_back({topic.topicId, index});
+  sortDistinct(flat);
+  return flat;
+}
+
+/// Converts to the layout of messages.
+template <class Topic>
+void groupByTopic(const Assignment& assignment, std::vector<Topic>& topics) {
+  for (const PartitionId& partition : assignment) {
+    if (topics.empty() || topics.back().topicId != partition.topic) topics.emplace_back().topicId = partition.topic;
+    topics.back().partitions.push_back(partition.index);
+  }
+}
+
+/// A sorted set of names. Copies share their storage, because most members of a group subscribe to the same topics.
+class TopicNames {
+ public:
+  TopicNames() = default;
+  explicit TopicNames(std::vector<std::string> names);
+
+  [[nodiscard]] std::span<const std::string> list() const noexcept {
+    return names_ ? std::span<const std::string>(*names_) : std::span<const std::string>();
+  }
+  [[nodiscard]] std::vector<std::string> toVector() const { return names_ ? *names_ : std::vector<std::string>(); }
+  [[nodiscard]] bool contains(const std::string& name) const {
+    return names_ && std::binary_search(names_->begin(), names_->end(), name);
+  }
+  friend bool operator==(const TopicNames& a, const TopicNames& b) {
+    return a.names_ == b.names_ || (a.names_ && b.names_ && *a.names_ == *b.names_);
+  }
+  friend bool operator<(const TopicNames& a, const TopicNames& b) {
+    return a.names_ != b.names_ && b.names_ && (!a.names_ || *a.names_ < *b.names_);
+  }
+
+ private:
+  std::shared_ptr<const std::vector<std::string>> names_;  ///< null if there are none
+};
+
+/// The epoch of a static member that has left and whose partitions wait for its return.
+inline constexpr std::int32_t kStaticLeaveEpoch = -2;
+inline constexpr std::int32_t kLeaveEpoch = -1;
+
+/// Record type 3.
+struct GroupEpoch {
+  std::int32_t epoch = 1;
+  std::int64_t metadataHash = 0;  ///< of the subscribed topics' ids and partition counts
+  friend bool operator==(const GroupEpoch&, const GroupEpoch&) = default;
+};
+
+/// Record type 4, which Kafka 4.0 wrote instead of the hash. Only its tombstone is still written.
+struct PartitionMetadata {
+  friend bool operator==(const PartitionMetadata&, const PartitionMetadata&) = default;
+};
+
+/// The JoinGroup details of a member that still uses the classic protocol.
+struct ClassicTerms {
+  Millis sessionTimeout{0};
+  std::vector<MemberProtocol> protocols = {};
+  friend bool operator==(const ClassicTerms&, const ClassicTerms&) = default;
+};
+
+/// Record type 5.
+struct MemberMetadata {
+  std::optional<std::string> instanceId = {};
+  std::optional<std::string> rackId = {};
+  std::string clientId = {};
+  std::string clientHost = {};
+  TopicNames topics = {};
+  std::string pattern = {};  ///< empty if there is none
+  Millis rebalanceTimeout{-1};
+  std::optional<std::string> assignor = {};
+  std::optional<ClassicTerms> classic = {};
+  friend bool operator==(const MemberMetadata&, const MemberMetadata&) = default;
+};
+
+/// Record type 6: the group epoch for which the target assignment was computed. Type 7 is a member's Assignment.
+struct TargetEpoch {
+  std::int32_t epoch = 1;
+  std::int64_t timestamp = 0;
+  friend bool operator==(const TargetEpoch&, const TargetEpoch&) = default;
+};
+
+/// The numbers are stored.
+enum class MemberState : std::int8_t { Stable = 0, UnrevokedPartitions = 1, UnreleasedPartitions = 2 };
+
+/// Record type 8.
+struct CurrentAssignment {
+  std::int32_t epoch = 0;
+  std::int32_t previousEpoch = -1;
+  MemberState state = MemberState::Stable;
+  OwnedPartitions assigned = {};
+  OwnedPartitions revoking = {};
+  friend bool operator==(const CurrentAssignment&, const CurrentAssignment&) = default;
+};
+
+/// Record type 16: the topics that match a pattern.
+struct ResolvedPattern {
+  TopicNames topics = {};
+  std::int64_t version = 0;  ///< the offset of the metadata that was searched
+  std::int64_t timestamp = 0;
+  friend bool operator==(const ResolvedPattern&, const ResolvedPattern&) = default;
+};
+
+/// One part of a consumer group. An absent value is a tombstone.
+struct ConsumerRecord {
+  template <class... Parts>
+  using OneOf = std::variant<std::optional<Parts>...>;
+
+  SharedId group = {};
+  std::string name = {};  ///< the member id or the pattern; empty for a part of the whole group
+  OneOf<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment, ResolvedPattern>
+      value = {};
+
+  template <class Part>
+  [[nodiscard]] static ConsumerRecord of(const SharedId& groupId, const std::string& key, Part part) {
+    return {groupId, key, std::optional<Part>(std::move(part))};
+  }
+  template <class Part>
+  [[nodiscard]] static ConsumerRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
+    return {groupId, key, std::optional<Part>()};
+  }
+  template <class Part>
+  [[nodiscard]] bool is() const noexcept {
+    return std::holds_alternative<std::optional<Part>>(value);
+  }
+  [[nodiscard]] bool isTombstone() const {
+    return std::visit([](const auto& part) { return !part; }, value);
+  }
+  friend bool operator==(const ConsumerRecord&, const ConsumerRecord&) = default;
+};
+
+[[nodiscard]] Result<StoredRecord> serializeConsumerRecord(const ConsumerRecord& record);
+/// Returns nullopt if `type` is not a record type of consumer groups.
+[[nodiscard]] Result<std::optional<ConsumerRecord>> deserializeConsumerRecord(std::int16_t type, const Buffer& key,
+                                                                              const std::optional<Buffer>& value);
+
+}  // namespace klamm::broker::coordinator

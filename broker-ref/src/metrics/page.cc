@@ -1,0 +1,69 @@
+#include "metrics/page.h"
+
+#include <fmt/format.h>
+#include <prometheus/text_serializer.h>
+
+#include <utility>
+
+#include "base/utf8.h"
+
+namespace klamm::broker::metrics {
+namespace {
+
+constexpr std::size_t kPendingSamples = 256;
+
+/// Prometheus rejects a whole page for one invalid byte. U+FFFD would give different names the same series.
+[[nodiscard]] std::string percentEncoded(const std::string& bytes) {
+  std::string text;
+  for (const char each : bytes) {
+    const auto byte = static_cast<unsigned char>(each);
+    text += byte < 0x80 ? std::string(1, each) : fmt::format("%{:02X}", byte);
+  }
+  return text;
+}
+
+}  // namespace
+
+Page& Page::metric(std::string name, std::string help, Type type) {
+  flush();
+  pending_.front() = {std::move(name), std::move(help), type, {}};
+  hasHeader_ = false;
+  return *this;
+}
+
+void Page::add(Labels labels, std::optional<double> value) {
+  if (!value) return;
+  auto& sample = addSample(std::move(labels));
+  sample.counter.value = sample.gauge.value = sample.untyped.value = *value;
+}
+
+void Page::addHistogram(Labels labels, prometheus::ClientMetric::Histogram histogram) {
+  addSample(std::move(labels)).histogram = std::move(histogram);
+}
+
+std::string Page::finish() {
+  flush();
+  return std::move(text_);
+}
+
+prometheus::ClientMetric& Page::addSample(Labels labels) {
+  if (pending_.front().metric.size() == kPendingSamples) flush();
+  for (auto& label : labels) {
+    if (!isUtf8(label.value)) label.value = percentEncoded(label.value);
+  }
+  auto& sample = pending_.front().metric.emplace_back();
+  sample.label = std::move(labels);
+  return sample;
+}
+
+void Page::flush() {
+  if (pending_.front().metric.empty()) return;
+  const std::string piece = prometheus::TextSerializer().Serialize(pending_);
+  std::size_t start = 0;
+  while (hasHeader_ && piece[start] == '#') start = piece.find('\n', start) + 1;
+  text_.append(piece, start);
+  hasHeader_ = true;
+  pending_.front().metric.clear();
+}
+
+}  // namespace klamm::broker::metrics
