@@ -22,9 +22,9 @@ std::size_t weightOf(const Record& record) {
   return bytes;
 }
 
-StoredRecord storedCopy(const RecordView& record) {
-  using Field = StoredRecord::Field;
-  StoredRecord copy{record.partition, record.offset, record.timestamp, Field(record.key), Field(record.value)};
+FoundRecord storedCopy(const RecordView& record) {
+  using Field = FoundRecord::Field;
+  FoundRecord copy{record.partition, record.offset, record.timestamp, Field(record.key), Field(record.value)};
   copy.topic = std::string_view(record.topic);
   for (const auto& [key, value] : record.headers) {
     if (copy.headers.size() == kMaxStoredHeaders) break;
@@ -123,7 +123,7 @@ void PageBuilder::finishWindow(std::int32_t partition) {
   windows_.erase(partition);
 }
 
-void PageBuilder::offer(StoredRecord record) {
+void PageBuilder::offer(FoundRecord record) {
   std::int64_t& time = scans_.at(record.partition).time;
   time = std::max(time, directed(record.timestamp));
   const Rank rank{time, directed(record.partition), directed(record.offset)};

@@ -55,19 +55,19 @@ class PageBuilder {
     OffsetRange range = {};
     std::size_t bytes = 0;
     std::optional<std::int64_t> farTimestamp = {};
-    std::list<StoredRecord> matches = {};  ///< a backward search can rank them only when the window is complete
+    std::list<FoundRecord> matches = {};  ///< a backward search can rank them only when the window is complete
   };
 
   [[nodiscard]] std::int64_t directed(std::int64_t number) const { return search_.isBackward ? ~number : number; }
   [[nodiscard]] bool hasScannedEnough() const;
   void hold(Window& window, const RecordView& record);
-  void offer(StoredRecord record);
+  void offer(FoundRecord record);
 
   const Search& search_;
   const RecordFilter& filter_;
   std::map<std::int32_t, Scan> scans_;
   std::map<std::int32_t, Window> windows_;
-  std::map<Rank, StoredRecord> records_;
+  std::map<Rank, FoundRecord> records_;
   std::optional<Rank> cutoff_;  ///< no higher rank fits on the page
   std::size_t resultBytes_ = 0;
   std::size_t heldBytes_ = 0;

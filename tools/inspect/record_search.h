@@ -19,7 +19,7 @@ struct DecodedRecord;
 namespace klamm::tools::inspect {
 
 /// A record that owns its bytes. nullopt stands for null.
-struct StoredRecord {
+struct FoundRecord {
   using Field = std::optional<std::string>;
   std::int32_t partition = 0;
   std::int64_t offset = 0;
@@ -55,10 +55,10 @@ struct Search {
 
 /// The cursors omit a partition that could not be read, unless the search had a cursor for it.
 struct Page {
-  std::vector<StoredRecord> records = {};  ///< in the search's direction: by offset in a partition, by time across them
-  Cursor first = {};                       ///< where the search began
-  Cursor next = {};                        ///< continues the search without a gap or a duplicate
-  bool isComplete = false;                 ///< `next` is at the far end of every partition
+  std::vector<FoundRecord> records = {};  ///< in the search's direction: by offset in a partition, by time across them
+  Cursor first = {};                      ///< where the search began
+  Cursor next = {};                       ///< continues the search without a gap or a duplicate
+  bool isComplete = false;                ///< `next` is at the far end of every partition
   std::int64_t scannedRecords = 0;
   std::int64_t scannedBytes = 0;
   std::vector<std::string> notes = {};  ///< sentences about open transactions and partitions that could not be read

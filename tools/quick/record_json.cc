@@ -58,7 +58,7 @@ char* putEscaped(char byte, char* to) {
   return putText({escape, sizeof escape}, to);
 }
 
-inspect::StoredRecord::Field jsonField(const nlohmann::json& json, std::string_view name) {
+inspect::FoundRecord::Field jsonField(const nlohmann::json& json, std::string_view name) {
   if (json.is_null()) return std::nullopt;
   if (json.is_string()) return json.get<std::string>();
   if (json.size() != 1 || !json.contains("base64") || !json.front().is_string())
@@ -95,8 +95,8 @@ void requireStyle(const nlohmann::json& schema, const std::string& name, bool is
                     isAvroJson ? "without" : "with"));
 }
 
-inspect::StoredRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
-                                        EncodedFields encoded) {
+inspect::FoundRecord::Field keyOrValue(std::string_view line, const nlohmann::json& record, const std::string& name,
+                                       EncodedFields encoded) {
   const bool isEncoded = name == "key" ? encoded.key : encoded.value;
   const bool wasDecoded = record.contains(name == "key" ? "keySchema" : "valueSchema");
   if (wasDecoded && !isEncoded)
@@ -135,7 +135,7 @@ std::size_t countTopKeys(std::string_view object) {
   return keys;
 }
 
-void readJsonHeaders(const nlohmann::json& json, inspect::StoredRecord& record) {
+void readJsonHeaders(const nlohmann::json& json, inspect::FoundRecord& record) {
   const auto isPair = [](const auto& one) { return one.is_array() && one.size() == 2 && !one.front().is_null(); };
   if (json.is_object() || !std::all_of(json.begin(), json.end(), isPair))
     throw std::invalid_argument(R"(the headers must be a list of pairs, such as [["trace","7"]])");

@@ -28,7 +28,7 @@ struct EncodedFields {
   bool isAvroJson = false;
 };
 
-struct JsonRecord : inspect::StoredRecord {
+struct JsonRecord : inspect::FoundRecord {
   std::string keyMessage = {};
   std::string valueMessage = {};
 };

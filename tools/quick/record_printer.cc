@@ -243,7 +243,7 @@ bool RecordPrinter::printsKeys() const {
          std::ranges::any_of(pieces_, [](const Piece& piece) { return piece.letter == 'k' || piece.letter == 'K'; });
 }
 
-void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record, schemas::Decoder* decoder) {
+void RecordPrinter::makeRoomFor(const inspect::FoundRecord& record, schemas::Decoder* decoder) {
   if (layout_.kind != RecordLayout::Kind::Columns) return;
   schemas::DecodedField key;
   if (decoder != nullptr) key = decoder->decode(schemas::RawField::of(record, SerializationRole::Key));
@@ -252,14 +252,14 @@ void RecordPrinter::makeRoomFor(const inspect::StoredRecord& record, schemas::De
 
 void RecordPrinter::add(const inspect::RecordView& record) { addRecord(record); }
 
-void RecordPrinter::add(const inspect::StoredRecord& record) { addRecord(record); }
+void RecordPrinter::add(const inspect::FoundRecord& record) { addRecord(record); }
 
 void RecordPrinter::add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded) {
   addRecord(ShownRecord<inspect::RecordView>{record, decoded});
 }
 
-void RecordPrinter::add(const inspect::StoredRecord& record, const schemas::DecodedRecord& decoded) {
-  addRecord(ShownRecord<inspect::StoredRecord>{record, decoded});
+void RecordPrinter::add(const inspect::FoundRecord& record, const schemas::DecodedRecord& decoded) {
+  addRecord(ShownRecord<inspect::FoundRecord>{record, decoded});
 }
 
 }  // namespace klamm::tools

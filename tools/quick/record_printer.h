@@ -24,11 +24,11 @@ class RecordPrinter {
   RecordPrinter(std::string topic, RecordLayout layout);
 
   /// Widens the columns for a record that will be added later. `decoder` may be null.
-  void makeRoomFor(const inspect::StoredRecord& record, schemas::Decoder* decoder);
+  void makeRoomFor(const inspect::FoundRecord& record, schemas::Decoder* decoder);
   void add(const inspect::RecordView& record);
-  void add(const inspect::StoredRecord& record);
+  void add(const inspect::FoundRecord& record);
   void add(const inspect::RecordView& record, const schemas::DecodedRecord& decoded);
-  void add(const inspect::StoredRecord& record, const schemas::DecodedRecord& decoded);
+  void add(const inspect::FoundRecord& record, const schemas::DecodedRecord& decoded);
   [[nodiscard]] bool printsKeys() const;
   [[nodiscard]] std::size_t size() const noexcept { return size_; }
   /// Returns the text since the last call. It is valid until the next add().

@@ -321,7 +321,7 @@ class TopicTail {
     }
     for (const auto& record : page.records) printer_.makeRoomFor(record, decoder_.get());
     for (; !page.records.empty(); page.records.pop_back()) {
-      const inspect::StoredRecord& record = page.records.back();
+      const inspect::FoundRecord& record = page.records.back();
       decoder_ ? printer_.add(record, decode(record)) : add(record);
       if (printer_.size() >= kFlushBytes) flush();
     }

@@ -5,7 +5,7 @@
 
 #include "base/text.h"
 #include "http_server/host.h"
-#include "registry/exchange.h"
+#include "registry/request_handler.h"
 
 namespace klamm::registry {
 namespace {
@@ -20,45 +20,45 @@ enum class FromMemory { Never, IfFound, IfReferenced };
 struct Route {
   std::string_view method;
   std::string_view path;
-  Json (Exchange::*endpoint)();
+  Json (RequestHandler::*endpoint)();
   FromMemory fromMemory = FromMemory::Never;
 };
 
 constexpr Route kRoutes[] = {
-    {"GET", "/", &Exchange::getRoot, FromMemory::IfFound},
-    {"GET", "/schemas", &Exchange::listSchemas},
-    {"GET", "/schemas/types", &Exchange::listTypes, FromMemory::IfFound},
-    {"GET", "/schemas/ids/ID", &Exchange::getSchema, FromMemory::IfFound},
-    {"GET", "/schemas/ids/ID/schema", &Exchange::getSchemaText, FromMemory::IfFound},
-    {"GET", "/schemas/ids/ID/subjects", &Exchange::listSubjectsOfSchema},
-    {"GET", "/schemas/ids/ID/versions", &Exchange::listUsesOfSchema},
-    {"GET", "/schemas/guids/GUID", &Exchange::getSchema, FromMemory::IfFound},
-    {"GET", "/schemas/guids/GUID/ids", &Exchange::listIdsOfGuid},
-    {"GET", "/subjects", &Exchange::listSubjects},
-    {"POST", "/subjects/SUBJECT", &Exchange::lookUp},
-    {"DELETE", "/subjects/SUBJECT", &Exchange::deleteSubject},
-    {"GET", "/subjects/SUBJECT/metadata", &Exchange::refuseMetadata},
-    {"GET", "/subjects/SUBJECT/versions", &Exchange::listVersions},
-    {"POST", "/subjects/SUBJECT/versions", &Exchange::registerSchema},
-    {"GET", "/subjects/SUBJECT/versions/VERSION", &Exchange::getVersion, FromMemory::IfReferenced},
-    {"DELETE", "/subjects/SUBJECT/versions/VERSION", &Exchange::deleteVersion},
-    {"GET", "/subjects/SUBJECT/versions/VERSION/schema", &Exchange::getVersionText},
-    {"GET", "/subjects/SUBJECT/versions/VERSION/referencedby", &Exchange::listReferrers},
-    {"POST", "/subjects/SUBJECT/versions/VERSION/tags", &Exchange::refuseMetadata},
-    {"POST", "/compatibility/subjects/SUBJECT/versions", &Exchange::checkCompatibility},
-    {"POST", "/compatibility/subjects/SUBJECT/versions/VERSION", &Exchange::checkCompatibility},
-    {"GET", "/config", &Exchange::getSettings},
-    {"PUT", "/config", &Exchange::putSettings},
-    {"DELETE", "/config", &Exchange::deleteSettings},
-    {"GET", "/config/SUBJECT", &Exchange::getSettings},
-    {"PUT", "/config/SUBJECT", &Exchange::putSettings},
-    {"DELETE", "/config/SUBJECT", &Exchange::deleteSettings},
-    {"GET", "/mode", &Exchange::getMode, FromMemory::IfFound},
-    {"PUT", "/mode", &Exchange::changeMode},
-    {"GET", "/mode/SUBJECT", &Exchange::getMode, FromMemory::IfFound},
-    {"PUT", "/mode/SUBJECT", &Exchange::changeMode},
-    {"DELETE", "/mode/SUBJECT", &Exchange::getMode},
-    {"GET", "/contexts", &Exchange::listContexts, FromMemory::IfFound},
+    {"GET", "/", &RequestHandler::getRoot, FromMemory::IfFound},
+    {"GET", "/schemas", &RequestHandler::listSchemas},
+    {"GET", "/schemas/types", &RequestHandler::listTypes, FromMemory::IfFound},
+    {"GET", "/schemas/ids/ID", &RequestHandler::getSchema, FromMemory::IfFound},
+    {"GET", "/schemas/ids/ID/schema", &RequestHandler::getSchemaText, FromMemory::IfFound},
+    {"GET", "/schemas/ids/ID/subjects", &RequestHandler::listSubjectsOfSchema},
+    {"GET", "/schemas/ids/ID/versions", &RequestHandler::listUsesOfSchema},
+    {"GET", "/schemas/guids/GUID", &RequestHandler::getSchema, FromMemory::IfFound},
+    {"GET", "/schemas/guids/GUID/ids", &RequestHandler::listIdsOfGuid},
+    {"GET", "/subjects", &RequestHandler::listSubjects},
+    {"POST", "/subjects/SUBJECT", &RequestHandler::lookUp},
+    {"DELETE", "/subjects/SUBJECT", &RequestHandler::deleteSubject},
+    {"GET", "/subjects/SUBJECT/metadata", &RequestHandler::refuseMetadata},
+    {"GET", "/subjects/SUBJECT/versions", &RequestHandler::listVersions},
+    {"POST", "/subjects/SUBJECT/versions", &RequestHandler::registerSchema},
+    {"GET", "/subjects/SUBJECT/versions/VERSION", &RequestHandler::getVersion, FromMemory::IfReferenced},
+    {"DELETE", "/subjects/SUBJECT/versions/VERSION", &RequestHandler::deleteVersion},
+    {"GET", "/subjects/SUBJECT/versions/VERSION/schema", &RequestHandler::getVersionText},
+    {"GET", "/subjects/SUBJECT/versions/VERSION/referencedby", &RequestHandler::listReferrers},
+    {"POST", "/subjects/SUBJECT/versions/VERSION/tags", &RequestHandler::refuseMetadata},
+    {"POST", "/compatibility/subjects/SUBJECT/versions", &RequestHandler::checkCompatibility},
+    {"POST", "/compatibility/subjects/SUBJECT/versions/VERSION", &RequestHandler::checkCompatibility},
+    {"GET", "/config", &RequestHandler::getSettings},
+    {"PUT", "/config", &RequestHandler::putSettings},
+    {"DELETE", "/config", &RequestHandler::deleteSettings},
+    {"GET", "/config/SUBJECT", &RequestHandler::getSettings},
+    {"PUT", "/config/SUBJECT", &RequestHandler::putSettings},
+    {"DELETE", "/config/SUBJECT", &RequestHandler::deleteSettings},
+    {"GET", "/mode", &RequestHandler::getMode, FromMemory::IfFound},
+    {"PUT", "/mode", &RequestHandler::changeMode},
+    {"GET", "/mode/SUBJECT", &RequestHandler::getMode, FromMemory::IfFound},
+    {"PUT", "/mode/SUBJECT", &RequestHandler::changeMode},
+    {"DELETE", "/mode/SUBJECT", &RequestHandler::getMode},
+    {"GET", "/contexts", &RequestHandler::listContexts, FromMemory::IfFound},
 };
 
 std::optional<PathValues> match(const Route& route, std::span<const std::string> segments) {
@@ -108,10 +108,10 @@ std::string contentTypeFor(const http::Request& request) {
 Outcome respond(const State& state, const http::Request& request) {
   try {
     const auto [route, path] = routeOf(request);
-    Exchange exchange(state, request, path);
-    const Json body = (exchange.*route->endpoint)();
+    RequestHandler handler(state, request, path);
+    const Json body = (handler.*route->endpoint)();
     return {{200, body.is_string() ? body.get<std::string>() : textOf(body), contentTypeFor(request)},
-            exchange.record()};
+            handler.record()};
   } catch (const Refusal& refusal) {
     return {errorResponse(refusal.code, refusal.what())};
   }

@@ -94,9 +94,9 @@ inspect::Search searchIn(const Json& request, Millis nodeTimeout) {
 }
 
 /// The browser gets bytes, so nothing is lost before the user chooses text, JSON or hex.
-Json recordJson(const inspect::StoredRecord& record, PageDecoder& decoder, bool isWhole) {
+Json recordJson(const inspect::FoundRecord& record, PageDecoder& decoder, bool isWhole) {
   bool isCut = false;
-  const auto field = [&](const inspect::StoredRecord::Field& bytes) -> Json {
+  const auto field = [&](const inspect::FoundRecord::Field& bytes) -> Json {
     if (!bytes) return nullptr;
     const std::string_view shown = std::string_view(*bytes).substr(0, isWhole ? bytes->size() : kPreviewBytes);
     isCut |= shown.size() < bytes->size();

@@ -41,7 +41,7 @@ Json latestSchemasJson(const ConsoleOptions& options, const std::string& topic) 
   return {{"key", latestOf(SerializationRole::Key)}, {"value", latestOf(SerializationRole::Value)}};
 }
 
-std::optional<std::string> PageDecoder::decode(const inspect::StoredRecord& record, SerializationRole role,
+std::optional<std::string> PageDecoder::decode(const inspect::FoundRecord& record, SerializationRole role,
                                                Json& field) {
   if (decoder_ == nullptr) return std::nullopt;
   const auto raw = schemas::RawField::of(record, role);

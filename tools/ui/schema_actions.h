@@ -24,7 +24,7 @@ class PageDecoder {
       : decoder_(decoder), deadline_(systemClock().now() + timeout) {}
 
   /// Returns the decoded text. Adds the schema, or the reason why there is no text, to `field`.
-  [[nodiscard]] std::optional<std::string> decode(const inspect::StoredRecord& record, SerializationRole role,
+  [[nodiscard]] std::optional<std::string> decode(const inspect::FoundRecord& record, SerializationRole role,
                                                   Json& field);
 
  private:

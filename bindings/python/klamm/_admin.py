@@ -7,7 +7,7 @@ from typing import Any, TypeAlias, TypeVar
 from . import _admin_structs as structs
 from . import _admin_types as types
 from . import _arguments, _library, _native, errors
-from ._client import BlockingClient, Core, blocking
+from ._client import BlockingClient, Backend, blocking
 from ._driver import Call
 from ._library import Handle, partition_list
 from ._types import Config, OffsetAndMetadata, OffsetAndTimestamp, Offsets, Partition, TokenProvider, TopicPartition
@@ -20,28 +20,30 @@ AclFilter: TypeAlias = types.AclBindingFilter | types.AclBinding
 class Request:
     """One call of klamm_admin_NAME(). `arguments` precede its options, and `flags` are fields of those."""
 
-    def __init__(self, core: "AdminCore", name: str, timeout: float | None, *arguments: object, **flags: bool) -> None:
-        self._core, self._function, self._arguments = core, f"klamm_admin_{name}", arguments
+    def __init__(
+        self, backend: "AdminBackend", name: str, timeout: float | None, *arguments: object, **flags: bool
+    ) -> None:
+        self._backend, self._function, self._arguments = backend, f"klamm_admin_{name}", arguments
         self._options = structs.Options(**{key: _arguments.instance(key, flag, bool) for key, flag in flags.items()})
         if timeout is not None:
             self._options.timeout_ms = max(_arguments.millis("timeout", timeout).value, 1)  # 0 means the default
 
     async def outcome(self, *outputs: object) -> errors.KafkaError | None:
         """Makes the call. The driver keeps the outputs until the library has written them, even after Ctrl-C."""
-        core, options, call = self._core, self._options, Call(keep=outputs)
-        driver = core.driver
-        if core.is_closing:
-            raise core.closed_error()
-        if not core.blocks:
+        backend, options, call = self._backend, self._options, Call(keep=outputs)
+        driver = backend.driver
+        if backend.is_closing:
+            raise backend.closed_error()
+        if not backend.blocks:
             driver.attach()  # a call from the wrong loop must have no effect
         options.queue, options.done, options.user = driver.queue.address, call.done, call.user
         pointers = [output.out if isinstance(output, Handle) else output for output in outputs]
         try:
-            core.awaited.add(call)
-            driver.begin(call, self._function, core.handle, *self._arguments, byref(options), *pointers)
+            backend.awaited.add(call)
+            driver.begin(call, self._function, backend.handle, *self._arguments, byref(options), *pointers)
             await driver.until(call.is_done)
         finally:
-            core.awaited.discard(call)
+            backend.awaited.discard(call)
             driver.wake()
         return call.outcome()[1]
 
@@ -91,7 +93,7 @@ def _removal(group_id: str, reason: str, members: Sequence[object] = ()) -> tupl
     return _arguments.text("group_id", group_id), *members, _arguments.text("reason", reason)
 
 
-class AdminCore(Core):
+class AdminBackend(Backend):
     kind = "admin"
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
@@ -293,7 +295,7 @@ class AdminCore(Core):
         return await Request(self, "delete_acls", timeout, *array).each("results", filters, structs.acls_in)
 
 
-class Admin(BlockingClient[AdminCore]):
+class Admin(BlockingClient[AdminBackend]):
     """Manages topics, settings, groups, offsets and ACLs. It is thread-safe.
 
     Each `timeout` is in seconds; a call's default is default.api.timeout.ms. If an item fails, the call raises the
@@ -302,28 +304,28 @@ class Admin(BlockingClient[AdminCore]):
     """
 
     def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(AdminCore(config, token_provider, blocks=True))
+        self._start(AdminBackend(config, token_provider, blocks=True))
 
-    close = blocking(AdminCore.close)
-    describe_cluster = blocking(AdminCore.describe_cluster)
-    create_topics = blocking(AdminCore.create_topics)
-    list_topics = blocking(AdminCore.list_topics)
-    describe_topics = blocking(AdminCore.describe_topics)
-    delete_topics = blocking(AdminCore.delete_topics)
-    create_partitions = blocking(AdminCore.create_partitions)
-    describe_configs = blocking(AdminCore.describe_configs)
-    incremental_alter_configs = blocking(AdminCore.incremental_alter_configs)
-    list_groups = blocking(AdminCore.list_groups)
-    describe_consumer_groups = blocking(AdminCore.describe_consumer_groups)
-    describe_classic_groups = blocking(AdminCore.describe_classic_groups)
-    delete_consumer_groups = blocking(AdminCore.delete_consumer_groups)
-    remove_members_from_consumer_group = blocking(AdminCore.remove_members_from_consumer_group)
-    remove_all_members_from_consumer_group = blocking(AdminCore.remove_all_members_from_consumer_group)
-    list_consumer_group_offsets = blocking(AdminCore.list_consumer_group_offsets)
-    alter_consumer_group_offsets = blocking(AdminCore.alter_consumer_group_offsets)
-    delete_consumer_group_offsets = blocking(AdminCore.delete_consumer_group_offsets)
-    list_offsets = blocking(AdminCore.list_offsets)
-    delete_records = blocking(AdminCore.delete_records)
-    create_acls = blocking(AdminCore.create_acls)
-    describe_acls = blocking(AdminCore.describe_acls)
-    delete_acls = blocking(AdminCore.delete_acls)
+    close = blocking(AdminBackend.close)
+    describe_cluster = blocking(AdminBackend.describe_cluster)
+    create_topics = blocking(AdminBackend.create_topics)
+    list_topics = blocking(AdminBackend.list_topics)
+    describe_topics = blocking(AdminBackend.describe_topics)
+    delete_topics = blocking(AdminBackend.delete_topics)
+    create_partitions = blocking(AdminBackend.create_partitions)
+    describe_configs = blocking(AdminBackend.describe_configs)
+    incremental_alter_configs = blocking(AdminBackend.incremental_alter_configs)
+    list_groups = blocking(AdminBackend.list_groups)
+    describe_consumer_groups = blocking(AdminBackend.describe_consumer_groups)
+    describe_classic_groups = blocking(AdminBackend.describe_classic_groups)
+    delete_consumer_groups = blocking(AdminBackend.delete_consumer_groups)
+    remove_members_from_consumer_group = blocking(AdminBackend.remove_members_from_consumer_group)
+    remove_all_members_from_consumer_group = blocking(AdminBackend.remove_all_members_from_consumer_group)
+    list_consumer_group_offsets = blocking(AdminBackend.list_consumer_group_offsets)
+    alter_consumer_group_offsets = blocking(AdminBackend.alter_consumer_group_offsets)
+    delete_consumer_group_offsets = blocking(AdminBackend.delete_consumer_group_offsets)
+    list_offsets = blocking(AdminBackend.list_offsets)
+    delete_records = blocking(AdminBackend.delete_records)
+    create_acls = blocking(AdminBackend.create_acls)
+    describe_acls = blocking(AdminBackend.describe_acls)
+    delete_acls = blocking(AdminBackend.delete_acls)

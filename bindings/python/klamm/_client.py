@@ -18,11 +18,11 @@ from ._types import Config, Token, TokenProvider
 
 T = TypeVar("T")
 P = ParamSpec("P")
-C = TypeVar("C", bound="Core")
+C = TypeVar("C", bound="Backend")
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or if the application did not."""
 
-_open: set["Core"] = set()
+_open: set["Backend"] = set()
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
 
 
@@ -56,7 +56,7 @@ def _provide_token(provider: TokenProvider, address: int) -> None:
         call("klamm_token_set_failure", out, f"{type(error).__name__}: {error}".encode(errors="replace"))
 
 
-class Core(abc.ABC):
+class Backend(abc.ABC):
     """A client's state and operations, for its blocking and its asyncio form. It stays alive until it is closed."""
 
     kind: ClassVar[str]  # as in klamm_KIND_new
@@ -206,30 +206,30 @@ class Core(abc.ABC):
 def _close_all() -> None:
     """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
     deadline = time.monotonic() + EXIT_TIMEOUT
-    for core in sorted(_open.copy(), key=lambda core: core.kind != "producer"):
-        core.abandon(max(deadline - time.monotonic(), 1), at_exit=True)
+    for backend in sorted(_open.copy(), key=lambda backend: backend.kind != "producer"):
+        backend.abandon(max(deadline - time.monotonic(), 1), at_exit=True)
 
 
 class Client(Generic[C]):
     """The object that the application holds."""
 
-    _core: C
+    _backend: C
 
     def _use(self) -> C:
-        return self._core
+        return self._backend
 
-    def _start(self, core: C) -> None:
-        self._core = core
-        core.driver.mailbox.dispatch(False)  # warnings about the configuration
+    def _start(self, backend: C) -> None:
+        self._backend = backend
+        backend.driver.mailbox.dispatch(False)  # warnings about the configuration
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")
 
     def __del__(self) -> None:
-        core = getattr(self, "_core", None)
-        if core and not core.is_closed and not core.is_inherited():
-            was_closing = core.is_closing
-            core.abandon()
+        backend = getattr(self, "_backend", None)
+        if backend and not backend.is_closed and not backend.is_inherited():
+            was_closing = backend.is_closing
+            backend.abandon()
             if not was_closing:
                 warnings.warn(f"unclosed {type(self).__name__}", ResourceWarning, source=self)
 
@@ -239,7 +239,7 @@ class BlockingClient(Client[C]):
         return self
 
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        run(self._core.leave(error))
+        run(self._backend.leave(error))
 
 
 class AsyncClient(Client[C]):
@@ -247,11 +247,11 @@ class AsyncClient(Client[C]):
         return self
 
     async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
-        await self._core.leave(error)
+        await self._backend.leave(error)
 
 
 def plain(operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Client[C], P], T]:
-    """Makes a client's method from one of its core that never waits."""
+    """Makes a client's method from one of its backend that never waits."""
 
     def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
         return operation(self._use(), *arguments, **keywords)
@@ -260,7 +260,7 @@ def plain(operation: Callable[Concatenate[C, P], T]) -> Callable[Concatenate[Cli
 
 
 def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> Callable[Concatenate[Client[C], P], T]:
-    """Makes a blocking client's method from a coroutine of its core."""
+    """Makes a blocking client's method from a coroutine of its backend."""
 
     def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
         return run(operation(self._use(), *arguments, **keywords))
@@ -271,7 +271,7 @@ def blocking(operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]) -> 
 def awaiting(
     operation: Callable[Concatenate[C, P], Coroutine[Any, Any, T]]
 ) -> Callable[Concatenate[Client[C], P], Coroutine[Any, Any, T]]:
-    """Makes an asyncio client's method from a coroutine of its core."""
+    """Makes an asyncio client's method from a coroutine of its backend."""
 
     async def method(self: Client[C], /, *arguments: P.args, **keywords: P.kwargs) -> T:
         return await operation(self._use(), *arguments, **keywords)
@@ -280,6 +280,6 @@ def awaiting(
 
 
 def _named_like(operation: Any, method: T) -> T:
-    operation.__qualname__ = operation.__qualname__.replace("Core.", ".")  # for the messages of TypeError
+    operation.__qualname__ = operation.__qualname__.replace("Backend.", ".")  # for the messages of TypeError
     functools.update_wrapper(method, operation)  # type: ignore[arg-type]
     return method

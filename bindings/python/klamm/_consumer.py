@@ -15,7 +15,7 @@ from typing import Any
 
 from . import _arguments, _library, errors
 from ._arguments import millis, seconds
-from ._client import EXIT_TIMEOUT, BlockingClient, Client, Core, blocking, plain
+from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._driver import Call, run
 from ._library import Handle, Rows, call, partition_list
 from ._listeners import Listeners
@@ -42,7 +42,7 @@ class GroupMetadata:
         self._handle = _arguments.instance("handle", handle, Handle)
 
 
-class ConsumerCore(Core):
+class ConsumerBackend(Backend):
     kind = "consumer"
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
@@ -445,35 +445,35 @@ def _numbers_in(rows: Rows) -> dict[TopicPartition, int]:
     return {partition: at.offset for partition, at in _library.offsets_in(rows).items()}
 
 
-class ConsumerBase(Client[ConsumerCore]):
+class ConsumerBase(Client[ConsumerBackend]):
     def __init__(
         self, config: Config, topics: Iterable[str] | None = None, *, token_provider: TokenProvider | None = None
     ) -> None:
-        self._start(ConsumerCore(config, token_provider, blocks=isinstance(self, BlockingClient)))
+        self._start(ConsumerBackend(config, token_provider, blocks=isinstance(self, BlockingClient)))
         try:
             if topics is not None:
                 self.subscribe(topics)
         except Exception:
-            self._core.abandon()
+            self._backend.abandon()
             raise
 
-    subscribe = plain(ConsumerCore.subscribe)
-    assign = plain(ConsumerCore.assign)
-    assignment = plain(ConsumerCore.assignment)
-    pause = plain(ConsumerCore.pause)
-    resume = plain(ConsumerCore.resume)
-    paused = plain(ConsumerCore.paused)
-    seek = plain(ConsumerCore.seek)
-    seek_to_beginning = plain(ConsumerCore.seek_to_beginning)
-    seek_to_end = plain(ConsumerCore.seek_to_end)
-    positions = plain(ConsumerCore.positions)
-    current_lag = plain(ConsumerCore.current_lag)
-    commit_async = plain(ConsumerCore.commit_async)
-    group_metadata = plain(ConsumerCore.group_metadata)
-    metrics = plain(ConsumerCore.metrics)
+    subscribe = plain(ConsumerBackend.subscribe)
+    assign = plain(ConsumerBackend.assign)
+    assignment = plain(ConsumerBackend.assignment)
+    pause = plain(ConsumerBackend.pause)
+    resume = plain(ConsumerBackend.resume)
+    paused = plain(ConsumerBackend.paused)
+    seek = plain(ConsumerBackend.seek)
+    seek_to_beginning = plain(ConsumerBackend.seek_to_beginning)
+    seek_to_end = plain(ConsumerBackend.seek_to_end)
+    positions = plain(ConsumerBackend.positions)
+    current_lag = plain(ConsumerBackend.current_lag)
+    commit_async = plain(ConsumerBackend.commit_async)
+    group_metadata = plain(ConsumerBackend.group_metadata)
+    metrics = plain(ConsumerBackend.metrics)
 
 
-class Consumer(ConsumerBase, BlockingClient[ConsumerCore]):
+class Consumer(ConsumerBase, BlockingClient[ConsumerBackend]):
     """Reads records. Only one thread at a time may use it, except for wakeup(). A forked child cannot use it.
 
     `config` has the keys of Java's consumer. `token_provider` returns tokens for OAUTHBEARER, on a separate thread.
@@ -488,27 +488,27 @@ class Consumer(ConsumerBase, BlockingClient[ConsumerCore]):
         No commit covers a record that was not returned. If an exception ends the loop, its record is returned again.
         """
         limit = seconds("timeout", timeout)
-        self._core.check_usable()
-        return self._core.cursor.iterate(lambda: run(self._core.refill(limit)))
+        self._backend.check_usable()
+        return self._backend.cursor.iterate(lambda: run(self._backend.refill(limit)))
 
     def poll(self, timeout: float | None = None) -> list[Record]:
         """Returns up to max.poll.records records, or an empty list after `timeout` seconds.
 
         Also runs rebalances, listeners and the automatic commit, which covers the records of earlier calls.
         """
-        cursor = self._core.cursor
-        run(self._core.fill(seconds("timeout", timeout)))
+        cursor = self._backend.cursor
+        run(self._backend.fill(seconds("timeout", timeout)))
         # Python raises KeyboardInterrupt only at calls and loops, so none comes between the assignment and the return.
-        records, cursor.next = self._core.progress.batch(), len(cursor.records)
+        records, cursor.next = self._backend.progress.batch(), len(cursor.records)
         return records
 
-    wakeup = plain(ConsumerCore.wakeup)
-    unsubscribe = blocking(ConsumerCore.unsubscribe)
-    position = blocking(ConsumerCore.position)
-    commit = blocking(ConsumerCore.commit)
-    committed = blocking(ConsumerCore.committed)
-    beginning_offsets = blocking(ConsumerCore.beginning_offsets)
-    end_offsets = blocking(ConsumerCore.end_offsets)
-    offsets_for_times = blocking(ConsumerCore.offsets_for_times)
-    partitions_for = blocking(ConsumerCore.partitions_for)
-    close = blocking(ConsumerCore.close)
+    wakeup = plain(ConsumerBackend.wakeup)
+    unsubscribe = blocking(ConsumerBackend.unsubscribe)
+    position = blocking(ConsumerBackend.position)
+    commit = blocking(ConsumerBackend.commit)
+    committed = blocking(ConsumerBackend.committed)
+    beginning_offsets = blocking(ConsumerBackend.beginning_offsets)
+    end_offsets = blocking(ConsumerBackend.end_offsets)
+    offsets_for_times = blocking(ConsumerBackend.offsets_for_times)
+    partitions_for = blocking(ConsumerBackend.partitions_for)
+    close = blocking(ConsumerBackend.close)

@@ -7,7 +7,7 @@ from ctypes import c_void_p
 from typing import Any
 
 from . import _library, _native, errors
-from ._client import Core
+from ._client import Backend
 from ._types import Listener, TopicPartition
 
 
@@ -18,10 +18,10 @@ class _Callbacks(_library.Sized):
 class Listeners:
     """The library calls the listeners inside a poll. Coroutines continue afterwards, in order, on a separate task."""
 
-    def __init__(self, core: Core) -> None:
+    def __init__(self, backend: Backend) -> None:
         self.functions: dict[str, Listener | None] = {}
         self.task: asyncio.Task[None] | None = None
-        self._core = core
+        self._backend = backend
         self._is_calling = False
         self._raised: list[BaseException] = []
         self._due: collections.deque[tuple[Callable[[], Any], _library.Handle | None]] = collections.deque()
@@ -34,14 +34,14 @@ class Listeners:
         )
 
     def is_idle(self) -> bool:
-        return self.task is None or self._core.blocks
+        return self.task is None or self._backend.blocks
 
     def is_caller(self) -> bool:
         return self._is_calling or (not self.is_idle() and self.task is asyncio.current_task())
 
     def cancel(self) -> None:
         """Stops the coroutines, because the consumer's time to close is up."""
-        if not self._core.blocks:
+        if not self._backend.blocks:
             self.functions = {}
         if self.task and not self.is_idle():
             self.task.cancel()
@@ -70,19 +70,21 @@ class Listeners:
         finally:
             self._is_calling = outer
         if inspect.isawaitable(result):
-            if self._core.blocks:
+            if self._backend.blocks:
                 raise TypeError(f"{name} returned an awaitable, which needs klamm.aio and a running loop")
             self._defer(lambda: result, may_extend)
 
     def _defer(self, start: Callable[[], Any], may_extend: bool) -> None:
-        core = self._core
-        token = _library.create("revocation", "klamm_consumer_extend_revocation", core.handle) if may_extend else None
+        backend = self._backend
+        token = (
+            _library.create("revocation", "klamm_consumer_extend_revocation", backend.handle) if may_extend else None
+        )
         self._due.append((start, token))
         if self.task is None:
             self._spawn()
 
     def _spawn(self) -> None:
-        self.task = self._core.spawn(self._run(self._due[0][0]))
+        self.task = self._backend.spawn(self._run(self._due[0][0]))
         self.task.add_done_callback(self._on_finished)
 
     async def _run(self, start: Callable[[], Any]) -> None:
@@ -93,12 +95,12 @@ class Listeners:
             self._raised.append(error)
 
     def _on_finished(self, task: "asyncio.Task[None]") -> None:
-        if task.cancelled() and not self._core.is_closing:
+        if task.cancelled() and not self._backend.is_closing:
             self._raised.append(errors.IllegalStateError("a rebalance listener was cancelled"))
         self._due.popleft()  # frees the token, which lets the revocation continue
         self.task = None
-        if self._core.is_closed:
+        if self._backend.is_closed:
             return
         if self._due:
             self._spawn()
-        self._core.driver.wake()
+        self._backend.driver.wake()

@@ -12,7 +12,7 @@ from ctypes import byref, c_size_t, c_void_p
 from typing import Any, TypeAlias
 
 from . import _arguments, _library, _native, errors
-from ._client import EXIT_TIMEOUT, BlockingClient, Client, Core, blocking, plain
+from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._consumer import GroupMetadata
 from ._driver import Call, log, run
 from ._native import RecordMetadata
@@ -36,7 +36,7 @@ class _Waiter:
     accepted: asyncio.Future[None] | None = None
 
 
-class ProducerCore(Core):
+class ProducerBackend(Backend):
     kind = "producer"
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
@@ -44,7 +44,7 @@ class ProducerCore(Core):
         self._transaction = 0  # counts commits and aborts
         self._in_transaction = False
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
-        self._successors: dict[int, ProducerCore] = {}
+        self._successors: dict[int, ProducerBackend] = {}
         super().__init__(config, token_provider, blocks)
         self.mailbox = self.driver.mailbox
         self.mailbox.attach(self.handle.address)
@@ -62,13 +62,13 @@ class ProducerCore(Core):
     def options(self) -> tuple[object, ...]:
         return (byref(_Options(on_delivery=_native.on_delivery, user=id(self.driver.mailbox))),)
 
-    def successor(self) -> "ProducerCore":
+    def successor(self) -> "ProducerBackend":
         """Returns this process's replacement for an inherited producer."""
         if "transactional.id" in self.config:
             raise errors.IllegalStateError(
                 "cannot use a transactional producer in a forked child: create one with its own transactional.id there"
             )
-        made = ProducerCore(self.config, self.token_provider, self.blocks)
+        made = ProducerBackend(self.config, self.token_provider, self.blocks)
         first = self._successors.setdefault(_native.fork_count(), made)
         if first is not made:  # another thread was faster
             made.abandon()
@@ -285,31 +285,31 @@ class ProducerCore(Core):
             raise
 
 
-class ProducerBase(Client[ProducerCore]):
+class ProducerBase(Client[ProducerBackend]):
     _mailbox: _native.Mailbox
 
-    def _start(self, core: ProducerCore) -> None:
-        self._mailbox = core.mailbox
-        super()._start(core)
+    def _start(self, backend: ProducerBackend) -> None:
+        self._mailbox = backend.mailbox
+        super()._start(backend)
 
-    def _use(self) -> ProducerCore:
-        core = self._core
-        if core.is_inherited():
-            self._start(core.successor())
-        return self._core
+    def _use(self) -> ProducerBackend:
+        backend = self._backend
+        if backend.is_inherited():
+            self._start(backend.successor())
+        return self._backend
 
-    begin_transaction = plain(ProducerCore.begin_transaction)
-    metrics = plain(ProducerCore.metrics)
+    begin_transaction = plain(ProducerBackend.begin_transaction)
+    metrics = plain(ProducerBackend.metrics)
 
 
-class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerCore]):
+class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerBackend]):
     """Sends records. It is thread-safe. In a forked child it reconnects, and leaves earlier records to the parent.
 
     `config` has the keys of Java's producer. `token_provider` returns tokens for OAUTHBEARER, on a separate thread.
     """
 
     def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(ProducerCore(config, token_provider, blocks=True))
+        self._start(ProducerBackend(config, token_provider, blocks=True))
 
     def _wait_and_send(self, *record: Any) -> None:
         run(self._use().wait_and_send(record))
@@ -322,17 +322,17 @@ class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerCore]):
             yield
             self.commit_transaction()
         except BaseException as error:
-            run(self._core.abort_after(error))
+            run(self._backend.abort_after(error))
             raise
 
     def close(self, timeout: float | None = None) -> None:
         """Flushes, aborts an open transaction and closes. Records that are left after `timeout` seconds fail."""
-        run(self._core.close(timeout))
+        run(self._backend.close(timeout))
 
-    send_and_wait = blocking(ProducerCore.send_and_wait)
-    poll = blocking(ProducerCore.poll)
-    flush = blocking(ProducerCore.flush)
-    init_transactions = blocking(ProducerCore.init_transactions)
-    send_offsets_to_transaction = blocking(ProducerCore.send_offsets_to_transaction)
-    commit_transaction = blocking(ProducerCore.commit_transaction)
-    abort_transaction = blocking(ProducerCore.abort_transaction)
+    send_and_wait = blocking(ProducerBackend.send_and_wait)
+    poll = blocking(ProducerBackend.poll)
+    flush = blocking(ProducerBackend.flush)
+    init_transactions = blocking(ProducerBackend.init_transactions)
+    send_offsets_to_transaction = blocking(ProducerBackend.send_offsets_to_transaction)
+    commit_transaction = blocking(ProducerBackend.commit_transaction)
+    abort_transaction = blocking(ProducerBackend.abort_transaction)

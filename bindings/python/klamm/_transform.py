@@ -6,10 +6,10 @@ import time
 from collections.abc import Awaitable, Callable, Collection
 
 from . import _arguments, _library, errors
-from ._consumer import Consumer, ConsumerCore
+from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import Record
-from ._producer import Producer, ProducerCore
+from ._producer import Producer, ProducerBackend
 from ._types import OffsetAndMetadata, TopicPartition
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
@@ -18,7 +18,11 @@ _POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
 
 class TransformLoop:
     def __init__(
-        self, consumer: ConsumerCore, producer: ProducerCore, transform: Callable[[Record], object], max_attempts: int
+        self,
+        consumer: ConsumerBackend,
+        producer: ProducerBackend,
+        transform: Callable[[Record], object],
+        max_attempts: int,
     ) -> None:
         settings = [consumer.config.get(key, "").strip().lower() for key in ("enable.auto.commit", "isolation.level")]
         if settings != ["false", "read_committed"]:

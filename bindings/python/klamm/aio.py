@@ -8,11 +8,11 @@ from threading import get_ident
 from typing import Any
 
 from . import _arguments
-from ._admin import AdminCore
+from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting, plain
-from ._consumer import ConsumerBase, ConsumerCore
+from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import Record, RecordMetadata, try_send
-from ._producer import ProducerBase, ProducerCore
+from ._producer import ProducerBase, ProducerBackend
 from ._progress import current_reader
 from ._transform import TransformLoop
 from ._types import Config, Data, Headers, TokenProvider
@@ -21,42 +21,42 @@ __all__ = ["Admin", "Consumer", "Producer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
 
 
-class Admin(AsyncClient[AdminCore]):
+class Admin(AsyncClient[AdminBackend]):
     """Works like klamm.Admin. Many tasks may share it. A cancelled call may still take effect."""
 
     def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(AdminCore(config, token_provider, blocks=False))
+        self._start(AdminBackend(config, token_provider, blocks=False))
 
-    close = awaiting(AdminCore.close)
-    describe_cluster = awaiting(AdminCore.describe_cluster)
-    create_topics = awaiting(AdminCore.create_topics)
-    list_topics = awaiting(AdminCore.list_topics)
-    describe_topics = awaiting(AdminCore.describe_topics)
-    delete_topics = awaiting(AdminCore.delete_topics)
-    create_partitions = awaiting(AdminCore.create_partitions)
-    describe_configs = awaiting(AdminCore.describe_configs)
-    incremental_alter_configs = awaiting(AdminCore.incremental_alter_configs)
-    list_groups = awaiting(AdminCore.list_groups)
-    describe_consumer_groups = awaiting(AdminCore.describe_consumer_groups)
-    describe_classic_groups = awaiting(AdminCore.describe_classic_groups)
-    delete_consumer_groups = awaiting(AdminCore.delete_consumer_groups)
-    remove_members_from_consumer_group = awaiting(AdminCore.remove_members_from_consumer_group)
-    remove_all_members_from_consumer_group = awaiting(AdminCore.remove_all_members_from_consumer_group)
-    list_consumer_group_offsets = awaiting(AdminCore.list_consumer_group_offsets)
-    alter_consumer_group_offsets = awaiting(AdminCore.alter_consumer_group_offsets)
-    delete_consumer_group_offsets = awaiting(AdminCore.delete_consumer_group_offsets)
-    list_offsets = awaiting(AdminCore.list_offsets)
-    delete_records = awaiting(AdminCore.delete_records)
-    create_acls = awaiting(AdminCore.create_acls)
-    describe_acls = awaiting(AdminCore.describe_acls)
-    delete_acls = awaiting(AdminCore.delete_acls)
+    close = awaiting(AdminBackend.close)
+    describe_cluster = awaiting(AdminBackend.describe_cluster)
+    create_topics = awaiting(AdminBackend.create_topics)
+    list_topics = awaiting(AdminBackend.list_topics)
+    describe_topics = awaiting(AdminBackend.describe_topics)
+    delete_topics = awaiting(AdminBackend.delete_topics)
+    create_partitions = awaiting(AdminBackend.create_partitions)
+    describe_configs = awaiting(AdminBackend.describe_configs)
+    incremental_alter_configs = awaiting(AdminBackend.incremental_alter_configs)
+    list_groups = awaiting(AdminBackend.list_groups)
+    describe_consumer_groups = awaiting(AdminBackend.describe_consumer_groups)
+    describe_classic_groups = awaiting(AdminBackend.describe_classic_groups)
+    delete_consumer_groups = awaiting(AdminBackend.delete_consumer_groups)
+    remove_members_from_consumer_group = awaiting(AdminBackend.remove_members_from_consumer_group)
+    remove_all_members_from_consumer_group = awaiting(AdminBackend.remove_all_members_from_consumer_group)
+    list_consumer_group_offsets = awaiting(AdminBackend.list_consumer_group_offsets)
+    alter_consumer_group_offsets = awaiting(AdminBackend.alter_consumer_group_offsets)
+    delete_consumer_group_offsets = awaiting(AdminBackend.delete_consumer_group_offsets)
+    list_offsets = awaiting(AdminBackend.list_offsets)
+    delete_records = awaiting(AdminBackend.delete_records)
+    create_acls = awaiting(AdminBackend.create_acls)
+    describe_acls = awaiting(AdminBackend.describe_acls)
+    delete_acls = awaiting(AdminBackend.delete_acls)
 
 
-class Producer(ProducerBase, AsyncClient[ProducerCore]):
+class Producer(ProducerBase, AsyncClient[ProducerBackend]):
     """Sends records. Many tasks may share it; each topic's records keep the order in which their sends started."""
 
     def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(ProducerCore(config, token_provider, blocks=False))
+        self._start(ProducerBackend(config, token_provider, blocks=False))
         self._sends_left = _SENDS_PER_TURN
 
     async def send(
@@ -74,15 +74,15 @@ class Producer(ProducerBase, AsyncClient[ProducerCore]):
         Cancellation never withdraws a queued record. If one fails after its future was cancelled or discarded, that is
         logged, and the next flush() or close() raises the error.
         """
-        core = self._core
-        driver = core._driver
+        backend = self._backend
+        driver = backend._driver
         loop = driver.loop if driver and driver.thread == get_ident() else None
         if loop is None or not loop.is_running():  # get_running_loop() costs a system call in Python 3.11
             loop = self._use().driver.attach()
         future: asyncio.Future[RecordMetadata] = loop.create_future()
         try:
-            must_queue = core.waiting and _arguments.instance("topic", topic, str) in core.waiting
-            if must_queue or not try_send(core.mailbox, topic, value, key, headers, partition, timestamp, future):
+            must_queue = backend.waiting and _arguments.instance("topic", topic, str) in backend.waiting
+            if must_queue or not try_send(backend.mailbox, topic, value, key, headers, partition, timestamp, future):
                 future = asyncio.Future()  # a forked child has another loop
                 await self._use().wait_and_send((topic, value, key, headers, partition, timestamp, future))
             self._sends_left -= 1
@@ -109,17 +109,17 @@ class Producer(ProducerBase, AsyncClient[ProducerCore]):
 
     async def close(self, timeout: float | None = None) -> None:
         """Flushes, aborts an open transaction and closes, even if it is cancelled. After `timeout`, records fail."""
-        await self._core.close(timeout)
+        await self._backend.close(timeout)
 
-    flush = awaiting(ProducerCore.flush)
-    transaction = plain(ProducerCore.transaction)
-    init_transactions = awaiting(ProducerCore.init_transactions)
-    send_offsets_to_transaction = awaiting(ProducerCore.send_offsets_to_transaction)
-    commit_transaction = awaiting(ProducerCore.commit_transaction)
-    abort_transaction = awaiting(ProducerCore.abort_transaction)
+    flush = awaiting(ProducerBackend.flush)
+    transaction = plain(ProducerBackend.transaction)
+    init_transactions = awaiting(ProducerBackend.init_transactions)
+    send_offsets_to_transaction = awaiting(ProducerBackend.send_offsets_to_transaction)
+    commit_transaction = awaiting(ProducerBackend.commit_transaction)
+    abort_transaction = awaiting(ProducerBackend.abort_transaction)
 
 
-class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
+class Consumer(ConsumerBase, AsyncClient[ConsumerBackend]):
     """Reads records. One task at a time may poll or iterate, while others make other calls.
 
     A cancelled poll takes no records. The records of a task that is cancelled while it handles them are returned again.
@@ -130,7 +130,7 @@ class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
 
     def records(self, timeout: float | None = None) -> AsyncIterator[Record]:
         """Returns the records one by one, until none arrives for `timeout` seconds or the consumer is closed."""
-        self._core.check_usable()
+        self._backend.check_usable()
         return _Records(self, _arguments.seconds("timeout", timeout))
 
     def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, list[Record]]:
@@ -138,23 +138,23 @@ class Consumer(ConsumerBase, AsyncClient[ConsumerCore]):
         # The records belong to the caller, although asyncio.wait_for() may run the coroutine on another task.
         return self._poll(_arguments.seconds("timeout", timeout), current_reader())
 
-    _poll = awaiting(ConsumerCore.poll)
-    unsubscribe = awaiting(ConsumerCore.unsubscribe)
-    position = awaiting(ConsumerCore.position)
-    commit = awaiting(ConsumerCore.commit)
-    committed = awaiting(ConsumerCore.committed)
-    beginning_offsets = awaiting(ConsumerCore.beginning_offsets)
-    end_offsets = awaiting(ConsumerCore.end_offsets)
-    offsets_for_times = awaiting(ConsumerCore.offsets_for_times)
-    partitions_for = awaiting(ConsumerCore.partitions_for)
-    close = awaiting(ConsumerCore.close)
+    _poll = awaiting(ConsumerBackend.poll)
+    unsubscribe = awaiting(ConsumerBackend.unsubscribe)
+    position = awaiting(ConsumerBackend.position)
+    commit = awaiting(ConsumerBackend.commit)
+    committed = awaiting(ConsumerBackend.committed)
+    beginning_offsets = awaiting(ConsumerBackend.beginning_offsets)
+    end_offsets = awaiting(ConsumerBackend.end_offsets)
+    offsets_for_times = awaiting(ConsumerBackend.offsets_for_times)
+    partitions_for = awaiting(ConsumerBackend.partitions_for)
+    close = awaiting(ConsumerBackend.close)
 
 
 class _Records:
     def __init__(self, consumer: Consumer, timeout: float) -> None:
         self._consumer, self._timeout = consumer, timeout
         self._reader = current_reader()
-        self._records = consumer._core.cursor.iterate(None)
+        self._records = consumer._backend.cursor.iterate(None)
         self._is_filled = False
 
     def __aiter__(self) -> "_Records":
@@ -165,7 +165,7 @@ class _Records:
         if record is not None:
             return record
         self._is_filled = False
-        if not await self._consumer._core.refill(self._timeout, self._reader or current_reader()):
+        if not await self._consumer._backend.refill(self._timeout, self._reader or current_reader()):
             raise StopAsyncIteration
         self._is_filled = True
         return next(self._records)

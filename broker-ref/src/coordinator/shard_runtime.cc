@@ -149,7 +149,7 @@ Status ShardRuntime<Shard>::appendAll(const Step& step, Moment now) {
   };
   for (const Record& record : step.records) {
     if (minimumBytes(record) > limit) return tooLarge();
-    KLAMM_TRY_ASSIGN(const StoredRecord stored, serialize(record));
+    KLAMM_TRY_ASSIGN(const EncodedRecord stored, serialize(record));
     const std::optional<BytesView> value = stored.value ? std::optional(stored.value->view()) : std::nullopt;
     const std::size_t size = record::maxRecordSize(stored.key.view(), value);
     if (!step.atomic && !builder.hasRoomFor(size, limit)) KLAMM_TRY(close());

@@ -13,7 +13,7 @@
 namespace klamm::broker::coordinator {
 
 /// An encoded key and value. A null value is a tombstone.
-struct StoredRecord {
+struct EncodedRecord {
   Buffer key = {};
   std::optional<Buffer> value = {};
 };

@@ -18,17 +18,18 @@ constexpr Duration kWarningInterval = std::chrono::seconds(10);
 constexpr Duration kCoarseLag = Millis(10);
 
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
-std::string describeFailure(const Work& work, const Outcome& outcome) {
+std::string describeFailure(const PendingRecord& pending, const Outcome& outcome) {
   const std::string how = outcome.verdict == detail::Verdict::Rejected
                               ? "was rejected"
-                              : fmt::format("failed in attempt {}", work.attempts);
-  return fmt::format("{} at offset {} {}: {}", work.assignment->partition.toString(), work.offset, how,
+                              : fmt::format("failed in attempt {}", pending.attempts);
+  return fmt::format("{} at offset {} {}: {}", pending.assignment->partition.toString(), pending.offset, how,
                      outcome.message);
 }
 
-std::exception_ptr processingException(const Work& work, std::string message, const std::exception_ptr& cause) {
+std::exception_ptr processingException(const PendingRecord& pending, std::string message,
+                                       const std::exception_ptr& cause) {
   const RecordProcessingException exception({ErrorCode::ProcessingFailed, std::move(message)},
-                                            work.assignment->partition, work.offset);
+                                            pending.assignment->partition, pending.offset);
   if (!cause) return std::make_exception_ptr(exception);
   try {
     try {
@@ -64,7 +65,7 @@ void Dispatcher::wakeThreads() noexcept {
     hasWork_.notifyOne();
   }
   if (scheduler_.canForward()) hasForward_.notifyOne();
-  if (scheduler_.takeNews()) wakePoller();
+  if (scheduler_.takeNeedsPoll()) wakePoller();
 }
 
 void Dispatcher::rearm() {
@@ -83,13 +84,13 @@ Counts Dispatcher::counts() const {
   return scheduler_.counts();
 }
 
-Work* Dispatcher::nextWork(Work* succeeded) {
+PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
   const MutexLock lock(mutex_);
   if (succeeded != nullptr) scheduler_.succeed(*succeeded);
   while (!isClosed_) {
-    Work* work = mayStart() ? &scheduler_.start() : nullptr;
+    PendingRecord* pending = mayStart() ? &scheduler_.start() : nullptr;
     wakeThreads();
-    if (work != nullptr) return work;
+    if (pending != nullptr) return pending;
     ++idleWorkers_;
     hasWork_.wait(mutex_);
     --idleWorkers_;
@@ -98,19 +99,20 @@ Work* Dispatcher::nextWork(Work* succeeded) {
   return nullptr;
 }
 
-void Dispatcher::report(Work& work, const Outcome& outcome, const std::exception_ptr& cause) {
+void Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) {
   if (outcome.verdict == detail::Verdict::Succeeded)
-    return with([&](Scheduler& scheduler) { scheduler.succeed(work); });
-  const std::string failure = describeFailure(work, outcome);
+    return with([&](Scheduler& scheduler) { scheduler.succeed(pending); });
+  const std::string failure = describeFailure(pending, outcome);
   const TimePoint now = clock_.now();
   bool warns = false;
   {
     const MutexLock lock(mutex_);
-    const Scheduler::Next next = scheduler_.fail(work, outcome, now);
+    const Scheduler::Next next = scheduler_.fail(pending, outcome, now);
     if (next == Scheduler::Next::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
     else if (next == Scheduler::Next::GiveUp)
-      abortLocked(processingException(work, failure + "; set a deadLetterTopic to continue past such records", cause));
+      abortLocked(
+          processingException(pending, failure + "; set a deadLetterTopic to continue past such records", cause));
     wakeThreads();
     if (next != Scheduler::Next::Retry || isStopping()) return;
     warns = now >= nextWarning_;
@@ -132,14 +134,14 @@ std::optional<Forward> Dispatcher::nextForward() {
 }
 
 void Dispatcher::forwarded(const Forward& forward, const std::string& topic, const Error& error) {
-  Work& work = *forward.work;
+  PendingRecord& pending = *forward.pending;
   const bool isDeadLetter = forward.retry == nullptr;
-  if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(work, forward.outcome), topic);
+  if (isDeadLetter && !error) log_.warn("{}; moved it to {}", describeFailure(pending, forward.outcome), topic);
   const MutexLock lock(mutex_);
-  if (scheduler_.forwarded(work, isDeadLetter, !error) == Scheduler::Next::GiveUp) {
-    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(work, forward.outcome),
+  if (scheduler_.forwarded(pending, isDeadLetter, !error) == Scheduler::Next::GiveUp) {
+    std::string message = fmt::format("{}; cannot move it to topic '{}': {}", describeFailure(pending, forward.outcome),
                                       topic, client::causeOf(error));
-    abortLocked(processingException(work, std::move(message), exceptionOf(error)));
+    abortLocked(processingException(pending, std::move(message), exceptionOf(error)));
   }
   wakeThreads();
 }

@@ -33,9 +33,9 @@ class Dispatcher {
   [[nodiscard]] Counts counts() const KLAMM_EXCLUDES(mutex_);
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
-  [[nodiscard]] Work* nextWork(Work* succeeded) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] PendingRecord* nextWork(PendingRecord* succeeded) KLAMM_EXCLUDES(mutex_);
   /// Reports any result. `cause` is the handler's exception, if it threw one.
-  void report(Work& work, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
+  void report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
   /// Waits for a record to forward. Returns nothing on close().
   [[nodiscard]] std::optional<Forward> nextForward() KLAMM_EXCLUDES(mutex_);
   void forwarded(const Forward& forward, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);

@@ -8,10 +8,10 @@ namespace klamm::processing {
 void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, const Settings& settings,
                   const Clock& clock) {
   while (const std::optional<Forward> forward = dispatcher.nextForward()) {
-    const Work& work = *forward->work;
+    const PendingRecord& pending = *forward->pending;
     const BytesRecord record =
-        work.record.view(work.assignment->partition.partition, work.assignment->stage->isRetry());
-    const FailureReport failure{settings.group, work.attempts, forward->outcome.exceptionType,
+        pending.record.view(pending.assignment->partition.partition, pending.assignment->stage->isRetry());
+    const FailureReport failure{settings.group, pending.attempts, forward->outcome.exceptionType,
                                 forward->outcome.message};
     const Stage* retry = forward->retry;
     const std::string& topic = retry != nullptr ? retry->topic : settings.options.deadLetterTopic;

@@ -26,22 +26,22 @@ void Intake::enter(const TopicPartition& partition) {
 }
 
 std::uint64_t Intake::laneOf(const detail::RawRecord& raw) const noexcept {
-  if (ordering_ == Ordering::None || (ordering_ == Ordering::Key && raw.keySize < 0)) return Work::kNoLane;
+  if (ordering_ == Ordering::None || (ordering_ == Ordering::Key && raw.keySize < 0)) return PendingRecord::kNoLane;
   const std::uint64_t within = ordering_ == Ordering::Partition
                                    ? static_cast<std::uint64_t>(partition_.partition)
                                    : std::hash<std::string_view>()(asText(*detail::fieldOf(raw.key, raw.keySize)));
   return std::max<std::uint64_t>(topicHash_ + within, 1);
 }
 
-void Intake::setDue(Work& work, const detail::RawRecord& raw) const {
+void Intake::setDue(PendingRecord& pending, const detail::RawRecord& raw) const {
   const std::int64_t now = clock_.wallMillis();
   std::int64_t due = (raw.timestamp < 0 ? now : std::min(raw.timestamp, now)) + stage_->delay.count();
   if (stage_->isRetry()) {
     const ErrorHeaders retry = readRetryHeaders(detail::headersOf(raw));
     due = retry.dueMillis.value_or(due);
-    work.attempts = std::max(retry.nextAttempt.value_or(1), 1) - 1;
+    pending.attempts = std::max(retry.nextAttempt.value_or(1), 1) - 1;
   }
-  if (const Millis wait = timeUntilDue(due, now, stage_->delay); wait > Millis(0)) work.due = clock_.now() + wait;
+  if (const Millis wait = timeUntilDue(due, now, stage_->delay); wait > Millis(0)) pending.due = clock_.now() + wait;
 }
 
 std::int32_t Intake::decode(const TopicPartition& partition, const detail::RecordRun& run,
@@ -51,17 +51,17 @@ std::int32_t Intake::decode(const TopicPartition& partition, const detail::Recor
   const std::byte* at = run.first;
   for (std::int32_t taken = 0; taken < run.count; ++taken) {
     const detail::RawRecord raw = detail::decodeRecord(run, at);
-    const std::int64_t bytes = (raw.end - at) + std::ssize(partition.topic) + Work::kOverhead;
+    const std::int64_t bytes = (raw.end - at) + std::ssize(partition.topic) + PendingRecord::kOverhead;
     if (!room_.fits(bytes)) {
       refused_.emplace(partition, bytes);
       return taken;
     }
-    Work& work = records_.emplace_back();
-    work.record = StoredRecord(stage_->source, run, {at, raw.end});
-    work.offset = raw.offset;
-    work.bytes = bytes;
-    work.lane = laneOf(raw);
-    if (stage_->delay > Millis(0) || stage_->isRetry()) setDue(work, raw);
+    PendingRecord& pending = records_.emplace_back();
+    pending.record = RecordCopy(stage_->source, run, {at, raw.end});
+    pending.offset = raw.offset;
+    pending.bytes = bytes;
+    pending.lane = laneOf(raw);
+    if (stage_->delay > Millis(0) || stage_->isRetry()) setDue(pending, raw);
     room_.take(bytes);
     bytes_ += bytes;
     at = raw.end;
@@ -71,7 +71,7 @@ std::int32_t Intake::decode(const TopicPartition& partition, const detail::Recor
 
 std::optional<TopicPartition> Intake::admit(const detail::FetchedRecords& fetched, const Log& log) {
   for (const detail::PartitionRun& run : fetched.partitions) {
-    std::list<Work> own;
+    std::list<PendingRecord> own;
     for (std::size_t i = 0; i < run.count; ++i) own.splice(own.end(), records_, records_.begin());
     const std::int64_t expected = dispatcher_.with([&](Scheduler& scheduler) {
       return scheduler.admit(*run.partition, run.from, run.next.offset, std::move(own));

@@ -34,13 +34,13 @@ class Intake final : public detail::RecordDecoder {
  private:
   void enter(const TopicPartition& partition);
   [[nodiscard]] std::uint64_t laneOf(const detail::RawRecord& raw) const noexcept;
-  void setDue(Work& work, const detail::RawRecord& raw) const;
+  void setDue(PendingRecord& pending, const detail::RawRecord& raw) const;
 
   Dispatcher& dispatcher_;
   const Stages& stages_;
   const Ordering ordering_;
   const Clock& clock_;
-  std::list<Work> records_;
+  std::list<PendingRecord> records_;
   std::int64_t bytes_ = 0;
   std::optional<std::pair<TopicPartition, std::int64_t>> refused_;  ///< with the record's size
 

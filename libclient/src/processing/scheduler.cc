@@ -20,7 +20,7 @@ constexpr std::int64_t kMinFetchBytes = 16 * 1024;
 constexpr std::size_t kMaxFailed = 1000;
 constexpr std::int64_t kMaxForwardingBytes = 256 * 1024;
 
-bool isDueLater(const Work* a, const Work* b) noexcept { return a->due > b->due; }
+bool isDueLater(const PendingRecord* a, const PendingRecord* b) noexcept { return a->due > b->due; }
 
 /// The last eighth is for fetches in flight, and for partitions that arrive while the others hold larger shares.
 std::int64_t sumOfShares(const Options& options) noexcept { return options.maxBufferedBytes / 8 * 7; }
@@ -36,7 +36,7 @@ std::int64_t uncommitted(const Assignment& assignment) noexcept {
 /// The position is lower than an unfinished offset if the log was truncated or the topic was recreated.
 OffsetAndMetadata safeOffset(const Assignment& assignment, const OffsetAndMetadata& position) {
   if (assignment.unfinished.empty()) return position;
-  const Work& first = assignment.unfinished.front();
+  const PendingRecord& first = assignment.unfinished.front();
   OffsetAndMetadata lowest{.offset = first.offset};
   if (first.sequence < assignment.rewoundAt)
     lowest.offset = std::min(first.offset, assignment.rewoundTo);
@@ -77,7 +77,7 @@ void Scheduler::drain(const TopicPartitions& partitions) {
     activeInDraining_ += assignment->active;
   }
   std::erase_if(turns_, [](const Assignment* one) { return one->isDraining; });
-  std::erase_if(timers_, [](const Work* one) { return one->assignment->isDraining; });
+  std::erase_if(timers_, [](const PendingRecord* one) { return one->assignment->isDraining; });
   std::make_heap(timers_.begin(), timers_.end(), isDueLater);
 }
 
@@ -85,7 +85,7 @@ std::vector<std::stop_source> Scheduler::abandon() {
   std::vector<std::stop_source> stops;
   stops.reserve(current_.size());
   counts_.abandoned += std::exchange(activeInDraining_, 0);
-  std::erase_if(failed_, [](const Forward& one) { return one.work->assignment->isDraining; });
+  std::erase_if(failed_, [](const Forward& one) { return one.pending->assignment->isDraining; });
   std::erase_if(resumed_, [this](const TopicPartition& one) { return find(one)->isDraining; });
   for (auto at = current_.begin(); at != current_.end();) {
     Assignment& assignment = *(at++)->second;
@@ -95,8 +95,9 @@ std::vector<std::stop_source> Scheduler::abandon() {
     if (assignment.paused) --counts_.paused;
     stops.push_back(assignment.stop);
     for (auto next = assignment.unfinished.begin(); next != assignment.unfinished.end();) {
-      Work& work = *next++;
-      if (work.state != Work::State::Running && work.state != Work::State::Forwarding) remove(work);
+      PendingRecord& pending = *next++;
+      if (pending.state != PendingRecord::State::Running && pending.state != PendingRecord::State::Forwarding)
+        remove(pending);
     }
     if (assignment.unfinished.empty()) assignments_.erase(std::uint64_t{assignment.number});
   }
@@ -116,7 +117,7 @@ Room Scheduler::room(const TopicPartition& partition) const {
 }
 
 std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from, std::int64_t to,
-                              std::list<Work> records) {
+                              std::list<PendingRecord> records) {
   Assignment* assignment = find(partition);
   KLAMM_CHECK(assignment != nullptr || records.empty());
   if (assignment == nullptr) return -1;
@@ -126,15 +127,15 @@ std::int64_t Scheduler::admit(const TopicPartition& partition, std::int64_t from
     assignment->rewoundAt = assignment->nextSequence;
   }
   while (!records.empty()) {
-    Work& work = records.front();
-    work.self = records.begin();
-    work.assignment = assignment;
-    work.sequence = assignment->nextSequence++;
-    assignment->unfinished.splice(assignment->unfinished.end(), records, work.self);
-    assignment->bytes += work.bytes;
-    counts_.bytes += work.bytes;
+    PendingRecord& pending = records.front();
+    pending.self = records.begin();
+    pending.assignment = assignment;
+    pending.sequence = assignment->nextSequence++;
+    assignment->unfinished.splice(assignment->unfinished.end(), records, pending.self);
+    assignment->bytes += pending.bytes;
+    counts_.bytes += pending.bytes;
     ++counts_.buffered;
-    joinLane(work);
+    joinLane(pending);
   }
   return std::exchange(assignment->nextOffset, to);
 }
@@ -183,7 +184,7 @@ void Scheduler::maybeResume(Assignment& assignment) {
   resumed_.push_back(assignment.partition);
   assignment.paused.reset();
   --counts_.paused;
-  hasNews_ = true;
+  needsPoll_ = true;
 }
 
 /// A partition can gain room without finishing a record: the others free the buffer, or its share grows.
@@ -199,73 +200,73 @@ TimePoint Scheduler::advance(TimePoint now) {
   now_ = std::max(now_, now);
   while (!timers_.empty() && timers_.front()->due <= now_) {
     std::pop_heap(timers_.begin(), timers_.end(), isDueLater);
-    Work& work = *timers_.back();
+    PendingRecord& pending = *timers_.back();
     timers_.pop_back();
-    makeReady(work);
+    makeReady(pending);
   }
   return timers_.empty() ? TimePoint::max() : timers_.front()->due;
 }
 
 // ---- lanes and queues -----------------------------------------------------------------------------------------------
 
-void Scheduler::joinLane(Work& work) {
-  if (work.lane != Work::kNoLane) work.previousInLane = std::exchange(laneEnds_[work.lane], &work);
-  if (work.previousInLane != nullptr)
-    work.previousInLane->nextInLane = &work;
+void Scheduler::joinLane(PendingRecord& pending) {
+  if (pending.lane != PendingRecord::kNoLane) pending.previousInLane = std::exchange(laneEnds_[pending.lane], &pending);
+  if (pending.previousInLane != nullptr)
+    pending.previousInLane->nextInLane = &pending;
   else
-    release(work);
+    release(pending);
 }
 
-Work* Scheduler::leaveLane(Work& work) noexcept {
-  Work* const previous = work.previousInLane;
-  Work* const next = work.nextInLane;
+PendingRecord* Scheduler::leaveLane(PendingRecord& pending) noexcept {
+  PendingRecord* const previous = pending.previousInLane;
+  PendingRecord* const next = pending.nextInLane;
   if (previous != nullptr) previous->nextInLane = next;
   if (next != nullptr)
     next->previousInLane = previous;
   else if (previous != nullptr)
-    laneEnds_.find(work.lane)->second = previous;
+    laneEnds_.find(pending.lane)->second = previous;
   else
-    laneEnds_.erase(work.lane);
+    laneEnds_.erase(pending.lane);
   return previous == nullptr ? next : nullptr;
 }
 
 /// Lets the first record of a lane run as soon as it is due.
-void Scheduler::release(Work& work) {
-  if (work.due <= now_ && !work.assignment->isDraining) return makeReady(work);
-  Work::kStates.move(work.state, Work::State::Waiting);
-  if (work.assignment->isDraining) return;
-  timers_.push_back(&work);
+void Scheduler::release(PendingRecord& pending) {
+  if (pending.due <= now_ && !pending.assignment->isDraining) return makeReady(pending);
+  PendingRecord::kStates.move(pending.state, PendingRecord::State::Waiting);
+  if (pending.assignment->isDraining) return;
+  timers_.push_back(&pending);
   std::push_heap(timers_.begin(), timers_.end(), isDueLater);
-  if (timers_.front() == &work) hasNews_ = true;
+  if (timers_.front() == &pending) needsPoll_ = true;
 }
 
-void Scheduler::makeReady(Work& work) {
-  Work::kStates.move(work.state, Work::State::Ready);
-  auto& ready = work.assignment->ready;
-  ready.emplace_back(work.sequence, &work);
+void Scheduler::makeReady(PendingRecord& pending) {
+  PendingRecord::kStates.move(pending.state, PendingRecord::State::Ready);
+  auto& ready = pending.assignment->ready;
+  ready.emplace_back(pending.sequence, &pending);
   std::push_heap(ready.begin(), ready.end(), std::greater());
-  if (ready.size() == 1) turns_.push_back(work.assignment);
+  if (ready.size() == 1) turns_.push_back(pending.assignment);
 }
 
 void Scheduler::deactivate(Assignment& assignment) noexcept {
   --assignment.active;
-  if (assignment.isDraining && !assignment.isAbandoned && --activeInDraining_ == 0) hasNews_ = true;
+  if (assignment.isDraining && !assignment.isAbandoned && --activeInDraining_ == 0) needsPoll_ = true;
 }
 
-void Scheduler::remove(Work& work) {
-  Work* const successor = leaveLane(work);
-  Assignment& assignment = *work.assignment;
-  assignment.bytes -= work.bytes;
-  counts_.bytes -= work.bytes;
+void Scheduler::remove(PendingRecord& pending) {
+  PendingRecord* const successor = leaveLane(pending);
+  Assignment& assignment = *pending.assignment;
+  assignment.bytes -= pending.bytes;
+  counts_.bytes -= pending.bytes;
   --counts_.buffered;
-  removed_.splice(removed_.end(), assignment.unfinished, work.self);
+  removed_.splice(removed_.end(), assignment.unfinished, pending.self);
   if (successor != nullptr) release(*successor);
 }
 
-void Scheduler::finish(Work& work, std::int64_t& total) {
-  Assignment& assignment = *work.assignment;
+void Scheduler::finish(PendingRecord& pending, std::int64_t& total) {
+  Assignment& assignment = *pending.assignment;
   deactivate(assignment);
-  remove(work);
+  remove(pending);
   if (assignment.isAbandoned) {
     if (assignment.unfinished.empty()) assignments_.erase(std::uint64_t{assignment.number});
     return;
@@ -273,7 +274,7 @@ void Scheduler::finish(Work& work, std::int64_t& total) {
   ++total;
   maybeResume(assignment);
   if (!wantsCommit_ && firstUnfinished(assignment) - assignment.sentSequence > options_.maxUncommittedRecords / 4)
-    wantsCommit_ = hasNews_ = true;
+    wantsCommit_ = needsPoll_ = true;
 }
 
 // ---- handlers -------------------------------------------------------------------------------------------------------
@@ -282,59 +283,59 @@ bool Scheduler::canStart() const noexcept {
   return !turns_.empty() && counts_.running < options_.concurrency && failed_.size() < kMaxFailed;
 }
 
-Work& Scheduler::start() {
+PendingRecord& Scheduler::start() {
   Assignment& assignment = *turns_.front();
   auto& ready = assignment.ready;
   if (ready.size() > 1) turns_.push_back(&assignment);
   turns_.pop_front();
   std::pop_heap(ready.begin(), ready.end(), std::greater());
-  Work& work = *ready.back().second;
+  PendingRecord& pending = *ready.back().second;
   ready.pop_back();
-  KLAMM_CHECK(work.previousInLane == nullptr);
-  Work::kStates.move(work.state, Work::State::Running);
-  ++work.attempts;
+  KLAMM_CHECK(pending.previousInLane == nullptr);
+  PendingRecord::kStates.move(pending.state, PendingRecord::State::Running);
+  ++pending.attempts;
   ++assignment.active;
   ++counts_.running;
-  return work;
+  return pending;
 }
 
-void Scheduler::succeed(Work& work) {
+void Scheduler::succeed(PendingRecord& pending) {
   --counts_.running;
-  finish(work, counts_.processed);
+  finish(pending, counts_.processed);
 }
 
-Scheduler::Next Scheduler::retryAfter(Work& work, Duration pause, TimePoint now) {
+Scheduler::Next Scheduler::retryAfter(PendingRecord& pending, Duration pause, TimePoint now) {
   now_ = std::max(now_, now);
-  work.due = now + pause;
+  pending.due = now + pause;
   ++counts_.retries;
-  deactivate(*work.assignment);
-  release(work);
+  deactivate(*pending.assignment);
+  release(pending);
   return Next::Retry;
 }
 
-Scheduler::Next Scheduler::fail(Work& work, const Outcome& outcome, TimePoint now) {
-  Assignment& assignment = *work.assignment;
+Scheduler::Next Scheduler::fail(PendingRecord& pending, const Outcome& outcome, TimePoint now) {
+  Assignment& assignment = *pending.assignment;
   if (assignment.isAbandoned) {
-    succeed(work);  // only frees it
+    succeed(pending);  // only frees it
     return Next::Ignore;
   }
   --counts_.running;
   if (outcome.verdict == detail::Verdict::Postponed) {
-    --work.attempts;
-    return retryAfter(work, kPostponement, now);
+    --pending.attempts;
+    return retryAfter(pending, kPostponement, now);
   }
   const bool mayRetry = outcome.verdict == detail::Verdict::Failed;
-  if (mayRetry && !assignment.stage->isRetry() && work.attempts < options_.retry.attempts) {
+  if (mayRetry && !assignment.stage->isRetry() && pending.attempts < options_.retry.attempts) {
     const ExponentialBackoff backoff{options_.retry.backoff, options_.retry.maxBackoff};
-    return retryAfter(work, std::min(backoff.after(work.attempts, random_), backoff.limit), now);
+    return retryAfter(pending, std::min(backoff.after(pending.attempts, random_), backoff.limit), now);
   }
-  Work::kStates.move(work.state, Work::State::Failed);
+  PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;
   if (outcome.verdict == detail::Verdict::Blocked || (retry == nullptr && options_.deadLetterTopic.empty())) {
     deactivate(assignment);
     return Next::GiveUp;
   }
-  failed_.push_back({&work, retry, outcome});
+  failed_.push_back({&pending, retry, outcome});
   return retry != nullptr ? Next::Retry : Next::DeadLetter;
 }
 
@@ -343,19 +344,19 @@ bool Scheduler::canForward() const noexcept { return !failed_.empty() && forward
 Forward Scheduler::startForward() {
   Forward forward = std::move(failed_.front());
   failed_.pop_front();
-  Work::kStates.move(forward.work->state, Work::State::Forwarding);
-  forwardingBytes_ += forward.work->bytes;
+  PendingRecord::kStates.move(forward.pending->state, PendingRecord::State::Forwarding);
+  forwardingBytes_ += forward.pending->bytes;
   return forward;
 }
 
-Scheduler::Next Scheduler::forwarded(Work& work, bool isDeadLetter, bool isStored) {
-  forwardingBytes_ -= work.bytes;
-  if (isStored || work.assignment->isAbandoned) {
-    finish(work, isDeadLetter ? counts_.deadLetters : counts_.retryTopicRecords);
+Scheduler::Next Scheduler::forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored) {
+  forwardingBytes_ -= pending.bytes;
+  if (isStored || pending.assignment->isAbandoned) {
+    finish(pending, isDeadLetter ? counts_.deadLetters : counts_.retryTopicRecords);
     return Next::Ignore;
   }
-  Work::kStates.move(work.state, Work::State::Failed);
-  deactivate(*work.assignment);
+  PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
+  deactivate(*pending.assignment);
   return Next::GiveUp;
 }
 

@@ -17,8 +17,8 @@
 #include <vector>
 
 #include "base/random.h"
+#include "processing/pending_record.h"
 #include "processing/settings.h"
-#include "processing/work.h"
 
 namespace klamm::processing {
 
@@ -33,8 +33,8 @@ struct Assignment {
 
   bool isDraining = false;   ///< no further record starts
   bool isAbandoned = false;  ///< results no longer count
-  std::list<Work> unfinished = {};
-  std::vector<std::pair<std::int64_t, Work*>> ready = {};  ///< a heap with the lowest sequence on top
+  std::list<PendingRecord> unfinished = {};
+  std::vector<std::pair<std::int64_t, PendingRecord*>> ready = {};  ///< a heap with the lowest sequence on top
   std::int64_t bytes = 0;
   std::int64_t active = 0;  ///< records that are running, or on their way to another topic
 
@@ -96,7 +96,7 @@ struct Commit {
 
 /// A failed record to send on. Threading: value type.
 struct Forward {
-  Work* work = nullptr;
+  PendingRecord* pending = nullptr;
   const Stage* retry = nullptr;  ///< null for a dead letter
   Outcome outcome = {};
 };
@@ -136,7 +136,8 @@ class Scheduler {
   // Input.
   [[nodiscard]] Room room(const TopicPartition& partition) const;
   /// Adds the records that moved the consumer's position from `from` to `to`. Returns the previous `to`, or -1.
-  std::int64_t admit(const TopicPartition& partition, std::int64_t from, std::int64_t to, std::list<Work> records);
+  std::int64_t admit(const TopicPartition& partition, std::int64_t from, std::int64_t to,
+                     std::list<PendingRecord> records);
   /// Returns true if a record of this size does not fit. The partition is then paused until half of it is free.
   [[nodiscard]] bool pauseIfFull(const TopicPartition& partition, std::int64_t bytes);
   [[nodiscard]] TopicPartitions takeResumed() { return std::exchange(resumed_, {}); }
@@ -145,23 +146,23 @@ class Scheduler {
   [[nodiscard]] FetchGrant grantFetch(const FetchedBytes& fetched, std::int64_t minimum, TimePoint now);
   /// Returns the records that have ended, for the thread that allocated them to free. Other threads would contend with
   /// it for malloc's lock.
-  [[nodiscard]] std::list<Work> takeRemoved() noexcept { return std::exchange(removed_, {}); }
+  [[nodiscard]] std::list<PendingRecord> takeRemoved() noexcept { return std::exchange(removed_, {}); }
   /// Makes due records ready. Returns when the next one is due.
   TimePoint advance(TimePoint now);
 
-  // Handlers. A Work stays valid from start() until its result.
+  // Handlers. A PendingRecord stays valid from start() until its result.
   [[nodiscard]] bool canStart() const noexcept;
-  [[nodiscard]] Work& start();
-  void succeed(Work& work);
+  [[nodiscard]] PendingRecord& start();
+  void succeed(PendingRecord& pending);
   enum class Next : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
   /// A retry is in memory or through a topic. After GiveUp, the record stays unfinished and keeps its lane.
-  [[nodiscard]] Next fail(Work& work, const Outcome& outcome, TimePoint now);
+  [[nodiscard]] Next fail(PendingRecord& pending, const Outcome& outcome, TimePoint now);
 
-  // Retry and dead-letter topics. A Work stays valid from startForward() until its result.
+  // Retry and dead-letter topics. A PendingRecord stays valid from startForward() until its result.
   [[nodiscard]] bool canForward() const noexcept;
   [[nodiscard]] Forward startForward();
   /// Returns GiveUp if the record was not stored and still counts.
-  [[nodiscard]] Next forwarded(Work& work, bool isDeadLetter, bool isStored);
+  [[nodiscard]] Next forwarded(PendingRecord& pending, bool isDeadLetter, bool isStored);
 
   // Commits.
   /// Returns true if a commit should not wait for the interval.
@@ -175,21 +176,21 @@ class Scheduler {
   void committed(const std::vector<Commit::Mark>& marks);
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
-  [[nodiscard]] bool takeNews() noexcept { return std::exchange(hasNews_, false); }
+  [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }
   [[nodiscard]] Counts counts() const noexcept;
 
  private:
   [[nodiscard]] Assignment* find(const TopicPartition& partition) const;
-  void joinLane(Work& work);
+  void joinLane(PendingRecord& pending);
   /// Returns the record that becomes the first of the lane, if any.
-  [[nodiscard]] Work* leaveLane(Work& work) noexcept;
-  void release(Work& work);
-  Next retryAfter(Work& work, Duration pause, TimePoint now);
-  void makeReady(Work& work);
+  [[nodiscard]] PendingRecord* leaveLane(PendingRecord& pending) noexcept;
+  void release(PendingRecord& pending);
+  Next retryAfter(PendingRecord& pending, Duration pause, TimePoint now);
+  void makeReady(PendingRecord& pending);
   void deactivate(Assignment& assignment) noexcept;
   /// Removes a record that has ended, and counts it in `total` unless it was abandoned.
-  void finish(Work& work, std::int64_t& total);
-  void remove(Work& work);
+  void finish(PendingRecord& pending, std::int64_t& total);
+  void remove(PendingRecord& pending);
   void maybeResume(Assignment& assignment);
   void reviewPause(Assignment& assignment);
 
@@ -200,16 +201,16 @@ class Scheduler {
   std::map<std::uint64_t, Assignment> assignments_;  ///< by number; includes abandoned ones with active records
   std::map<TopicPartition, Assignment*> current_;
   std::pmr::unsynchronized_pool_resource laneMemory_;
-  std::pmr::unordered_map<std::uint64_t, Work*> laneEnds_{&laneMemory_};
-  std::deque<Assignment*> turns_;  ///< those that have ready records
-  std::vector<Work*> timers_;      ///< a heap of the waiting records
+  std::pmr::unordered_map<std::uint64_t, PendingRecord*> laneEnds_{&laneMemory_};
+  std::deque<Assignment*> turns_;       ///< those that have ready records
+  std::vector<PendingRecord*> timers_;  ///< a heap of the waiting records
   std::deque<Forward> failed_;
-  std::list<Work> removed_;
+  std::list<PendingRecord> removed_;
   std::int64_t forwardingBytes_ = 0;
   std::int64_t activeInDraining_ = 0;
   TopicPartitions resumed_;
   bool wantsCommit_ = false;
-  bool hasNews_ = false;
+  bool needsPoll_ = false;
   Counts counts_;
 };
 

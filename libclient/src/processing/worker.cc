@@ -34,7 +34,8 @@ Outcome outcomeOf(Verdict verdict, std::string_view reason) {
 /// Threading: thread-safe.
 class Deferral final : public detail::DeferredState {
  public:
-  Deferral(std::shared_ptr<Dispatcher> dispatcher, Work& work) : dispatcher_(std::move(dispatcher)), work_(work) {}
+  Deferral(std::shared_ptr<Dispatcher> dispatcher, PendingRecord& pending)
+      : dispatcher_(std::move(dispatcher)), work_(pending) {}
   ~Deferral() override { finish(Verdict::Failed, "the deferred attempt was destroyed without a result"); }
 
   void finish(Verdict verdict, std::string_view reason) noexcept override {
@@ -58,7 +59,7 @@ class Deferral final : public detail::DeferredState {
   }
 
   const std::shared_ptr<Dispatcher> dispatcher_;
-  Work& work_;
+  PendingRecord& work_;
   std::atomic<bool> isFinished_ = false;
   std::atomic<bool> hasOneResult_ = false;
   Outcome ofHandle_;
@@ -69,7 +70,8 @@ class Deferral final : public detail::DeferredState {
 /// Threading: the worker's thread.
 class HandlerCall final : public Attempt {
  public:
-  HandlerCall(const std::shared_ptr<Dispatcher>& dispatcher, Work& work) : dispatcher_(dispatcher), work_(work) {}
+  HandlerCall(const std::shared_ptr<Dispatcher>& dispatcher, PendingRecord& pending)
+      : dispatcher_(dispatcher), work_(pending) {}
 
   int number() const noexcept override { return work_.attempts; }
   std::stop_token stopToken() const noexcept override { return work_.assignment->stop.get_token(); }
@@ -107,7 +109,7 @@ class HandlerCall final : public Attempt {
   }
 
   const std::shared_ptr<Dispatcher>& dispatcher_;
-  Work& work_;
+  PendingRecord& work_;
   Outcome outcome_;
   std::exception_ptr cause_;
   std::shared_ptr<Deferral> deferral_;
@@ -116,9 +118,9 @@ class HandlerCall final : public Attempt {
 }  // namespace
 
 void runWorker(const std::shared_ptr<Dispatcher>& dispatcher, const detail::ParallelBackend::Handler& handler) {
-  Work* succeeded = nullptr;
-  while (Work* work = dispatcher->nextWork(succeeded))
-    succeeded = HandlerCall(dispatcher, *work).run(handler) ? work : nullptr;
+  PendingRecord* succeeded = nullptr;
+  while (PendingRecord* pending = dispatcher->nextWork(succeeded))
+    succeeded = HandlerCall(dispatcher, *pending).run(handler) ? pending : nullptr;
 }
 
 }  // namespace klamm::processing

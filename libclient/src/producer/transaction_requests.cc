@@ -57,7 +57,7 @@ TransactionResponse readIdentity(const Response& response, bool required) {
 }
 
 /// One request and its response. Call one of the public methods, once.
-struct Exchange {
+struct CoordinatorRequest {
   client::NetworkClient& network;
   client::NodeId node;
   const ProducerSettings& settings;
@@ -182,21 +182,21 @@ struct Exchange {
 
 void sendTransactionRequest(client::NetworkClient& network, client::NodeId node, const ProducerSettings& settings,
                             const TransactionRequest& request, std::function<void(const TransactionResponse&)> done) {
-  Exchange exchange{network, node, settings, request, std::move(done)};
+  CoordinatorRequest call{network, node, settings, request, std::move(done)};
   switch (request.kind) {
     case Kind::Features:
-      return exchange.readFeatures();
+      return call.readFeatures();
     case Kind::InitProducerId:
-      return exchange.initProducerId();
+      return call.initProducerId();
     case Kind::AddPartitions:
-      return exchange.addPartitions();
+      return call.addPartitions();
     case Kind::AddOffsets:
-      return exchange.addOffsets();
+      return call.addOffsets();
     case Kind::CommitOffsets:
-      return exchange.commitOffsets();
+      return call.commitOffsets();
     case Kind::Commit:
     case Kind::Abort:
-      return exchange.endTransaction();
+      return call.endTransaction();
   }
 }
 

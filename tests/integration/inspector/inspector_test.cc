@@ -54,7 +54,7 @@ class InspectorOneNode : public testing::Test {
   Inspector inspector{cluster.clientConfig(), kForever};
 };
 
-TEST_F(InspectorOneNode, Trap4ACommitDuringTheSnapshotIsNotPastTheEnd) {
+TEST_F(InspectorOneNode, ACommitDuringTheSnapshotIsNotPastTheEnd) {
   commit(cluster, 1);
   awaitSnapshot(inspector, [](const Snapshot& one) { return one.group("g") && one.warnings.empty(); });
   auto taken = takeUntilHeld("OffsetFetch");
@@ -67,7 +67,7 @@ TEST_F(InspectorOneNode, Trap4ACommitDuringTheSnapshotIsNotPastTheEnd) {
   EXPECT_EQ(read.lag, 1);
 }
 
-TEST_F(InspectorOneNode, Trap6ARecreatedTopicHasNoRateUntilItsSecondSnapshot) {
+TEST_F(InspectorOneNode, ARecreatedTopicHasNoRateUntilItsSecondSnapshot) {
   EXPECT_EQ(inspector.take({}).topics.at(0).records, 2);
   Admin(cluster.clientConfig()).deleteTopics({"t"}).all.get();
   cluster.createTopic("t");
@@ -109,7 +109,7 @@ TEST_F(InspectorOneNode, FollowsANewClusterAtTheSameAddress) {
   awaitSnapshot(inspector, [](const Snapshot& one) { return one.topic("t")->records == 0 && one.controller; });
 }
 
-TEST(InspectorFaults, Trap5PausedNodesHideOnlyTheirOwnData) {
+TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
   Embedded cluster = Embedded::start(
       {.brokers = 3, .config = {{"broker.session.timeout.ms", "600000"}, {"offsets.topic.num.partitions", "1"}}});
   cluster.createTopic("t", {.partitions = 3});

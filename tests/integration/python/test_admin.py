@@ -238,7 +238,7 @@ def test_errors_name_their_cause(error, name, call):
 
 
 def await_call(admin):
-    wait_until(lambda: admin._core.driver._sleepers, "a call waits")
+    wait_until(lambda: admin._backend.driver._sleepers, "a call waits")
 
 
 def test_ctrl_c_ends_a_call_and_its_with_block():

@@ -172,7 +172,7 @@ def test_the_exactly_once_loop_repeats_what_has_failed(kafka, member):
 
 def test_the_transform_loop_reads_no_positions_after_an_empty_poll(kafka, member, monkeypatch):
     reads = []
-    monkeypatch.setattr(klamm._consumer.ConsumerCore, "positions", lambda core: reads.append(core) or {})
+    monkeypatch.setattr(klamm._consumer.ConsumerBackend, "positions", lambda backend: reads.append(backend) or {})
     member |= {"enable.auto.commit": False, "isolation.level": "read_committed"}
     with klamm.Consumer(member, ["t"]) as consumer:
         with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:

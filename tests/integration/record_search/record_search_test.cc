@@ -18,7 +18,7 @@ using broker::Values;
 
 Values valuesOf(const Page& page) {
   Values values;
-  for (const StoredRecord& record : page.records) values.push_back(record.value);
+  for (const FoundRecord& record : page.records) values.push_back(record.value);
   return values;
 }
 

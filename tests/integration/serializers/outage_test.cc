@@ -60,8 +60,8 @@ class SilentServer {
   std::thread thread_;
 };
 
-struct Trap1RegistryOutage : ::testing::Test {
-  Trap1RegistryOutage() {
+struct RegistryOutage : ::testing::Test {
+  RegistryOutage() {
     config.set("group.id", "g").set("auto.offset.reset", "earliest").set("enable.auto.commit", false);
     const auto client = SchemaRegistry::connect({{"schema.registry.url", registry.url()}});
     Producer<std::string, std::string> producer(config,
@@ -94,7 +94,7 @@ struct Trap1RegistryOutage : ::testing::Test {
   std::vector<std::string> seen;
 };
 
-TEST_F(Trap1RegistryOutage, PollKeepsThePosition) {
+TEST_F(RegistryOutage, PollKeepsThePosition) {
   Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
   consumer.subscribe({"orders"});
   for (int i = 0; i < kFailures; ++i) {
@@ -105,7 +105,7 @@ TEST_F(Trap1RegistryOutage, PollKeepsThePosition) {
   EXPECT_THAT(seen, ElementsAre("tea"));
 }
 
-TEST_F(Trap1RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutage) {
+TEST_F(RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutage) {
   failAt(registry.url() + "/elsewhere");
   EXPECT_THROW(handleInParallel(), RegistryAccessException);
   failAt("http://127.0.0.1:1");
@@ -114,7 +114,7 @@ TEST_F(Trap1RegistryOutage, AParallelConsumerStopsForAWrongUrlAndOutlastsAnOutag
   EXPECT_THAT(kafka.values("dead"), ElementsAre());
 }
 
-TEST_F(Trap1RegistryOutage, WakeupInterruptsALookupAndKeepsThePosition) {
+TEST_F(RegistryOutage, WakeupInterruptsALookupAndKeepsThePosition) {
   Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
   consumer.assign({{"orders", 0}});
   const SilentServer server([&] { consumer.wakeup(); });
@@ -126,7 +126,7 @@ TEST_F(Trap1RegistryOutage, WakeupInterruptsALookupAndKeepsThePosition) {
   EXPECT_THAT(seen, ElementsAre("tea"));
 }
 
-TEST_F(Trap1RegistryOutage, StoppingAParallelConsumerInterruptsALookupAndLeavesItsRecord) {
+TEST_F(RegistryOutage, StoppingAParallelConsumerInterruptsALookupAndLeavesItsRecord) {
   {
     ParallelConsumer<std::string, std::string> consumer(
         config, {.retry = {.attempts = 1}, .deadLetterTopic = "dead", .valueDeserializer = reader});
@@ -140,7 +140,7 @@ TEST_F(Trap1RegistryOutage, StoppingAParallelConsumerInterruptsALookupAndLeavesI
   EXPECT_THAT(kafka.values("dead"), ElementsAre());
 }
 
-TEST_F(Trap1RegistryOutage, TheTransformLoopRetriesReadsAndWrites) {
+TEST_F(RegistryOutage, TheTransformLoopRetriesReadsAndWrites) {
   config.set("isolation.level", "read_committed").set("transactional.id", "t");
   Consumer<std::string, std::string> consumer(config, {.valueDeserializer = reader});
   Producer<std::string, std::string> producer(config);

@@ -222,7 +222,7 @@ class SchemaTools(RecordCommandTest):
         self.assert_fails("violates minimum 1", "send", *words, "0", data=schema)
         self.assertEqual([one["value"] for one in self.records("checked")], [0, 1])
 
-    def test_trap4_a_replaced_key_loses_its_schema_header(self):
+    def test_a_replaced_key_loses_its_schema_header(self):
         self.send("rekeyed", "--json", "--key=x", data=self.tail("avro-header-python", "--json", "--raw"))
         self.assertEqual([name for name, _ in self.records("rekeyed")[0]["headers"]], ["__value_schema_id"])
 
@@ -322,7 +322,7 @@ class SchemaTools(RecordCommandTest):
         self.assertIn(tool.wait(60), (130, -signal.SIGINT))
         return tool.stdout.read()
 
-    def test_trap1_a_failed_registry_is_neither_a_bad_record_nor_raw_data(self):
+    def test_a_failed_registry_is_neither_a_bad_record_nor_raw_data(self):
         self.send("outage", "plain")
         self.send_with("long", "outage", "1", "2")
         self.send("outage", "--raw", "last")

@@ -120,7 +120,7 @@ class TailTest(RecordCommandTest):
             process.stdout.close()
             self.assertEqual((process.wait(60), process.stderr.read()), (0, b""))
 
-    def test_trap1_the_last_offsets_are_markers_and_aborted_records(self):
+    def test_the_last_offsets_are_markers_and_aborted_records(self):
         topic = self.topic()
         self.writer(topic).run("begin", *[f"send {topic} aborted"] * 30, "abort")
         self.wait_until(lambda: self.wire.end_offsets(topic, 1) == 33, "both markers are written")
@@ -128,7 +128,7 @@ class TailTest(RecordCommandTest):
         self.assertEqual(self.tail(topic, "-n", 1), b"committed\n")
         self.assertEqual(self.tail(topic, "--from-beginning"), b"committed\n")
 
-    def test_trap2_an_open_transaction_ends_the_output_with_a_reason(self):
+    def test_an_open_transaction_ends_the_output_with_a_reason(self):
         topic = self.topic()
         self.writer(topic).run("begin", f"send {topic} open")
         self.send(topic, "later")

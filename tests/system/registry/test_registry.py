@@ -43,7 +43,7 @@ class AnyCluster(unittest.TestCase):
     def test_franz_go_client(self):
         self.assertEqual(run(peers.franz_sr(), "check", self.registry().url).stdout, b"ok\n")
 
-    def test_trap6_two_registries_that_start_and_write_together_give_distinct_ids(self):
+    def test_two_registries_that_start_and_write_together_give_distinct_ids(self):
         pair = list(POOL.map(lambda _: self.registry(), range(2)))
         ids = list(POOL.map(lambda n: pair[n % 2].register(f"f{n}"), range(40)))
         self.assertEqual(sorted(ids), list(range(1, 41)))
@@ -136,7 +136,7 @@ class Faults(unittest.TestCase):
         with opener.open(self.cluster.ready["faults"], "\n".join(commands).encode()) as response:
             return response.read().decode()
 
-    def test_trap6_a_writer_that_is_overtaken_at_any_step_takes_the_next_id(self):
+    def test_a_writer_that_is_overtaken_at_any_step_takes_the_next_id(self):
         self.start()
         registry = self.registry()
         for api in ("InitProducerId", "Produce", "EndTxn"):
@@ -148,7 +148,7 @@ class Faults(unittest.TestCase):
             self.assertEqual(slow.result(), quick + 1)
             self.assertEqual([registry.name_of(quick), self.own.name_of(quick + 1)], [f"quick{api}", f"slow{api}"])
 
-    def test_trap6_the_log_decides_a_commit_with_an_unknown_outcome(self):
+    def test_the_log_decides_a_commit_with_an_unknown_outcome(self):
         self.start()
         registry = self.registry(timeout=10)
         self.fault("hold-responses EndTxn count=all")

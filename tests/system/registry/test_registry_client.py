@@ -129,7 +129,7 @@ class RegistryClient(harness.SystemTest):
         self.assertEqual(len(client(url + "/2")), 2 << 20)
         self.assertRegex(client(url + "/17"), "larger than 16 MiB " + DOWN)
 
-    def test_trap2_a_silent_server_cannot_block_past_the_time_limit(self):
+    def test_a_silent_server_cannot_block_past_the_time_limit(self):
         port = self.enterContext(socket.create_server(("127.0.0.1", 0))).getsockname()[1]
         limits = ["schema.registry.timeout.ms=200", "http.connect.timeout.ms=999000", "http.read.timeout.ms=999000"]
         for scheme in ["http", "https"]:

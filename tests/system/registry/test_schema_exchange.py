@@ -60,7 +60,7 @@ class SchemaExchangeTest(harness.SystemTest):
             first = klamm("tail", "-b", self.cluster["bootstrap"], topic, "--json").stdout.splitlines()[0]
             self.assertEqual(first.count(b"_schema_id"), 2 if "header" in topic else 0, topic)
 
-    def test_trap8_text_from_go_and_descriptors_from_the_others_get_one_id(self):
+    def test_text_from_go_and_descriptors_from_the_others_get_one_id(self):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(f"{self.cluster['registry']}/subjects/price.proto/versions") as response:
             self.assertEqual(json.load(response), [1])

@@ -238,7 +238,7 @@ class Schemas(BrowserTest):
             self.see(result)
         self.see_values([f'{{"total":"{ABOVE_DOUBLE}.01","day":"2026-01-31"}}', '{"total":"1.00","day":null}'])
 
-    def test_trap1_a_registry_that_is_down_is_named_and_fails_a_search(self):
+    def test_a_registry_that_is_down_is_named_and_fails_a_search(self):
         url = f"http://user:secret@127.0.0.1:{reserve_ports(1)[0]}"
         self.open(self.enterContext(Console("ui", "-b", self.console.bootstrap, "--registry", url, "--allow-writes")))
         self.go("records", topic="avro")
@@ -279,7 +279,7 @@ class Failures(BrowserTest):
         self.press(f"Start node {leader}")
         self.see(f"Node {leader} joined the ISR", within="Timeline")
 
-    def test_trap3_numbers_keep_all_64_bits(self):
+    def test_numbers_keep_all_64_bits(self):
         self.open(self.enterContext(Console.with_cluster(1)))
         self.see("No topics yet")
         self.console.create_topic("t")

@@ -43,7 +43,7 @@ void expectRefused(const std::string& type, const Bytes& data, const std::string
   EXPECT_LT(memory.grown(), 3U << 20U);
 }
 
-TEST(AvroLimits, Trap5FiveBytesClaimABillionItems) {
+TEST(AvroLimits, FiveBytesClaimABillionItems) {
   for (const std::string& item :
        {std::string("'null'"), record("Empty", ""), std::string("{'type':'fixed','name':'F','size':0}")})
     for (const std::int64_t count : {std::int64_t{1'000'000'000}, INT64_MAX, INT64_MIN})
@@ -52,13 +52,13 @@ TEST(AvroLimits, Trap5FiveBytesClaimABillionItems) {
   expectRefused("{'type':'map','values':'null'}", claim(1'000'000'000), "ends too early");
 }
 
-TEST(AvroLimits, Trap5ManySmallBlocksShareOneLimit) {
+TEST(AvroLimits, ManySmallBlocksShareOneLimit) {
   Bytes data;
   for (int i = 0; i < 200; ++i) AvroWriter<>(schemaOf("'long'")).write(1000, data);
   expectRefused(arrayOf("'null'"), data, "beyond the limit");
 }
 
-TEST(AvroLimits, Trap5ItemsMultiplyDefaultsAndLargeStructs) {
+TEST(AvroLimits, ItemsMultiplyDefaultsAndLargeStructs) {
   const std::string large = record("R", field("text", "'string'", "'" + std::string(10'000, 'x') + "'"));
   const auto full = schemaOf(arrayOf(large));
   const auto empty = schemaOf(arrayOf(record("R", "")));
@@ -71,7 +71,7 @@ TEST(AvroLimits, Trap5ItemsMultiplyDefaultsAndLargeStructs) {
   EXPECT_EQ(AvroReader<>(full, {.baseBytes = 20'000'000}).forWriter(empty).read(claim(1000)).size(), 1000U);
 }
 
-TEST(AvroLimits, Trap5DepthAndCyclesEnd) {
+TEST(AvroLimits, DepthAndCyclesEnd) {
   const std::string chain = record("Chain", field("next", "['null','Chain']"));
   expectRefused(chain, Bytes(1'000'000, std::byte{2}), "100 levels");
   expectRefused(record("Endless", field("next", "'Endless'")), {}, "100 levels");
@@ -89,7 +89,7 @@ TEST(AvroLimits, Trap5DepthAndCyclesEnd) {
   head.next->next.reset();
 }
 
-TEST(AvroLimits, Trap5ExponentialSchemasTakeBoundedWork) {
+TEST(AvroLimits, ExponentialSchemasTakeBoundedWork) {
   expectRefused(doubling(""), {}, "beyond the limit");
   EXPECT_THAT(BAD_ARGUMENT(schemaOf(doubling("{}"))), HasSubstr("beyond the limit"));
   EXPECT_TRUE(schemaOf(doubling("")).incompatibilities(schemaOf(doubling(""))).empty());
@@ -101,7 +101,7 @@ TEST(AvroLimits, Trap5ExponentialSchemasTakeBoundedWork) {
   EXPECT_THAT(BAD_ARGUMENT(schemaOf(record("D", field("a", twins, value)))), HasSubstr("beyond the limit"));
 }
 
-TEST(AvroLimits, Trap5QuadraticResolutionIsRefused) {
+TEST(AvroLimits, QuadraticResolutionIsRefused) {
   std::string many;
   std::string shared = field("first", "{'type':'enum','name':'E','symbols':[],'aliases':['A'");
   shared.resize(shared.size() - 2);

@@ -115,7 +115,7 @@ TEST_F(Deserialization, RunningOutOfMemoryDoesNotMakeARecordBad) {
   EXPECT_THAT(pollAll(), ElementsAre("0@0", "0@1", "0@2", "0@3", "1@0", "1@1"));
 }
 
-TEST_F(Deserialization, Trap1ARegistryFailureDoesNotMakeARecordBad) {
+TEST_F(Deserialization, ARegistryFailureDoesNotMakeARecordBad) {
   ErrorCode failure = ErrorCode::RegistryUnavailable;
   picky->onValue = [&](int value) {
     if (value == 2) throwIfError(failure);

@@ -20,7 +20,7 @@ class Scheduling : public testing::Test {
   }
   /// Adds a record of 100 bytes for each key.
   void add(const TopicPartition& partition, std::int64_t offset, std::string_view keys) {
-    std::list<Work> records;
+    std::list<PendingRecord> records;
     for (const char key : keys)
       records.push_back(
           {.offset = offset + std::ssize(records), .bytes = 100, .lane = static_cast<std::uint64_t>(key)});
@@ -37,9 +37,9 @@ class Scheduling : public testing::Test {
   std::string runAll() {
     std::string offsets;
     while (scheduler_->canStart()) {
-      Work& work = scheduler_->start();
-      offsets += std::to_string(work.offset);
-      scheduler_->succeed(work);
+      PendingRecord& pending = scheduler_->start();
+      offsets += std::to_string(pending.offset);
+      scheduler_->succeed(pending);
     }
     return offsets;
   }
@@ -57,7 +57,7 @@ class Scheduling : public testing::Test {
 };
 
 TEST_F(Scheduling, TheChartMatchesTheTable) {
-  EXPECT_TRUE(test::chartMatches(Work::kStates, "libclient/src/processing/work.h"));
+  EXPECT_TRUE(test::chartMatches(PendingRecord::kStates, "libclient/src/processing/pending_record.h"));
 }
 
 TEST_F(Scheduling, ARetryHoldsBackOnlyItsKey) {
@@ -75,7 +75,7 @@ TEST_F(Scheduling, ARetryHoldsBackOnlyItsKey) {
 TEST_F(Scheduling, AStaleResultFreesItsKeyButDoesNotFinishTheNewDelivery) {
   Scheduler& scheduler = make({});
   add(first, 7, "aa");
-  Work& stale = scheduler.start();
+  PendingRecord& stale = scheduler.start();
   scheduler.drain({first});
   EXPECT_EQ(scheduler.abandon().size(), 1U);
   scheduler.assign(first, stage);
@@ -92,7 +92,7 @@ TEST_F(Scheduling, ARevocationDropsQueuedWorkAndWaitsForRunningWork) {
   Scheduler& scheduler = make({});
   add(first, 0, "aab");
   add(second, 5, "c");
-  Work& running = scheduler.start();
+  PendingRecord& running = scheduler.start();
   scheduler.drain({first});
   EXPECT_FALSE(scheduler.isDrained());
   scheduler.succeed(running);
@@ -104,7 +104,7 @@ TEST_F(Scheduling, ARevocationDropsQueuedWorkAndWaitsForRunningWork) {
 TEST_F(Scheduling, ReadingStopsAtAFixedDistanceFromTheCommittedOffset) {
   Scheduler& scheduler = make({.maxUncommittedRecords = 4});
   add(first, 5, "abcd");
-  Work& stuck = scheduler.start();
+  PendingRecord& stuck = scheduler.start();
   EXPECT_EQ(runAll(), "678");
   EXPECT_EQ(commit(), 5);
   EXPECT_TRUE(scheduler.pauseIfFull(first, 1));
@@ -143,10 +143,10 @@ TEST_F(Scheduling, ADeadLetterIsFinishedOnlyByItsAcknowledgement) {
   add(first, 0, "aa");
   for (const bool isStored : {true, false}) {
     ASSERT_EQ(scheduler.fail(scheduler.start(), failure, now), Next::DeadLetter);
-    Work& work = *scheduler.startForward().work;
-    EXPECT_EQ(commit(), work.offset);
+    PendingRecord& pending = *scheduler.startForward().pending;
+    EXPECT_EQ(commit(), pending.offset);
     EXPECT_FALSE(scheduler.canStart());
-    EXPECT_EQ(scheduler.forwarded(work, true, isStored), isStored ? Next::Ignore : Next::GiveUp);
+    EXPECT_EQ(scheduler.forwarded(pending, true, isStored), isStored ? Next::Ignore : Next::GiveUp);
     EXPECT_EQ(commit(), 1);
   }
 }
@@ -189,9 +189,9 @@ TEST_F(Scheduling, APartitionThatOnlyCrawlsMakesRoomForTheOthers) {
   Scheduler& scheduler = make({.maxBufferedBytes = 40000});
   add(first, 0, std::string(200, 'a'));
   ASSERT_TRUE(scheduler.pauseIfFull(first, 100));
-  Work& work = scheduler.start();
+  PendingRecord& pending = scheduler.start();
   EXPECT_FALSE(scheduler.grantFetch({{first, 20000}}, 1, now).discard);
-  scheduler.succeed(work);
+  scheduler.succeed(pending);
   static_cast<void>(scheduler.start());
   EXPECT_EQ(scheduler.grantFetch({{first, 20000}}, 1, now + 1s).discard, first);
 }

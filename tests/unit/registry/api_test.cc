@@ -81,7 +81,7 @@ TEST_F(RegistryApi, KeepsTheIdsOfSchemasThatAnEarlierVersionPrintedDifferently) 
   EXPECT_EQ(state_.sequence, 4);
 }
 
-TEST_F(RegistryApi, Trap8ReturnsTextAndDescriptorUnderOneId) {
+TEST_F(RegistryApi, ReturnsTextAndDescriptorUnderOneId) {
   KLAMM_NEEDS_PROTOBUF;
   const std::string type = R"(,"schemaType":"PROTOBUF")";
   const std::string text = bodyOf("syntax = 'proto3'; message M {}", type);

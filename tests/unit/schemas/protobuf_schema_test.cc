@@ -12,7 +12,7 @@ Parsed proto(const std::string& text, const Imports& imports = {}) {
   return parsed(SchemaType::Protobuf, text, imports);
 }
 
-TEST(ProtobufFormat, Trap8EachFormKeepsTheIndexesThatJavaGivesIt) {
+TEST(ProtobufFormat, EachFormKeepsTheIndexesThatJavaGivesIt) {
   KLAMM_NEEDS_PROTOBUF;
   const auto source = proto(R"(syntax = "proto3"; package shop;  // a comment
     message Order { message A {} map<string, A> by_name = 1; message B {} optional B last_b = 2; })");

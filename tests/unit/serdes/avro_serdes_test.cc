@@ -36,7 +36,7 @@ struct AvroSerdes : SerdesTest {
   SchemaRegistry registry = connect();
 };
 
-TEST_F(AvroSerdes, Trap2PrepareLeavesNoRequestForSend) {
+TEST_F(AvroSerdes, PrepareLeavesNoRequestForSend) {
   const auto serializer = orders();
   EXPECT_EQ(requests.size(), 0U);
   serializer->prepare("t");
@@ -46,7 +46,7 @@ TEST_F(AvroSerdes, Trap2PrepareLeavesNoRequestForSend) {
   EXPECT_EQ(requests.size(), 1U);
 }
 
-TEST_F(AvroSerdes, Trap4StaleSchemaHeadersAreReplacedOrRemoved) {
+TEST_F(AvroSerdes, StaleSchemaHeadersAreReplacedOrRemoved) {
   const HeaderList forwarded{{"__value_schema_id", "old"}, {"__key_schema_id", "k"}, {"__value_schema_id", "older"}};
   headers = forwarded;
   write(orders(), {"tea"});
@@ -60,7 +60,7 @@ TEST_F(AvroSerdes, Trap4StaleSchemaHeadersAreReplacedOrRemoved) {
   EXPECT_EQ(read(avroDeserializer<Order>(registry, orderSchema()), "\6tea").item, "tea");
 }
 
-TEST_F(AvroSerdes, Trap7GuidsSurviveAResetRegistryAndIdsDoNot) {
+TEST_F(AvroSerdes, GuidsSurviveAResetRegistryAndIdsDoNot) {
   const auto reader = avroDeserializer(registry);
   const auto roundTrip = [&](const char* text, const Config& form) {
     return read(reader, write(avroSerializer(registry, text, form), 5)).type();

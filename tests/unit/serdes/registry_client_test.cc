@@ -33,7 +33,7 @@ struct RegistryClient : SerdesTest {
   std::shared_ptr<Deserializer<AvroValue>> reader = avroDeserializer(connect());
 };
 
-TEST_F(RegistryClient, Trap1OnlyADefiniteAnswerAboutTheIdBlamesTheRecord) {
+TEST_F(RegistryClient, OnlyADefiniteAnswerAboutTheIdBlamesTheRecord) {
   const std::map<std::string, std::vector<Response>> cases = {
       {"REGISTRY_UNAVAILABLE",
        {fail(ErrorCode::NetworkException, "refused"), refusal(50001), status(503), status(408), refusal(42901),
@@ -72,7 +72,7 @@ TEST_F(RegistryClient, Trap1OnlyADefiniteAnswerAboutTheIdBlamesTheRecord) {
   EXPECT_FAILS(readId(1), "cycle.*REGISTRY_ACCESS_FAILED");
 }
 
-TEST_F(RegistryClient, Trap2ASilentRegistryCostsOneTimeLimitForAllPartitions) {
+TEST_F(RegistryClient, ASilentRegistryCostsOneTimeLimitForAllPartitions) {
   add(500);
   readId(500);
   beSilent();
@@ -86,7 +86,7 @@ TEST_F(RegistryClient, Trap2ASilentRegistryCostsOneTimeLimitForAllPartitions) {
   EXPECT_EQ(readId(1), 7);
 }
 
-TEST_F(RegistryClient, Trap2ThreadsShareOneRequestAndCloseEndsTheirWait) {
+TEST_F(RegistryClient, ThreadsShareOneRequestAndCloseEndsTheirWait) {
   for (const bool closes : {false, true}) {
     std::atomic<int> started = 0, calls = 0;
     const auto http = [&](const HttpRequest&, const std::atomic<bool>& cancelled) {
@@ -177,7 +177,7 @@ TEST_F(RegistryClient, MovesPastASilentServerAndStaysWithTheNext) {
   EXPECT_TRUE(sent("Authorization: Basic dTpwQA=="));
 }
 
-TEST_F(RegistryClient, Trap3MissesAreCachedBrieflyInABoundedCache) {
+TEST_F(RegistryClient, MissesAreCachedBrieflyInABoundedCache) {
   start({{"missing.cache.size", 2}});
   const auto requestsFor = [&](int id) {
     requests.clear();
@@ -195,7 +195,7 @@ TEST_F(RegistryClient, Trap3MissesAreCachedBrieflyInABoundedCache) {
   EXPECT_EQ(readId(70'000), 7);
 }
 
-TEST_F(RegistryClient, Trap3AMissDoesNotCondemnAnIdThatIsAssignedAMomentLater) {
+TEST_F(RegistryClient, AMissDoesNotCondemnAnIdThatIsAssignedAMomentLater) {
   for (int id = 4950; id <= 5000; ++id) add(id);
   add(100'001);
   for (const int id : {1, 5001, 5030, 100'002}) {
@@ -213,7 +213,7 @@ TEST_F(RegistryClient, Trap3AMissDoesNotCondemnAnIdThatIsAssignedAMomentLater) {
   }
 }
 
-TEST_F(RegistryClient, Trap3RecordsThatArrivedTogetherShareAMissAndMissesEvictNoSchema) {
+TEST_F(RegistryClient, RecordsThatArrivedTogetherShareAMissAndMissesEvictNoSchema) {
   const auto client = detail::RegistryState::of(connect({{"max.schemas.per.subject", 1}})).client;
   const TimePoint polled = clock.now() - 1ms;
   add(1);

@@ -30,7 +30,7 @@ class SnapshotAnalysis : public testing::Test {
   TimePoint now;
 };
 
-TEST_F(SnapshotAnalysis, Trap6RatesBelongToATopicId) {
+TEST_F(SnapshotAnalysis, RatesBelongToATopicId) {
   after(0);
   partition.highWatermark = 120;
   read.committed = 50;

@@ -55,7 +55,7 @@ TEST(PageBuilder, PagesHaveNoGapsOrDuplicatesWhateverTheLimits) {
       const Page page = pageOf(log, search, ranges);
       ASSERT_NE(page.next, page.first) << "seed " << seed;
       ASSERT_LE(page.records.size(), std::min(search.maxRecords, 1 + search.maxResultBytes / 9));
-      for (const StoredRecord& record : page.records) found.emplace_back(record.partition, record.offset);
+      for (const FoundRecord& record : page.records) found.emplace_back(record.partition, record.offset);
       isComplete = page.isComplete;
     }
     if (search.isBackward) std::reverse(found.begin(), found.end());

@@ -82,7 +82,7 @@ TEST(UiHistory, ASumWithAnUnknownPartIsUnknown) {
   EXPECT_FALSE(measure(snapshot).contains({Series::Kind::ClusterRate}));
 }
 
-TEST(UiHistory, Trap6ARecreatedTopicStartsANewLine) {
+TEST(UiHistory, ARecreatedTopicStartsANewLine) {
   using Point = History::Point;
   const Series first{Series::Kind::TopicRate, "first"};
   const Series second{Series::Kind::TopicRate, "second"};

@@ -17,12 +17,12 @@ constexpr std::int16_t kGroupType = protocol::GroupMetadataKey::kApiKey;
 constexpr std::int16_t kOffsetValueVersion = 4;
 constexpr std::int16_t kGroupValueVersion = 3;
 
-Result<StoredRecord> serializeOffset(const OffsetRecord& record) {
+Result<EncodedRecord> serializeOffset(const OffsetRecord& record) {
   protocol::OffsetCommitKey key;
   key.group = record.group.text();
   key.topic = record.topic;
   key.partition = record.partition;
-  StoredRecord stored;
+  EncodedRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));
   if (!record.value) return stored;
   protocol::OffsetCommitValue value;
@@ -39,10 +39,10 @@ Result<StoredRecord> serializeOffset(const OffsetRecord& record) {
   return stored;
 }
 
-Result<StoredRecord> serializeGroup(const GroupRecord& record) {
+Result<EncodedRecord> serializeGroup(const GroupRecord& record) {
   protocol::GroupMetadataKey key;
   key.group = record.group;
-  StoredRecord stored;
+  EncodedRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));
   if (!record.value) return stored;
   KLAMM_TRY_ASSIGN(stored.value, protocol::encodeVersioned(*record.value, kGroupValueVersion));
@@ -78,7 +78,7 @@ Result<GroupRecord> deserializeGroup(const Buffer& keyFields, const std::optiona
 
 }  // namespace
 
-Result<StoredRecord> serialize(const CoordinatorRecord& record) {
+Result<EncodedRecord> serialize(const CoordinatorRecord& record) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) return serializeOffset(*offset);
   if (const auto* part = std::get_if<ConsumerRecord>(&record)) return serializeConsumerRecord(*part);
   return serializeGroup(std::get<GroupRecord>(record));

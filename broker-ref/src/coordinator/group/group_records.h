@@ -67,7 +67,7 @@ using Step = BasicStep<CoordinatorRecord, std::variant<PatternQuery, AssignmentQ
 ///
 /// Writes the same versions as Apache Kafka 4.4: v3 for groups and v4 for offsets. An offset with an expiry time uses
 /// v1, because later versions lack that field. consumer_records.h lists the types of consumer groups.
-[[nodiscard]] Result<StoredRecord> serialize(const CoordinatorRecord& record);
+[[nodiscard]] Result<EncodedRecord> serialize(const CoordinatorRecord& record);
 /// Returns a lower bound on the record's size without copying member data.
 [[nodiscard]] std::size_t minimumBytes(const CoordinatorRecord& record) noexcept;
 

@@ -11,10 +11,10 @@ namespace klamm::broker::coordinator {
 using protocol::TransactionLogKey;
 using protocol::TransactionLogValue;
 
-Result<StoredRecord> serialize(const TransactionRecord& record) {
+Result<EncodedRecord> serialize(const TransactionRecord& record) {
   TransactionLogKey key;
   key.transactionalId = record.transactionalId;
-  StoredRecord stored;
+  EncodedRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));
   if (!record.value) return stored;
   const Transaction& from = *record.value;

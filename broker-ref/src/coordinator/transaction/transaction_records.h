@@ -91,7 +91,7 @@ struct TransactionRecord {
   std::int16_t version = 1;  ///< 0 while the feature transaction.version is 0
 };
 
-[[nodiscard]] Result<StoredRecord> serialize(const TransactionRecord& record);
+[[nodiscard]] Result<EncodedRecord> serialize(const TransactionRecord& record);
 /// Returns a lower bound on the record's size.
 [[nodiscard]] std::size_t minimumBytes(const TransactionRecord& record) noexcept;
 /// Returns nullopt for an unknown record type.

@@ -160,11 +160,11 @@ std::string* nameIn(Key& key) {
 }
 
 template <class Part>
-Result<StoredRecord> writePart(const ConsumerRecord& record, const std::optional<Part>& part) {
+Result<EncodedRecord> writePart(const ConsumerRecord& record, const std::optional<Part>& part) {
   typename Schema<Part>::Key key;
   key.groupId = record.group.text();
   if (std::string* name = nameIn(key)) *name = record.name;
-  StoredRecord stored;
+  EncodedRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeKey(key));
   if (!part) return stored;
   KLAMM_TRY_ASSIGN(stored.value, protocol::encodeVersioned(Schema<Part>::write(*part), 0));
@@ -202,7 +202,7 @@ TopicNames::TopicNames(std::vector<std::string> names) {
   if (!names.empty()) names_ = std::make_shared<const std::vector<std::string>>(std::move(names));
 }
 
-Result<StoredRecord> serializeConsumerRecord(const ConsumerRecord& record) {
+Result<EncodedRecord> serializeConsumerRecord(const ConsumerRecord& record) {
   return std::visit([&](const auto& part) { return writePart(record, part); }, record.value);
 }
 

@@ -176,7 +176,7 @@ struct ConsumerRecord {
   friend bool operator==(const ConsumerRecord&, const ConsumerRecord&) = default;
 };
 
-[[nodiscard]] Result<StoredRecord> serializeConsumerRecord(const ConsumerRecord& record);
+[[nodiscard]] Result<EncodedRecord> serializeConsumerRecord(const ConsumerRecord& record);
 /// Returns nullopt if `type` is not a record type of consumer groups.
 [[nodiscard]] Result<std::optional<ConsumerRecord>> deserializeConsumerRecord(std::int16_t type, const Buffer& key,
                                                                               const std::optional<Buffer>& value);

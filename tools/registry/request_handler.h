@@ -20,9 +20,9 @@ struct PathValues {
 
 /// Handles one request. Each endpoint returns the body, or throws Refusal. A string is sent as it is.
 /// Threading: one thread.
-class Exchange {
+class RequestHandler {
  public:
-  Exchange(const State& state, const http::Request& request, PathValues path);
+  RequestHandler(const State& state, const http::Request& request, PathValues path);
 
   Json listSchemas();
   Json getSchema();

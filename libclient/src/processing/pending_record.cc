@@ -1,4 +1,4 @@
-#include "processing/work.h"
+#include "processing/pending_record.h"
 
 #include <klamm/detail/record_decoding.h>
 
@@ -10,7 +10,7 @@
 
 namespace klamm::processing {
 
-StoredRecord::StoredRecord(std::string_view topic, const detail::RecordRun& run, BytesView encoded) : run_(run) {
+RecordCopy::RecordCopy(std::string_view topic, const detail::RecordRun& run, BytesView encoded) : run_(run) {
   auto bytes = allocateShared(topic.size() + encoded.size());
   std::memcpy(bytes.get(), topic.data(), topic.size());
   std::memcpy(bytes.get() + topic.size(), encoded.data(), encoded.size());
@@ -18,7 +18,7 @@ StoredRecord::StoredRecord(std::string_view topic, const detail::RecordRun& run,
   bytes_ = std::move(bytes);
 }
 
-BytesRecord StoredRecord::view(std::int32_t partition, bool isRetry) const {
+BytesRecord RecordCopy::view(std::int32_t partition, bool isRetry) const {
   const detail::RawRecord raw = detail::decodeRecord(run_, run_.first);
   BytesRecord record = detail::plainRecord<BytesView, BytesView>({{}, partition}, run_, raw, bytes_);
   record.topic = asText({static_cast<const std::byte*>(bytes_.get()), run_.first});

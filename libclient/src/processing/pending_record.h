@@ -24,10 +24,10 @@ struct Assignment;
 ///     | the topic that the handler sees | the record, encoded as in its batch |
 ///
 /// Threading: immutable.
-class StoredRecord {
+class RecordCopy {
  public:
-  StoredRecord() = default;
-  StoredRecord(std::string_view topic, const detail::RecordRun& run, BytesView encoded);
+  RecordCopy() = default;
+  RecordCopy(std::string_view topic, const detail::RecordRun& run, BytesView encoded);
 
   /// Returns the record. One from a retry topic gets its original partition and offset, or -1 if its headers lack them.
   [[nodiscard]] BytesRecord view(std::int32_t partition, bool isRetry) const;
@@ -47,7 +47,7 @@ struct Outcome {
 
 /// Threading: belongs to the Scheduler. While it is Running or Forwarding, its thread may read `record`, `offset`,
 /// `attempts` and `assignment`.
-struct Work {
+struct PendingRecord {
   enum class State : std::uint8_t { Blocked, Waiting, Ready, Running, Failed, Forwarding };
   ///     Blocked -> Waiting, Ready   the earlier records of its lane have finished
   ///     Waiting -> Ready            it is due
@@ -57,7 +57,7 @@ struct Work {
   ///     Failed  -> Forwarding       it is sent to a retry or dead-letter topic
   ///     Forwarding -> Failed        that topic has not stored it
   static constexpr StateTable<State, 6> kStates{
-      "Work",
+      "PendingRecord",
       {{State::Blocked, "Blocked", {State::Waiting, State::Ready}},
        {State::Waiting, "Waiting", {State::Ready}},
        {State::Ready, "Ready", {State::Running}},
@@ -65,11 +65,11 @@ struct Work {
        {State::Failed, "Failed", {State::Forwarding}},
        {State::Forwarding, "Forwarding", {State::Failed}}}};
 
-  /// The memory of a Work, its entries in the scheduler's tables, and malloc's headers.
+  /// The memory of a PendingRecord, its entries in the scheduler's tables, and malloc's headers.
   static constexpr std::int64_t kOverhead = 300;
   static constexpr std::uint64_t kNoLane = 0;
 
-  StoredRecord record = {};
+  RecordCopy record = {};
   std::int64_t offset = 0;
   std::int64_t bytes = 0;        ///< including kOverhead
   std::uint64_t lane = kNoLane;  ///< records of one lane run in order; a hash collision only orders two keys
@@ -80,9 +80,9 @@ struct Work {
   State state = State::Blocked;
   Assignment* assignment = nullptr;
   std::int64_t sequence = 0;  ///< counts the assignment's records, because offsets have gaps
-  std::list<Work>::iterator self = {};
-  Work* previousInLane = nullptr;
-  Work* nextInLane = nullptr;
+  std::list<PendingRecord>::iterator self = {};
+  PendingRecord* previousInLane = nullptr;
+  PendingRecord* nextInLane = nullptr;
 };
 
 }  // namespace klamm::processing

@@ -1,4 +1,4 @@
-#include "registry/exchange.h"
+#include "registry/request_handler.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
@@ -49,7 +49,7 @@ std::string sortedJson(const std::string& text) {
 
 }  // namespace
 
-Exchange::Exchange(const State& state, const http::Request& request, PathValues path)
+RequestHandler::RequestHandler(const State& state, const http::Request& request, PathValues path)
     : state_(state), request_(request), path_(std::move(path)) {
   if (std::string& subject = path_.subject; !subject.empty()) {
     subject = withoutContext(subject);
@@ -66,21 +66,23 @@ Exchange::Exchange(const State& state, const http::Request& request, PathValues 
 
 // ---- Parts of the request ----
 
-std::string Exchange::parameter(std::string_view name) const {
+std::string RequestHandler::parameter(std::string_view name) const {
   const auto found = request_.query.find(name);
   return found == request_.query.end() ? "" : found->second;
 }
 
-bool Exchange::flag(std::string_view name) const {
+bool RequestHandler::flag(std::string_view name) const {
   const std::string value = lowerCase(parameter(name));
   if (!value.empty() && value != "true" && value != "false")
     throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be true or false", name));
   return value == "true";
 }
 
-bool Exchange::wantsOnlyDeleted() const { return flag("deletedOnly") || flag("deleted_only"); }  // Python's spelling
+bool RequestHandler::wantsOnlyDeleted() const {
+  return flag("deletedOnly") || flag("deleted_only");
+}  // Python's spelling
 
-Json Exchange::page(Json list) const {
+Json RequestHandler::page(Json list) const {
   const auto count = [&](std::string_view name, std::ptrdiff_t byDefault) {
     const auto value = parameter(name).empty() ? byDefault : parseDecimal<std::ptrdiff_t>(parameter(name));
     if (!value) throw Refusal(Code::BadRequest, fmt::format("The parameter {} must be an integer", name));
@@ -91,14 +93,14 @@ Json Exchange::page(Json list) const {
   return list;
 }
 
-Json Exchange::body(const std::set<std::string_view>& knownFields) const {
+Json RequestHandler::body(const std::set<std::string_view>& knownFields) const {
   Json json = readObject(request_.body);
   for (auto field = json.begin(); field != json.end(); ++field)
     if (!knownFields.contains(field.key()) && !isBlank(*field)) throw unsupported("the field \"" + field.key() + '"');
   return json;
 }
 
-Exchange::Numbers Exchange::numbersOf(const std::string& subject, bool includesDeleted) const {
+RequestHandler::Numbers RequestHandler::numbersOf(const std::string& subject, bool includesDeleted) const {
   Numbers numbers;
   if (!state_.subjects.contains(subject)) return numbers;
   for (const auto& [number, version] : state_.subjects.at(subject))
@@ -107,13 +109,13 @@ Exchange::Numbers Exchange::numbersOf(const std::string& subject, bool includesD
 }
 
 // Clients match the words of some errors, so those begin as Confluent's do.
-Exchange::Numbers Exchange::requireSubject(bool includesDeleted) const {
+RequestHandler::Numbers RequestHandler::requireSubject(bool includesDeleted) const {
   Numbers numbers = numbersOf(path_.subject, includesDeleted);
   if (numbers.empty()) throw Refusal(Code::SubjectNotFound, fmt::format("Subject '{}' not found.", path_.subject));
   return numbers;
 }
 
-std::int32_t Exchange::requireVersion(bool includesDeleted) const {
+std::int32_t RequestHandler::requireVersion(bool includesDeleted) const {
   const std::int32_t number = path_.version == "latest" ? kLatest : parseDecimal<int>(path_.version).value_or(0);
   if (number < 1 && number != kLatest)
     throw Refusal(
@@ -129,7 +131,7 @@ std::int32_t Exchange::requireVersion(bool includesDeleted) const {
   return live.empty() || flag("permanent") ? *numbers.rbegin() : *live.rbegin();
 }
 
-std::int32_t Exchange::requireId() const {
+std::int32_t RequestHandler::requireId() const {
   const std::int32_t id =
       path_.id.empty() ? state_.idFor(lowerCase(path_.guid)) : parseDecimal<int>(path_.id).value_or(0);
   if (!state_.schemas.contains(id))
@@ -137,9 +139,11 @@ std::int32_t Exchange::requireId() const {
   return id;
 }
 
-const Version& Exchange::versionAt(std::int32_t number) const { return state_.subjects.at(path_.subject).at(number); }
+const Version& RequestHandler::versionAt(std::int32_t number) const {
+  return state_.subjects.at(path_.subject).at(number);
+}
 
-std::optional<std::int32_t> Exchange::versionWith(std::int32_t id, const Numbers& numbers) const {
+std::optional<std::int32_t> RequestHandler::versionWith(std::int32_t id, const Numbers& numbers) const {
   for (auto number = numbers.rbegin(); number != numbers.rend(); ++number)
     if (versionAt(*number).id == id) return *number;
   return std::nullopt;
@@ -147,7 +151,7 @@ std::optional<std::int32_t> Exchange::versionWith(std::int32_t id, const Numbers
 
 // ---- Reading ----
 
-Json Exchange::describe(const Schema& schema, const std::string& guid) const {
+Json RequestHandler::describe(const Schema& schema, const std::string& guid) const {
   Json json = toJson(schema);
   json["id"] = state_.idFor(guid);
   json["guid"] = guid;
@@ -156,7 +160,7 @@ Json Exchange::describe(const Schema& schema, const std::string& guid) const {
   return json;
 }
 
-Json Exchange::describe(const Use& use) const {
+Json RequestHandler::describe(const Use& use) const {
   const StoredSchema& stored = state_.schemas.at(state_.subjects.at(use.first).at(use.second).id);
   Json json = describe(stored.schema, stored.guid);
   json["subject"] = use.first;
@@ -165,7 +169,7 @@ Json Exchange::describe(const Use& use) const {
   return json;
 }
 
-Json Exchange::listSchemas() {
+Json RequestHandler::listSchemas() {
   const std::string prefix = withoutContext(parameter("subjectPrefix"));
   Json list = Json::array();
   for (const auto& [subject, versions] : state_.subjects) {
@@ -184,21 +188,21 @@ Json Exchange::listSchemas() {
   return list;
 }
 
-Json Exchange::getSchema() {
+Json RequestHandler::getSchema() {
   const StoredSchema& stored = state_.schemas.at(requireId());
   Json json = describe(stored.schema, stored.guid);
   if (flag("fetchMaxId")) json["maxId"] = state_.lastId;
   return json;
 }
 
-Json Exchange::getSchemaText() { return getSchema()["schema"]; }
+Json RequestHandler::getSchemaText() { return getSchema()["schema"]; }
 
-Json Exchange::listIdsOfGuid() {
+Json RequestHandler::listIdsOfGuid() {
   const Json entry = {{"context", "."}, {"id", requireId()}};
   return Json::array({entry});
 }
 
-Json Exchange::listSubjectsOfSchema() {
+Json RequestHandler::listSubjectsOfSchema() {
   Json list = Json::array();
   for (const Use& use : state_.schemas.at(requireId()).uses) {
     if ((flag("deleted") || !state_.isDeleted(use)) && (list.empty() || list.back() != use.first))
@@ -207,14 +211,14 @@ Json Exchange::listSubjectsOfSchema() {
   return page(std::move(list));
 }
 
-Json Exchange::listUsesOfSchema() {
+Json RequestHandler::listUsesOfSchema() {
   Json list = Json::array();
   for (const Use& use : state_.schemas.at(requireId()).uses)
     if (flag("deleted") || !state_.isDeleted(use)) list.push_back({{"subject", use.first}, {"version", use.second}});
   return page(std::move(list));
 }
 
-Json Exchange::listSubjects() {
+Json RequestHandler::listSubjects() {
   const std::string prefix = withoutContext(parameter("subjectPrefix"));
   Json list = Json::array();
   for (const auto& [subject, versions] : state_.subjects) {
@@ -225,7 +229,7 @@ Json Exchange::listSubjects() {
   return page(std::move(list));
 }
 
-Json Exchange::listVersions() {
+Json RequestHandler::listVersions() {
   Json list = Json::array();
   for (const std::int32_t number : requireSubject(flag("deleted") || wantsOnlyDeleted())) {
     const bool isDeleted = versionAt(number).isDeleted;
@@ -234,14 +238,14 @@ Json Exchange::listVersions() {
   return page(std::move(list));
 }
 
-Json Exchange::getVersion() {
+Json RequestHandler::getVersion() {
   const std::int32_t number = requireVersion(flag("deleted"));
   return describe({path_.subject, number});
 }
 
-Json Exchange::getVersionText() { return getVersion()["schema"]; }
+Json RequestHandler::getVersionText() { return getVersion()["schema"]; }
 
-Json Exchange::listReferrers() {
+Json RequestHandler::listReferrers() {
   Json list = Json::array();
   const auto isLive = [this](const Use& use) { return !state_.isDeleted(use); };
   for (const std::int32_t id : versionAt(requireVersion(true)).referrers)
@@ -251,7 +255,7 @@ Json Exchange::listReferrers() {
 
 // ---- Requests with a schema ----
 
-std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schema, std::size_t* bytes) const {
+std::shared_ptr<const formats::ParsedSchema> RequestHandler::parse(const Schema& schema, std::size_t* bytes) const {
   const auto source = serdes::resolveReferences(schema, [this](const SchemaReference& reference) -> Result<Schema> {
     return state_.schemas.at(state_.subjects.at(reference.subject).at(reference.version).id).schema;
   });
@@ -266,7 +270,7 @@ std::shared_ptr<const formats::ParsedSchema> Exchange::parse(const Schema& schem
 
 /// An earlier version of Klamm may have stored a schema with another text, or under several ids. Prefers one that this
 /// subject uses, then one that is spelled like the request, then the oldest.
-const StoredSchema* Exchange::findSame(const Schema& printed, const std::string& givenText) const {
+const StoredSchema* RequestHandler::findSame(const Schema& printed, const std::string& givenText) const {
   // For the other formats, the printed text is the identity.
   const std::string guid = printed.type == SchemaType::Protobuf
                                ? guidOf({printed.type, parse(printed)->identity(), printed.references})
@@ -304,7 +308,7 @@ const StoredSchema* Exchange::findSame(const Schema& printed, const std::string&
   });
 }
 
-Exchange::Candidate Exchange::readCandidate(bool isForRegistration) const {
+RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) const {
   const Json json = body({"schema", "schemaType", "references", "subject", "version", "id", "guid", "ts", "deleted"});
   if (isForRegistration && !(isBlank(fieldOf(json, "id")) && isBlank(fieldOf(json, "version"))))
     throw unsupported("import mode, so a new schema must have no id or version");
@@ -336,7 +340,7 @@ Exchange::Candidate Exchange::readCandidate(bool isForRegistration) const {
 }
 
 /// Stops at the newest version that has conflicts.
-std::vector<std::string> Exchange::conflictsOf(const Candidate& candidate, Numbers numbers) const {
+std::vector<std::string> RequestHandler::conflictsOf(const Candidate& candidate, Numbers numbers) const {
   const Level& level = *state_.effectiveSettings(path_.subject).level;
   if (numbers.empty() || (!level.isBackward && !level.isForward)) return {};
   if (!level.isTransitive) numbers = {*numbers.rbegin()};
@@ -363,14 +367,14 @@ std::vector<std::string> Exchange::conflictsOf(const Candidate& candidate, Numbe
   return conflicts;
 }
 
-Json Exchange::lookUp() {
+Json RequestHandler::lookUp() {
   const Numbers numbers = requireSubject(flag("deleted"));
   const auto number = versionWith(readCandidate(false).id, numbers);
   if (!number) throw Refusal(Code::SchemaNotFound, "Schema not found");
   return describe({path_.subject, *number});
 }
 
-Json Exchange::registerSchema() {
+Json RequestHandler::registerSchema() {
   const Candidate candidate = readCandidate(true);
   const Numbers live = numbersOf(path_.subject, false);
   if (const auto number = versionWith(candidate.id, live)) return describe({path_.subject, *number});
@@ -390,7 +394,7 @@ Json Exchange::registerSchema() {
   return response;
 }
 
-Json Exchange::checkCompatibility() {
+Json RequestHandler::checkCompatibility() {
   Numbers numbers = numbersOf(path_.subject, false);
   const bool isFirstVersion = numbers.empty() && path_.version == "latest";  // deployments check before they register
   if (!path_.version.empty() && !isFirstVersion) numbers = {requireVersion(false)};
@@ -402,7 +406,7 @@ Json Exchange::checkCompatibility() {
 
 // ---- Deletion and settings ----
 
-void Exchange::store(const char* action, Json fields) {
+void RequestHandler::store(const char* action, Json fields) {
   fields["sequence"] = state_.sequence + 1;
   fields["action"] = action;
   fields["subject"] = path_.subject;
@@ -412,7 +416,7 @@ void Exchange::store(const char* action, Json fields) {
                   fmt::format("The schema takes {} bytes, but the limit is {}", record_.size(), kMaxRecordBytes));
 }
 
-void Exchange::remove(const Numbers& numbers) {
+void RequestHandler::remove(const Numbers& numbers) {
   const bool isPermanent = flag("permanent");
   if (const auto use = state_.referrerOf(path_.subject, numbers, isPermanent))
     throw Refusal(Code::Referenced,
@@ -421,7 +425,7 @@ void Exchange::remove(const Numbers& numbers) {
   store(isPermanent ? "purge" : "delete", {{"versions", numbers}});
 }
 
-Json Exchange::deleteSubject() {
+Json RequestHandler::deleteSubject() {
   const Numbers all = requireSubject(true);
   const Numbers live = numbersOf(path_.subject, false);
   if (flag("permanent") && !live.empty())
@@ -434,7 +438,7 @@ Json Exchange::deleteSubject() {
   return live.empty() ? all : live;
 }
 
-Json Exchange::deleteVersion() {
+Json RequestHandler::deleteVersion() {
   const std::int32_t number = requireVersion(true);
   if (flag("permanent") && !versionAt(number).isDeleted)
     throw Refusal(Code::VersionNotDeleted, fmt::format("First delete version {} without permanent=true", number));
@@ -444,31 +448,31 @@ Json Exchange::deleteVersion() {
   return number;
 }
 
-Json Exchange::getSettings() {
+Json RequestHandler::getSettings() {
   if (!path_.subject.empty() && !state_.settings.contains(path_.subject) && !flag("defaultToGlobal"))
     throw Refusal(request_.method == "GET" ? Code::NoSubjectSettings : Code::SubjectNotFound,
                   fmt::format("Subject '{}' has no settings, so the global ones apply", path_.subject));
   return toJson(state_.effectiveSettings(path_.subject), "compatibilityLevel");
 }
 
-Json Exchange::putSettings() {
+Json RequestHandler::putSettings() {
   const Settings given = readSettings(body({"compatibility", "compatibilityLevel", "normalize"}));
   const Settings old = state_.ownSettings(path_.subject);
   if (given.over(old) != old) store("configure", toJson(given.over(old), "compatibility"));
   return toJson(given, "compatibility");
 }
 
-Json Exchange::deleteSettings() {
+Json RequestHandler::deleteSettings() {
   if (state_.settings.contains(path_.subject)) store("configure", Json::object());
   return getSettings();
 }
 
-Json Exchange::changeMode() {
+Json RequestHandler::changeMode() {
   if (readText(body({"mode"}), "mode", Code::BadRequest) != "READWRITE")
     throw unsupported("modes other than READWRITE");
   return getMode();
 }
 
-Json Exchange::refuseMetadata() { throw unsupported("metadata and tags"); }
+Json RequestHandler::refuseMetadata() { throw unsupported("metadata and tags"); }
 
 }  // namespace klamm::registry
