@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
 """Checks the structure of the source tree:
-- Includes are complete and point only to lower layers (layering.txt).
+- Includes are complete and point only to lower layers, and layering.txt permits nothing that is unused.
 - Files and functions stay short, and every header has an include guard.
 - Only drivers use clocks, randomness and sockets.
 - Only the platform layer uses what Linux has and macOS lacks.
 - Unit tests are named after their sources, and other tests include nothing from tests/unit.
+- No test is named after a number.
 
 usage: check_structure.py [SOURCE_ROOT]
 """
@@ -21,6 +22,7 @@ MAX_FILE, MAX_FUNCTION = 600, 60
 # The only public headers that include another library. They are optional, and use the application's version of it.
 ADAPTERS = [f"libclient/include/klamm/{name}.h" for name in ("detail/asio_operations", "json_codec", "serdes/protobuf")]
 
+INCLUDE = re.compile(r'^ *#include *[<"]([^>"]+)[>"]', re.M)
 PLATFORM = "libclient/src/base/platform/"
 # `./dev cross macos` finds the names that this list lacks.
 LINUX_ONLY = re.compile(
@@ -100,10 +102,10 @@ def included_layer(header, layers):
 def check_includes(path, text, layers, only):
     layer = layer_of(path, layers)
     for number, line in enumerate(text.splitlines(), 1):
-        match = re.match(r'\s*#include\s*([<"])([^>"]+)[>"]', line)
+        match = INCLUDE.match(line)
         if not match:
             continue
-        header = match[2]
+        header = match[1]
         target = included_layer(header, layers)
         if path in ADAPTERS and target is None:
             continue
@@ -201,6 +203,22 @@ def check_test_includes():
                 yield f"{path.relative_to(ROOT)}: includes {header}; move shared helpers to tests/support"
 
 
+def check_test_names():
+    """A test is named for a behaviour. A number from some list of traps or issues tells a reader nothing."""
+    for path in sorted(path for path in (ROOT / "tests").rglob("*") if path.suffix in (".cc", ".h", ".c", ".py")):
+        for name in re.findall(r"(?:\b|_)(?:[Tt]rap|Issue)_?\d+\w*", path.read_text()):
+            yield f"{path.relative_to(ROOT)}: {name.lstrip('_')} is a number; name the test for its behaviour"
+
+
+def check_unused_permissions(layers):
+    used = {(name, name) for name in layers}
+    for path, text in sources():
+        used |= {(layer_of(path, layers), included_layer(header, layers)) for header in INCLUDE.findall(text)}
+    for name, (_, permitted) in layers.items():
+        for target in sorted(target for target in permitted if (name, target) not in used):
+            yield f"layering.txt: layer {name} includes nothing of {target}; delete that permission"
+
+
 def check_conformance_tests():
     """Each handler NN_name.cc has tests in tests/conformance/api/NN_name_test.cc, and each such file has a handler."""
     folder = ROOT / "tests" / "conformance" / "api"
@@ -223,7 +241,9 @@ def main():
         if not (ROOT / folder).is_dir()
     ]
     problems += check_unit_tests(layers)
+    problems += check_unused_permissions(layers)
     problems += check_test_includes()
+    problems += check_test_names()
     problems += check_conformance_tests()
     files = 0
     for path, text in sources():
