@@ -1,6 +1,6 @@
 #pragma once
 // The durable log of one partition: segments in one directory, in Apache Kafka's layout
-// (broker-ref/docs/log_format.md).
+// (log/README.md).
 
 #include <algorithm>
 #include <cstdint>

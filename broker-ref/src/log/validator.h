@@ -75,7 +75,7 @@ struct BatchValidation {
 [[nodiscard]] Result<record::RecordBatchView> onlyBatch(const Buffer& bytes);
 
 /// Checks batches as Kafka's broker does, in the same order and with the same error codes; see the table in
-/// log_format.md. `name` identifies the partition in messages. Sets timestamps, and converts a client's batch to the
+/// log/README.md. `name` identifies the partition in messages. Sets timestamps, and converts a client's batch to the
 /// topic's codec; offsets are assigned later. Threading: any thread.
 [[nodiscard]] BatchValidation validateForAppend(const Buffer& bytes, const AppendOptions& options,
                                                 const LogConfig& config, std::string_view name);

@@ -53,7 +53,7 @@ struct InitialWait {
 ///
 /// The generation, protocol, leader, members and assignments are *durable*. They are stored in the GroupMetadata record
 /// and set by apply(), both in normal operation and during loading. A rebalance in progress (joined members, waiting
-/// requests) is *soft*: as in Apache Kafka, a restart loses it and the members rejoin. See broker-ref/docs/groups.md.
+/// requests) is *soft*: as in Apache Kafka, a restart loses it and the members rejoin. See coordinator/README.md.
 ///
 /// Threading: the shard's thread.
 class ClassicGroup {
