@@ -1,5 +1,6 @@
 #pragma once
-// The REST API of Confluent's Schema Registry, as pure functions of a State. Threading: any thread.
+// The REST API of Confluent's Schema Registry. These functions do no I/O and change nothing. For a request that changes
+// the registry, they return a record, which the caller stores and then applies to the State. Threading: any thread.
 
 #include <optional>
 #include <string>
@@ -49,7 +50,8 @@ struct Outcome {
 };
 
 [[nodiscard]] Outcome respond(const State& state, const http::Request& request);
-/// Returns the response if a state that lags can give it. That includes all that a reader of a known schema needs.
+/// Returns the response if it does not depend on the latest changes, and otherwise nothing. An id always means the same
+/// schema, for example. Consumers can thus look up known schemas while the cluster is down.
 [[nodiscard]] std::optional<http::Response> respondFromMemory(const State& state, const http::Request& request);
 [[nodiscard]] http::Response errorResponse(Code code, std::string_view message);
 

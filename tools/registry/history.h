@@ -1,7 +1,10 @@
 #pragma once
 // The records that a registry has read, kept so that it can write them back if the topic loses them.
 //
-// All registries know a prefix of the same list of changes, so each one can continue where the topic ends.
+// There are two kinds of records (state.h). Changes are numbered from 1, and all registries read them in the same
+// order. So each registry knows a prefix of the same list, and can append the changes that the topic lacks. A
+// reservation makes new schemas skip a range of ids. A registry writes one if it may have missed changes, so that no id
+// is used twice.
 
 #include <cstddef>
 #include <cstdint>
@@ -23,8 +26,8 @@ class History {
 
   explicit History(Apply apply) : apply_(std::move(apply)) {}
 
-  /// Takes the topic's next committed record. A failure has no effect. It is InconsistentTopicId if the history has
-  /// another change with that sequence.
+  /// Takes the topic's next committed record. A failure has no effect. Fails with InconsistentTopicId if the history
+  /// has another change with that sequence number.
   [[nodiscard]] Status read(std::string_view record);
   /// Call it before reading the topic from its start again. The history stays.
   void rewind() noexcept { topic_ = {}; }

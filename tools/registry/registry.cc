@@ -15,7 +15,8 @@ using registry::Code;
 using registry::errorResponse;
 namespace http = broker::http;
 
-/// Requests that need the cluster take turns, in order of arrival. The others only need the state.
+/// Connects the HTTP server, the API and the store. Each request has its own thread, but only one may use the store at
+/// a time. So the requests that need the cluster take turns, in order of arrival. The others are served from memory.
 class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
  public:
   Service(const Config& config, const EmbeddedRegistryOptions& options)
@@ -53,7 +54,7 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
   [[nodiscard]] std::string url() const { return server_->url(); }
 
  private:
-  /// Only this many requests wait for a cluster that is down, so that connections remain for the known ids.
+  /// While the cluster is down, only this many requests may wait. That leaves connections for lookups of known ids.
   static constexpr std::size_t kMaxStalled = http::kMaxConnections / 2;
   static constexpr Millis kStalledAfter{2000};
   static constexpr Millis kWatchInterval{500};
@@ -93,7 +94,8 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
                               [this]() KLAMM_REQUIRES(queueMutex_) { return isStopped_; });
   }
 
-  /// Without this, an idle registry would miss the others' changes, and would not restore a deleted topic in time.
+  /// Reads the topic periodically. Otherwise an idle registry would miss the others' changes, and would not restore a
+  /// deleted topic in time.
   void watch() {
     for (Millis pause = kWatchInterval; !awaitStop(pause);) {
       pause = kWatchInterval;
@@ -129,12 +131,13 @@ class [[gnu::visibility("hidden")]] EmbeddedRegistry::Service {
     }
   }
 
+  /// If another registry stores a change first, append() fails, and the request is handled again with the new state.
   http::Response handleInTurn(const http::Request& request) {
     store_.catchUp();
     for (bool isConfirmed = false;; isConfirmed = true) {
       registry::Outcome outcome = registry::respond(state_, request);
       if (outcome.response.status == 404 && !isConfirmed)
-        store_.confirmEnd();  // clients skip a record whose schema is not found
+        store_.confirmEnd();  // a wrong "not found" could make a client skip a good record
       else if (outcome.record.empty() || store_.append(outcome.record))
         return std::move(outcome.response);
     }

@@ -339,7 +339,8 @@ RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) 
   return {std::move(schema), std::move(parsed), guid, id};
 }
 
-/// Stops at the newest version that has conflicts.
+/// Returns why the subject's compatibility level forbids the candidate, or nothing. Starts with the newest version, and
+/// stops at the first one that has conflicts.
 std::vector<std::string> RequestHandler::conflictsOf(const Candidate& candidate, Numbers numbers) const {
   const Level& level = *state_.effectiveSettings(path_.subject).level;
   if (numbers.empty() || (!level.isBackward && !level.isForward)) return {};

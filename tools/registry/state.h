@@ -1,5 +1,8 @@
 #pragma once
-// What a registry knows: the result of replaying its topic. Each record is one change, as JSON:
+// What a registry knows. A subject, such as "orders-value", is a numbered list of versions, and each version is a
+// schema. A schema has one id, however many subjects use it.
+//
+// The state is the result of replaying the registry's topic. Each record is one change, as JSON:
 //
 //   {"sequence":1, "action":"register",  "subject":"s", "version":1, "id":1, "schemaType":"AVRO", "schema":"...",
 //                                                                                                 "references":[...]}
@@ -26,6 +29,8 @@ namespace klamm::registry {
 
 inline constexpr std::int32_t kMaxId = INT32_MAX - 1;
 
+/// A compatibility level. Backward means that a new schema can read the data of the latest version, and forward means
+/// the reverse. A transitive level compares with all versions instead of only the latest.
 struct Level {
   std::string_view name;
   bool isBackward = false;

@@ -115,7 +115,7 @@ auto Store::await(Future future) const {
   return future.get();
 }
 
-/// The clients would wait for a deleted topic until the deadline.
+/// Like await(), but throws TopicChanged if the topic is deleted. The clients would wait for it until the deadline.
 template <class Future>
 auto Store::awaitWhileSameTopic(Future future) {
   TimePoint nextCheck = systemClock().now() + kTopicCheckInterval;
@@ -207,7 +207,7 @@ void Store::inspect() {
   isInspected_ = true;
 }
 
-/// The transactional.id outlives the topic.
+/// Returns true if a registry has used a topic of this name before. Its transactional.id outlives a deleted topic.
 bool Store::wasEverWritten() {
   const std::string stateTopic = "__transaction_state";
   try {  // asking for the coordinator would create this topic, and slow down the start in a new cluster
@@ -270,6 +270,7 @@ void Store::restore() {
 
 // ---- Reading ----
 
+/// Reads the topic to its current end. Creates it if it is missing, and starts over if it was replaced or truncated.
 void Store::refresh(bool stopsAtOpenTransaction) {
   const auto offsetOf = [this](OffsetSpec which, bool readCommitted) {
     const ListOffsetsOptions options{.timeout = timeLeft(), .readCommitted = readCommitted};
@@ -345,6 +346,7 @@ void Store::confirmEnd() {
   }
 }
 
+/// Reads up to `end`. The open transaction of a dead writer would block this, so after a stall it fences that writer.
 void Store::readTo(std::int64_t end) {
   Millis limit = needsRestoring() || settlesAt_ ? kRestoreStallLimit : kStallLimit;
   retry([&] {
@@ -485,7 +487,8 @@ void Store::endTransaction(bool commits) try {
   dropProducer();  // the next read finds the outcome, or forces one
 }
 
-/// The last writer tries to keep its producer, because only that can prove that nobody else has written.
+/// Gives up the open transaction. The last writer aborts it and tries to keep its producer: as long as that producer is
+/// not fenced, no other registry can have written.
 void Store::abandonTransaction() try {
   if (!isLastWriter_) return dropProducer();
   isInTransaction_ = false;
@@ -501,8 +504,8 @@ void Store::abandonTransaction() try {
   dropProducer();
 }
 
-/// Ends the open transaction, and reads past it. Returns true if it was committed. `change` is its record, unless it
-/// restores the topic.
+/// Commits the open transaction if no other writer's record has come before it, and otherwise aborts it. Then reads
+/// past it, and returns true if it was committed. `change` is its record, or null if it restores the topic.
 bool Store::commitUnlessOvertaken(std::pair<std::int64_t, std::int64_t> offsets, const std::string* change) {
   const std::int64_t predecessor = lastRead_;
   const bool wasLastWriter = isLastWriter_;

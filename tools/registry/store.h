@@ -1,19 +1,22 @@
 #pragma once
-// The registry's topic, as a log that several processes read and extend.
+// The registry's topic, as a log that several processes read and append to.
 //
-// All writers have one transactional.id, so only one transaction is open at a time. A writer sends its record, reads
-// everything before it, and commits only if it found nothing new. It then reads on: the log, not the response to the
-// commit, decides whether the record is stored.
+// Two registries must not both append a change that is based on the same state, or they could assign one id twice. So
+// all use one transactional.id, and Kafka allows only one open transaction among them. A writer sends its record, reads
+// everything before it, and commits only if it found nothing new. The response to the commit can be lost, so the writer
+// then reads on, and sees in the log whether the record is stored.
 //
-// If the topic is deleted or loses records, the registries write their History back, each in one transaction:
+// If the topic is deleted or loses records, the registries write their History back, each in one transaction. Some may
+// have missed the last changes, so the one that knows most should go first. The others wait, and reserve the ids that
+// those changes may have used:
 //
 //     registry                                    waits   reserves ids
 //     the last writer, if it is still not fenced   no     none: it knows every change
 //     another one that has read the topic          2 s    the next 1,000, which a dead writer may have assigned
 //     a new one, if the transactional.id exists    5 s    up to a random one, which no client is likely to have cached
 //
-// The wait ends once the topic has a beginning again. A registry that knows more then adds the rest. To give it time,
-// all registries let a new reservation settle for 3 s before they continue. A further deletion restarts neither wait.
+// The wait ends once the topic has its first change or a reservation again. A registry that knows more then adds the
+// rest. To give it time, all registries pause for 3 s after a new reservation. Another deletion restarts neither wait.
 
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
@@ -38,7 +41,7 @@ namespace klamm::registry {
 /// Threading: one thread at a time, except for stop().
 class Store {
  public:
-  /// The store never passes a record that `apply` refuses.
+  /// Calls `apply` for each new record. If that fails, the store stops at that record and never skips it.
   Store(const Config& config, std::string topic, History::Apply apply);
   ~Store();
 
@@ -49,7 +52,9 @@ class Store {
   void catchUp();
   /// Like catchUp(), but stops at an open transaction, and disturbs no other writer unless the topic needs restoring.
   void watch();
-  /// Call it after catchUp(). It also reads the records that a replaced leader, which may still respond, does not have.
+  /// Makes sure that no stored record is still unread. Call it after catchUp(), which trusts the leader: a leader that
+  /// has been replaced may still respond, and lacks the newest records. This call asks all replicas for their ends. If
+  /// that leaves a doubt, it writes and aborts an empty record, which only the real leader can acknowledge.
   void confirmEnd();
   /// Stores and applies a record directly after those applied so far. Returns false if it is not stored and never will
   /// be. After an exception, the outcome is unknown.

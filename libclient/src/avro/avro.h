@@ -1,6 +1,6 @@
 #pragma once
-// Avro for the registry, its client and the tools. An error's context() is a complete message for the user.
-// AvroSchema has the name and the compatibility check, which do not throw.
+// The Avro functions that the registry, its client and the tools need beyond the public classes. They return errors
+// instead of throwing, and an error's context() is a complete message for the user. README.md has an overview.
 
 #include <klamm/serdes/avro_codec.h>
 

@@ -26,10 +26,12 @@ namespace klamm::avro {
 
 static_assert(std::endian::native == std::endian::little, "numbers are copied without swapping their bytes");
 
-/// The most records, arrays and maps around a value. Their JSON may be twice as deep, because of unions.
+/// The deepest nesting of records, arrays and maps in a value. Its JSON may be twice as deep, because a union adds an
+/// object at each level.
 inline constexpr std::size_t kMaxDepth = 100;
 static_assert(2 * kMaxDepth < kMaxJsonDepth);
-/// The least that a value takes from a budget, so that values without bytes cannot take unbounded time.
+/// The minimum that a value takes from the budget. A null or an empty record has no bytes, so without this cost a short
+/// input could ask for billions of them.
 inline constexpr std::size_t kValueCost = 16;
 
 /// The longest string that copyShort() handles faster than memcpy(). Its length also takes one byte.
@@ -61,8 +63,9 @@ T load(const void* from) {
   return (bits & 0x8080808080808080U) == 0;
 }
 
-/// The base of a recursive walk. A step returns false to fail, and each level then adds its part of the path, so
-/// success costs nothing. Threading: one thread.
+/// The base of the classes that walk recursively over a value or a schema. An error must name the path of the bad
+/// field, but tracking that path would slow down every success. So a failing step only calls refuse() and returns
+/// false. Each caller then adds its own part of the path with inField(), inItem() or inEntry(). Threading: one thread.
 class Walk {
  public:
   /// Returns the failure as "Order.lines[2].cents: cause".
@@ -98,7 +101,8 @@ class Walk {
   Problem problem_;
 };
 
-/// Reads untrusted data within a budget of memory and work. Threading: one thread.
+/// Reads untrusted data. A few bytes can claim a billion items, so the reader has a budget that grows with the size of
+/// the input. It pays for memory and work with spend() before it uses them. Threading: one thread.
 class BinaryInput : public Walk {
  public:
   BinaryInput(BytesView data, AvroLimits limits)

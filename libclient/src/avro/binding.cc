@@ -81,6 +81,7 @@ Shortcut shortcutOf(const Binding& binding) {
   }
 }
 
+/// Builds the bindings of a schema and a C++ type. It remembers each pair, so that recursive types end.
 class Binder : public Walk {
  public:
   Binder(detail::AvroBindingState& state, Purpose purpose) : state_(state), purpose_(purpose) {}
@@ -97,7 +98,8 @@ class Binder : public Walk {
 
  private:
   using Kind = Shape::Kind;
-  /// Names must match only where a union or a variant has several candidates.
+  /// A struct or an enum may have another name than its Avro type. Only if a union or a variant has several candidates
+  /// do the names have to match, because nothing else tells them apart.
   struct ByName {
     bool records;
     bool enums;

@@ -1,5 +1,9 @@
 #pragma once
-// Matches a C++ type with a schema, once, so that encoding and decoding look up no names.
+// Matches a C++ type with a schema.
+//
+// KLAMM_AVRO_FIELDS and the templates of the public header describe a C++ type as a Shape: its kind, and the names and
+// offsets of its members. Binding pairs each of those members with a field of the schema, by name. This happens once,
+// so a mismatch is reported before the first record, and encoding and decoding look up no names.
 
 #include <cstddef>
 #include <cstdint>
@@ -20,7 +24,8 @@ using Shape = detail::AvroShape;
 /// Ordinal is a 32-bit enum whose values are the symbols' positions.
 enum class Shortcut : std::uint8_t { None, Null, Bool, Int, Long, Float, Double, String, Ordinal, Choice };
 
-/// Pairs one type of the schema with one C++ type. Threading: immutable once bound.
+/// Pairs one type of the schema with one C++ type. A Choice is a C++ type with alternatives, such as std::optional or
+/// std::variant. `isUnion` means that the schema has a union here. The meaning of the links depends on the kind:
 ///
 ///     kind        links                                        position
 ///     Struct      the schema's fields                          the member's offset
@@ -30,6 +35,8 @@ enum class Shortcut : std::uint8_t { None, Null, Bool, Int, Long, Float, Double,
 ///                 writing: all alternatives
 ///     isUnion     reading: all branches
 ///                 writing: the matching branch                 its index
+///
+/// Threading: immutable once bound.
 struct Binding {
   /// Threading: value type.
   struct Link {

@@ -1,5 +1,7 @@
 #pragma once
-// A decimal is stored as its unscaled integer, in big-endian two's complement. Failures are IllegalArgument.
+// Converts between decimals and text. Avro stores a decimal as an integer, in big-endian two's complement, and the
+// schema's scale says where the point goes. With a scale of 2, 12.34 is stored as 1234, its "unscaled" integer.
+// Failures are IllegalArgument.
 
 #include <cstddef>
 #include <optional>
@@ -15,15 +17,16 @@ namespace klamm::avro {
 [[nodiscard]] bool isNumberText(std::string_view text);
 /// Converts a number's text to that of its unscaled integer, of up to 1000 digits. Never rounds.
 [[nodiscard]] Result<std::string> unscaledText(std::string_view number, int precision, int scale);
-/// Returns true if a float or a double would store a number as 0, or a whole number without an exponent as another.
-/// `value` is the nearest double. A value's shortest digits, padded with zeros, stand for that value.
+/// Returns true if storing a number as a float or a double would change it in a way that the user does not expect: if
+/// it would become 0, or if a whole number without an exponent would become another. `value` is the nearest double. The
+/// stored value's shortest digits, padded with zeros, do not count as another number.
 [[nodiscard]] bool changesAsReal(std::string_view number, double value, bool isFloat);
 /// Encodes the text of an integer in `size` bytes, or in the fewest if that is 0. Takes quadratic time.
 [[nodiscard]] Result<Bytes> decimalBytes(std::string_view integer, std::size_t size);
 /// Prints a decimal with all digits of its scale. Returns nullopt unless that text gives the same bytes again.
 [[nodiscard]] std::optional<std::string> decimalText(const Node& decimal, std::string_view bytes);
-/// Returns true if the bytes are more likely a typed number: they have a decimal point, as in "12.34", or are digits
-/// and too large to be a value of this type.
+/// Returns true if a user has probably typed a number where a decimal's bytes are expected. That is the case if the
+/// bytes are a number with a decimal point, as in "12.34", or are digits that would exceed the precision as bytes.
 [[nodiscard]] bool isMistakenText(const Node& decimal, std::string_view bytes);
 
 }  // namespace klamm::avro

@@ -1,4 +1,5 @@
-// Follows a plan through binary data, into a bound C++ type or an AvroValue.
+// Decodes binary data into a bound C++ type or an AvroValue. The decoder walks two graphs side by side: the plan's Step
+// says what the next bytes are, and the Binding says where their value goes.
 
 #include <cstdint>
 #include <cstring>
@@ -13,7 +14,7 @@
 namespace klamm::avro {
 namespace {
 
-/// Copies bytes, because the target may also be an enum or a chrono type.
+/// Stores an integer with memcpy(), because the target may also be an enum or a chrono type.
 void storeInteger(const Shape& shape, std::int64_t value, void* to) {
   if (shape.size == 8)
     std::memcpy(to, &value, 8);
@@ -97,7 +98,8 @@ class Decoder : public BinaryInput {
     return nullptr;
   }
 
-  /// Passes the unions. Returns the link to a direct step, or null after a failure.
+  /// Takes a step that has a union on either side. Reads the writer's branch index, if there is one, and returns the
+  /// link to the step for the value itself. Returns null after a failure.
   const Step::Link* follow(const Step& step) {
     if (step.fails) return incompatible(step);
     std::size_t index = 0;

@@ -1,3 +1,6 @@
+// Converts JSON to binary data. The JSON is either a user's input, in one of the two styles, or a field's default in a
+// schema. Input that could mean two different values is refused, because a guess would silently store the wrong one.
+
 #include "avro/from_json.h"
 
 #include <algorithm>
@@ -44,8 +47,8 @@ bool isRawList(const JsonTree& json) {
   return json.type == JsonTree::Type::Array && json.items.size() % 2 == 1 && json.items[0].text == kRawTag;
 }
 
-/// Encodes input in a style, or a default without one. A default never names a union's branch, is never raw and, as in
-/// Java, may have unknown fields.
+/// Encodes a user's input or a field's default. Defaults have their own rules: they never name a union's branch, never
+/// use "$raw" and, as in Java, may have unknown fields.
 class JsonEncoder : public BinaryOutput {
  public:
   JsonEncoder(Bytes& out, std::size_t& budget, std::optional<JsonStyle> style)
@@ -267,7 +270,8 @@ class JsonEncoder : public BinaryOutput {
       if (!mayBeWrapper) content = nullptr;
     }
     const JsonTree& value = content != nullptr ? *content : json;
-    // The wrapper suggests one style and the caller names the other, in which this string is another number.
+    // A decimal's string holds its digits in the readable style, and its bytes in the standard style. Here the wrapper,
+    // or its absence, suggests one style while the caller has named the other.
     if (type.isDecimal() && value.type == Json::String && isReadable_ == (content != nullptr))
       return refuse("{} could be a decimal's digits or its bytes; write the number without quotes",
                     excerpt(value.text));

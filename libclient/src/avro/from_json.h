@@ -1,4 +1,5 @@
 #pragma once
+// Encodes the defaults in a schema, which are written in JSON.
 
 #include <cstddef>
 

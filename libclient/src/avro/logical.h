@@ -1,5 +1,6 @@
 #pragma once
-// The text that people read and type for a value of a logical type.
+// A logical type gives a stored number or bytes a meaning: a date, for example, is an int that counts the days since
+// 1970. This file converts such values to and from the text that people read and type:
 //
 //     decimal             12.34                       uuid   123e4567-e89b-12d3-a456-426614174000
 //     date                2026-01-31                  time   12:00:00.500

@@ -7,11 +7,13 @@
 namespace klamm::avro {
 namespace {
 
-/// Two schemas with n types each can form n * n pairs. A step counts as 8, and each name that it looks at as 1.
+/// Limits the work for hostile schemas: two with n types each can form n * n pairs. A step counts as 8 units, and each
+/// name that it looks at as 1.
 constexpr std::size_t kMaxPlanWork = 1'000'000;
 constexpr std::size_t kMaxMessages = 100;
 
-/// Returns 0 if the reader's type cannot stand for the writer's, and otherwise more for a closer match.
+/// Rates how well the reader's type matches the writer's: 3 for the same name, 2 for an alias, 1 for a promotion or the
+/// same name in another namespace, and 0 for no match.
 int closeness(const Node& writer, const Node& reader) {
   if (writer.type != reader.type) return converts(writer.type, reader.type) ? 1 : 0;
   if (writer.label() == reader.label()) return 3;
@@ -113,6 +115,8 @@ Step::Link Plan::resolveBranch(const Node& writer, const Step& step) {
   return {stepFor(writer, *branches[best], &step), best};
 }
 
+/// Finds the writer's field for each of the reader's. An alias counts only if no other field of the reader has that
+/// name or has already taken that field.
 void Plan::resolveFields(Step& step) {
   step.links.resize(step.writer->fields.size());
   for (std::size_t i = 0; i < step.reader->fields.size(); ++i) {

@@ -1,6 +1,19 @@
 #pragma once
-// Schema resolution. A plan has one step for each pair of a writer's and a reader's type that data can reach. The
-// decoder follows the steps, and the compatibility check lists those that can fail.
+// Works out how to read data that was written with another schema.
+//
+// The data follows the writer's schema, but the application expects the reader's. The rules are in the section "Schema
+// Resolution" of Avro's specification:
+//
+//     record   fields match by name or alias; one that only the writer has is skipped, and one that only the reader
+//              has gets its default
+//     enum     symbols match by name; an unknown one becomes the reader's default
+//     union    the written branch is read as the reader's closest branch
+//     others   int widens to long, float or double, long to float or double, and float to double; string and bytes
+//              are interchangeable
+//
+// A plan applies these rules once. It has one step for each pair of a writer's and a reader's type that data can reach.
+// A step that cannot work is kept and marked, because the data may never use it: it may be a union's branch. The
+// decoder fails only when it reaches such a step, whereas the compatibility check lists them all.
 
 #include <cstddef>
 #include <deque>
@@ -14,7 +27,7 @@
 
 namespace klamm::avro {
 
-/// Threading: immutable once planned.
+/// How to read one type of the writer as one type of the reader. Threading: immutable once planned.
 struct Step {
   /// Threading: value type.
   struct Link {
@@ -48,7 +61,8 @@ class Plan {
   [[nodiscard]] const Step& root() const { return steps_.front(); }
   /// Returns up to 100 messages. Each pair of types appears once, with its shortest path.
   [[nodiscard]] std::vector<std::string> incompatibilities() const;
-  /// Fails with SerializationFailed if a value would change its meaning, because resolution ignores logical types.
+  /// Fails with SerializationFailed if a value would change its meaning. Resolution ignores logical types, so it would
+  /// read milliseconds as microseconds, or a decimal with another scale.
   [[nodiscard]] Status checkLogicalTypes() const;
 
  private:

@@ -1,3 +1,6 @@
+// Parses a schema's JSON into nodes. Where Apache's Java library accepts more than the specification, we follow the
+// library, because registries hold the schemas that it has accepted.
+
 #include "avro/schema.h"
 
 #include <fmt/format.h>
@@ -39,7 +42,8 @@ std::string qualified(std::string_view name, std::string_view space) {
   return space.empty() || name.find('.') != kNone ? std::string(name) : fmt::format("{}.{}", space, name);
 }
 
-/// Returns false if the JSON gets too deep once each type is defined at its first use.
+/// Returns false if the printed schema would nest too deeply. The printer defines each type at its first use, so a flat
+/// text with a long chain of named types can print as a very deep one.
 bool isPrintable(const Node& node, std::size_t depth, std::set<const Node*>& seen) {
   if (node.names && (node.isImported || !seen.insert(&node).second)) return true;
   if (depth > kMaxJsonDepth) return false;
@@ -63,7 +67,8 @@ void setType(Node& node, AvroType kind, const JsonTree& json) {
   if (node.scale >= 0 && node.scale <= number("precision")) node.precision = number("precision");
 }
 
-/// Recurses only as deep as the JSON.
+/// Parses a schema's imports, and then the schema. A named type may be used before its definition, so its first use
+/// creates an empty node that the definition fills in. The parser recurses only as deep as the JSON nests.
 class SchemaParser {
  public:
   SchemaParser(detail::AvroSchemaState& state, AvroValidation validation)
@@ -226,7 +231,8 @@ class SchemaParser {
     return &first;
   }
 
-  /// Generated schemas each contain a copy of the types that they share.
+  /// Returns true if a second definition of a name is an acceptable copy of the first. Generated schemas each contain a
+  /// copy of the types that they share. A record may be copied only from an import.
   static bool isCopy(const Node& first, const Node& second) {
     const auto defaultOf = [](const Field& field) {
       std::string text;

@@ -22,6 +22,7 @@ inline constexpr std::size_t kNone = static_cast<std::size_t>(-1);
 
 struct Node;
 
+/// A field of a record. Its default is encoded once, so the decoder reads it like any other data.
 /// Threading: immutable after parsing.
 struct Field {
   std::string_view name;
@@ -32,6 +33,7 @@ struct Field {
   std::vector<std::string> aliases = {};
 };
 
+/// One type in a schema. Its views point into the parsed JSON, which AvroSchemaState owns.
 /// Threading: immutable after parsing.
 struct Node {
   AvroType type = AvroType::Null;

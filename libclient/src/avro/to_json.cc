@@ -1,4 +1,9 @@
-// Converts binary data to JSON, without building a value.
+// Converts binary data directly to JSON, without building a value. For a field of the type ["null", "string"]:
+//
+//     standard style   {"name": {"string": "Ann"}}     the JSON encoding of Avro's specification
+//     readable style   {"name": "Ann"}                 also prints logical types as text; see logical.h
+//
+// from_json.cc must be able to restore the value. Whatever has no exact text is therefore printed with the tag "$raw".
 
 #include <algorithm>
 #include <cstdint>

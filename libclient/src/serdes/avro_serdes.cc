@@ -20,7 +20,8 @@ AvroSchema parseAvroSource(const serdes::SchemaSource& source, AvroValidation va
 
 using WriteValue = decltype(serdes::PayloadWriter::write);
 
-/// Turns a function that writes with `own` into one that writes with `chosen`.
+/// Turns a function that writes with the application's schema, `own`, into one that writes with the registry's,
+/// `chosen`. If the two really differ, each value is encoded with `own`, read as `chosen`, and encoded again.
 WriteValue converting(const WriteValue& write, const AvroSchema& own, const AvroSchema& chosen) {
   const avro::Node& from = AvroAccess::root(own);
   const avro::Node& to = AvroAccess::root(chosen);

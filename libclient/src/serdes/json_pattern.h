@@ -1,5 +1,6 @@
 #pragma once
-// The regular expressions of JSON Schema.
+// The regular expressions of JSON Schema. The specification uses JavaScript's syntax (ECMA-262), whose engines can take
+// exponential time. RE2 takes linear time, but gives some of that syntax another meaning. So we translate each pattern.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,5 +1,6 @@
 #pragma once
-// A JSON schema of draft 4 to 2020-12, prepared for validation and for comparison.
+// Loads a JSON schema of draft 4 to 2020-12: checks that its keywords are well-formed, and finds the target of each
+// "$ref". The validator and the registry's compatibility check both start from the result.
 
 #include <cstddef>
 #include <cstdint>

@@ -1,3 +1,6 @@
+// Validation has two phases. CompiledSchema turns each keyword of a schema into a Rule, once. It refuses a schema that
+// it cannot check exactly. A Validation then runs those rules on one value, with a limit on its depth and work.
+
 #include "serdes/json_validator.h"
 
 #include <fmt/format.h>
@@ -98,7 +101,7 @@ class Validation {
     return !broken;
   }
 
-  /// For a subschema whose failure is not the value's fault.
+  /// Tries a subschema that a valid value may fail, such as the one in "if".
   bool probe(const Rules& rules, const JsonTree& value) {
     const bool result = matches(rules, value);
     failure = {};
@@ -121,7 +124,7 @@ class Validation {
     const JsonTree* value = nullptr;
     const JsonTree* missing = nullptr;  ///< the name of a required property
   } failure;
-  bool isOverLimit = false;  ///< voids the verdict
+  bool isOverLimit = false;  ///< if true, the result of the checks means nothing
 
  private:
   static constexpr int kMaxDepth = 400;
@@ -256,7 +259,8 @@ bool checkAll(Validation& run, const Rule& rule, const JsonTree& value) {
   return true;
 }
 
-/// If no alternative matches, it blames one that failed inside the value, as that is probably the intended one.
+/// Checks "anyOf" or "oneOf". If no alternative matches, it reports one that failed deeper inside the value, because
+/// that is probably the intended one.
 template <bool kOnlyOne>
 bool checkAlternatives(Validation& run, const Rule& rule, const JsonTree& value) {
   int count = 0;
@@ -423,7 +427,7 @@ class CompiledSchema {
       const auto* keyword = std::find_if(std::begin(kValidatedKeywords), std::end(kValidatedKeywords),
                                          [&](const Keyword& known) { return known.name == member.key; });
       if (keyword == std::end(kValidatedKeywords)) return unusable(member, "this keyword is not supported");
-      // The draft says to ignore it, but its author expects an effect.
+      // Refuse a keyword from another draft. This draft says to ignore it, but the schema's author expects an effect.
       if (draft < keyword->firstDraft || draft > keyword->lastDraft ||
           (draft == 2020 && member.key == "items" && member.type == JsonType::Array))
         return unusable(member, fmt::format("it is not part of draft {}; name the right draft in $schema", draft));

@@ -1,5 +1,9 @@
 #pragma once
-// Compares the message that a Protobuf record names with the one that the application expects.
+// Checks that a Protobuf record holds the message type that the application expects.
+//
+// A Protobuf payload does not name its type, and one of another type usually parses without an error, into the wrong
+// fields. But the record's message path (wire_format.h) gives the type's position in the writer's schema. This file
+// finds the expected type's position in that schema, and compares the two.
 
 #include <klamm/detail/schema_serdes.h>
 
@@ -19,8 +23,9 @@ struct ExpectedMessage {
   detail::FindProtobufMessage findInDescriptor = nullptr;
 };
 
-/// The messages that a .proto file declares. This library has no libprotobuf, and not every registry can return a
-/// descriptor. Any text is safe; a malformed one gives a partial list. Threading: immutable.
+/// The names and nesting of the messages in a .proto file. It scans the text itself, because this library does not link
+/// libprotobuf, and not every registry can return a descriptor. Any text is safe; a malformed one gives a partial list.
+/// Threading: immutable.
 class ProtoOutline {
  public:
   using Path = std::vector<std::int32_t>;

@@ -62,7 +62,8 @@ Result<Schema> withImports(const WriterRequest& request, RegistryCall& call) {
   return completed(*request.schema);
 }
 
-/// The registry has already checked the versions of a subject against each other.
+/// Checks that the application's schema is compatible with the chosen version. If it is itself a version of the
+/// subject, the registry has already checked that.
 Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, RegistryCall& call) {
   KLAMM_TRY_ASSIGN(const Schema own, withImports(request, call));
   if (chosen.version == 0 || chosen.subject != request.subject) {
@@ -78,7 +79,8 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
                           request.subject, security::printableText(reasons.front())));
 }
 
-/// Ignoring a rule could send a field in clear that must be encrypted.
+/// Fails if the schema has a rule for writers. Klamm does not run Confluent's rules, and ignoring one could send a
+/// field unencrypted that must be encrypted.
 Status refuseRules(const RegisteredSchema& chosen, const RegistryCall& call) {
   if (!call.rules().forWriters) return {};
   return fail(ErrorCode::SerializationFailed,
@@ -246,6 +248,8 @@ void RegistryClient::remember(const Query& query, Lookup lookup, int status) {
     lastUnavailable_.clear();
   } else if (kept->result.error().retriable()) {
     const std::string schema = query.writer != nullptr ? query.key : query.id.text();
+    // A 500 or a malformed response may concern only this schema. Any other transient failure, or a second schema that
+    // fails in a row, counts as an outage. All lookups that miss the cache then fail without a request for a while.
     const bool mayConcernOneSchema =
         (status == 500 || status == 200) && (lastUnavailable_.empty() || lastUnavailable_ == schema);
     if (!mayConcernOneSchema) outage_ = kept;
@@ -257,10 +261,13 @@ bool RegistryClient::isPastKnownIds(const SchemaId& id) const noexcept {
   return !id.guid && (id.number <= 0 || id.number - kIdMargin > highestId_);  // ids start at 1
 }
 
+/// Returns true if a missing id is so far above the assigned ones that the miss is safe to cache. This keeps a topic
+/// full of garbage from causing one request for each record.
 bool RegistryClient::isFarFromAssigned(const Query& query, RegistryCall& call) {
   const SchemaId& id = query.id;
   if (connection_.settings().missTtl == Duration::zero() || !isPastKnownIds(id)) return false;
-  // We may have seen only old ids. The nearer probe covers a registry whose first id is large.
+  // This client may have seen only old ids, so ask whether lower ones exist. The nearer probe covers a registry whose
+  // first id is large.
   for (const std::int32_t distance : {1, kIdMargin}) {
     if (id.number <= distance) break;
     if (call.byId({id.number - distance}, query.subject)) {

@@ -1,5 +1,6 @@
 #pragma once
-// Finds the schemas for readers and writers. The errors are those of registry_rest.h, and context() is a full message.
+// A cache in front of the registry's REST API, which finds the schemas for readers and writers. The errors are those of
+// registry_rest.h, and context() is a full message.
 
 #include <atomic>
 #include <cstdint>
@@ -15,7 +16,7 @@
 
 namespace klamm::serdes {
 
-/// The wait before a remembered failure is repeated.
+/// How long a call waits before it returns a cached failure, so that the application's retry loop does not spin.
 inline constexpr Duration kFailurePause = Millis(20);
 
 /// Threading: value type.
@@ -40,9 +41,9 @@ struct WriterRequest {
   bool needsSource = false;
 };
 
-/// Each call blocks for at most schema.registry.timeout.ms. Threads that need the same schema share one request. For a
-/// short time after a failure, calls repeat it after a pause of 20 ms, so a retry loop neither spins nor floods the
-/// registry. Threading: thread-safe.
+/// Each call blocks for at most schema.registry.timeout.ms. Threads that need the same schema share one request. A
+/// failure is cached for a short time, so that an application that retries does not flood the registry.
+/// Threading: thread-safe.
 class RegistryClient {
  public:
   using Found = Result<std::shared_ptr<const ResolvedSchema>>;
@@ -51,15 +52,17 @@ class RegistryClient {
   [[nodiscard]] static Result<std::shared_ptr<RegistryClient>> create(const Config& config, RegistrySeams seams = {});
   RegistryClient(RegistrySettings settings, RegistrySeams seams);
 
-  /// Returns a record's schema, and caches it. Only SerializationFailed blames the record: there is no such schema.
-  /// `subject` is the record's topicSubject(). The same number may mean another schema for another subject.
+  /// Returns a record's schema, and caches it. Fails with SerializationFailed only if the registry says that there is
+  /// no such schema, which we call a miss. No other error means that the record is bad. `subject` is the record's
+  /// topicSubject(). The same number may mean another schema for another subject.
   ///
-  /// A miss proves nothing about a record that arrives later, because the id may have been assigned since. A cached
-  /// miss therefore counts only if it is newer than `receivedAt`, or if the registry is far from assigning that id.
-  /// Otherwise the client asks again, at most every 10 ms. `receivedAt` defaults to now; pass the time at which poll()
-  /// returned, and all its records share a miss.
+  /// Caching a miss is risky: the registry may assign that id a moment later, and a good record would then be skipped.
+  /// A cached miss therefore counts only if it is newer than `receivedAt`, the time at which the record arrived, or if
+  /// the registry is far from assigning that id. Otherwise the client asks again, at most every 10 ms. `receivedAt`
+  /// defaults to now; pass the time at which poll() returned, and all its records share a miss.
   ///
-  /// An interrupted call fails with Wakeup within about 20 ms. Another thread that waits for it then asks by itself.
+  /// An interrupted call fails with Wakeup within about 20 ms. A thread that was waiting for its result then sends its
+  /// own request.
   [[nodiscard]] Found schemaOf(const SchemaId& id, std::string_view subject = {},
                                std::optional<TimePoint> receivedAt = {}, IsInterrupted isInterrupted = {});
   /// Registers or finds the schema to write with. Each call asks the registry, so keep the result. Its source is empty
@@ -77,7 +80,8 @@ class RegistryClient {
   struct Query;
 
   Found share(const Query& query);
-  /// Returns a lookup that answers the query, or null once the caller has the right to make one.
+  /// Returns a cached result, or waits for that of another thread's request. Returns null if the caller must send the
+  /// request itself, though not before `notBefore`.
   std::shared_ptr<const Lookup> awaitTurn(const Query& query, TimePoint deadline, TimePoint& notBefore);
   void remember(const Query& query, Lookup lookup, int status);
   [[nodiscard]] bool isPastKnownIds(const SchemaId& id) const noexcept;

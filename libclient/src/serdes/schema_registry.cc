@@ -10,7 +10,7 @@ using detail::RegistryState;
 using serdes::RegistryCall;
 
 void serdes::throwRegistryError(const Error& error, const RegistryCall* call) {
-  // poll() would blame the record for Cancelled.
+  // If Cancelled were thrown as it is, poll() would report a bad record.
   if (error.code() == ErrorCode::Cancelled) throwError({ErrorCode::RegistryAccessFailed, error.context()});
   if (call == nullptr || error.code() != ErrorCode::SerializationFailed) throwError(error);
   throw SchemaRegistryException(error, call->status(), call->errorCode());

@@ -1,5 +1,6 @@
 #pragma once
-// The input of a schema parser.
+// The input of a schema parser. A registered schema may use types from other schemas, and names each of those by a
+// reference: a subject and a version. Parsers make no requests, so resolveReferences() first collects all the texts.
 
 #include <klamm/serdes/schema.h>
 

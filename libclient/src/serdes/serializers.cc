@@ -20,6 +20,8 @@ std::string wrongType(SchemaType found, SchemaType wanted) {
   return fmt::format("has the type {}, not {}", schemaTypeName(found), schemaTypeName(wanted));
 }
 
+/// Chooses a schema the first time that it writes to a topic, and keeps that choice. With use.latest.version, the
+/// choice can expire.
 class RegistrySerializer final : public detail::UntypedSerializer {
  public:
   RegistrySerializer(std::shared_ptr<RegistryClient> client, const Config& config, WriterFormat format)
@@ -96,6 +98,8 @@ class RegistrySerializer final : public detail::UntypedSerializer {
   Role values_;
 };
 
+/// Prepares a Plan the first time that it sees a schema id in a topic. deserialize() has a short path for the usual
+/// case: a record without headers whose plan is already cached.
 class RegistryDeserializer final : public detail::UntypedDeserializer {
  public:
   RegistryDeserializer(const RegistryState& registry, SchemaType type,
@@ -142,12 +146,13 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     return frame->payload;
   }
 
+  /// How to read the records of one schema, or why that is not possible.
   struct Plan {
     PayloadReader read = {};
     std::optional<MessageCheck> message = {};  ///< for Protobuf
     Error failure = {};
   };
-  /// An id may mean another schema in another topic.
+  /// The plans of one topic. In a registry with contexts, an id may mean another schema in another topic.
   struct Topic {
     explicit Topic(std::size_t capacity) : plans(capacity) {}
     mutable HotCache<Plan> plans;
@@ -171,7 +176,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
         plan->message.emplace(writer->source, expected_);
       else if (forWriter_)
         plan->read = forWriter_(writer->source);
-    } catch (const KafkaException& thrown) {  // the record may be good
+    } catch (const KafkaException& thrown) {  // not the record's fault, so it must not be skipped
       plan->failure = {ErrorCode::RegistryAccessFailed,
                        fmt::format("cannot use {}: {}", name, thrown.error().context())};
     }
@@ -183,7 +188,7 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
     return plan;
   }
 
-  /// Several threads may build the same plan, and each topic has its own.
+  /// Returns true once for each schema. Its plan may be built many times: for each topic, and by several threads.
   bool isFirstWarning(std::string_view schema) {
     const MutexLock lock(mutex_);
     if (warned_.find(schema)) return false;

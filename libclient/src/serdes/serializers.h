@@ -1,5 +1,9 @@
 #pragma once
 // The parts that the serializers and deserializers of all formats share. They report failures by throwing.
+//
+// The shared part finds the schema, and writes or reads its id. A format only supplies functions for the payload, which
+// is the encoded value after the id. Those functions are built once for each topic or schema and then cached, so that a
+// typical record needs no request and no lock.
 
 #include <klamm/detail/schema_serdes.h>
 
@@ -19,7 +23,7 @@ struct PayloadWriter {
   std::vector<std::int32_t> messagePath = {};
 };
 
-/// Threading: immutable.
+/// What a format gives to makeSerializer(). `own` writes with the application's own schema. Threading: immutable.
 struct WriterFormat {
   WriterRequest request = {};  ///< without the settings and the subject
   std::string recordName = {};

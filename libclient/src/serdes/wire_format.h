@@ -5,6 +5,9 @@
 //     header form    header:  01 | GUID (16 bytes) | message path          data:  payload
 //     message path   count | index * count     zigzag varints, only for Protobuf; a count of 0 means {0}
 //
+// This is Confluent's format. A Protobuf schema can declare several messages, and the message path selects one by its
+// position: {1, 0} is the first message that is nested in the file's second.
+//
 // The header is __key_schema_id or __value_schema_id. Like Confluent's readers, ours accepts an id in the header too.
 
 #include <klamm/serdes/schema.h>

@@ -1,3 +1,5 @@
+// Implements ParsedSchema for JSON Schema. A payload is JSON already, so the conversions change little.
+
 #include "schemas/formats/json_schema.h"
 
 #include <fmt/format.h>

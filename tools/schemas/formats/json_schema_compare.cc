@@ -1,5 +1,8 @@
-// A reader is compatible if it accepts every value that the writer accepts. The writer is split into shapes, each with
-// one type and no alternatives. Each keyword of the reader must then follow from the shape's keywords.
+// Decides whether a reader's JSON schema accepts every value that a writer's accepts.
+//
+// Alternatives make that hard to see. So the writer's schema is first split into shapes, each with one type and no
+// alternatives. Each keyword of the reader must then follow from the keywords of each shape: "maximum": 10 follows from
+// "maximum": 5. The check is cautious. If it cannot show that a keyword follows, it reports an incompatibility.
 //
 // Confluent documents two exceptions: a newly required property may have a default, and the reader's "oneOf" may gain
 // alternatives even if they overlap.

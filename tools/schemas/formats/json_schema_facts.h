@@ -24,7 +24,8 @@ inline std::span<const JsonTree> itemsOf(Node node) {
 inline bool isFalse(Node node) { return node && node->type == JsonType::Boolean && node->text == "false"; }
 inline bool isTrue(Node node) { return node && node->type == JsonType::Boolean && node->text == "true"; }
 
-/// One alternative of a schema. Threading: value type.
+/// One alternative of a schema, as a list of parts that all apply. {"minimum": 0, "anyOf": [A, B]} has two shapes: one
+/// whose parts are this schema and A, and one with this schema and B. Threading: value type.
 struct Shape {
   Nodes parts = {};
   unsigned types = kAllTypes;
@@ -40,7 +41,8 @@ struct Shape {
   }
 };
 
-/// Threading: one thread.
+/// Answers questions about the parts of two schemas, and caches the answers. Nested alternatives multiply, so it counts
+/// all work, and throws GiveUp beyond kMaxSteps. Threading: one thread.
 class SchemaFacts {
  public:
   struct GiveUp {
@@ -69,7 +71,8 @@ class SchemaFacts {
   bool matches(const std::string& pattern, const std::string& text);
   /// Returns true if two schemas, and all that they refer to, differ only in annotations.
   bool same(Node first, Node second);
-  /// Narrows shapes by one more schema. Ignoring a keyword here only makes the comparison stricter.
+  /// Returns the shapes of the values that fit one of `shapes` and also `schema`. It may ignore a keyword: the shapes
+  /// then cover too many values, which only makes the comparison stricter.
   std::vector<Shape> narrow(std::vector<Shape> shapes, Node schema);
   /// Returns the types that a schema may accept.
   unsigned typesOf(Node schema);

@@ -1,6 +1,7 @@
 #pragma once
-// One interface to Avro, Protobuf and JSON Schema, for the registry and the tools. An error's context() is a complete
-// message for the user.
+// One interface to Avro, Protobuf and JSON Schema, for the registry and the tools. The registry prints a schema to see
+// whether it already has it, and compares it with older versions. The tools convert records to and from JSON.
+// An error's context() is a complete message for the user.
 
 #include <klamm/bytes.h>
 
@@ -43,8 +44,8 @@ class ParsedSchema {
   [[nodiscard]] virtual Result<MessagePath> findMessage(std::string_view name) const = 0;
   /// Returns the name for the subject strategies: a full name or a JSON schema's title. Empty if there is none.
   [[nodiscard]] virtual std::string recordName(const MessagePath& message) const = 0;
-  /// Returns the Protobuf message that the path means to a writer that counts maps and groups in their places, as Go's
-  /// client does. Empty unless that is another message than recordName().
+  /// Clients disagree about a Protobuf message path: Go's counts map entries and groups at their places, and Java's
+  /// does not. Returns the message that the path means to Go's client, or nothing if that is the same as recordName().
   [[nodiscard]] virtual std::string otherRecordName(const MessagePath& /*message*/) const { return {}; }
   /// Converts a payload, without id and message path, to one line of JSON. Fails if that exceeds `maxBytes`.
   [[nodiscard]] virtual Result<std::string> toJson(BytesView payload, const MessagePath& message,

@@ -26,11 +26,18 @@ struct ProtoFile {
                                           const std::vector<serdes::SchemaSource::Import>& imports,
                                           bool normalize = false);
 
-/// A writer counts the messages that it has declared. In a descriptor, those include map entries and groups, and Java
-/// declares map entries in its texts too. Java's readers count only the `message` declarations of our printed text. So
-/// an empty message takes the index of each such type that comes before a real message. Confluent's registry prints the
-/// entry itself, but protoc and Go's client refuse that. With `normalize`, Java's writers do not count map entries.
-/// Returns true if a map entry got a placeholder.
+/// Adds empty messages to a file, so that each real message keeps its index. Returns true if a map entry got one.
+///
+/// A record names its message by an index. A map field or a group implicitly declares a message too, and clients count
+/// these differently. A writer counts all messages in the schema that it registers. In a descriptor, those include map
+/// entries and groups, and Java declares map entries in its texts too. Java's readers count only the `message`
+/// declarations in the text that we print. So each implicit type that comes before a real message gets a placeholder:
+///
+///     the writer's descriptor    0: LabelsEntry (implicit)    1: Line
+///     our printed text           0: an empty placeholder      1: Line
+///
+/// Confluent's registry prints the entry itself instead, but protoc and Go's client refuse such a text. With
+/// `normalize`, Java's writers do not count map entries.
 bool addPlaceholders(pb::FileDescriptorProto& file, bool isDescriptor, bool normalize);
 /// Returns the type that a placeholder stands for, or null for any other message.
 [[nodiscard]] const pb::Descriptor* typeOfPlaceholder(const pb::Descriptor& type);

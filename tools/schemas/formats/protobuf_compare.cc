@@ -1,4 +1,8 @@
-// Confluent's rules for Protobuf. They are stricter than the wire format: message types must keep their names.
+// Decides whether a reader's Protobuf schema can read all data of a writer's, by Confluent's rules.
+//
+// The data identifies a field only by its number, so fields are matched by number and may be renamed. Optional fields
+// may be added and removed. A field's type may change only to one with the same encoding. The rules are stricter than
+// the encoding requires: the package and the message types must keep their names.
 
 #include <fmt/format.h>
 
@@ -9,7 +13,7 @@
 namespace klamm::formats {
 namespace {
 
-/// Types of one family can replace each other.
+/// Returns the same value for types that have the same encoding, and so can replace each other.
 Field::Type familyOf(const Field& field) {
   switch (field.type()) {
     case Field::TYPE_INT32:
@@ -79,6 +83,7 @@ class ProtoComparison {
     for (int i = 0; i < reader.real_oneof_decl_count(); ++i) checkExclusive(*reader.oneof_decl(i), writer);
   }
 
+  /// A reader keeps only one field of a oneof. It would lose data if the writer can set two of them.
   void checkExclusive(const pb::OneofDescriptor& oneof, const pb::Descriptor& writer) {
     const Field* previous = nullptr;
     for (const Field* read : fieldsOf(oneof)) {

@@ -1,3 +1,5 @@
+// The files that a Protobuf schema may import without a reference, because Confluent's clients do not register them.
+
 #include <fmt/format.h>
 #include <google/protobuf/any.pb.h>
 #include <google/protobuf/api.pb.h>

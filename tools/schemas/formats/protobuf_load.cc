@@ -1,5 +1,7 @@
-// libprotobuf trusts its schemas. It recurses on their nesting, and some of its checks take quadratic time. So this
-// file checks limits before each step.
+// Parses and links a Protobuf schema with libprotobuf.
+//
+// libprotobuf trusts its schemas, but ours come from the network. It recurses on their nesting, and some of its checks
+// take quadratic time. So this file checks limits before each step.
 
 #include <fmt/format.h>
 #include <google/protobuf/compiler/parser.h>

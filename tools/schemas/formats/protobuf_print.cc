@@ -1,5 +1,7 @@
-// libprotobuf's DebugString() cannot print the stored text. It moves nested messages before the map fields, which
-// changes their indexes, and its output differs between a .proto file and its descriptor.
+// Prints a schema as the .proto text that the registry stores.
+//
+// libprotobuf's DebugString() does not work for that. It moves nested messages before the map fields, which changes
+// their indexes. Its output also differs between a .proto file and its descriptor, which would give one schema two ids.
 
 #include <fmt/format.h>
 #include <google/protobuf/dynamic_message.h>

@@ -1,3 +1,5 @@
+// Implements ParsedSchema for Protobuf, with the parts that protobuf.h declares.
+
 #include <fmt/format.h>
 
 #include <exception>

@@ -1,4 +1,5 @@
-// Works on the bytes. A DynamicMessage would allocate all of a type's fields for each two bytes of input.
+// Converts a Protobuf payload to JSON. It reads the bytes directly, because libprotobuf's DynamicMessage would allocate
+// all of a type's fields for each nested message, and such a message can be as short as two bytes.
 
 #include <fmt/format.h>
 #include <google/protobuf/io/coded_stream.h>
