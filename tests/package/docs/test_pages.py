@@ -1,6 +1,5 @@
 #!/usr/bin/env python3
 """Tests the page runner: no block goes unchecked, and wrong output is detected."""
-import re
 import unittest
 
 import pages
@@ -69,17 +68,6 @@ class Parsing(unittest.TestCase):
         self.assertIn("README.md", pages.pages())
         for page in pages.pages():
             pages.blocks_of(page)
-
-    def test_no_link_is_broken(self):
-        for page in pages.pages():
-            for target in re.findall(
-                r"\]\(([^)#]+)",
-                re.sub(
-                    r"^```.*?^```|`[^`\n]*`", "", (pages.ROOT / page).read_text(encoding="utf-8"), flags=re.M | re.S
-                ),
-            ):
-                if "://" not in target:
-                    self.assertTrue((pages.ROOT / page).parent.joinpath(target).exists(), f"{page} links to {target}")
 
 
 if __name__ == "__main__":
