@@ -1,4 +1,4 @@
-#include "kafka/api_versions/api_versions.h"
+#include "kafka/cluster/api_versions.h"
 
 #include <fmt/format.h>
 

@@ -4,7 +4,7 @@
 
 #include "common/client_config.h"
 #include "common/tools.h"
-#include "kafka/api_versions/api_versions.h"
+#include "kafka/cluster/api_versions.h"
 
 namespace klamm::tools {
 namespace {
