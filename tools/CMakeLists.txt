@@ -61,14 +61,19 @@ set_target_properties(klamm-cli PROPERTIES OUTPUT_NAME klamm)
 target_link_libraries(klamm-cli PRIVATE klamm_tools)
 
 # Aliases for the tools: klamm-topics and so on here, and Apache Kafka's script names in a separate directory.
-set(tools topics console-producer console-consumer consumer-groups verifiable-producer verifiable-consumer producer-perf-test
-          consumer-perf-test dump-log metadata-quorum features cluster broker-api-versions leader-election reassign-partitions
-          groups log-dirs get-offsets transactions configs acls delete-records e2e-latency server-start server-stop run-class)
-if(KLAMM_BUILD_BROKER)
-  list(APPEND tools storage)
+function(klamm_tools_with programs result)
+  file(READ commands.def table)
+  string(REGEX MATCHALL "\"[a-z0-9-]+\", ${programs}," rows "${table}")
+  list(TRANSFORM rows REPLACE "\"(.+)\".*" "\\1")
+  set(${result} ${rows} PARENT_SCOPE)
+endfunction()
+set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS commands.def)
+klamm_tools_with(KafkaLinks tools)
+klamm_tools_with(Link own_tools)
+if(NOT KLAMM_BUILD_BROKER)
+  list(REMOVE_ITEM tools storage)
 endif()
 set(KLAMM_TOOL_NAMES ${tools} PARENT_SCOPE)
-set(own_tools status top tail send lag ui redrive registry)  # Kafka has no such scripts
 set(KLAMM_OWN_TOOL_NAMES ${own_tools} PARENT_SCOPE)
 set(links "")
 foreach(tool ${own_tools})

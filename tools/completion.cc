@@ -17,16 +17,13 @@ namespace {
 
 constexpr std::string_view kShells[] = {"bash", "zsh", "fish"};
 
-constexpr Command kCompletionCommand = {
-    "completion",
-    "Prints a shell completion script for klamm.",
-    "bash | zsh | fish",
-    "  eval \"$(klamm completion bash)\"                                  in ~/.bashrc\n"
-    "  klamm completion zsh > ~/.zfunc/_klamm                          a directory in $fpath\n"
-    "  klamm completion fish > ~/.config/fish/completions/klamm.fish\n",
-    {},
-    {},
-    true};
+/// Leaves out "cluster start" and the like, which are completed as verbs of their first word.
+std::vector<Tool> completedTools() {
+  std::vector<Tool> tools;
+  for (const Tool& tool : allTools())
+    if (tool.name.find(' ') == std::string_view::npos) tools.push_back(tool);
+  return tools;
+}
 
 /// The kind of value that an option takes.
 enum class Values { None, Anything, Files, Directories };
@@ -37,7 +34,7 @@ Values valuesOf(const Option& option) {
   return option.value == "DIRECTORY" ? Values::Directories : Values::Anything;
 }
 
-bool takesServerProperties(const Tool& tool) { return tool.run == runBroker || tool.run == runServerStart; }
+bool takesServerProperties(const Tool& tool) { return tool.name == "broker" || tool.name == "server-start"; }
 
 /// Returns the long form of an option, and the short one if it has one.
 std::vector<std::string> flagsOf(const Option& option) {
@@ -49,22 +46,22 @@ std::vector<std::string> flagsOf(const Option& option) {
 /// Returns the programs other than klamm that get completions.
 std::vector<std::string> otherPrograms() {
   std::vector<std::string> programs;
-  for (const Tool& tool : allTools())
+  for (const Tool& tool : completedTools())
     if (std::string program = programOf(tool); !program.empty()) programs.push_back(std::move(program));
   return programs;
 }
 
 std::string toolNames() {
   std::string names;
-  for (const Tool& tool : allTools()) names.append(names.empty() ? "" : " ").append(tool.name);
+  for (const Tool& tool : completedTools()) names.append(names.empty() ? "" : " ").append(tool.name);
   return names;
 }
 
 /// Returns the patterns "a/--x | a/--y" (command and option) for the options that take this kind of value.
 std::string patternsOf(Values values) {
   std::string patterns;
-  for (const Tool& tool : allTools())
-    for (const Option& option : shownOptions(tool.command()))
+  for (const Tool& tool : completedTools())
+    for (const Option& option : shownOptions(tool.command))
       if (valuesOf(option) == values && option.takes == Takes::Value)
         for (const std::string& flag : flagsOf(option))
           patterns += fmt::format("{}{}/{}", patterns.empty() ? "" : " | ", tool.name, flag);
@@ -73,12 +70,12 @@ std::string patternsOf(Values values) {
 
 std::string bashScript() {
   std::string script = "# Made by: klamm completion bash\n_klamm_options() {\n  case $1 in\n";
-  for (const Tool& tool : allTools()) {
+  for (const Tool& tool : completedTools()) {
     std::string names;
-    for (const Option& option : shownOptions(tool.command()))
+    for (const Option& option : shownOptions(tool.command))
       names.append(names.empty() ? "--" : " --").append(option.name);
     std::string verbs;
-    for (const Verb& verb : tool.command().verbs) verbs.append(verb.name).append(" ");
+    for (const Verb& verb : tool.command.verbs) verbs.append(verb.name).append(" ");
     script += fmt::format("    {}) echo '{}{}' ;;\n", tool.name, verbs, names);
   }
   script += fmt::format(
@@ -98,7 +95,7 @@ std::string bashScript() {
       "    command=${{command#*-}}\n"
       "  fi\n"
       "  case $command/$before in\n"
-      "    help/*) words='{0}' ;;\n"
+      "    help/*) words='{0} --all' ;;\n"
       "    completion/*) words='{1}' ;;\n"
       "    {2})\n"
       "      compopt -o filenames 2>/dev/null\n"
@@ -138,7 +135,8 @@ std::string inQuotes(std::string_view text, std::string_view special = "") {
 std::string zshScript() {
   std::string script = fmt::format("#compdef klamm {}\n# Made by: klamm completion zsh\nlocal -a klamm_commands=(\n",
                                    fmt::join(otherPrograms(), " "));
-  for (const Tool& tool : allTools()) script += "  " + inQuotes(fmt::format("{}:{}", tool.name, tool.summary)) + "\n";
+  for (const Tool& tool : completedTools())
+    script += "  " + inQuotes(fmt::format("{}:{}", tool.name, tool.summary)) + "\n";
   script +=
       ")\n"
       "local klamm_command=${service#klamm-}\n"
@@ -152,10 +150,10 @@ std::string zshScript() {
       "  (( CURRENT-- ))\n"
       "fi\n"
       "case $klamm_command in\n"
-      "  help) _describe -t commands command klamm_commands ;;\n";
-  for (const Tool& tool : allTools()) {
+      "  help) _describe -t commands command klamm_commands; compadd -- --all ;;\n";
+  for (const Tool& tool : completedTools()) {
     script += fmt::format("  {})\n    _arguments", tool.name);
-    for (const Option& option : shownOptions(tool.command())) {
+    for (const Option& option : shownOptions(tool.command)) {
       const std::string_view action = valuesOf(option) == Values::Files         ? "_files"
                                       : valuesOf(option) == Values::Directories ? "_files -/"
                                                                                 : " ";
@@ -169,9 +167,9 @@ std::string zshScript() {
       for (const std::string& flag : flagsOf(option))
         script += fmt::format(" \\\n      {}", inQuotes("*" + flag + "[") + help + inQuotes("]" + value));
     }
-    if (!tool.command().verbs.empty()) {
+    if (!tool.command.verbs.empty()) {
       std::string verbs;
-      for (const Verb& verb : tool.command().verbs) verbs.append(verbs.empty() ? "" : " ").append(verb.name);
+      for (const Verb& verb : tool.command.verbs) verbs.append(verbs.empty() ? "" : " ").append(verb.name);
       script += fmt::format(" \\\n      '1:command:({})'", verbs);
     }
     if (tool.name == "completion") script += fmt::format(" \\\n      '1:shell:({})'", fmt::join(kShells, " "));
@@ -183,7 +181,7 @@ std::string zshScript() {
 
 std::string fishScript() {
   std::string script = "# Made by: klamm completion fish\ncomplete -c klamm -f\n";
-  for (const Tool& tool : allTools()) {
+  for (const Tool& tool : completedTools()) {
     script += fmt::format("complete -c klamm -n __fish_use_subcommand -a {} -d {}\n", tool.name,
                           inQuotes(tool.summary, "\\"));
     const std::string within = fmt::format("complete -c klamm -n '__fish_seen_subcommand_from {}'", tool.name);
@@ -191,11 +189,11 @@ std::string fishScript() {
     const std::string alone = fmt::format("complete -c {}", program);
     if (!program.empty()) script += alone + (takesServerProperties(tool) ? "\n" : " -f\n");
     if (takesServerProperties(tool)) script += within + " -F\n";
-    for (const Verb& verb : tool.command().verbs) {
+    for (const Verb& verb : tool.command.verbs) {
       const std::string words = fmt::format(" -a {} -d {}\n", verb.name, inQuotes(verb.summary, "\\"));
       script += within + words + alone + words;
     }
-    for (const Option& option : shownOptions(tool.command())) {
+    for (const Option& option : shownOptions(tool.command)) {
       const std::string_view value = valuesOf(option) == Values::None       ? ""
                                      : valuesOf(option) == Values::Anything ? " -x"
                                                                             : " -r -F";
@@ -206,32 +204,35 @@ std::string fishScript() {
       if (!program.empty()) script += alone + words;
     }
   }
-  script += fmt::format("complete -c klamm -n '__fish_seen_subcommand_from help' -a '{}'\n", toolNames());
+  script += fmt::format("complete -c klamm -n '__fish_seen_subcommand_from help' -a '{} --all'\n", toolNames());
   return script + fmt::format("complete -c klamm -n '__fish_seen_subcommand_from completion' -a '{}'\n",
                               fmt::join(kShells, " "));
 }
 
-}  // namespace
+int runCompletion(const Arguments& arguments) {
+  if (arguments.words().size() != 1) throw UsageError("Specify one shell: bash, zsh or fish");
+  print(completionScript(arguments.words().front()));
+  return 0;
+}
 
-const Command& completionCommand() noexcept { return kCompletionCommand; }
+}  // namespace
 
 std::string completionScript(std::string_view shell) {
   if (shell == "bash") return bashScript();
   if (shell == "zsh") return zshScript();
   if (shell == "fish") return fishScript();
-  const std::string_view guess = nearest(shell, kShells);
-  throw UsageError(fmt::format("'{}' is not a supported shell (bash, zsh or fish){}", shell,
-                               guess.empty() ? "" : fmt::format(". Did you mean {}?", guess)));
+  throw UsageError(
+      fmt::format("'{}' is not a supported shell (bash, zsh or fish){}", shell, didYouMean(shell, kShells)));
 }
 
-int runCompletion(const Call& call) {
-  const auto arguments = readCall(kCompletionCommand, call);
-  if (!arguments) return 0;
-  if (arguments->words().size() != 1) throw UsageError("Specify one shell: bash, zsh or fish");
-  const std::string script = completionScript(arguments->words().front());
-  Output out;
-  out.write(script);
-  return 0;
-}
+extern const Command kCompletionCommand = {
+    .summary = "Prints a shell completion script for klamm.",
+    .usage = "bash | zsh | fish",
+    .examples =
+        "  eval \"$(klamm completion bash)\"                                  in ~/.bashrc\n"
+        "  klamm completion zsh > ~/.zfunc/_klamm                          a directory in $fpath\n"
+        "  klamm completion fish > ~/.config/fish/completions/klamm.fish\n",
+    .takesWords = true,
+    .run = runCompletion};
 
 }  // namespace klamm::tools

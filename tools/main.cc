@@ -29,16 +29,15 @@ std::string_view toolOfScript(std::string_view program) {
 int unknownCommand(std::string_view name) {
   std::vector<std::string_view> names;
   for (const Tool& tool : allTools()) names.push_back(tool.name);
-  const std::string_view guess = nearest(name, names);
-  reportError(fmt::format("unknown command '{}'{}", name,
-                          guess.empty() ? ". See klamm help" : fmt::format(". Did you mean {}?", guess)));
+  const std::string guess = didYouMean(name, names);
+  reportError(fmt::format("unknown command '{}'{}", name, guess.empty() ? ". See klamm help --all" : guess));
   return 1;
 }
 
 /// Runs a tool and turns any exception into a one-line message and an exit code.
 int guarded(const Tool& tool, const Call& call) {
   try {
-    return tool.run(call);
+    return runTool(tool, call);
   } catch (const UsageError& error) {
     say(error.what());
     say("See " + call.name + " --help");
@@ -58,11 +57,13 @@ int run(std::vector<std::string> words) {
     return unknownCommand(name);
   }
   if (words.empty() || words.front() == "help" || words.front() == "--help" || words.front() == "-h") {
-    if (words.size() > 1) {
-      if (const Tool* tool = findTool(words[1])) return guarded(*tool, {"klamm " + words[1], {"--help"}});
-      return unknownCommand(words[1]);
+    if (words.size() > 1 && words[1] != "--all") {
+      const Tool* tool = words.size() > 2 ? findTool(words[1] + " " + words[2]) : nullptr;
+      if (tool == nullptr) tool = findTool(words[1]);
+      if (tool == nullptr) return unknownCommand(words[1]);
+      return guarded(*tool, {"klamm " + std::string(tool->name), {"--help"}});
     }
-    print(overviewText());
+    print(overviewText(words.size() > 1));
     return 0;
   }
   if (words.front() == "--version" || words.front() == "version") {

@@ -48,16 +48,16 @@ std::string lowered(std::string_view sentence) {
 std::string overviewPage() {
   std::string page = heading("klamm") +
                      ".SH NAME\n"
-                     "klamm \\- native versions of Apache Kafka's console tools\n"
+                     "klamm \\- run and use Apache Kafka clusters\n"
                      ".SH SYNOPSIS\n"
                      ".B klamm\n"
                      ".I COMMAND\n"
                      "[options]\n" +
-                     ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n";
-  for (const bool isQuick : {true, false}) {
-    page += isQuick ? ".SH QUICK COMMANDS\n" : ".SH TOOLS\n";
+                     ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n.SH COMMANDS\n";
+  for (const auto& [section, title] : kSectionTitles) {
+    page += fmt::format(".SS {}\n", plain(title));
     for (const Tool& tool : allTools())
-      if (tool.isQuick == isQuick) page += fmt::format(".TP\n.B {}\n{}\n", plain(tool.name), plain(tool.summary));
+      if (tool.section == section) page += fmt::format(".TP\n.B {}\n{}\n", plain(tool.name), plain(tool.summary));
   }
   page += ".SH DESCRIPTION\n" +
           plain(
@@ -73,7 +73,7 @@ std::string overviewPage() {
 }
 
 std::string toolPage(const Tool& tool) {
-  const Command& command = tool.command();
+  const Command& command = tool.command;
   const std::string name = programOf(tool);
   std::string page = heading(name) + fmt::format(".SH NAME\n{} \\- {}\n.SH SYNOPSIS\n.B {}\n{}\n.SH DESCRIPTION\n{}\n",
                                                  plain(name), plain(lowered(command.summary)), plain(name),

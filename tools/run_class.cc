@@ -17,16 +17,6 @@ constexpr Option kRunClassOptions[] = {
     {"loggc", Takes::Nothing, "", ""},
 };
 
-constexpr Command kRunClassCommand = {
-    "run-class",
-    "Runs the command that replaces one of Kafka's main classes. It does not start Java.",
-    "[-daemon] CLASS [options of the command]",
-    "  klamm run-class kafka.tools.DumpLogSegments --files 00000000000000000000.log\n"
-    "  klamm run-class org.apache.kafka.tools.GetOffsetShell --bootstrap-server localhost:9092 --topic orders\n",
-    kRunClassOptions,
-    {},
-    true};
-
 /// Returns the position of the class name. The words after it belong to the class.
 std::size_t classPosition(const std::vector<std::string>& words) {
   std::size_t at = 0;
@@ -34,26 +24,35 @@ std::size_t classPosition(const std::vector<std::string>& words) {
   return std::min(at, words.size());
 }
 
-}  // namespace
-
-const Command& runClassCommand() noexcept { return kRunClassCommand; }
-
-int runRunClass(const Call& call) {
+int runRunClass(const Command& command, const Call& call) {
   const auto name = call.words.begin() + static_cast<std::ptrdiff_t>(classPosition(call.words));
-  const auto arguments = readCall(kRunClassCommand, {call.name, {call.words.begin(), name}});
+  const auto arguments = readCall(command, {call.name, {call.words.begin(), name}});
   if (!arguments) return 0;
   if (name == call.words.end()) throw UsageError("Specify a class, such as kafka.tools.DumpLogSegments");
   const Tool* tool = findToolOfClass(*name);
   if (tool == nullptr)
-    throw ToolError(fmt::format("Klamm has no command for the class {}, and cannot run Java. See klamm help", *name));
+    throw ToolError(
+        fmt::format("Klamm has no command for the class {}, and cannot run Java. See klamm help --all", *name));
   for (const std::string_view option : {"name", "loggc"})
     if (arguments->has(option)) say(fmt::format("Warning: -{} has no effect without Java.", option));
   Call inner{fmt::format("{} {}", call.name, *name), {name + 1, call.words.end()}};
   if (arguments->has("daemon")) {
-    if (tool->run != runServerStart) throw UsageError("-daemon is supported only for kafka.Kafka");
+    if (tool->name != "server-start") throw UsageError("-daemon is supported only for kafka.Kafka");
     inner.words.insert(inner.words.begin(), "-daemon");
   }
-  return tool->run(inner);
+  return runTool(*tool, inner);
 }
+
+}  // namespace
+
+extern const Command kRunClassCommand = {
+    .summary = "Runs the command that replaces one of Kafka's main classes. It does not start Java.",
+    .usage = "[-daemon] CLASS [options of the command]",
+    .examples =
+        "  klamm run-class kafka.tools.DumpLogSegments --files 00000000000000000000.log\n"
+        "  klamm run-class org.apache.kafka.tools.GetOffsetShell --bootstrap-server localhost:9092 --topic orders\n",
+    .options = kRunClassOptions,
+    .takesWords = true,
+    .runUnparsed = runRunClass};
 
 }  // namespace klamm::tools

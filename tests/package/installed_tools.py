@@ -80,12 +80,10 @@ def check_habits(installed, work):
             f"terminal {on_terminal}: {shown!r}",
         )
     klamm = installed.program("klamm")
-    overview = run(klamm)
-    expect(
-        "klamm topics --bootstrap-server" in overview and "completion" in overview, f"klamm alone shows {overview!r}"
-    )
-    for tool in re.findall(r"^  ([a-z0-9-]+)  +[a-z]", overview, re.M):
-        expect("Examples:\n  " in run(klamm, tool, "--help"), f"klamm {tool} --help has no example")
+    tools = re.findall(r"^  ([a-z0-9-]+(?: [a-z]+)?)  +[a-z]", run(klamm, "help", "--all"), re.M)
+    expect({"cluster start", "completion"} <= set(tools), f"klamm help --all shows {tools}")
+    for tool in tools:
+        expect("Examples:\n  " in run(klamm, *tool.split(), "--help"), f"klamm {tool} --help has no example")
     for words, guess in (
         (["topcis"], "topics"),
         (["topics", "--creat3"], "--create"),

@@ -34,18 +34,6 @@ constexpr Option kBrokerOptions[] = {
     {"metrics-allow-host", Takes::Value, "NAME", "A host name that scrapes may use. May be repeated."},
 };
 
-constexpr Command kBrokerCommand = {
-    "broker",
-    "Runs a Kafka-compatible broker.",
-    "[server.properties] [options]",
-    "  klamm-broker                                      data in a temporary directory, removed at exit\n"
-    "  klamm-broker --port 9092 --data ./data            127.0.0.1 and ::1, data kept in ./data\n"
-    "  klamm-broker server.properties --override num.partitions=3\n"
-    "  klamm-broker --metrics-port 9404                  serves http://127.0.0.1:9404/metrics\n",
-    kBrokerOptions,
-    {},
-    true};
-
 constexpr auto kServerStartOptions = [] {
   std::array<Option, std::size(kBrokerOptions) + 1> options{};
   std::copy(std::begin(kBrokerOptions), std::end(kBrokerOptions), options.begin());
@@ -54,14 +42,6 @@ constexpr auto kServerStartOptions = [] {
                     "default ~/.local/state/klamm."};
   return options;
 }();
-
-constexpr Command kServerStartCommand = {"server-start",
-                                         "Runs klamm-broker, in the foreground or in the background.",
-                                         "[-daemon] server.properties [options]",
-                                         "  klamm server-start -daemon server.properties --override num.partitions=3\n",
-                                         kServerStartOptions,
-                                         {},
-                                         true};
 
 /// Replaces this process with the broker, or throws.
 [[noreturn]] void executeBroker(const std::vector<std::string>& arguments) {
@@ -99,20 +79,15 @@ std::filesystem::path daemonLog() {
          "kafkaServer.out";
 }
 
-}  // namespace
-
-const Command& brokerCommand() noexcept { return kBrokerCommand; }
-const Command& serverStartCommand() noexcept { return kServerStartCommand; }
-
-int runBroker(const Call& call) {
-  static_cast<void>(parseArguments(kBrokerCommand, call.words));  // suggests corrections for mistyped options
+int runBroker(const Command& command, const Call& call) {
+  static_cast<void>(parseArguments(command, call.words));  // suggests corrections for mistyped options
   executeBroker(call.words);
 }
 
-int runServerStart(const Call& call) {
-  const Arguments arguments = parseArguments(kServerStartCommand, call.words);
+int runServerStart(const Command& command, const Call& call) {
+  const Arguments arguments = parseArguments(command, call.words);
   if (arguments.has("help")) {
-    print(helpText(kServerStartCommand, call.name, terminalWidth()));
+    print(helpText(command, call.name, terminalWidth()));
     return 0;
   }
   std::vector<std::string> words = call.words;
@@ -126,5 +101,27 @@ int runServerStart(const Call& call) {
   say(fmt::format("Node {} is starting with pid {}. Its log is {}", node.id, pid, log.string()));
   return 0;
 }
+
+}  // namespace
+
+extern const Command kBrokerCommand = {
+    .summary = "Runs a Kafka-compatible broker.",
+    .usage = "[server.properties] [options]",
+    .examples =
+        "  klamm-broker                                      data in a temporary directory, removed at exit\n"
+        "  klamm-broker --port 9092 --data ./data            127.0.0.1 and ::1, data kept in ./data\n"
+        "  klamm-broker server.properties --override num.partitions=3\n"
+        "  klamm-broker --metrics-port 9404                  serves http://127.0.0.1:9404/metrics\n",
+    .options = kBrokerOptions,
+    .takesWords = true,
+    .runUnparsed = runBroker};
+
+extern const Command kServerStartCommand = {
+    .summary = "Runs klamm-broker, in the foreground or in the background.",
+    .usage = "[-daemon] server.properties [options]",
+    .examples = "  klamm server-start -daemon server.properties --override num.partitions=3\n",
+    .options = kServerStartOptions,
+    .takesWords = true,
+    .runUnparsed = runServerStart};
 
 }  // namespace klamm::tools

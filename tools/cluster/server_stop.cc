@@ -26,17 +26,6 @@ constexpr Option kServerStopOptions[] = {
      "Stop only the nodes with exactly these roles: broker, controller or broker,controller."},
 };
 
-constexpr Command kServerStopCommand = {
-    "server-stop",
-    "Stops the brokers that you started with server-start -daemon, and waits until they have ended.",
-    "[options]",
-    "  klamm server-stop\n"
-    "  klamm server-stop --process-role=broker\n"
-    "  SIGNAL=KILL klamm server-stop --node-id=2\n",
-    kServerStopOptions,
-    {},
-    true};
-
 constexpr std::chrono::seconds kServerStopTimeout{60};
 
 /// Returns the signal in the variable SIGNAL, which Kafka's script also reads.
@@ -84,14 +73,8 @@ void awaitExit(const Daemon& broker, std::chrono::steady_clock::time_point deadl
   std::filesystem::remove(broker.pidFile);
 }
 
-}  // namespace
-
-const Command& serverStopCommand() noexcept { return kServerStopCommand; }
-
-int runServerStop(const Call& call) {
-  const auto arguments = readCall(kServerStopCommand, call);
-  if (!arguments) return 0;
-  const DaemonNode wanted = selectionOf(*arguments);
+int runServerStop(const Arguments& arguments) {
+  const DaemonNode wanted = selectionOf(arguments);
   const int number = signalToSend();
   std::vector<Daemon> brokers = findDaemons();
   std::erase_if(brokers, [&](const Daemon& broker) {
@@ -108,5 +91,18 @@ int runServerStop(const Call& call) {
   for (const Daemon& broker : brokers) awaitExit(broker, deadline);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kServerStopCommand = {
+    .summary = "Stops the brokers that you started with server-start -daemon, and waits until they have ended.",
+    .usage = "[options]",
+    .examples =
+        "  klamm server-stop\n"
+        "  klamm server-stop --process-role=broker\n"
+        "  SIGNAL=KILL klamm server-stop --node-id=2\n",
+    .options = kServerStopOptions,
+    .takesWords = true,
+    .run = runServerStop};
 
 }  // namespace klamm::tools

@@ -1,4 +1,4 @@
-#include "cluster/start.h"
+// klamm cluster start and run: a local cluster with one process per node.
 
 #include <fmt/format.h>
 #include <klamm/registry.h>
@@ -57,37 +57,6 @@ constexpr Option kStartOptions[] = {
     {"parent", Takes::Value, "PID",
      "Stop when this process is no longer the parent, even if its children keep the input open."},
 };
-
-constexpr Command kStartCommand = {
-    "cluster start",
-    "Starts a cluster on this machine; Ctrl-C stops it.",
-    "[-n N] [--data DIRECTORY] | --config a.properties b.properties c.properties",
-    "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
-    "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
-    "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
-    "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
-    "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
-    "  klamm cluster start --ui-port 0              watch and break it in a browser\n"
-    "  klamm cluster start --registry-port 8081     with a schema registry\n"
-    "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
-    "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
-    kStartOptions,
-    {},
-    true};
-
-constexpr Command kRunCommand = {
-    "cluster run",
-    "Runs a command with its own cluster, and returns the command's exit code.\n"
-    "KLAMM_BOOTSTRAP and KAFKA_BOOTSTRAP_SERVERS hold the addresses, KLAMM_FAULTS the URL of\n"
-    "--fault-port, KLAMM_UI the link of --ui-port, SCHEMA_REGISTRY_URL that of --registry-port,\n"
-    "and KLAMM_CLUSTER_DIR the directory with the data and the clients' settings.",
-    "[-n N] [options] -- COMMAND [ARGUMENT...]",
-    "  klamm cluster run -- go test ./...\n"
-    "  klamm cluster run -n 1 --port 9092 -- npm test\n"
-    "  klamm cluster run --fault-port 0 -- sh -c 'curl -d \"kill 2\" $KLAMM_FAULTS && ./test'\n",
-    {std::begin(kStartOptions), std::ranges::find(kStartOptions, "config", &Option::name)},
-    {},
-    true};
 
 constexpr int kMaxNodes = 9;
 constexpr int kMaxPort = 65535;
@@ -347,21 +316,51 @@ class LocalCluster {
   nlohmann::json json_;
 };
 
-}  // namespace
+int startCluster(const Arguments& arguments) { return LocalCluster(arguments, {}).run(); }
 
-int startCluster(const std::vector<std::string>& words, const std::string& calledAs) {
-  const auto arguments = readCall(kStartCommand, {calledAs + " start", words});
-  return arguments ? LocalCluster(*arguments, {}).run() : 0;
-}
-
-int runWithCluster(const std::vector<std::string>& words, const std::string& calledAs) {
+int runWithCluster(const Command& command, const Call& call) {
+  const std::vector<std::string>& words = call.words;
   const auto dashes = std::ranges::find(words, "--");
-  const UsageError noCommand("put the command after two dashes: " + calledAs + " run -- COMMAND");
+  const UsageError noCommand("put the command after two dashes: " + call.name + " -- COMMAND");
   if (dashes == words.end() && !words.empty() && !words.front().starts_with('-')) throw noCommand;
-  const auto arguments = readCall(kRunCommand, {calledAs + " run", {words.begin(), dashes}});
+  const auto arguments = readCall(command, {call.name, {words.begin(), dashes}});
   if (!arguments) return 0;
   if (words.end() - dashes < 2) throw noCommand;
   return LocalCluster(*arguments, {dashes + 1, words.end()}).run();
 }
+
+}  // namespace
+
+extern const Command kClusterStartCommand = {
+    .summary = "Starts a cluster on this machine; Ctrl-C stops it.",
+    .usage = "[-n N] [--data DIRECTORY] | --config a.properties b.properties c.properties",
+    .examples =
+        "  klamm cluster start -n 3                     three nodes, data deleted at exit\n"
+        "  klamm cluster start -n 3 --data ./cluster    three nodes, data kept\n"
+        "  klamm cluster start --port 9092 --advertise kafka.test --override num.partitions=6\n"
+        "  klamm cluster start --user admin:secret --user alice:secret --acls --tls\n"
+        "  klamm cluster start --fault-port 9000        then: curl -d 'kill 2' 127.0.0.1:9000\n"
+        "  klamm cluster start --ui-port 0              watch and break it in a browser\n"
+        "  klamm cluster start --registry-port 8081     with a schema registry\n"
+        "  klamm cluster start --json --stop-on-eof     for a test fixture\n"
+        "  klamm cluster start --config 1.properties 2.properties 3.properties\n",
+    .options = kStartOptions,
+    .takesWords = true,
+    .run = startCluster};
+
+extern const Command kClusterRunCommand = {
+    .summary =
+        "Runs a command with its own cluster, and returns the command's exit code.\n"
+        "KLAMM_BOOTSTRAP and KAFKA_BOOTSTRAP_SERVERS hold the addresses, KLAMM_FAULTS the URL of\n"
+        "--fault-port, KLAMM_UI the link of --ui-port, SCHEMA_REGISTRY_URL that of --registry-port,\n"
+        "and KLAMM_CLUSTER_DIR the directory with the data and the clients' settings.",
+    .usage = "[-n N] [options] -- COMMAND [ARGUMENT...]",
+    .examples =
+        "  klamm cluster run -- go test ./...\n"
+        "  klamm cluster run -n 1 --port 9092 -- npm test\n"
+        "  klamm cluster run --fault-port 0 -- sh -c 'curl -d \"kill 2\" $KLAMM_FAULTS && ./test'\n",
+    .options = {std::begin(kStartOptions), std::ranges::find(kStartOptions, "config", &Option::name)},
+    .takesWords = true,
+    .runUnparsed = runWithCluster};
 
 }  // namespace klamm::tools

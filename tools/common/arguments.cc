@@ -1,8 +1,10 @@
 #include "common/arguments.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <CLI/CLI.hpp>
 #include <algorithm>
-#include <limits>
 #include <utility>
 
 #include "base/text.h"
@@ -10,90 +12,79 @@
 namespace klamm::tools {
 namespace {
 
-constexpr Option kCommon[] = {
+constexpr Option kCommonOptions[] = {
     {"help", Takes::Nothing, "", "Print this help."},
     {"version", Takes::Nothing, "", "Print the version."},
 };
 
-std::vector<const Option*> optionsOf(const Command& command) {
-  std::vector<const Option*> options;
-  for (const Option& option : command.options) options.push_back(&option);
-  for (const Option& option : kCommon) options.push_back(&option);
+std::vector<Option> optionsOf(const Command& command) {
+  std::vector<Option> options(command.options.begin(), command.options.end());
+  for (const Option& option : kCommonOptions) options.push_back(option);
   return options;
 }
 
-/// The parts of "--name=value" or "-name". The name is empty if the word is not an option.
-struct Token {
-  std::string name;
-  std::optional<std::string> value;
-};
-
-Token tokenOf(const std::string& word) {
-  if (word.size() < 2 || word[0] != '-') return {};
-  const std::size_t dashes = word[1] == '-' ? 2 : 1;
-  const std::size_t equals = word.find('=');
-  if (equals == std::string::npos) return {word.substr(dashes), {}};
-  return {word.substr(dashes, equals - dashes), word.substr(equals + 1)};
-}
-
-/// Returns the option with this name or unambiguous prefix.
-const Option& resolve(const Command& command, const std::string& name) {
-  std::vector<const Option*> beginWith;
-  const auto options = optionsOf(command);
-  for (const Option* option : options) {
-    if (option->name == name) return *option;
-    if (option->name.starts_with(name)) beginWith.push_back(option);
+/// Returns the option with this name, letter or unambiguous prefix.
+Option findOption(const Command& command, const std::string& name) {
+  const std::vector<Option> options = optionsOf(command);
+  std::vector<std::string_view> names;
+  std::vector<Option> beginWith;
+  for (const Option& option : options) {
+    if (option.name == name || name == std::string(1, option.letter)) return option;
+    if (option.name.starts_with(name)) beginWith.push_back(option);
+    names.push_back(option.name);
   }
-  for (const Option* option : options)
-    if (option->letter != 0 && name == std::string_view(&option->letter, 1)) return *option;
   for (const RetiredOption& retired : command.retired)
     if (retired.name == name) throw UsageError(std::string(retired.message));
-  if (beginWith.size() == 1 && !name.empty()) return *beginWith.front();
-  if (beginWith.size() > 1 && !name.empty()) {
-    std::string sentence = "--" + name + " is ambiguous: it may be";
-    for (std::size_t i = 0; i < beginWith.size(); ++i)
-      sentence.append(i == 0 ? " --" : i + 1 == beginWith.size() ? " or --" : ", --").append(beginWith[i]->name);
-    throw UsageError(sentence);
-  }
-  std::vector<std::string_view> names;
-  for (const Option* option : options) names.push_back(option->name);
-  const std::string_view guess = nearest(name, names);
-  throw UsageError(name + " is not a recognized option" +
-                   (guess.empty() ? "" : ". Did you mean --" + std::string(guess) + "?"));
+  if (beginWith.empty()) throw UsageError(name + " is not a recognized option" + didYouMean(name, names, "--"));
+  if (beginWith.size() == 1) return beginWith.front();
+  std::string sentence = "--" + name + " is ambiguous: it may be";
+  for (std::size_t i = 0; i < beginWith.size(); ++i)
+    sentence.append(i == 0 ? " --" : i + 1 == beginWith.size() ? " or --" : ", --").append(beginWith[i].name);
+  throw UsageError(sentence);
 }
 
-/// Precedes each value, because CLI11 gives "" and, in some versions, "{}" a meaning of their own.
-constexpr char kValueMark = '\1';
-
-/// Expands each option's name and attaches its value. CLI11 does not support prefixes, and would mistake a value such
-/// as "-1" or "--x" for an option.
-std::vector<std::string> normalised(const Command& command, const std::vector<std::string>& words) {
-  std::vector<std::string> result;
-  for (std::size_t i = 0; i < words.size(); ++i) {
-    if (words[i] == "--") {
-      result.insert(result.end(), words.begin() + static_cast<std::ptrdiff_t>(i), words.end());
-      break;
-    }
-    Token token = tokenOf(words[i]);
-    if (token.name.empty()) {
-      result.push_back(words[i]);
-      continue;
-    }
-    const Option& option = resolve(command, token.name);
-    const std::string name = "--" + std::string(option.name);
-    if (option.takes == Takes::Nothing) {
-      if (token.value) throw UsageError(name + " takes no value");
-      result.push_back(name);
-      continue;
-    }
-    const bool more = i + 1 < words.size();
-    if (!token.value && more && (option.takes == Takes::Value || tokenOf(words[i + 1]).name.empty()))
-      token.value = words[++i];
-    if (!token.value && option.takes == Takes::Value)
-      throw UsageError("Option " + std::string(option.name) + " requires an argument");
-    result.push_back(name + "=" + kValueMark + token.value.value_or(""));
+/// Rewrites the spellings that Kafka's tools accept as "--name": "-name", "--na", "-n" and "-n20". Returns the position
+/// of the "--" that ends the options, or the end.
+std::vector<std::string>::iterator spellOutOptions(const Command& command, std::vector<std::string>& words) {
+  auto word = words.begin();
+  for (; word != words.end() && *word != "--"; ++word) {
+    if (word->size() < 2 || !word->starts_with('-')) continue;
+    if (std::ranges::count(command.options, (*word)[1], &Option::letter) > 0 &&
+        parseDecimal<std::uint64_t>(word->substr(2)))
+      word->insert(2, 1, '=');
+    const std::size_t start = word->starts_with("--") ? 2 : 1;
+    const std::size_t end = std::min(word->find('='), word->size());
+    if (start == end) continue;
+    const Option option = findOption(command, word->substr(start, end - start));
+    const std::string attached = word->substr(end);
+    // CLI11 would read "--execute=" as "--execute".
+    if (option.takes == Takes::Nothing && !attached.empty())
+      throw UsageError(fmt::format("--{} takes no value", option.name));
+    *word = fmt::format("--{}{}", option.name, attached);
+    if (attached == "=") word = words.insert(word + 1, "");  // or CLI11 would take the next word
+    if (attached.empty() && option.takes == Takes::Value && word + 1 != words.end()) ++word;  // even if it is "--x"
   }
-  return result;
+  return word;
+}
+
+/// Gives `app` the command's options and parses `words`. Read the results with c_str(), as they may end in a zero byte.
+void parseWithCli11(CLI::App& app, const Command& command, std::vector<std::string> words) {
+  app.set_help_flag();
+  app.allow_extras();
+  for (const Option& option : optionsOf(command)) {
+    const std::string name = "--" + std::string(option.name);
+    if (option.takes == Takes::Nothing)
+      app.add_flag(name);
+    else
+      app.add_option(name)->expected(option.takes == Takes::Value ? 1 : 0, 1)->take_all();
+  }
+  for (std::string& word : words)
+    if (word.ends_with("]]")) word += '\0';  // newer versions of CLI11 would read "[[11]]" as an escaped "[1]"
+  try {
+    app.parse(std::vector<std::string>(words.rbegin(), words.rend()));
+  } catch (const CLI::ArgumentMismatch&) {  // only the last word can lack its value
+    throw UsageError("Option " + words.back().substr(2) + " requires an argument");
+  }
 }
 
 template <class Number>
@@ -105,19 +96,23 @@ std::optional<Number> numberOf(const Arguments& arguments, std::string_view opti
   return number;
 }
 
-/// Breaks `text` at blanks into lines of at most `width` columns; "\n" forces a break.
-std::vector<std::string> wrapped(std::string_view text, std::size_t width) {
+/// Returns an entry of the help: `left`, and `text` in a second column that ends at `width`. "\n" forces a break.
+std::string helpEntry(const std::string& left, std::string_view text, std::size_t width) {
+  constexpr std::size_t kColumn = 34;
+  const std::size_t room = std::max(width, kColumn + 30) - kColumn;
   std::vector<std::string> lines(1);
   while (!text.empty()) {
     const std::size_t end = std::min(text.find_first_of(" \n"), text.size());
     const std::string_view word = text.substr(0, end);
-    if (!lines.back().empty() && lines.back().size() + 1 + word.size() > width) lines.emplace_back();
+    if (!lines.back().empty() && lines.back().size() + 1 + word.size() > room) lines.emplace_back();
     if (!lines.back().empty()) lines.back() += ' ';
     lines.back() += word;
     if (end < text.size() && text[end] == '\n') lines.emplace_back();
     text.remove_prefix(std::min(end + 1, text.size()));
   }
-  return lines;
+  const std::string newLine = "\n" + std::string(kColumn, ' ');
+  const std::string gap = left.size() + 2 > kColumn ? newLine : std::string(kColumn - left.size(), ' ');
+  return fmt::format("{}{}{}\n", left, gap, fmt::join(lines, newLine));
 }
 
 }  // namespace
@@ -169,63 +164,34 @@ void Arguments::rejectTogether(std::string_view option, std::span<const std::str
 
 Arguments parseArguments(const Command& command, std::vector<std::string> words) {
   Arguments arguments;
-  CLI::App app;
-  app.set_help_flag();
-  app.allow_extras();
-  const auto options = optionsOf(command);
-  std::map<std::string_view, std::vector<std::string>> collected;
-  for (const Option* option : options) {
-    const std::string name = "--" + std::string(option->name);
-    if (option->takes == Takes::Nothing)
-      app.add_flag(name);
-    else
-      app.add_option(name, collected[option->name])->allow_extra_args(false);
-  }
   for (const std::string& word : words) arguments.hasPassword_ |= word.find("password=") != std::string::npos;
-  std::vector<std::string> complete;
+  CLI::App app;
   try {
-    complete = normalised(command, words);
+    const auto dashes = spellOutOptions(command, words);
+    parseWithCli11(app, command, {words.begin(), dashes});
+    for (const std::string& word : app.remaining()) arguments.words_.emplace_back(word.c_str());
+    if (dashes != words.end()) arguments.words_.insert(arguments.words_.end(), dashes + 1, words.end());
   } catch (const UsageError&) {
     if (!arguments.hasPassword_) throw;
     throw UsageError("an option is unknown or incomplete. It is not shown, because it may be part of the password");
   }
-  std::reverse(complete.begin(), complete.end());
-  try {
-    app.parse(std::move(complete));
-  } catch (const CLI::ParseError& error) {
-    throw UsageError(error.what());
+  for (const CLI::Option* option : app.parse_order()) {
+    const std::string& name = arguments.order_.emplace_back(option->get_lnames().front());
+    std::vector<std::string>& values = arguments.values_[name];
+    if (option->get_expected_max() > 0) values.emplace_back(option->results().at(values.size()).c_str());
   }
-  for (const Option* option : options) {
-    if (app.count("--" + std::string(option->name)) == 0) continue;
-    auto& values = arguments.values_[std::string(option->name)];
-    values = std::move(collected[option->name]);
-    for (std::string& value : values) value.erase(0, 1);
-  }
-  arguments.words_ = app.remaining();
-  for (const CLI::Option* option : app.parse_order()) arguments.order_.push_back(option->get_lnames().front());
   return arguments;
 }
 
-namespace {
-
-const Verb& findVerb(std::span<const Verb> verbs, const std::vector<std::string>& words) {
-  std::string list;
+void checkVerb(const Command& command, const Arguments& arguments) {
   std::vector<std::string_view> names;
-  for (const Verb& verb : verbs) {
-    if (!words.empty() && verb.name == words.front()) return verb;
-    names.push_back(verb.name);
-    list.append(list.empty() ? "" : ", ").append(verb.name);
-  }
-  if (words.empty()) throw UsageError("Specify one of the commands " + list);
-  const std::string_view guess = nearest(words.front(), names);
-  throw UsageError("invalid choice: '" + words.front() + "' (choose from " + list + ")" +
-                   (guess.empty() ? "" : ". Did you mean " + std::string(guess) + "?"));
-}
-
-}  // namespace
-
-std::string_view verbOf(const Command& command, const Arguments& arguments) {
-  const Verb& verb = findVerb(command.verbs, arguments.words());
+  for (const Verb& verb : command.verbs) names.push_back(verb.name);
+  if (arguments.words().empty())
+    throw UsageError(fmt::format("Specify one of the commands {}", fmt::join(names, ", ")));
+  const auto verb = std::ranges::find(command.verbs, arguments.verb(), &Verb::name);
+  if (verb == command.verbs.end())
+    throw UsageError(fmt::format("invalid choice: '{}' (choose from {}){}", arguments.verb(), fmt::join(names, ", "),
+                                 didYouMean(arguments.verb(), names)));
   if (arguments.words().size() > 1)
     throw UsageError("unrecognized arguments: " + arguments.quoted(arguments.words()[1]));
   const auto takes = [](const Verb& one, std::string_view option) {
@@ -234,49 +200,28 @@ std::string_view verbOf(const Command& command, const Arguments& arguments) {
   for (const Option& option : command.options) {
     const bool belongsToOtherVerb = std::any_of(command.verbs.begin(), command.verbs.end(),
                                                 [&](const Verb& other) { return takes(other, option.name); });
-    if (arguments.has(option.name) && belongsToOtherVerb && !takes(verb, option.name))
-      throw UsageError("--" + std::string(option.name) + " is not an option of " + std::string(verb.name));
+    if (arguments.has(option.name) && belongsToOtherVerb && !takes(*verb, option.name))
+      throw UsageError("--" + std::string(option.name) + " is not an option of " + std::string(verb->name));
   }
-  return verb.name;
 }
 
 std::vector<Option> shownOptions(const Command& command) {
-  std::vector<Option> options;
-  for (const Option* option : optionsOf(command))
-    if (!option->help.empty()) options.push_back(*option);
+  std::vector<Option> options = optionsOf(command);
+  std::erase_if(options, [](const Option& option) { return option.help.empty(); });
   std::sort(options.begin(), options.end(), [](const Option& a, const Option& b) { return a.name < b.name; });
   return options;
 }
 
 std::string helpText(const Command& command, std::string_view calledAs, std::size_t width) {
-  constexpr std::size_t column = 34;
-  std::string text(command.summary);
-  text.append("\n\nUsage: ").append(calledAs).append(" ").append(command.usage).append("\n\n");
-  for (const Verb& verb : command.verbs) {
-    std::string left = "  " + std::string(verb.name);
-    left.resize(std::max(column, left.size() + 2), ' ');
-    for (const std::string& line : wrapped(verb.summary, std::max<std::size_t>(width, column + 30) - column)) {
-      text.append(left).append(line).append("\n");
-      left.assign(column, ' ');
-    }
-  }
+  std::string text = fmt::format("{}\n\nUsage: {} {}\n\n", command.summary, calledAs, command.usage);
+  for (const Verb& verb : command.verbs) text += helpEntry("  " + std::string(verb.name), verb.summary, width);
   if (!command.verbs.empty()) text.append("\n");
   for (const Option& option : shownOptions(command)) {
     std::string left = "  --" + std::string(option.name);
     if (option.letter != 0) left.append(", -").append(1, option.letter);
     if (option.takes == Takes::Value) left.append(" ").append(option.value);
     if (option.takes == Takes::OptionalValue) left.append(" [").append(option.value).append("]");
-    bool first = true;
-    for (const std::string& line : wrapped(option.help, std::max<std::size_t>(width, column + 30) - column)) {
-      if (first && left.size() + 2 > column)
-        text.append(left).append("\n").append(column, ' ');
-      else if (first)
-        text.append(left).append(column - left.size(), ' ');
-      else
-        text.append(column, ' ');
-      text.append(line).append("\n");
-      first = false;
-    }
+    text += helpEntry(left, option.help, width);
   }
   if (!command.examples.empty()) text.append("\nExamples:\n").append(command.examples);
   return text;
@@ -284,6 +229,11 @@ std::string helpText(const Command& command, std::string_view calledAs, std::siz
 
 std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates) {
   return nearestWord(word, candidates, std::max<std::size_t>(2, word.size() / 3));
+}
+
+std::string didYouMean(std::string_view word, std::span<const std::string_view> candidates, std::string_view prefix) {
+  const std::string_view guess = nearest(word, candidates);
+  return guess.empty() ? "" : fmt::format(". Did you mean {}{}?", prefix, guess);
 }
 
 std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<std::string>& words) {

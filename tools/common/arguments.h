@@ -39,6 +39,10 @@ inline constexpr Option kBootstrapServer = {
     "variable KLAMM_BOOTSTRAP.",
     'b'};
 
+/// adminConfig() reads this option.
+inline constexpr Option kAdminConfigFile = {"command-config", Takes::Value, "FILE",
+                                            "A .properties file with admin client settings."};
+
 /// An action of a command, such as "describe".
 struct Verb {
   std::string_view name;
@@ -52,16 +56,28 @@ struct RetiredOption {
   std::string_view message;
 };
 
-/// A command's options and help text. Threading: immutable.
+class Arguments;
+
+/// How a command was called.
+struct Call {
+  std::string name;                ///< for the help, e.g. "klamm topics" or "kafka-topics.sh"
+  std::vector<std::string> words;  ///< arguments after the name
+};
+
+/// A command's help text, options and function. Its row in commands.def gives it a name. Threading: immutable.
 struct Command {
-  std::string_view name;      ///< "topics"
-  std::string_view summary;   ///< one line
-  std::string_view usage;     ///< text that follows the command's name
-  std::string_view examples;  ///< lines, each ending in \n
-  std::span<const Option> options;
+  std::string_view summary = {};   ///< one line
+  std::string_view usage = {};     ///< text that follows the command's name
+  std::string_view examples = {};  ///< lines, each ending in \n
+  std::span<const Option> options = {};
   std::span<const RetiredOption> retired = {};
   bool takesWords = false;           ///< accepts positional arguments
   std::span<const Verb> verbs = {};  ///< the first word is one of these
+  bool helpsIfEmpty = false;         ///< prints the help if there are no arguments
+  /// Returns the exit code. Throws UsageError for a bad command line, and another exception for a failure.
+  int (*run)(const Arguments& arguments) = nullptr;
+  /// Replaces `run` in a command that passes its words on to another command or program.
+  int (*runUnparsed)(const Command& command, const Call& call) = nullptr;
 };
 
 /// The options that were given. Threading: value type.
@@ -84,6 +100,8 @@ class Arguments {
   void rejectTogether(std::string_view option, std::span<const std::string_view> others) const;
   /// Returns the positional arguments.
   [[nodiscard]] const std::vector<std::string>& words() const noexcept { return words_; }
+  /// Returns the verb of a command that has verbs.
+  [[nodiscard]] std::string_view verb() const { return words_.at(0); }
   /// Returns the names of the options, in the order of the command line.
   [[nodiscard]] const std::vector<std::string>& order() const noexcept { return order_; }
   /// Quotes a stray word for a message. Hides it if it could be a part of a password that the shell has split.
@@ -99,12 +117,13 @@ class Arguments {
   bool hasPassword_ = false;
 };
 
-/// Parses the arguments after a command's name. Accepts `--name value`, `--name=value`, unambiguous prefixes, and one
-/// dash instead of two. Every command has --help and --version. Throws UsageError for invalid input.
+/// Parses the arguments after a command's name. Accepts `--name value`, `--name=value`, `-n20`, unambiguous prefixes,
+/// and one dash instead of two. Words after `--` are positional. Every command has --help and --version. Throws
+/// UsageError for invalid input.
 [[nodiscard]] Arguments parseArguments(const Command& command, std::vector<std::string> words);
 
-/// Returns the verb. Throws UsageError if it is missing or unknown, or if an option belongs to another verb.
-[[nodiscard]] std::string_view verbOf(const Command& command, const Arguments& arguments);
+/// Throws UsageError if the verb is missing or unknown, or if an option belongs to another verb.
+void checkVerb(const Command& command, const Arguments& arguments);
 
 /// Returns the documented options, including the common ones, sorted by name.
 [[nodiscard]] std::vector<Option> shownOptions(const Command& command);
@@ -114,6 +133,9 @@ class Arguments {
 
 /// Returns the candidate that the user most likely meant by `word`, or an empty string if none is close.
 [[nodiscard]] std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates);
+/// Returns ". Did you mean NEAREST?", with `prefix` before that word, or an empty string if no candidate is close.
+[[nodiscard]] std::string didYouMean(std::string_view word, std::span<const std::string_view> candidates,
+                                     std::string_view prefix = "");
 
 /// Parses "key=value" words into pairs; a word without "=" has an empty value.
 [[nodiscard]] std::vector<std::pair<std::string, std::string>> parsePairs(const std::vector<std::string>& words);

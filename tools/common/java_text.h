@@ -1,11 +1,16 @@
 #pragma once
 // Prints values as Java's toString() does.
 
+#include <klamm/error.h>
+
 #include <optional>
 #include <string>
 #include <string_view>
 
 namespace klamm::tools {
+
+/// Returns the Java exception class for an error, e.g. "org.apache.kafka.common.errors.RecordTooLargeException".
+[[nodiscard]] std::string javaClassOf(ErrorCode code);
 
 /// Returns "100.0", "1.0E7", "NaN" and so on.
 [[nodiscard]] std::string javaNumber(float value);

@@ -13,7 +13,7 @@ namespace klamm::tools {
 
 std::optional<Arguments> readCall(const Command& command, const Call& call) {
   Arguments arguments = parseArguments(command, call.words);
-  if (arguments.has("help")) {
+  if (arguments.has("help") || (command.helpsIfEmpty && call.words.empty())) {
     print(helpText(command, call.name, terminalWidth()));
     return std::nullopt;
   }
@@ -21,6 +21,7 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
     print(fmt::format("klamm {}\n", KLAMM_VERSION));
     return std::nullopt;
   }
+  if (!command.verbs.empty()) checkVerb(command, arguments);
   if (command.takesWords || !command.verbs.empty()) return arguments;
   for (const std::string& word : arguments.words())
     say("Warning: " + arguments.quoted(word) + " does not belong to an option and is ignored.");

@@ -29,14 +29,6 @@ constexpr Option kRedriveOptions[] = {
     {"dry-run", Takes::Nothing, "", "Only list the records, each with its origin, its group and why it failed."},
 };
 
-constexpr Command kRedriveCommand = {
-    "redrive", "Sends dead letters back to the topics that their Kafka or Spring error headers name.",
-    "--bootstrap-server HOST:PORT --topic NAME [options]",
-    "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --dry-run\n"
-    "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq\n"
-    "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --to orders.billing.retry-60000\n",
-    kRedriveOptions};
-
 /// The command line. Threading: value type.
 struct RedriveSettings {
   std::string topic;
@@ -300,14 +292,8 @@ class Redriver {
   std::int64_t count_ = 0;
 };
 
-}  // namespace
-
-const Command& redriveCommand() noexcept { return kRedriveCommand; }
-
-int runRedrive(const Call& call) {
-  const auto arguments = readCall(kRedriveCommand, call);
-  if (!arguments) return 0;
-  const RedriveSettings settings = redriveSettings(*arguments);
+int runRedrive(const Arguments& arguments) {
+  const RedriveSettings settings = redriveSettings(arguments);
   Redriver redriver(settings);
   const StopSignal stop;
   runUntilStopped(stop, [&] { redriver.run(stop); }, [&] { redriver.interrupt(); });
@@ -318,5 +304,17 @@ int runRedrive(const Call& call) {
   if (stop.stopped() != 0) return stop.exitCode();
   return redriver.failures().empty() ? 0 : 1;
 }
+
+}  // namespace
+
+extern const Command kRedriveCommand = {
+    .summary = "Sends dead letters back to the topics that their Kafka or Spring error headers name.",
+    .usage = "--bootstrap-server HOST:PORT --topic NAME [options]",
+    .examples =
+        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --dry-run\n"
+        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq\n"
+        "  klamm redrive --bootstrap-server localhost:9092 --topic orders.dlq --to orders.billing.retry-60000\n",
+    .options = kRedriveOptions,
+    .run = runRedrive};
 
 }  // namespace klamm::tools

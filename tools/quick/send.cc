@@ -52,19 +52,6 @@ constexpr Option kSendOptions[] = {
     {"timeout", Takes::Value, "DURATION", "Wait this long for an acknowledgement, or for the registry (default 30s)."},
 };
 
-constexpr Command kSendCommand = {
-    .name = "send",
-    .summary = "Sends each VALUE, or else each line of standard input, to a topic. Stops at the first failure.",
-    .usage = "TOPIC [VALUE...] [options]",
-    .examples =
-        "  klamm send orders --key k1 --header trace=7 tea\n"
-        "  klamm send orders --key-separator : < orders.txt\n"
-        "  klamm send orders --key k1 --null ''\n"
-        "  klamm send orders --registry http://localhost:8081 --schema order.avsc '{\"item\":\"tea\"}'\n"
-        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
-    .options = kSendOptions,
-    .takesWords = true};
-
 using SendProducer = Producer<std::string_view, std::string_view>;
 constexpr std::int32_t kMaxGrownPartitions = 10'000;
 constexpr std::size_t kMaxSendBytes = 64 << 20;
@@ -290,28 +277,21 @@ void sendInputs(SendProducer& producer, const std::vector<std::string>& words, S
   }
 }
 
-}  // namespace
-
-const Command& sendCommand() noexcept { return kSendCommand; }
-
-int runSend(const Call& call) {
-  const auto arguments = readCall(kSendCommand, call);
-  if (!arguments) return 0;
-  std::vector<std::string> words = topicAndWords(*arguments);
-  if (const auto dashes = std::find(words.begin(), words.end(), "--"); dashes != words.end()) words.erase(dashes);
+int runSend(const Arguments& arguments) {
+  const std::vector<std::string> words = topicAndWords(arguments);
   if (words.empty()) throw UsageError("Name a topic, as in: klamm send orders tea");
-  SendParser parser(*arguments);
-  PropertyMap properties = quickProperties(*arguments, "klamm-send");
-  schemas::mergeRegistry(properties, *arguments);
-  const Millis timeout = durationOption(*arguments, "timeout", std::chrono::seconds(30));
-  const Config config = sendConfig(*arguments, properties, timeout);
+  SendParser parser(arguments);
+  PropertyMap properties = quickProperties(arguments, "klamm-send");
+  schemas::mergeRegistry(properties, arguments);
+  const Millis timeout = durationOption(arguments, "timeout", std::chrono::seconds(30));
+  const Config config = sendConfig(arguments, properties, timeout);
   schemas::defaultRegistryTimeout(properties, timeout);
   // An invalid schema must not create a topic, and an unusable topic must not create a subject.
   std::optional<bool> isNewTopic;
   const auto findTopic = [&] {
     if (!isNewTopic.has_value()) isNewTopic = requireTopic(properties, words.front(), timeout);
   };
-  if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments->has("raw")))
+  if (parser.hasSchema() || (properties.contains(schemas::kRegistryUrl) && !arguments.has("raw")))
     parser.useRegistry(properties, words.front(), findTopic);
   findTopic();
   std::optional<Admin> grower;
@@ -332,8 +312,23 @@ int runSend(const Call& call) {
     if (grower) grower->close(Millis(0));
     producer.close(kTimeoutAfterSignal);
   });
-  print(arguments->has("json") ? report.json(words.front()) : report.text(words.front()));
+  print(arguments.has("json") ? report.json(words.front()) : report.text(words.front()));
   return stop.stopped() != 0 ? stop.exitCode() : report.hasFailed() ? 1 : 0;
 }
+
+}  // namespace
+
+extern const Command kSendCommand = {
+    .summary = "Sends each VALUE, or else each line of standard input, to a topic. Stops at the first failure.",
+    .usage = "TOPIC [VALUE...] [options]",
+    .examples =
+        "  klamm send orders --key k1 --header trace=7 tea\n"
+        "  klamm send orders --key-separator : < orders.txt\n"
+        "  klamm send orders --key k1 --null ''\n"
+        "  klamm send orders --registry http://localhost:8081 --schema order.avsc '{\"item\":\"tea\"}'\n"
+        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
+    .options = kSendOptions,
+    .takesWords = true,
+    .run = runSend};
 
 }  // namespace klamm::tools

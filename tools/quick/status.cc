@@ -36,29 +36,11 @@ constexpr Option kStatusOptions[] = {
     kSnapshotJson,
     {"all", Takes::Nothing, "", "Include internal topics, and do not cut the output to one screen.", 'a'},
 };
-constexpr Command kStatus = {"status",
-                             "Shows a cluster's nodes, controller, topics, unhealthy partitions and lag.",
-                             "[-b HOST:PORT] [--all] [--json]",
-                             "  klamm status\n"
-                             "  klamm status -b kafka.test:9093 -F login.properties\n"
-                             "  klamm status --json | jq '.topics[] | select(.health != \"healthy\") | .name'\n",
-                             kStatusOptions,
-                             {},
-                             true};
 
 constexpr Option kTopOptions[] = {
     kQuickBootstrap, kQuickConfig, kQuickProperty, kNodeTimeout,
     kSnapshotJson,   kInterval,    kSnapshotCount, {"all", Takes::Nothing, "", "Include internal topics.", 'a'},
 };
-constexpr Command kTop = {"top",
-                          "Refreshes a cluster's status, with records per second, until you press q.",
-                          "[-b HOST:PORT] [--interval DURATION] [--json]",
-                          "  klamm top\n"
-                          "  klamm top --interval 5s\n"
-                          "  klamm top --json -n 10 | jq -c '.topics[] | [.name, .rate]'\n",
-                          kTopOptions,
-                          {},
-                          true};
 
 constexpr Option kLagOptions[] = {
     kQuickBootstrap,
@@ -70,16 +52,6 @@ constexpr Option kLagOptions[] = {
     kSnapshotCount,
     {"watch", Takes::Nothing, "", "Refresh until you press q. --interval and --count imply this.", 'w'},
 };
-constexpr Command kLag = {"lag",
-                          "Shows how far consumer groups are behind, and why they are stuck.",
-                          "[GROUP] [-b HOST:PORT] [--watch] [--json]",
-                          "  klamm lag                    one row for each group\n"
-                          "  klamm lag billing            one row for each partition\n"
-                          "  klamm lag billing --watch\n"
-                          "  klamm lag billing --json | jq '.groups[0].lag'\n",
-                          kLagOptions,
-                          {},
-                          true};
 
 /// How soon a refreshing view notices a key, a signal or a new size.
 constexpr Millis kReactionTime{40};
@@ -104,10 +76,10 @@ bool printBlocks(Blocks blocks, const Canvas& canvas) {
 /// Runs one of the three commands. Threading: one thread.
 class Viewer {
  public:
-  Viewer(const Command& command, const Arguments& arguments)
+  Viewer(std::string_view command, const Arguments& arguments)
       : arguments_(arguments),
-        isLag_(&command == &kLag),
-        inspector_(clientConfig(quickProperties(arguments, fmt::format("klamm-{}", command.name)), ClientKind::Admin),
+        isLag_(command == "lag"),
+        inspector_(clientConfig(quickProperties(arguments, fmt::format("klamm-{}", command)), ClientKind::Admin),
                    durationOption(arguments, "timeout", Millis(2000))) {
     if (isLag_) scope_.offsetsOf.emplace();
     if (!arguments.words().empty()) scope_.groups = inspect::Scope::Names{arguments.words().front()};
@@ -205,25 +177,50 @@ class Viewer {
   inspect::Scope scope_;
 };
 
-int runViewer(const Command& command, const Call& call) {
-  const auto arguments = readCall(command, call);
-  if (!arguments) return 0;
-  if (arguments->words().size() > (&command == &kLag ? 1U : 0U))
-    throw UsageError("unexpected argument " + arguments->quoted(arguments->words().back()));
-  Viewer viewer(command, *arguments);
+int runViewer(std::string_view command, const Arguments& arguments) {
+  if (arguments.words().size() > (command == "lag" ? 1U : 0U))
+    throw UsageError("unexpected argument " + arguments.quoted(arguments.words().back()));
+  Viewer viewer(command, arguments);
   const bool refreshes =
-      &command == &kTop || arguments->has("watch") || arguments->has("interval") || arguments->has("count");
+      command == "top" || arguments.has("watch") || arguments.has("interval") || arguments.has("count");
   return refreshes ? viewer.watch() : viewer.showOnce();
 }
 
 }  // namespace
 }  // namespace quick
 
-const Command& statusCommand() noexcept { return quick::kStatus; }
-const Command& topCommand() noexcept { return quick::kTop; }
-const Command& lagCommand() noexcept { return quick::kLag; }
-int runStatus(const Call& call) { return quick::runViewer(quick::kStatus, call); }
-int runTop(const Call& call) { return quick::runViewer(quick::kTop, call); }
-int runLag(const Call& call) { return quick::runViewer(quick::kLag, call); }
+extern const Command kStatusCommand = {
+    .summary = "Shows a cluster's nodes, controller, topics, unhealthy partitions and lag.",
+    .usage = "[-b HOST:PORT] [--all] [--json]",
+    .examples =
+        "  klamm status\n"
+        "  klamm status -b kafka.test:9093 -F login.properties\n"
+        "  klamm status --json | jq '.topics[] | select(.health != \"healthy\") | .name'\n",
+    .options = quick::kStatusOptions,
+    .takesWords = true,
+    .run = [](const Arguments& arguments) { return quick::runViewer("status", arguments); }};
+
+extern const Command kTopCommand = {
+    .summary = "Refreshes a cluster's status, with records per second, until you press q.",
+    .usage = "[-b HOST:PORT] [--interval DURATION] [--json]",
+    .examples =
+        "  klamm top\n"
+        "  klamm top --interval 5s\n"
+        "  klamm top --json -n 10 | jq -c '.topics[] | [.name, .rate]'\n",
+    .options = quick::kTopOptions,
+    .takesWords = true,
+    .run = [](const Arguments& arguments) { return quick::runViewer("top", arguments); }};
+
+extern const Command kLagCommand = {
+    .summary = "Shows how far consumer groups are behind, and why they are stuck.",
+    .usage = "[GROUP] [-b HOST:PORT] [--watch] [--json]",
+    .examples =
+        "  klamm lag                    one row for each group\n"
+        "  klamm lag billing            one row for each partition\n"
+        "  klamm lag billing --watch\n"
+        "  klamm lag billing --json | jq '.groups[0].lag'\n",
+    .options = quick::kLagOptions,
+    .takesWords = true,
+    .run = [](const Arguments& arguments) { return quick::runViewer("lag", arguments); }};
 
 }  // namespace klamm::tools

@@ -56,33 +56,6 @@ constexpr Option kTailOptions[] = {
     {"timeout", Takes::Value, "DURATION", "Give up on a node or registry that is silent for this long (default 20s)."},
 };
 
-constexpr Command kTailCommand = {.name = "tail",
-                                  .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
-                                  .usage = "TOPIC [-n N] [-f] [options]",
-                                  .examples =
-                                      "  klamm tail orders -n 20 -f\n"
-                                      "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
-                                      "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
-                                      "  klamm tail orders --registry http://localhost:8081 --grep tea\n"
-                                      "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
-                                  .options = kTailOptions,
-                                  .takesWords = true};
-
-/// Accepts -n20, as tail(1) does.
-Call withAttachedCount(Call call) {
-  for (auto word = call.words.begin(); word != call.words.end(); ++word) {
-    const auto takesValue = [&](const Option& option) {
-      return option.takes == Takes::Value &&
-             (*word == fmt::format("--{}", option.name) || *word == fmt::format("-{}", option.letter));
-    };
-    if (word->starts_with("-n") && parseDecimal<std::uint64_t>(word->substr(2)))
-      *word = "--records=" + word->substr(2);
-    else if (word + 1 != call.words.end() && std::any_of(std::begin(kTailOptions), std::end(kTailOptions), takesValue))
-      ++word;
-  }
-  return call;
-}
-
 std::int64_t parseSince(const std::string& text) {
   using std::chrono::system_clock;
   if (const auto age = parseShortDuration(text))
@@ -345,26 +318,35 @@ class TopicTail {
   bool hasPrinted_ = false;
 };
 
-}  // namespace
-
-const Command& tailCommand() noexcept { return kTailCommand; }
-
-int runTail(const Call& call) {
-  const auto arguments = readCall(kTailCommand, withAttachedCount(call));
-  if (!arguments) return 0;
-  PropertyMap properties = quickProperties(*arguments, "klamm-tail");
-  mergeOption(properties, *arguments, "isolation-level", "isolation.level", "read_committed");
-  schemas::mergeRegistry(properties, *arguments);
-  const Millis timeout = durationOption(*arguments, "timeout", kTailTimeout);
+int runTail(const Arguments& arguments) {
+  PropertyMap properties = quickProperties(arguments, "klamm-tail");
+  mergeOption(properties, arguments, "isolation-level", "isolation.level", "read_committed");
+  schemas::mergeRegistry(properties, arguments);
+  const Millis timeout = durationOption(arguments, "timeout", kTailTimeout);
   schemas::defaultRegistryTimeout(properties, timeout);
-  TopicTail tail(*arguments, configWithTimeout(properties, ClientKind::Consumer, timeout),
-                 arguments->has("raw") ? nullptr : schemas::openRegistry(properties));
+  TopicTail tail(arguments, configWithTimeout(properties, ClientKind::Consumer, timeout),
+                 arguments.has("raw") ? nullptr : schemas::openRegistry(properties));
   try {
-    return tail.run(*arguments, properties);
+    return tail.run(arguments, properties);
   } catch (const KafkaException&) {
     tail.flush();  // the records before a corrupt batch or the registry's failure
     throw;
   }
 }
+
+}  // namespace
+
+extern const Command kTailCommand = {
+    .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
+    .usage = "TOPIC [-n N] [-f] [options]",
+    .examples =
+        "  klamm tail orders -n 20 -f\n"
+        "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
+        "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
+        "  klamm tail orders --registry http://localhost:8081 --grep tea\n"
+        "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
+    .options = kTailOptions,
+    .takesWords = true,
+    .run = runTail};
 
 }  // namespace klamm::tools

@@ -65,8 +65,7 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
     if (const std::size_t count = probe.consumer.partitionsFor(topic, timeout).size(); count > 0)
       return {static_cast<std::int32_t>(count)};
     const std::vector<std::string> topics = keyList(probe.consumer.listTopics(timeout));
-    const std::string_view guess = nearest(topic, std::vector<std::string_view>(topics.begin(), topics.end()));
-    return {0, guess.empty() ? "" : fmt::format(". Did you mean {}?", guess)};
+    return {0, didYouMean(topic, std::vector<std::string_view>(topics.begin(), topics.end()))};
   } catch (const WakeupException&) {
     throw std::runtime_error(
         fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",

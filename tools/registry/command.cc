@@ -23,40 +23,19 @@ constexpr Option kRegistryOptions[] = {
     {"timeout", Takes::Value, "DURATION", "How long the start or a request waits for the cluster (default 20s)."},
 };
 
-constexpr Command kRegistryCommand = {
-    "registry",
-    "Serves a schema registry for development and tests; Ctrl-C stops it.\n"
-    "It has Confluent's REST API, and stores the schemas in a topic of any Kafka cluster.\n"
-    "Ids start at 1 in each new cluster, so a client that outlives a temporary cluster can decode\n"
-    "with the wrong schema. Restart such clients, keep the cluster's data, or use GUIDs.",
-    "[-b HOST:PORT] [options]",
-    "  klamm registry                                  then: curl localhost:8081/subjects\n"
-    "  klamm registry -b kafka.test:9093 --command-config tls.properties\n"
-    "  klamm registry -b kafka:9092 --host 0.0.0.0 --allow-host registry      in a container\n"
-    "  klamm cluster start --registry-port 8081 --data ./cluster              with a local cluster\n",
-    kRegistryOptions,
-    {},
-    true};
-
 constexpr std::uint16_t kRegistryPort = 8081;
 
-}  // namespace
-
-const Command& registryCommand() noexcept { return kRegistryCommand; }
-
-int runRegistry(const Call& call) {
-  const auto arguments = readCall(kRegistryCommand, call);
-  if (!arguments) return 0;
-  if (!arguments->words().empty())
-    throw UsageError("unexpected argument " + arguments->quoted(arguments->words()[0]) + ": pass an address with -b");
+int runRegistry(const Arguments& arguments) {
+  if (!arguments.words().empty())
+    throw UsageError("unexpected argument " + arguments.quoted(arguments.words()[0]) + ": pass an address with -b");
   EmbeddedRegistryOptions options;
-  options.host = arguments->textOr("host", options.host);
+  options.host = arguments.textOr("host", options.host);
   if (options.host.empty()) throw UsageError("--host must not be empty");
-  options.port = arguments->port("port").value_or(kRegistryPort);
-  options.allowedHosts = arguments->all("allow-host");
-  options.topic = arguments->textOr("topic", options.topic);
-  options.timeout = durationOption(*arguments, "timeout", options.timeout);
-  const EmbeddedRegistry registry(clientConfig(quickProperties(*arguments, "klamm-registry"), ClientKind::Admin),
+  options.port = arguments.port("port").value_or(kRegistryPort);
+  options.allowedHosts = arguments.all("allow-host");
+  options.topic = arguments.textOr("topic", options.topic);
+  options.timeout = durationOption(arguments, "timeout", options.timeout);
+  const EmbeddedRegistry registry(clientConfig(quickProperties(arguments, "klamm-registry"), ClientKind::Admin),
                                   options);
   const StopSignal stop;  // until here, a signal ends the process at once
   if (!broker::http::isLoopback(options.host))
@@ -66,5 +45,23 @@ int runRegistry(const Call& call) {
   for (pollfd signal{stop.descriptor(), POLLIN, 0}; stop.stopped() == 0;) (void)::poll(&signal, 1, -1);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kRegistryCommand = {
+    .summary =
+        "Serves a schema registry for development and tests; Ctrl-C stops it.\n"
+        "It has Confluent's REST API, and stores the schemas in a topic of any Kafka cluster.\n"
+        "Ids start at 1 in each new cluster, so a client that outlives a temporary cluster can decode\n"
+        "with the wrong schema. Restart such clients, keep the cluster's data, or use GUIDs.",
+    .usage = "[-b HOST:PORT] [options]",
+    .examples =
+        "  klamm registry                                  then: curl localhost:8081/subjects\n"
+        "  klamm registry -b kafka.test:9093 --command-config tls.properties\n"
+        "  klamm registry -b kafka:9092 --host 0.0.0.0 --allow-host registry      in a container\n"
+        "  klamm cluster start --registry-port 8081 --data ./cluster              with a local cluster\n",
+    .options = kRegistryOptions,
+    .takesWords = true,
+    .run = runRegistry};
 
 }  // namespace klamm::tools

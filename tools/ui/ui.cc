@@ -34,18 +34,6 @@ constexpr Option kUiOptions[] = {
     {"json", Takes::Nothing, "", "Print the address and the token as one line of JSON."},
 };
 
-constexpr Command kUiCommand = {"ui",
-                                "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
-                                "[-b HOST:PORT] [options]",
-                                "  klamm ui                                 read-only, for localhost:9092\n"
-                                "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
-                                "  klamm ui --registry http://localhost:8081\n"
-                                "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
-                                "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
-                                kUiOptions,
-                                {},
-                                true};
-
 constexpr std::uint16_t kExporterPort = 9308;
 
 std::string readToken(const std::string& path) {
@@ -81,20 +69,14 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   return options;
 }
 
-}  // namespace
-
-const Command& uiCommand() noexcept { return kUiCommand; }
-
-int runUi(const Call& call) {
-  const auto arguments = readCall(kUiCommand, call);
-  if (!arguments) return 0;
-  const ui::ConsoleOptions options = consoleOptions(*arguments);
+int runUi(const Arguments& arguments) {
+  const ui::ConsoleOptions options = consoleOptions(arguments);
   const StopSignal stop;
   ui::Timeline timeline;
   const ui::Console console(options, timeline);
   if (!options.isMetricsOnly && !broker::config::isLoopback(options.host))
     say("Warning: the console has no TLS, so its token and your records cross the network in plain text.");
-  if (arguments->has("json"))
+  if (arguments.has("json"))
     print(ui::textOf({{"url", console.url()}, {"token", console.token()}, {"link", console.link()}}) + "\n");
   else if (isTerminal(1))
     print(fmt::format("The {} for {}:\n\n  {}\n\nCtrl-C stops it.\n",
@@ -107,5 +89,20 @@ int runUi(const Call& call) {
   for (pollfd signal{stop.descriptor(), POLLIN, 0}; stop.stopped() == 0;) (void)::poll(&signal, 1, -1);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kUiCommand = {
+    .summary = "Serves a web console and Prometheus metrics for a cluster; Ctrl-C stops it.",
+    .usage = "[-b HOST:PORT] [options]",
+    .examples =
+        "  klamm ui                                 read-only, for localhost:9092\n"
+        "  klamm ui -b kafka.test:9093 --command-config tls.properties --allow-writes\n"
+        "  klamm ui --registry http://localhost:8081\n"
+        "  klamm ui --metrics-only                  then: curl 127.0.0.1:9308/metrics\n"
+        "  klamm cluster start --ui-port 0          a local cluster, with buttons for faults\n",
+    .options = kUiOptions,
+    .takesWords = true,
+    .run = runUi};
 
 }  // namespace klamm::tools

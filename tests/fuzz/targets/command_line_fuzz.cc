@@ -1,8 +1,7 @@
 // Passes the input's lines to every tool as arguments, and to the console producer as records.
 
-#include "common/arguments.h"
+#include "catalogue.h"
 #include "common/line_reader.h"
-#include "common/tools.h"
 #include "fuzz/targets/fuzz.h"
 #include "kafka/groups/reset.h"
 
@@ -10,11 +9,6 @@ namespace {
 
 using namespace klamm;         // NOLINT(google-build-using-namespace)
 using namespace klamm::tools;  // NOLINT(google-build-using-namespace)
-
-const Command* const kCommands[] = {
-    &topicsCommand(),           &consoleProducerCommand(),    &consoleConsumerCommand(),
-    &consumerGroupsCommand(),   &verifiableProducerCommand(), &verifiableConsumerCommand(),
-    &producerPerfTestCommand(), &consumerPerfTestCommand(),   &dumpLogCommand()};
 
 /// The only exception allowed is a UsageError with a message.
 template <class Function>
@@ -42,6 +36,7 @@ void checkArguments(const Command& command, const std::vector<std::string>& word
       });
     }
     fuzz::demand(values <= words.size(), "more values than words");
+    if (!command.verbs.empty()) checkVerb(command, arguments);
   });
 }
 
@@ -88,7 +83,7 @@ void klamm::fuzz::run(BytesView input) {
     words.emplace_back(rest.substr(0, end));
     rest.remove_prefix(std::min(end + 1, rest.size()));
   }
-  for (const Command* command : kCommands) checkArguments(*command, words);
+  for (const Tool& tool : allTools()) checkArguments(tool.command, words);
   for (const std::string& word : words) checkWord(word);
   checkRecords(asText(input), {{"parse.key", "true"}, {"parse.headers", "true"}, {"null.marker", "NULL"}});
   checkRecords(

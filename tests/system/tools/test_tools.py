@@ -383,7 +383,16 @@ class ToolsTest(SystemTest):
             run(BIN / "klamm", "topics", "--help").stdout.split(b"\n")[0],
             b"Creates, lists, describes, alters and deletes topics.",
         )
-        self.assertIn(b"console-producer", run(BIN / "klamm").stdout)
+
+    def test_help_starts_with_everyday_commands_and_an_example_that_works(self):
+        short, whole = (run(BIN / "klamm", *words).stdout.decode() for words in ([], ["help", "--all"]))
+        names = re.findall(r"^  (?!klamm)(\S+(?: \S+)?)  ", short, re.M)
+        self.assertEqual(names[:7], ["cluster start", "send", "tail", "status", "lag", "ui", "topics"])
+        self.assertEqual(("dump-log" in short, "dump-log" in whole), (False, True))
+        start, *steps = re.findall(r"^  klamm (.*)", short, re.M)
+        self.assertIn("cluster start --port 9092", start)  # where the steps connect by default
+        script = " && ".join(f"'{BIN}/klamm' {step}" for step in steps)
+        self.assertIn(b"\ntea\n", run(BIN / "klamm", "cluster", "run", "-n1", "--", "sh", "-c", script).stdout)
 
     def test_properties_can_be_read_from_files(self):
         with tempfile.TemporaryDirectory() as folder:

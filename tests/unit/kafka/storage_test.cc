@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/tools.h"
+#include "catalogue.h"
 #include "kafka/storage/plan.h"
 #include "kafka/storage/scram_users.h"
 
@@ -11,7 +11,7 @@ namespace {
 
 using Words = std::vector<std::string>;
 
-Arguments parse(const Words& words) { return parseArguments(storageCommand(), words); }
+Arguments parse(const Words& words) { return parseArguments(findTool("storage")->command, words); }
 
 template <class Action>
 std::string complaint(Action action) {

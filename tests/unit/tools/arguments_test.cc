@@ -11,10 +11,10 @@ constexpr Option kOptions[] = {
     {"list", Takes::Nothing, "", "List all."},
     {"state", Takes::OptionalValue, "STATE", "States."},
     {"bootstrap-server", Takes::Value, "HOST:PORT", "Where."},
-    {"partitions", Takes::Value, "N", "How many."},
+    {"partitions", Takes::Value, "N", "How many.", 'n'},
 };
 constexpr RetiredOption kRetired[] = {{"zookeeper", "--zookeeper was removed: use --bootstrap-server"}};
-constexpr Command kCommand = {"test", "A test.", "--topic TOPIC", "  test --topic x\n", kOptions, kRetired};
+constexpr Command kCommand = {"A test.", "--topic TOPIC", "  test --topic x\n", kOptions, kRetired};
 
 Arguments parse(std::vector<std::string> words) { return parseArguments(kCommand, std::move(words)); }
 
@@ -33,6 +33,23 @@ TEST(Arguments, AValueFollowsASpaceOrAnEqualsSign) {
   EXPECT_EQ(parse({"--topic="}).text("topic"), "");
   EXPECT_EQ(parse({"--topic", ""}).text("topic"), "");
   EXPECT_EQ(parse({"-topic", "a"}).text("topic"), "a");
+  EXPECT_EQ(parse({"-n20"}).text("partitions"), "20");
+}
+
+TEST(Arguments, ValuesArriveUnchanged) {
+  using Values = std::vector<std::string>;
+  for (const std::string value : {"", "{}", "[a,b]", "[[11]]", "%%", "--", "++", "'a b'"}) {
+    const Arguments arguments = parse({"--topic", value, "--topic=" + value, "stray]]", "--state=" + value, "last"});
+    EXPECT_EQ(arguments.all("topic"), (Values{value, value}));
+    EXPECT_EQ(arguments.text("state"), value);
+    EXPECT_EQ(arguments.words(), (Values{"stray]]", "last"}));
+  }
+}
+
+TEST(Arguments, TwoDashesEndTheOptions) {
+  const Arguments arguments = parse({"a", "--state", "--", "--list", "--"});
+  EXPECT_FALSE(arguments.has("list"));
+  EXPECT_EQ(arguments.words(), (std::vector<std::string>{"a", "--list", "--"}));
 }
 
 TEST(Arguments, AValueMayLookLikeAnOption) {

@@ -16,7 +16,8 @@ TEST(Completion, CoversEveryDocumentedOptionInEveryShell) {
   const std::string fish = completionScript("fish");
   int options = 0;
   for (const Tool& tool : allTools()) {
-    for (const Option& option : tool.command().options) {
+    if (tool.name.starts_with("cluster ")) continue;  // completed only as verbs of "cluster"
+    for (const Option& option : tool.command.options) {
       const std::string name(option.name);
       if (option.help.empty()) continue;
       ++options;
@@ -36,9 +37,9 @@ TEST(Completion, KnowsShortOptions) {
 
 TEST(Manual, EveryBootstrapOptionHasTheLetterAndTheVariable) {
   for (const Tool& tool : allTools()) {
-    for (const Option& option : tool.command().options) {
+    for (const Option& option : tool.command.options) {
       if (option.name != "bootstrap-server") continue;
-      EXPECT_EQ(parseArguments(tool.command(), {"-b", "a:1"}).text("bootstrap-server"), "a:1") << tool.name;
+      EXPECT_EQ(parseArguments(tool.command, {"-b", "a:1"}).text("bootstrap-server"), "a:1") << tool.name;
       EXPECT_TRUE(contains(toolPage(tool), "KLAMM_BOOTSTRAP")) << tool.name;
     }
   }

@@ -1,6 +1,6 @@
 #include <gtest/gtest.h>
 
-#include "common/tools.h"
+#include "catalogue.h"
 #include "kafka/configs/changes.h"
 #include "kafka/configs/entity.h"
 #include "kafka/replicas/json.h"
@@ -10,7 +10,7 @@ namespace {
 
 ConfigEntity describedEntity(std::vector<std::string> words) {
   words.emplace_back("--describe");
-  return configEntitiesOf(parseArguments(configsCommand(), std::move(words))).front();
+  return configEntitiesOf(parseArguments(findTool("configs")->command, std::move(words))).front();
 }
 
 TEST(AddedConfigs, BracketsProtectCommasAndEqualsSigns) {

@@ -3,7 +3,7 @@
 
 #include <gtest/gtest.h>
 
-#include "common/tools.h"
+#include "catalogue.h"
 #include "kafka/features/levels.h"
 
 namespace klamm::tools {
@@ -66,7 +66,7 @@ TEST(Features, ShowUnfinalizedLevelsAsZero) {
 TEST(Features, RejectInvalidOptionsAndEmptyUpdates) {
   const auto run = [](std::vector<std::string> words) {
     words.insert(words.begin(), {"--bootstrap-server", "127.0.0.1:1"});
-    return complaint([&] { return runFeatures({"test", words}); });
+    return complaint([&] { return runTool(*findTool("features"), {"test", words}); });
   };
   EXPECT_EQ(run({"upgrade"}), "You must specify at least one feature to upgrade");
   EXPECT_EQ(run({"upgrade", "--unsafe"}), "--unsafe is not an option of upgrade");

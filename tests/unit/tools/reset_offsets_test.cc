@@ -6,7 +6,7 @@
 
 #include <fstream>
 
-#include "common/tools.h"
+#include "catalogue.h"
 #include "kafka/groups/reset.h"
 
 namespace klamm::tools {
@@ -76,7 +76,7 @@ std::int64_t resetTo(const std::vector<std::string>& scenario) {
   words.insert(words.end(), scenario.begin(), scenario.end());
   OffsetMap committed;
   Admin admin(std::make_unique<SmallCluster>(committed));
-  EXPECT_TRUE(resetOffsets(admin, parseArguments(consumerGroupsCommand(), words)));
+  EXPECT_TRUE(resetOffsets(admin, parseArguments(findTool("consumer-groups")->command, words)));
   return committed.at({"t", 0}).offset;
 }
 
@@ -107,7 +107,8 @@ TEST(ResetOffsets, FailsImmediatelyForAPartitionWithoutALeader) {
   Admin admin(std::make_unique<SmallCluster>(committed));
   const std::vector<std::string> words{"--reset-offsets", "--group",       "g",        "--topic",
                                        kOrphan,           "--to-earliest", "--execute"};
-  EXPECT_THROW((void)resetOffsets(admin, parseArguments(consumerGroupsCommand(), words)), LeaderNotAvailableException);
+  EXPECT_THROW((void)resetOffsets(admin, parseArguments(findTool("consumer-groups")->command, words)),
+               LeaderNotAvailableException);
   EXPECT_TRUE(committed.empty());
 }
 

@@ -7,6 +7,7 @@
 #include <fstream>
 #include <sstream>
 
+#include "common/java_text.h"
 #include "kafka/verifiable/events.h"
 #include "kafka/verifiable/numbered_records.h"
 

@@ -18,7 +18,7 @@ namespace {
 constexpr Option kAclsOptions[] = {
     kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "Connect to these controllers instead of brokers."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"list", Takes::Nothing, "", "Print the ACLs of the selected resources, or of all resources."},
     {"add", Takes::Nothing, "", "Add ACLs to the selected resources."},
     {"remove", Takes::Nothing, "", "Remove ACLs. Without a principal, remove all ACLs of the selected resources."},
@@ -54,17 +54,6 @@ constexpr RetiredOption kRetiredAclsOptions[] = {
     {"user", "user is not a recognized option. Did you mean --allow-principal User:NAME?"},
     {"authorizer-properties",
      "--authorizer-properties is no longer supported. Use --bootstrap-server with the address of a broker"}};
-
-constexpr Command kAclsCommand = {
-    "acls",
-    "Lists, adds and removes ACLs.",
-    "--bootstrap-server HOST:PORT --list | --add | --remove [options]",
-    "  klamm acls --bootstrap-server localhost:9092 --add --allow-principal User:alice --producer --topic orders\n"
-    "  klamm acls --bootstrap-server localhost:9092 --list --topic orders --resource-pattern-type match\n"
-    "  klamm acls --bootstrap-server localhost:9092 --remove --allow-principal User:bob --operation Read --group "
-    "audit\n",
-    kAclsOptions,
-    kRetiredAclsOptions};
 
 void checkAclOptions(const Arguments& arguments) {
   const auto has = [&](std::string_view option) { return arguments.has(option); };
@@ -165,21 +154,29 @@ void runAclAction(Admin& admin, const Arguments& arguments) {
   }
 }
 
-}  // namespace
-
-const Command& aclsCommand() noexcept { return kAclsCommand; }
-
-int runAcls(const Call& call) {
-  const auto arguments = readCall(kAclsCommand, call);
-  if (!arguments) return 0;
-  checkAclOptions(*arguments);
-  Admin admin(adminConfig(*arguments, "klamm-acls"));
+int runAcls(const Arguments& arguments) {
+  checkAclOptions(arguments);
+  Admin admin(adminConfig(arguments, "klamm-acls"));
   try {
-    runAclAction(admin, *arguments);
+    runAclAction(admin, arguments);
   } catch (const KafkaException& error) {
     throw ToolError(fmt::format("Error while executing ACL command: {}", error.what()));
   }
   return 0;
 }
+
+}  // namespace
+
+extern const Command kAclsCommand = {
+    .summary = "Lists, adds and removes ACLs.",
+    .usage = "--bootstrap-server HOST:PORT --list | --add | --remove [options]",
+    .examples =
+        "  klamm acls --bootstrap-server localhost:9092 --add --allow-principal User:alice --producer --topic orders\n"
+        "  klamm acls --bootstrap-server localhost:9092 --list --topic orders --resource-pattern-type match\n"
+        "  klamm acls --bootstrap-server localhost:9092 --remove --allow-principal User:bob --operation Read --group "
+        "audit\n",
+    .options = kAclsOptions,
+    .retired = kRetiredAclsOptions,
+    .run = runAcls};
 
 }  // namespace klamm::tools

@@ -1,11 +1,10 @@
-// klamm cluster: Kafka's ClusterTool.
+// klamm cluster: Kafka's ClusterTool. "cluster start" and "cluster run" are separate commands.
 
 #include <fmt/format.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 
-#include "cluster/start.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -33,21 +32,6 @@ constexpr Verb kClusterVerbs[] = {
     {"unregister-controller", "Remove the registration of a controller that will not return.", "id"},
     {"api-versions", "Show the APIs that each node supports.", ""},
 };
-
-constexpr Command kClusterCommand = {
-    "cluster",
-    "Starts a cluster, lists its nodes, and unregisters nodes.",
-    "start [-n N] [--data DIRECTORY] | run [-n N] -- COMMAND... | "
-    "(cluster-id | list-endpoints | unregister | unregister-controller | api-versions) --bootstrap-server HOST:PORT",
-    "  klamm cluster start -n 3\n"
-    "  klamm cluster run -- go test ./...\n"
-    "  klamm cluster cluster-id --bootstrap-server localhost:9092\n"
-    "  klamm cluster list-endpoints --bootstrap-server localhost:9092 --include-fenced-brokers\n"
-    "  klamm cluster unregister --bootstrap-server localhost:9092 --id 3\n",
-    kClusterOptions,
-    {},
-    false,
-    kClusterVerbs};
 
 void listEndpoints(Admin& admin, bool fromControllers, bool includeFenced) {
   std::vector<Node> nodes;
@@ -86,35 +70,42 @@ void unregister(Admin& admin, std::int32_t id, bool isController) {
   }
 }
 
-}  // namespace
-
-const Command& clusterCommand() noexcept { return kClusterCommand; }
-
-int runCluster(const Call& call) {
-  if (!call.words.empty() && call.words.front() == "start")
-    return startCluster({call.words.begin() + 1, call.words.end()}, call.name);
-  if (!call.words.empty() && call.words.front() == "run")
-    return runWithCluster({call.words.begin() + 1, call.words.end()}, call.name);
-  const auto arguments = readCall(kClusterCommand, call);
-  if (!arguments) return 0;
-  const std::string_view verb = verbOf(kClusterCommand, *arguments);
+int runCluster(const Arguments& arguments) {
+  const std::string_view verb = arguments.verb();
   if (verb == "start" || verb == "run") throw UsageError(fmt::format("'{}' must come before the options", verb));
-  const bool toControllers = arguments->has("bootstrap-controller");
-  const auto id = arguments->int32("id");
+  const bool toControllers = arguments.has("bootstrap-controller");
+  const auto id = arguments.int32("id");
   if (verb.starts_with("unregister") && !id) throw UsageError("argument --id/-i is required");
-  if (toControllers && arguments->has("include-fenced-brokers"))
+  if (toControllers && arguments.has("include-fenced-brokers"))
     throw ToolError("The option --include-fenced-brokers is only supported with --bootstrap-server option");
-  Admin admin(
-      adminConfig(*arguments, readProperties(*arguments, {"command-config", "config", "", ""}), "klamm-cluster"));
+  Admin admin(adminConfig(arguments, readProperties(arguments, {"command-config", "config", "", ""}), "klamm-cluster"));
   if (verb == "cluster-id")
     print("Cluster ID: " + admin.describeCluster().get().clusterId + "\n");
   else if (verb == "list-endpoints")
-    listEndpoints(admin, toControllers, arguments->has("include-fenced-brokers"));
+    listEndpoints(admin, toControllers, arguments.has("include-fenced-brokers"));
   else if (verb == "api-versions")
     printApiVersions(admin);
   else
     unregister(admin, *id, verb == "unregister-controller");
   return 0;
 }
+
+}  // namespace
+
+extern const Command kClusterCommand = {
+    .summary = "Starts a cluster, lists its nodes, and unregisters nodes.",
+    .usage =
+        "start [-n N] [--data DIRECTORY] | run [-n N] -- COMMAND... | "
+        "(cluster-id | list-endpoints | unregister | unregister-controller | api-versions) --bootstrap-server "
+        "HOST:PORT",
+    .examples =
+        "  klamm cluster start -n 3\n"
+        "  klamm cluster run -- go test ./...\n"
+        "  klamm cluster cluster-id --bootstrap-server localhost:9092\n"
+        "  klamm cluster list-endpoints --bootstrap-server localhost:9092 --include-fenced-brokers\n"
+        "  klamm cluster unregister --bootstrap-server localhost:9092 --id 3\n",
+    .options = kClusterOptions,
+    .verbs = kClusterVerbs,
+    .run = runCluster};
 
 }  // namespace klamm::tools

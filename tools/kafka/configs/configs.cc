@@ -22,7 +22,7 @@ using ConfigType = ConfigResource::Type;
 constexpr Option kConfigsOptions[] = {
     kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "Connect to these controllers instead of brokers."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"describe", Takes::Nothing, "", "Print the dynamic settings of one entity, or of all entities of a type."},
     {"all", Takes::Nothing, "", "With --describe, include static and default settings."},
     {"alter", Takes::Nothing, "", "Change the settings of one entity. All changes succeed or fail together."},
@@ -54,17 +54,6 @@ constexpr Option kConfigsOptions[] = {
 
 constexpr RetiredOption kRetiredConfigsOptions[] = {
     {"zookeeper", "--zookeeper is no longer supported. Use --bootstrap-server with the address of a broker"}};
-
-constexpr Command kConfigsCommand = {
-    "configs",
-    "Describes and changes the settings of topics, brokers and groups, and quotas and SCRAM users.",
-    "--bootstrap-server HOST:PORT --describe | --alter [options]",
-    "  klamm configs --bootstrap-server localhost:9092 --describe --topic orders --all\n"
-    "  klamm configs --bootstrap-server localhost:9092 --alter --topic orders --add-config retention.ms=3600000\n"
-    "  klamm configs --bootstrap-server localhost:9092 --alter --broker-defaults --delete-config log.retention.ms\n"
-    "  klamm configs --bootstrap-server localhost:9092 --alter --user alice --add-config producer_byte_rate=1000000\n",
-    kConfigsOptions,
-    kRetiredConfigsOptions};
 
 void checkAction(const Arguments& arguments) {
   if (arguments.has("describe") == arguments.has("alter"))
@@ -165,24 +154,33 @@ void alterEntity(Admin& admin, const std::vector<ConfigEntity>& entities, const 
                      : fmt::format("Completed updating config for {} {}.\n", entity.noun(), name));
 }
 
-}  // namespace
-
-const Command& configsCommand() noexcept { return kConfigsCommand; }
-
-int runConfigs(const Call& call) {
-  const auto arguments = readCall(kConfigsCommand, call);
-  if (!arguments) return 0;
-  checkAction(*arguments);
-  const std::vector<ConfigEntity> entities = configEntitiesOf(*arguments);
-  const auto changes = arguments->has("alter") ? configChangesOf(*arguments) : std::vector<AlterConfigOp>();
-  Admin admin(adminConfig(*arguments, "klamm-configs"));
-  if (arguments->has("alter"))
+int runConfigs(const Arguments& arguments) {
+  checkAction(arguments);
+  const std::vector<ConfigEntity> entities = configEntitiesOf(arguments);
+  const auto changes = arguments.has("alter") ? configChangesOf(arguments) : std::vector<AlterConfigOp>();
+  Admin admin(adminConfig(arguments, "klamm-configs"));
+  if (arguments.has("alter"))
     alterEntity(admin, entities, changes);
   else if (entities.front().type)
-    describeEntities(admin, entities.front(), arguments->has("all"));
+    describeEntities(admin, entities.front(), arguments.has("all"));
   else
     describeClients(admin, entities);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kConfigsCommand = {
+    .summary = "Describes and changes the settings of topics, brokers and groups, and quotas and SCRAM users.",
+    .usage = "--bootstrap-server HOST:PORT --describe | --alter [options]",
+    .examples =
+        "  klamm configs --bootstrap-server localhost:9092 --describe --topic orders --all\n"
+        "  klamm configs --bootstrap-server localhost:9092 --alter --topic orders --add-config retention.ms=3600000\n"
+        "  klamm configs --bootstrap-server localhost:9092 --alter --broker-defaults --delete-config log.retention.ms\n"
+        "  klamm configs --bootstrap-server localhost:9092 --alter --user alice --add-config "
+        "producer_byte_rate=1000000\n",
+    .options = kConfigsOptions,
+    .retired = kRetiredConfigsOptions,
+    .run = runConfigs};
 
 }  // namespace klamm::tools

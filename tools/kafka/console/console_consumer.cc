@@ -65,19 +65,6 @@ constexpr RetiredOption kConsoleConsumerRetired[] = {
     {"csv-reporter-enabled", "--csv-reporter-enabled was removed"},
 };
 
-constexpr Command kConsoleConsumerCommand = {
-    "console-consumer",
-    "Prints the records of topics.",
-    "--bootstrap-server HOST:PORT (--topic TOPIC | --include REGEX) [options]",
-    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning\n"
-    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --group audit --max-messages 10 \\\n"
-    "      --formatter-property print.key=true --formatter-property print.offset=true\n"
-    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --partition 0 --offset 42\n"
-    "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders \\\n"
-    "      --formatter-property schema.registry.url=http://localhost:8081\n",
-    kConsoleConsumerOptions,
-    kConsoleConsumerRetired};
-
 using ByteConsumer = Consumer<BytesView, BytesView>;
 using SteadyTime = std::chrono::steady_clock::time_point;
 
@@ -322,36 +309,30 @@ class Reading {
   Progress progress_{"received"};
 };
 
-}  // namespace
-
-const Command& consoleConsumerCommand() noexcept { return kConsoleConsumerCommand; }
-
-int runConsoleConsumer(const Call& call) {
-  const auto arguments = readCall(kConsoleConsumerCommand, call);
-  if (!arguments) return 0;
-  if (arguments->has("topic") == arguments->has("include"))
+int runConsoleConsumer(const Arguments& arguments) {
+  if (arguments.has("topic") == arguments.has("include"))
     throw UsageError("Exactly one of the following arguments is required: [topic], [include]");
-  if (arguments->has("partition") && !arguments->has("topic"))
+  if (arguments.has("partition") && !arguments.has("topic"))
     throw UsageError("The topic is required when partition is specified.");
-  if (arguments->has("partition") && arguments->has("group"))
+  if (arguments.has("partition") && arguments.has("group"))
     throw UsageError("Options group and partition cannot be specified together.");
-  const Start start = startOf(*arguments);
-  const std::string formatterClass = arguments->textOr("formatter", "DefaultMessageFormatter");
-  PropertyMap properties = formatterProperties(*arguments);
+  const Start start = startOf(arguments);
+  const std::string formatterClass = arguments.textOr("formatter", "DefaultMessageFormatter");
+  PropertyMap properties = formatterProperties(arguments);
   const auto decoder = takeDecoder(formatterClass, properties);
   const Formatter formatter = formatterOf(formatterClass, properties, decoder.get());
-  const Config settings = clientConfig(consumerProperties(*arguments), ClientKind::Consumer);
+  const Config settings = clientConfig(consumerProperties(arguments), ClientKind::Consumer);
   ByteConsumer consumer(settings);
   Blockers blockers{consumer, decoder.get()};
   const StopSignal stop(Blockers::wake, &blockers);
   std::uint64_t count = 0;
   int code = 0;
   {
-    Reading reading(consumer, *arguments, formatter, decoder.get(),
+    Reading reading(consumer, arguments, formatter, decoder.get(),
                     settings.get(config::enableAutoCommit, ClientKind::Consumer));
     try {
-      if (reachCluster(consumer, *arguments)) {
-        startReading(consumer, *arguments, start);
+      if (reachCluster(consumer, arguments)) {
+        startReading(consumer, arguments, start);
         reading.run(stop);
       } else {
         code = 1;
@@ -364,9 +345,25 @@ int runConsoleConsumer(const Call& call) {
     count = reading.count();
   }
   if (!closeConsumer(consumer, stop)) code = 1;
-  if (arguments->has("enable-systest-events")) print("shutdown_complete\n");
+  if (arguments.has("enable-systest-events")) print("shutdown_complete\n");
   say(fmt::format("Processed a total of {} messages", count));
   return stop.stopped() != 0 ? stop.exitCode() : code;
 }
+
+}  // namespace
+
+extern const Command kConsoleConsumerCommand = {
+    .summary = "Prints the records of topics.",
+    .usage = "--bootstrap-server HOST:PORT (--topic TOPIC | --include REGEX) [options]",
+    .examples =
+        "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --from-beginning\n"
+        "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --group audit --max-messages 10 \\\n"
+        "      --formatter-property print.key=true --formatter-property print.offset=true\n"
+        "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders --partition 0 --offset 42\n"
+        "  klamm console-consumer --bootstrap-server localhost:9092 --topic orders \\\n"
+        "      --formatter-property schema.registry.url=http://localhost:8081\n",
+    .options = kConsoleConsumerOptions,
+    .retired = kConsoleConsumerRetired,
+    .run = runConsoleConsumer};
 
 }  // namespace klamm::tools

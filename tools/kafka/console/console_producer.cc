@@ -59,19 +59,6 @@ constexpr RetiredOption kConsoleProducerRetired[] = {
     {"queue-size", "--queue-size was removed: use --max-memory-bytes"},
 };
 
-constexpr Command kConsoleProducerCommand = {
-    "console-producer",
-    "Sends the lines of standard input to a topic, one record per line.",
-    "--bootstrap-server HOST:PORT --topic TOPIC [options]",
-    "  klamm console-producer --bootstrap-server localhost:9092 --topic orders < orders.txt\n"
-    "  klamm console-producer --bootstrap-server localhost:9092 --topic orders --reader-property parse.key=true \\\n"
-    "      --reader-property key.separator=: --compression-codec zstd\n"
-    "  klamm console-producer --bootstrap-server localhost:9092 --topic orders \\\n"
-    "      --reader-property schema.registry.url=http://localhost:8081 --reader-property "
-    "value.schema.file=order.avsc\n",
-    kConsoleProducerOptions,
-    kConsoleProducerRetired};
-
 PropertyMap producerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-property"});
@@ -188,19 +175,13 @@ int produce(LineProducer& producer, LineParser& parser, schemas::Encoder* encode
   return stop.stopped() != 0 ? stop.exitCode() : code;
 }
 
-}  // namespace
-
-const Command& consoleProducerCommand() noexcept { return kConsoleProducerCommand; }
-
-int runConsoleProducer(const Call& call) {
-  const auto arguments = readCall(kConsoleProducerCommand, call);
-  if (!arguments) return 0;
-  const std::string topic = arguments->required("topic");
-  const std::string reader = arguments->textOr("line-reader", "LineMessageReader");
+int runConsoleProducer(const Arguments& arguments) {
+  const std::string topic = arguments.required("topic");
+  const std::string reader = arguments.textOr("line-reader", "LineMessageReader");
   if (!reader.ends_with("LineMessageReader") && !schemaTypeOfClass(reader, "Reader"))
     throw UsageError("--line-reader: Java classes cannot be loaded; only the built-in readers are supported");
-  PropertyMap readerProperties = readProperties(*arguments, {"reader-config", "", "reader-property", "property"});
-  const PropertyMap properties = producerProperties(*arguments);
+  PropertyMap readerProperties = readProperties(arguments, {"reader-config", "", "reader-property", "property"});
+  const PropertyMap properties = producerProperties(arguments);
   const auto encoder = takeEncoder(reader, readerProperties, topic);
   LineParser parser(readerProperties);
 
@@ -208,12 +189,29 @@ int runConsoleProducer(const Call& call) {
   const StopSignal stop;
   int code = 0;
   runUntilStopped(
-      stop, [&] { code = produce(producer, parser, encoder.get(), *arguments, stop); },
+      stop, [&] { code = produce(producer, parser, encoder.get(), arguments, stop); },
       [&] {
         if (encoder) encoder->cancel();
         producer.close(kTimeoutAfterSignal);
       });
   return code;
 }
+
+}  // namespace
+
+extern const Command kConsoleProducerCommand = {
+    .summary = "Sends the lines of standard input to a topic, one record per line.",
+    .usage = "--bootstrap-server HOST:PORT --topic TOPIC [options]",
+    .examples =
+        "  klamm console-producer --bootstrap-server localhost:9092 --topic orders < orders.txt\n"
+        "  klamm console-producer --bootstrap-server localhost:9092 --topic orders --reader-property parse.key=true "
+        "\\\n"
+        "      --reader-property key.separator=: --compression-codec zstd\n"
+        "  klamm console-producer --bootstrap-server localhost:9092 --topic orders \\\n"
+        "      --reader-property schema.registry.url=http://localhost:8081 --reader-property "
+        "value.schema.file=order.avsc\n",
+    .options = kConsoleProducerOptions,
+    .retired = kConsoleProducerRetired,
+    .run = runConsoleProducer};
 
 }  // namespace klamm::tools

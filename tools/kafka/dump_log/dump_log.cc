@@ -35,17 +35,6 @@ constexpr Option kDumpLogOptions[] = {
     {"remote-log-metadata-decoder", Takes::Nothing, "", ""},
 };
 
-constexpr Command kDumpLogCommand = {
-    "dump-log",
-    "Prints the files in a broker's data directory, for inspecting or debugging a log.",
-    "--files FILE,... [FILE...] [options]",
-    "  klamm dump-log --files data/orders-0/00000000000000000000.log --print-data-log\n"
-    "  klamm dump-log --files data/orders-*/*.log\n"
-    "  klamm dump-log --files data/__consumer_offsets-3/00000000000000000000.log --offsets-decoder\n",
-    kDumpLogOptions,
-    {},
-    true};
-
 DumpOptions dumpOptionsOf(const Arguments& arguments) {
   DumpOptions dumpOptions;
   if (arguments.has("remote-log-metadata-decoder"))
@@ -88,15 +77,9 @@ Status dumpFile(const std::string& file, const DumpOptions& dumpOptions, Finding
   return {};
 }
 
-}  // namespace
-
-const Command& dumpLogCommand() noexcept { return kDumpLogCommand; }
-
-int runDumpLog(const Call& call) {
-  const auto arguments = readCall(kDumpLogCommand, call);
-  if (!arguments) return 0;
-  const std::vector<std::string> files = filesOf(*arguments);
-  const DumpOptions dumpOptions = dumpOptionsOf(*arguments);
+int runDumpLog(const Arguments& arguments) {
+  const std::vector<std::string> files = filesOf(arguments);
+  const DumpOptions dumpOptions = dumpOptionsOf(arguments);
   Findings findings;
   Output out;
   for (const std::string& file : files) {
@@ -111,6 +94,19 @@ int runDumpLog(const Call& call) {
   for (const std::string& line : findings.lines()) say(line);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kDumpLogCommand = {
+    .summary = "Prints the files in a broker's data directory, for inspecting or debugging a log.",
+    .usage = "--files FILE,... [FILE...] [options]",
+    .examples =
+        "  klamm dump-log --files data/orders-0/00000000000000000000.log --print-data-log\n"
+        "  klamm dump-log --files data/orders-*/*.log\n"
+        "  klamm dump-log --files data/__consumer_offsets-3/00000000000000000000.log --offsets-decoder\n",
+    .options = kDumpLogOptions,
+    .takesWords = true,
+    .run = runDumpLog};
 
 }  // namespace klamm::tools
 

@@ -19,7 +19,7 @@ constexpr std::string_view kMetadataVersion = "metadata.version";
 constexpr Option kFeaturesOptions[] = {
     kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "The controllers to connect to, instead of brokers."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"node-id", Takes::Value, "ID", "describe: the node to query (default: any node)."},
     {"feature", Takes::Value, "FEATURE=LEVEL",
      "The feature and its level; for disable, only its name. May be repeated."},
@@ -38,18 +38,6 @@ constexpr Verb kFeaturesVerbs[] = {
     {"version-mapping", "Show the levels that belong to a release.", "release-version"},
     {"feature-dependencies", "Show the dependencies of feature levels.", "feature"},
 };
-
-constexpr Command kFeaturesCommand = {
-    "features",
-    "Shows and changes the feature levels of a cluster.",
-    "--bootstrap-server HOST:PORT COMMAND [options]",
-    "  klamm features --bootstrap-server localhost:9092 describe\n"
-    "  klamm features --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run\n"
-    "  klamm features --bootstrap-server localhost:9092 downgrade --feature share.version=1\n",
-    kFeaturesOptions,
-    {},
-    false,
-    kFeaturesVerbs};
 
 void add(Updates& updates, const std::string& feature, std::int16_t level, UpgradeType type) {
   if (level < 0) throw ToolError("Cannot specify a negative version level.");
@@ -100,34 +88,41 @@ void update(Admin& admin, std::string_view verb, const Updates& updates, bool dr
   if (failures > 0) throw ToolError(fmt::format("{} out of {} operation(s) failed.", failures, updates.size()));
 }
 
-}  // namespace
-
-const Command& featuresCommand() noexcept { return kFeaturesCommand; }
-
-int runFeatures(const Call& call) {
-  const auto arguments = readCall(kFeaturesCommand, call);
-  if (!arguments) return 0;
-  const std::string_view verb = verbOf(kFeaturesCommand, *arguments);
+int runFeatures(const Arguments& arguments) {
+  const std::string_view verb = arguments.verb();
   if (verb == "version-mapping") {
-    print(versionMappingText(arguments->textOr("release-version", "")));
+    print(versionMappingText(arguments.textOr("release-version", "")));
     return 0;
   }
   if (verb == "feature-dependencies") {
-    if (!arguments->has("feature")) throw UsageError("argument --feature is required");
-    print(dependenciesText(arguments->all("feature"), false));
+    if (!arguments.has("feature")) throw UsageError("argument --feature is required");
+    print(dependenciesText(arguments.all("feature"), false));
     return 0;
   }
-  const auto node = arguments->int32("node-id");
+  const auto node = arguments.int32("node-id");
   if (node && *node < 0) throw ToolError(fmt::format("Invalid node id {}: must be non-negative.", *node));
-  const Updates updates = verb == "describe" ? Updates() : updatesOf(verb, *arguments);
+  const Updates updates = verb == "describe" ? Updates() : updatesOf(verb, arguments);
   if (verb != "describe" && updates.empty())
     throw ToolError(fmt::format("You must specify at least one feature to {}", verb));
-  Admin admin(adminConfig(*arguments, "klamm-features"));
+  Admin admin(adminConfig(arguments, "klamm-features"));
   if (verb == "describe")
     print(featuresText(admin.describeFeatures({.nodeId = node}).get()));
   else
-    update(admin, verb, updates, arguments->has("dry-run"));
+    update(admin, verb, updates, arguments.has("dry-run"));
   return 0;
 }
+
+}  // namespace
+
+extern const Command kFeaturesCommand = {
+    .summary = "Shows and changes the feature levels of a cluster.",
+    .usage = "--bootstrap-server HOST:PORT COMMAND [options]",
+    .examples =
+        "  klamm features --bootstrap-server localhost:9092 describe\n"
+        "  klamm features --bootstrap-server localhost:9092 upgrade --release-version 4.4 --dry-run\n"
+        "  klamm features --bootstrap-server localhost:9092 downgrade --feature share.version=1\n",
+    .options = kFeaturesOptions,
+    .verbs = kFeaturesVerbs,
+    .run = runFeatures};
 
 }  // namespace klamm::tools

@@ -21,7 +21,7 @@ namespace {
 
 constexpr Option kConsumerGroupsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"list", Takes::Nothing, "", "List the consumer groups."},
     {"describe", Takes::Nothing, "", "Show a group: its offsets, members or state."},
     {"delete", Takes::Nothing, "", "Delete groups that have no members."},
@@ -60,17 +60,6 @@ constexpr RetiredOption kConsumerGroupsRetired[] = {
     {"broker-list", "--broker-list was replaced: use --bootstrap-server HOST:PORT"},
     {"new-consumer", "--new-consumer was removed: there is only one consumer"},
 };
-
-constexpr Command kConsumerGroupsCommand = {
-    "consumer-groups",
-    "Lists and describes consumer groups, resets and deletes their offsets.",
-    "--bootstrap-server HOST:PORT (--list | --describe | --delete | --reset-offsets | --delete-offsets) [options]",
-    "  klamm consumer-groups --bootstrap-server localhost:9092 --list --state\n"
-    "  klamm consumer-groups --bootstrap-server localhost:9092 --describe --group billing --members\n"
-    "  klamm consumer-groups --bootstrap-server localhost:9092 --reset-offsets --group billing --topic orders "
-    "--to-earliest --execute\n",
-    kConsumerGroupsOptions,
-    kConsumerGroupsRetired};
 
 constexpr std::string_view kConsumerGroupsActions[] = {"list",          "describe",       "delete",
                                                        "reset-offsets", "delete-offsets", "validate-regex"};
@@ -326,36 +315,45 @@ void validateRegex(const std::string& regex) {
                                 : fmt::format("The regular expression `{}` is invalid: {}.\n", regex, pattern.error()));
 }
 
-}  // namespace
-
-const Command& consumerGroupsCommand() noexcept { return kConsumerGroupsCommand; }
-
-int runConsumerGroups(const Call& call) {
-  const auto arguments = readCall(kConsumerGroupsCommand, call);
-  if (!arguments) return 0;
-  checkCombinations(*arguments);
-  if (const auto regex = arguments->text("validate-regex")) {
+int runConsumerGroups(const Arguments& arguments) {
+  checkCombinations(arguments);
+  if (const auto regex = arguments.text("validate-regex")) {
     validateRegex(*regex);
     return 0;
   }
-  Admin admin(groupsConfig(*arguments));
+  Admin admin(groupsConfig(arguments));
   bool fine = true;
   try {
-    if (arguments->has("list"))
-      list(admin, *arguments);
-    else if (arguments->has("describe"))
-      fine = describe(admin, *arguments);
-    else if (arguments->has("delete"))
-      fine = deleteGroups(admin, *arguments);
-    else if (arguments->has("delete-offsets"))
-      fine = deleteOffsets(admin, *arguments);
+    if (arguments.has("list"))
+      list(admin, arguments);
+    else if (arguments.has("describe"))
+      fine = describe(admin, arguments);
+    else if (arguments.has("delete"))
+      fine = deleteGroups(admin, arguments);
+    else if (arguments.has("delete-offsets"))
+      fine = deleteOffsets(admin, arguments);
     else
-      fine = resetOffsets(admin, *arguments);
+      fine = resetOffsets(admin, arguments);
   } catch (const KafkaException& error) {
     say(fmt::format("\nError: Executing consumer group command failed due to {}", error.what()));
     return 1;
   }
   return fine ? 0 : 1;
 }
+
+}  // namespace
+
+extern const Command kConsumerGroupsCommand = {
+    .summary = "Lists and describes consumer groups, resets and deletes their offsets.",
+    .usage =
+        "--bootstrap-server HOST:PORT (--list | --describe | --delete | --reset-offsets | --delete-offsets) [options]",
+    .examples =
+        "  klamm consumer-groups --bootstrap-server localhost:9092 --list --state\n"
+        "  klamm consumer-groups --bootstrap-server localhost:9092 --describe --group billing --members\n"
+        "  klamm consumer-groups --bootstrap-server localhost:9092 --reset-offsets --group billing --topic orders "
+        "--to-earliest --execute\n",
+    .options = kConsumerGroupsOptions,
+    .retired = kConsumerGroupsRetired,
+    .run = runConsumerGroups};
 
 }  // namespace klamm::tools

@@ -15,7 +15,7 @@ namespace {
 
 constexpr Option kGroupsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"list", Takes::Nothing, "", "List the groups, with their types and protocols."},
     {"group-type", Takes::Value, "TYPE", "Only groups of this type: classic, consumer, share or streams."},
     {"protocol", Takes::Value, "PROTOCOL", "Only groups with this protocol, such as consumer or connect."},
@@ -23,12 +23,6 @@ constexpr Option kGroupsOptions[] = {
     {"share", Takes::Nothing, "", "Only share groups."},
     {"streams", Takes::Nothing, "", "Only streams groups."},
 };
-
-constexpr Command kGroupsCommand = {"groups", "Lists groups of all types.",
-                                    "--bootstrap-server HOST:PORT --list [options]",
-                                    "  klamm groups --bootstrap-server localhost:9092 --list\n"
-                                    "  klamm groups --bootstrap-server localhost:9092 --list --group-type classic\n",
-                                    kGroupsOptions};
 
 void checkFilters(const Arguments& arguments) {
   if (!arguments.has("list")) throw UsageError("Command must include exactly one action: --list.");
@@ -48,23 +42,28 @@ std::optional<std::string> selectedType(const Arguments& arguments) {
   throw UsageError("--group-type must be a valid group type.");
 }
 
-}  // namespace
-
-const Command& groupsCommand() noexcept { return kGroupsCommand; }
-
-int runGroups(const Call& call) {
-  const auto arguments = readCall(kGroupsCommand, call);
-  if (!arguments) return 0;
-  checkFilters(*arguments);
-  const auto type = selectedType(*arguments);
-  const auto protocol = arguments->text("protocol");
-  Admin admin(adminConfig(*arguments, "klamm-groups"));
-  auto groups = (arguments->has("consumer") ? admin.listConsumerGroups() : admin.listGroups()).get();
+int runGroups(const Arguments& arguments) {
+  checkFilters(arguments);
+  const auto type = selectedType(arguments);
+  const auto protocol = arguments.text("protocol");
+  Admin admin(adminConfig(arguments, "klamm-groups"));
+  auto groups = (arguments.has("consumer") ? admin.listConsumerGroups() : admin.listGroups()).get();
   std::erase_if(groups, [&](const GroupListing& group) {
     return (type && lowerCase(group.type) != *type) || (protocol && group.protocolType != *protocol);
   });
   print(groupsTable(groups));
   return 0;
 }
+
+}  // namespace
+
+extern const Command kGroupsCommand = {
+    .summary = "Lists groups of all types.",
+    .usage = "--bootstrap-server HOST:PORT --list [options]",
+    .examples =
+        "  klamm groups --bootstrap-server localhost:9092 --list\n"
+        "  klamm groups --bootstrap-server localhost:9092 --list --group-type classic\n",
+    .options = kGroupsOptions,
+    .run = runGroups};
 
 }  // namespace klamm::tools

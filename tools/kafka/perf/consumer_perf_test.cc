@@ -44,16 +44,6 @@ constexpr RetiredOption kConsumerPerfRetired[] = {
     {"num-fetch-threads", "--num-fetch-threads was removed: start the tool several times with one --group"},
 };
 
-constexpr Command kConsumerPerfCommand = {
-    "consumer-perf-test",
-    "Reads records and reports the throughput.",
-    "--bootstrap-server HOST:PORT (--topic TOPIC | --include REGEX) --num-records N [options]",
-    "  klamm consumer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000\n"
-    "  klamm consumer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000 \\\n"
-    "      --show-detailed-stats --reporting-interval 1000\n",
-    kConsumerPerfOptions,
-    kConsumerPerfRetired};
-
 using SystemTime = std::chrono::system_clock::time_point;
 using ByteConsumer = Consumer<BytesView, BytesView>;
 
@@ -214,26 +204,33 @@ class PerfTest {
   std::shared_ptr<RebalanceClock> rebalances_ = std::make_shared<RebalanceClock>();
 };
 
-}  // namespace
-
-const Command& consumerPerfTestCommand() noexcept { return kConsumerPerfCommand; }
-
-int runConsumerPerfTest(const Call& call) {
-  const auto arguments = readCall(kConsumerPerfCommand, call);
-  if (!arguments) return 0;
-  if (arguments->has("topic") == arguments->has("include"))
+int runConsumerPerfTest(const Arguments& arguments) {
+  if (arguments.has("topic") == arguments.has("include"))
     throw UsageError("Exactly one of the following arguments is required: [topic], [include]");
-  ByteConsumer consumer(clientConfig(consumerProperties(*arguments), ClientKind::Consumer));
+  ByteConsumer consumer(clientConfig(consumerProperties(arguments), ClientKind::Consumer));
   const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
-  PerfTest test(consumer, *arguments);
+  PerfTest test(consumer, arguments);
   try {
-    test.run(*arguments, stop);
+    test.run(arguments, stop);
   } catch (const WakeupException&) {
   }
-  const Metrics metrics = arguments->has("print-metrics") ? consumer.metrics() : Metrics();
+  const Metrics metrics = arguments.has("print-metrics") ? consumer.metrics() : Metrics();
   const bool closed = closeConsumer(consumer, stop);
   print(metricsTable(metrics));
   return stop.stopped() != 0 ? stop.exitCode() : closed ? 0 : 1;
 }
+
+}  // namespace
+
+extern const Command kConsumerPerfTestCommand = {
+    .summary = "Reads records and reports the throughput.",
+    .usage = "--bootstrap-server HOST:PORT (--topic TOPIC | --include REGEX) --num-records N [options]",
+    .examples =
+        "  klamm consumer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000\n"
+        "  klamm consumer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000 \\\n"
+        "      --show-detailed-stats --reporting-interval 1000\n",
+    .options = kConsumerPerfOptions,
+    .retired = kConsumerPerfRetired,
+    .run = runConsumerPerfTest};
 
 }  // namespace klamm::tools

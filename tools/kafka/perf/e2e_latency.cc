@@ -31,16 +31,6 @@ constexpr Option kE2eLatencyOptions[] = {
     {"record-header-size", Takes::Value, "BYTES", "The size of each header's value; -1 for null. Default: 0."},
 };
 
-constexpr Command kE2eLatencyCommand = {
-    "e2e-latency",
-    "Measures the time from sending a record to consuming it, one record at a time.",
-    "--bootstrap-server HOST:PORT --topic NAME --num-records N --producer-acks ACKS --record-size BYTES [options]",
-    "  klamm e2e-latency --bootstrap-server localhost:9092 --topic latency --num-records 10000 --producer-acks all "
-    "--record-size 100\n",
-    kE2eLatencyOptions,
-    {},
-    true};
-
 using LatencyRecord = ProducerRecord<std::string, std::string>;
 using LatencyConsumer = Consumer<std::string_view, std::string_view>;
 
@@ -48,19 +38,19 @@ constexpr Millis kReceiveTimeout{60'000};
 constexpr std::int32_t kRecordsPerLine = 1000;
 
 /// Converts the deprecated positional form to options.
-Arguments withNamedArguments(const Arguments& arguments, const Call& call) {
+Arguments withNamedArguments(const Arguments& arguments) {
   constexpr std::string_view kPositions[] = {"bootstrap-server", "topic",       "num-records",
                                              "producer-acks",    "record-size", "command-config"};
   const auto& words = arguments.words();
   if (words.empty()) return arguments;
-  if (words.size() != call.words.size()) throw UsageError("'" + words.front() + "' does not belong to an option");
+  if (!arguments.order().empty()) throw UsageError("'" + words.front() + "' does not belong to an option");
   if (words.size() < std::size(kPositions) - 1 || words.size() > std::size(kPositions))
     throw UsageError(
         fmt::format("Invalid number of arguments. Expected 5 or 6 positional arguments, but got {}.", words.size()));
   say("Warning: positional arguments are deprecated and will be removed in a future version. Use options instead.");
   std::vector<std::string> named;
   for (std::size_t i = 0; i < words.size(); ++i) named.push_back(fmt::format("--{}={}", kPositions[i], words[i]));
-  return parseArguments(kE2eLatencyCommand, named);
+  return parseArguments({.options = kE2eLatencyOptions}, named);
 }
 
 std::int32_t numberAtLeast(const Arguments& arguments, std::string_view option, std::int32_t minimum) {
@@ -149,14 +139,8 @@ void printLatencies(const LatencyHistogram& latencies) {
                     latencies.averageMillis(), millis(0.5), millis(0.99), millis(0.999)));
 }
 
-}  // namespace
-
-const Command& e2eLatencyCommand() noexcept { return kE2eLatencyCommand; }
-
-int runE2eLatency(const Call& call) {
-  const auto given = readCall(kE2eLatencyCommand, call);
-  if (!given) return 0;
-  const Arguments arguments = withNamedArguments(*given, call);
+int runE2eLatency(const Arguments& given) {
+  const Arguments arguments = withNamedArguments(given);
   for (const std::string_view option : {"num-records", "record-size"}) static_cast<void>(arguments.required(option));
   const std::int32_t count = numberAtLeast(arguments, "num-records", 1);
   RandomRecords records(arguments);
@@ -179,5 +163,18 @@ int runE2eLatency(const Call& call) {
   printLatencies(latencies);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kE2eLatencyCommand = {
+    .summary = "Measures the time from sending a record to consuming it, one record at a time.",
+    .usage =
+        "--bootstrap-server HOST:PORT --topic NAME --num-records N --producer-acks ACKS --record-size BYTES [options]",
+    .examples =
+        "  klamm e2e-latency --bootstrap-server localhost:9092 --topic latency --num-records 10000 --producer-acks all "
+        "--record-size 100\n",
+    .options = kE2eLatencyOptions,
+    .takesWords = true,
+    .run = runE2eLatency};
 
 }  // namespace klamm::tools

@@ -39,20 +39,6 @@ constexpr Option kProducerPerfOptions[] = {
      "Send in transactions, and commit each after this time (default 3000)."},
 };
 
-constexpr Command kProducerPerfCommand = {
-    "producer-perf-test",
-    "Sends records and reports the throughput and latency.",
-    "--bootstrap-server HOST:PORT --topic TOPIC --num-records N --throughput N --record-size BYTES [options]",
-    "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000 --throughput -1 "
-    "\\\n"
-    "      --record-size 100 --command-property batch.size=1000000 linger.ms=5\n"
-    "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic delay --num-records 100000 --throughput "
-    "10000 \\\n"
-    "      --record-size 100 --command-property linger.ms=0\n",
-    kProducerPerfOptions,
-    {},
-    true};
-
 using SteadyTime = Pace::Clock::time_point;
 
 /// Generates record values. Threading: one thread.
@@ -328,19 +314,13 @@ void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t cou
   if (stop.stopped() == 0) transactions.commit();  // otherwise close() aborts it
 }
 
-}  // namespace
-
-const Command& producerPerfTestCommand() noexcept { return kProducerPerfCommand; }
-
-int runProducerPerfTest(const Call& call) {
-  const auto arguments = readCall(kProducerPerfCommand, call);
-  if (!arguments) return 0;
-  const std::string topic = arguments->required("topic");
-  static_cast<void>(arguments->required("num-records"));
-  static_cast<void>(arguments->required("throughput"));
-  const std::int64_t count = *arguments->int64("num-records");
-  const std::int64_t warmup = arguments->int64("warmup-records").value_or(0);
-  const std::int64_t interval = arguments->int64("reporting-interval").value_or(5000);
+int runProducerPerfTest(const Arguments& arguments) {
+  const std::string topic = arguments.required("topic");
+  static_cast<void>(arguments.required("num-records"));
+  static_cast<void>(arguments.required("throughput"));
+  const std::int64_t count = *arguments.int64("num-records");
+  const std::int64_t warmup = arguments.int64("warmup-records").value_or(0);
+  const std::int64_t interval = arguments.int64("reporting-interval").value_or(5000);
   if (count <= 0) throw UsageError("--num-records must be greater than zero");
   if (interval <= 0) throw UsageError("--reporting-interval must be greater than zero");
   if (warmup < 0 || warmup >= count)
@@ -350,14 +330,14 @@ int runProducerPerfTest(const Call& call) {
     print(fmt::format("Warmup first {} records. Steady state results will print after the complete test summary.\n",
                       warmup));
 
-  Payloads payloads(*arguments);
-  const PropertyMap properties = producerProperties(*arguments);
-  const std::optional<Millis> duration = transactionDuration(*arguments, properties);
+  Payloads payloads(arguments);
+  const PropertyMap properties = producerProperties(arguments);
+  const std::optional<Millis> duration = transactionDuration(arguments, properties);
   const StopSignal stop;
   const SteadyTime start = Pace::Clock::now();
   Statistics statistics(start, Millis(interval), static_cast<std::uint64_t>(warmup));
   PerfProducer producer(clientConfig(properties, ClientKind::Producer));
-  const Pace pace(static_cast<double>(*arguments->int64("throughput")), start);
+  const Pace pace(static_cast<double>(*arguments.int64("throughput")), start);
   runUntilStopped(
       stop,
       [&] {
@@ -371,7 +351,7 @@ int runProducerPerfTest(const Call& call) {
       },
       [&] { producer.close(kTimeoutAfterSignal); });
   const SteadyTime end = Pace::Clock::now();
-  const Metrics metrics = arguments->has("print-metrics") ? producer.metrics() : Metrics();
+  const Metrics metrics = arguments.has("print-metrics") ? producer.metrics() : Metrics();
   producer.close();
   statistics.printTotal(end);
   print(metricsTable(metrics));
@@ -379,5 +359,22 @@ int runProducerPerfTest(const Call& call) {
   if (stop.stopped() != 0) return stop.exitCode();
   return statistics.failures() > 0 ? 1 : 0;
 }
+
+}  // namespace
+
+extern const Command kProducerPerfTestCommand = {
+    .summary = "Sends records and reports the throughput and latency.",
+    .usage = "--bootstrap-server HOST:PORT --topic TOPIC --num-records N --throughput N --record-size BYTES [options]",
+    .examples =
+        "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic speed --num-records 10000000 "
+        "--throughput -1 "
+        "\\\n"
+        "      --record-size 100 --command-property batch.size=1000000 linger.ms=5\n"
+        "  klamm producer-perf-test --bootstrap-server localhost:9092 --topic delay --num-records 100000 --throughput "
+        "10000 \\\n"
+        "      --record-size 100 --command-property linger.ms=0\n",
+    .options = kProducerPerfOptions,
+    .takesWords = true,
+    .run = runProducerPerfTest};
 
 }  // namespace klamm::tools

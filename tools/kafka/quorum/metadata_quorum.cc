@@ -37,18 +37,6 @@ constexpr Verb kMetadataQuorumVerbs[] = {
      "controller-id controller-directory-id unregister dry-run"},
 };
 
-constexpr Command kMetadataQuorumCommand = {
-    "metadata-quorum",
-    "Shows the quorum of controllers that stores a cluster's metadata, and changes its voters.",
-    "--bootstrap-server HOST:PORT (describe | add-controller | remove-controller) [options]",
-    "  klamm metadata-quorum --bootstrap-server localhost:9092 describe --status\n"
-    "  klamm metadata-quorum --bootstrap-server localhost:9092 describe --replication --human-readable\n"
-    "  klamm metadata-quorum --bootstrap-server localhost:9092 --command-config server.properties add-controller\n",
-    kMetadataQuorumOptions,
-    {},
-    false,
-    kMetadataQuorumVerbs};
-
 void describe(Admin& admin, const Arguments& arguments) {
   if (arguments.has("replication")) {
     std::optional<std::int64_t> now;
@@ -155,22 +143,16 @@ void checkRemoval(const Arguments& arguments) {
     throw ToolError("Failed to parse --controller-directory-id: '" + directoryId + "' is not 22 characters of base64");
 }
 
-}  // namespace
-
-const Command& metadataQuorumCommand() noexcept { return kMetadataQuorumCommand; }
-
-int runMetadataQuorum(const Call& call) {
-  const auto arguments = readCall(kMetadataQuorumCommand, call);
-  if (!arguments) return 0;
-  const std::string_view verb = verbOf(kMetadataQuorumCommand, *arguments);
-  const auto file = arguments->text("command-config");
+int runMetadataQuorum(const Arguments& arguments) {
+  const std::string_view verb = arguments.verb();
+  const auto file = arguments.text("command-config");
   if (file && !std::filesystem::exists(*file)) throw ToolError("Properties file " + *file + " does not exist.");
-  PropertyMap properties = readProperties(*arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
   Controller controller;
   if (verb == "describe") {
-    checkDescribe(*arguments);
+    checkDescribe(arguments);
   } else if (verb == "remove-controller") {
-    checkRemoval(*arguments);
+    checkRemoval(arguments);
   } else {
     if (!file)
       throw ToolError(
@@ -178,14 +160,27 @@ int runMetadataQuorum(const Call& call) {
     controller = controllerOf(properties);
     std::erase_if(properties, [](const auto& one) { return !isForClients(one.first); });
   }
-  Admin admin(adminConfig(*arguments, std::move(properties), "klamm-metadata-quorum"));
+  Admin admin(adminConfig(arguments, std::move(properties), "klamm-metadata-quorum"));
   if (verb == "describe")
-    describe(admin, *arguments);
+    describe(admin, arguments);
   else if (verb == "remove-controller")
-    removeController(admin, *arguments);
+    removeController(admin, arguments);
   else
-    addController(admin, controller, arguments->has("dry-run"));
+    addController(admin, controller, arguments.has("dry-run"));
   return 0;
 }
+
+}  // namespace
+
+extern const Command kMetadataQuorumCommand = {
+    .summary = "Shows the quorum of controllers that stores a cluster's metadata, and changes its voters.",
+    .usage = "--bootstrap-server HOST:PORT (describe | add-controller | remove-controller) [options]",
+    .examples =
+        "  klamm metadata-quorum --bootstrap-server localhost:9092 describe --status\n"
+        "  klamm metadata-quorum --bootstrap-server localhost:9092 describe --replication --human-readable\n"
+        "  klamm metadata-quorum --bootstrap-server localhost:9092 --command-config server.properties add-controller\n",
+    .options = kMetadataQuorumOptions,
+    .verbs = kMetadataQuorumVerbs,
+    .run = runMetadataQuorum};
 
 }  // namespace klamm::tools

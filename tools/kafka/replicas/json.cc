@@ -5,9 +5,9 @@
 #include <limits>
 #include <nlohmann/json.hpp>
 
+#include "common/java_text.h"
 #include "common/lists.h"
 #include "common/tools.h"
-#include "kafka/verifiable/events.h"
 
 namespace klamm::tools {
 namespace {

@@ -7,18 +7,18 @@
 
 #include "base/text.h"
 #include "common/client_config.h"
+#include "common/java_text.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/replicas/json.h"
-#include "kafka/verifiable/events.h"
 
 namespace klamm::tools {
 namespace {
 
 constexpr Option kLeaderElectionOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"admin.config", Takes::Value, "", ""},
     {"election-type", Takes::Value, "TYPE",
      "preferred or unclean. Required. A preferred election picks the first replica if it is in sync. An unclean "
@@ -29,13 +29,6 @@ constexpr Option kLeaderElectionOptions[] = {
     {"path-to-json-file", Takes::Value, "FILE",
      R"(Elect leaders for the partitions in a file. Example: {"partitions": [{"topic": "orders", "partition": 0}]})"},
 };
-
-constexpr Command kLeaderElectionCommand = {
-    "leader-election", "Elects new leaders for partitions.",
-    "--bootstrap-server HOST:PORT --election-type TYPE [options]",
-    "  klamm leader-election --bootstrap-server localhost:9092 --election-type preferred --all-topic-partitions\n"
-    "  klamm leader-election --bootstrap-server localhost:9092 --election-type unclean --topic orders --partition 0\n",
-    kLeaderElectionOptions};
 
 void checkOptions(const Arguments& arguments) {
   if (!arguments.has("election-type")) throw UsageError("Missing required option(s): election-type");
@@ -83,20 +76,14 @@ void report(ElectionType type, const std::map<TopicPartition, Error>& results) {
   if (!failures.empty()) throw ToolError(fmt::format("{} replica(s) could not be elected", failures.size()));
 }
 
-}  // namespace
-
-const Command& leaderElectionCommand() noexcept { return kLeaderElectionCommand; }
-
-int runLeaderElection(const Call& call) {
-  const auto arguments = readCall(kLeaderElectionCommand, call);
-  if (!arguments) return 0;
-  checkOptions(*arguments);
-  const ElectionType type = parseType(arguments->required("election-type"));
-  const auto partitions = partitionsOf(*arguments);
-  PropertyMap properties = readProperties(*arguments, {"command-config", "admin.config", "", ""});
+int runLeaderElection(const Arguments& arguments) {
+  checkOptions(arguments);
+  const ElectionType type = parseType(arguments.required("election-type"));
+  const auto partitions = partitionsOf(arguments);
+  PropertyMap properties = readProperties(arguments, {"command-config", "admin.config", "", ""});
   if (!properties.contains("default.api.timeout.ms") && !properties.contains("request.timeout.ms"))
     properties.insert({{"default.api.timeout.ms", "30000"}, {"request.timeout.ms", "15000"}});
-  Admin admin(adminConfig(*arguments, properties, "klamm-leader-election"));
+  Admin admin(adminConfig(arguments, properties, "klamm-leader-election"));
   try {
     report(type, admin.electLeaders(type, partitions).get());
   } catch (const TimeoutException& error) {
@@ -106,5 +93,17 @@ int runLeaderElection(const Call& call) {
   }
   return 0;
 }
+
+}  // namespace
+
+extern const Command kLeaderElectionCommand = {
+    .summary = "Elects new leaders for partitions.",
+    .usage = "--bootstrap-server HOST:PORT --election-type TYPE [options]",
+    .examples =
+        "  klamm leader-election --bootstrap-server localhost:9092 --election-type preferred --all-topic-partitions\n"
+        "  klamm leader-election --bootstrap-server localhost:9092 --election-type unclean --topic orders --partition "
+        "0\n",
+    .options = kLeaderElectionOptions,
+    .run = runLeaderElection};
 
 }  // namespace klamm::tools

@@ -16,18 +16,11 @@ namespace {
 
 constexpr Option kLogDirsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"describe", Takes::Nothing, "", "Print the log directories and their replicas as JSON. Required."},
     {"broker-list", Takes::Value, "ID,...", "Query only these brokers."},
     {"topic-list", Takes::Value, "NAME,...", "Show only the replicas of these topics."},
 };
-
-constexpr Command kLogDirsCommand = {
-    "log-dirs", "Shows the replicas in each log directory and their sizes.",
-    "--bootstrap-server HOST:PORT --describe [options]",
-    "  klamm log-dirs --bootstrap-server localhost:9092 --describe\n"
-    "  klamm log-dirs --bootstrap-server localhost:9092 --describe --broker-list 1 --topic-list orders\n",
-    kLogDirsOptions};
 
 std::vector<std::int32_t> brokersToQuery(Admin& admin, const std::vector<std::int32_t>& listed) {
   const auto live = liveBrokers(admin);
@@ -40,17 +33,11 @@ std::vector<std::int32_t> brokersToQuery(Admin& admin, const std::vector<std::in
                   ". Current existent brokers: " + joinList(live));
 }
 
-}  // namespace
-
-const Command& logDirsCommand() noexcept { return kLogDirsCommand; }
-
-int runLogDirs(const Call& call) {
-  const auto arguments = readCall(kLogDirsCommand, call);
-  if (!arguments) return 0;
-  Admin admin(adminConfig(*arguments, "klamm-log-dirs"));
-  if (!arguments->has("describe")) throw UsageError("Missing required argument \"[describe]\"");
-  const auto topics = splitList(arguments->textOr("topic-list", ""));
-  const auto result = admin.describeLogDirs(brokersToQuery(admin, idsOf(*arguments, "broker-list", "broker")));
+int runLogDirs(const Arguments& arguments) {
+  Admin admin(adminConfig(arguments, "klamm-log-dirs"));
+  if (!arguments.has("describe")) throw UsageError("Missing required argument \"[describe]\"");
+  const auto topics = splitList(arguments.textOr("topic-list", ""));
+  const auto result = admin.describeLogDirs(brokersToQuery(admin, idsOf(arguments, "broker-list", "broker")));
   print("Querying brokers for log directories information\n");
   LogDirsByBroker logDirs;
   for (const auto& [broker, described] : result.values) logDirs[broker] = described.get();
@@ -58,5 +45,16 @@ int runLogDirs(const Call& call) {
   print(logDirsJson(logDirs, {topics.begin(), topics.end()}) + "\n");
   return 0;
 }
+
+}  // namespace
+
+extern const Command kLogDirsCommand = {
+    .summary = "Shows the replicas in each log directory and their sizes.",
+    .usage = "--bootstrap-server HOST:PORT --describe [options]",
+    .examples =
+        "  klamm log-dirs --bootstrap-server localhost:9092 --describe\n"
+        "  klamm log-dirs --bootstrap-server localhost:9092 --describe --broker-list 1 --topic-list orders\n",
+    .options = kLogDirsOptions,
+    .run = runLogDirs};
 
 }  // namespace klamm::tools

@@ -15,7 +15,7 @@ namespace {
 constexpr Option kReassignPartitionsOptions[] = {
     kBootstrapServer,
     {"bootstrap-controller", Takes::Value, "HOST:PORT,...", "With --list or --cancel: connect to controllers instead."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"generate", Takes::Nothing, "", "Propose a plan that spreads topics over brokers. Changes nothing."},
     {"execute", Takes::Nothing, "", "Start the moves of a plan, and print the plan that undoes them."},
     {"verify", Takes::Nothing, "", "Show the progress of a plan. Remove the throttles once nothing is moving."},
@@ -38,14 +38,6 @@ constexpr Option kReassignPartitionsOptions[] = {
     {"timeout", Takes::Value, "MS", "How long to wait for moves between log directories to start. Default: 10000."},
     {"preserve-throttles", Takes::Nothing, "", "With --verify or --cancel: keep the throttles."},
 };
-
-constexpr Command kReassignPartitionsCommand = {
-    "reassign-partitions", "Moves partitions between brokers and log directories.",
-    "--bootstrap-server HOST:PORT (--generate | --execute | --verify | --cancel | --list) [options]",
-    "  klamm reassign-partitions --bootstrap-server localhost:9092 --execute --reassignment-json-file plan.json\n"
-    "  klamm reassign-partitions --bootstrap-server localhost:9092 --verify --reassignment-json-file plan.json\n"
-    "  klamm reassign-partitions --bootstrap-server localhost:9092 --list\n",
-    kReassignPartitionsOptions};
 
 struct Action {
   std::string_view name;
@@ -82,18 +74,24 @@ void checkOptions(const Action& action, const Arguments& arguments) {
   }
 }
 
-}  // namespace
-
-const Command& reassignPartitionsCommand() noexcept { return kReassignPartitionsCommand; }
-
-int runReassignPartitions(const Call& call) {
-  const auto arguments = readCall(kReassignPartitionsCommand, call);
-  if (!arguments) return 0;
-  const Action& action = actionOf(*arguments);
-  checkOptions(action, *arguments);
-  Admin admin(adminConfig(*arguments, "klamm-reassign-partitions"));
-  action.run(admin, *arguments);
+int runReassignPartitions(const Arguments& arguments) {
+  const Action& action = actionOf(arguments);
+  checkOptions(action, arguments);
+  Admin admin(adminConfig(arguments, "klamm-reassign-partitions"));
+  action.run(admin, arguments);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kReassignPartitionsCommand = {
+    .summary = "Moves partitions between brokers and log directories.",
+    .usage = "--bootstrap-server HOST:PORT (--generate | --execute | --verify | --cancel | --list) [options]",
+    .examples =
+        "  klamm reassign-partitions --bootstrap-server localhost:9092 --execute --reassignment-json-file plan.json\n"
+        "  klamm reassign-partitions --bootstrap-server localhost:9092 --verify --reassignment-json-file plan.json\n"
+        "  klamm reassign-partitions --bootstrap-server localhost:9092 --list\n",
+    .options = kReassignPartitionsOptions,
+    .run = runReassignPartitions};
 
 }  // namespace klamm::tools

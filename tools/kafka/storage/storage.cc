@@ -52,18 +52,6 @@ constexpr Verb kStorageVerbs[] = {
     {"feature-dependencies", "Show the dependencies of feature levels.", "feature"},
 };
 
-constexpr Command kStorageCommand = {
-    "storage",
-    "Formats a node's directories before its first start, and shows their cluster and node ids.",
-    "(format --config FILE --cluster-id ID | info --config FILE | random-uuid) [options]",
-    "  klamm storage random-uuid\n"
-    "  klamm storage format --config server.properties --cluster-id MkU3OEVBNTcwNTJENDM2Qg --standalone\n"
-    "  klamm storage info --config server.properties\n",
-    kStorageOptions,
-    {},
-    false,
-    kStorageVerbs};
-
 std::int64_t nowMillis() {
   return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
       .count();
@@ -194,26 +182,33 @@ int info(const Arguments& arguments) {
   return problems.empty() ? 0 : 1;
 }
 
-}  // namespace
-
-const Command& storageCommand() noexcept { return kStorageCommand; }
-
-int runStorage(const Call& call) {
-  const auto arguments = readCall(kStorageCommand, call);
-  if (!arguments) return 0;
-  const std::string_view verb = verbOf(kStorageCommand, *arguments);
-  if (verb == "info") return info(*arguments);
+int runStorage(const Arguments& arguments) {
+  const std::string_view verb = arguments.verb();
+  if (verb == "info") return info(arguments);
   if (verb == "format")
-    format(*arguments);
+    format(arguments);
   else if (verb == "random-uuid")
     print(Uuid::random(systemRandom()).toString() + "\n");
   else if (verb == "version-mapping")
-    print(versionMappingText(arguments->textOr("release-version", "")));
-  else if (!arguments->has("feature"))
+    print(versionMappingText(arguments.textOr("release-version", "")));
+  else if (!arguments.has("feature"))
     throw UsageError("argument --feature/-f is required");
   else
-    print(dependenciesText(arguments->all("feature"), true));
+    print(dependenciesText(arguments.all("feature"), true));
   return 0;
 }
+
+}  // namespace
+
+extern const Command kStorageCommand = {
+    .summary = "Formats a node's directories before its first start, and shows their cluster and node ids.",
+    .usage = "(format --config FILE --cluster-id ID | info --config FILE | random-uuid) [options]",
+    .examples =
+        "  klamm storage random-uuid\n"
+        "  klamm storage format --config server.properties --cluster-id MkU3OEVBNTcwNTJENDM2Qg --standalone\n"
+        "  klamm storage info --config server.properties\n",
+    .options = kStorageOptions,
+    .verbs = kStorageVerbs,
+    .run = runStorage};
 
 }  // namespace klamm::tools

@@ -17,7 +17,7 @@ namespace {
 
 constexpr Option kGetOffsetsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"topic", Takes::Value, "REGEX", "Only the topics whose whole name matches."},
     {"partitions", Takes::Value, "NUMBER,...", "Only these partitions."},
     {"topic-partitions", Takes::Value, "REGEX:RANGE,...",
@@ -29,13 +29,6 @@ constexpr Option kGetOffsetsOptions[] = {
      "earliest-pending-upload (-6). A partition without such an offset is omitted."},
     {"exclude-internal-topics", Takes::Nothing, "", "Omit internal topics."},
 };
-
-constexpr Command kGetOffsetsCommand = {
-    "get-offsets", "Prints the offsets of partitions as TOPIC:PARTITION:OFFSET.",
-    "--bootstrap-server HOST:PORT [options]",
-    "  klamm get-offsets --bootstrap-server localhost:9092 --topic orders\n"
-    "  klamm get-offsets --bootstrap-server localhost:9092 --topic-partitions orders:0-2 --time earliest\n",
-    kGetOffsetsOptions};
 
 constexpr std::pair<std::string_view, OffsetSpec> kTimes[] = {
     {"latest", OffsetSpec::latest()},
@@ -123,15 +116,9 @@ std::map<TopicPartition, OffsetSpec> selectPartitions(Admin& admin, const Argume
   return selected;
 }
 
-}  // namespace
-
-const Command& getOffsetsCommand() noexcept { return kGetOffsetsCommand; }
-
-int runGetOffsets(const Call& call) {
-  const auto arguments = readCall(kGetOffsetsCommand, call);
-  if (!arguments) return 0;
-  Admin admin(adminConfig(*arguments, "klamm-get-offsets"));
-  const auto result = admin.listOffsets(selectPartitions(admin, *arguments));
+int runGetOffsets(const Arguments& arguments) {
+  Admin admin(adminConfig(arguments, "klamm-get-offsets"));
+  const auto result = admin.listOffsets(selectPartitions(admin, arguments));
   std::map<std::string, std::string> lines;  // Kafka sorts by name: t-10 comes before t-2
   int exitCode = 0;
   for (const auto& [partition, listed] : result.values) {
@@ -148,5 +135,16 @@ int runGetOffsets(const Call& call) {
   for (const auto& [name, line] : lines) out.write(line);
   return exitCode;
 }
+
+}  // namespace
+
+extern const Command kGetOffsetsCommand = {
+    .summary = "Prints the offsets of partitions as TOPIC:PARTITION:OFFSET.",
+    .usage = "--bootstrap-server HOST:PORT [options]",
+    .examples =
+        "  klamm get-offsets --bootstrap-server localhost:9092 --topic orders\n"
+        "  klamm get-offsets --bootstrap-server localhost:9092 --topic-partitions orders:0-2 --time earliest\n",
+    .options = kGetOffsetsOptions,
+    .run = runGetOffsets};
 
 }  // namespace klamm::tools

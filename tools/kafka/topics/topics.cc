@@ -19,7 +19,7 @@ namespace {
 
 constexpr Option kTopicsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"create", Takes::Nothing, "", "Create a topic."},
     {"list", Takes::Nothing, "", "List the topics."},
     {"describe", Takes::Nothing, "", "Show the partitions of topics."},
@@ -55,17 +55,6 @@ constexpr RetiredOption kTopicsRetired[] = {
     {"force", "--force was removed: the tool never prompts for confirmation"},
     {"disable-rack-aware", "--disable-rack-aware was removed: use --replica-assignment"},
 };
-
-constexpr Command kTopicsCommand = {
-    "topics",
-    "Creates, lists, describes, alters and deletes topics.",
-    "--bootstrap-server HOST:PORT (--create | --list | --describe | --alter | --delete) [options]",
-    "  klamm topics --bootstrap-server localhost:9092 --create --topic orders --partitions 3 --config "
-    "retention.ms=86400000\n"
-    "  klamm topics --bootstrap-server localhost:9092 --describe --topic orders\n"
-    "  klamm topics --bootstrap-server localhost:9092 --list --exclude-internal\n",
-    kTopicsOptions,
-    kTopicsRetired};
 
 constexpr std::string_view kTopicsActions[] = {"create", "list", "describe", "alter", "delete"};
 
@@ -216,28 +205,22 @@ void list(Admin& admin, const Arguments& arguments) {
   for (const std::string& name : matchingTopics(admin, arguments)) out.write(name + "\n");
 }
 
-}  // namespace
-
-const Command& topicsCommand() noexcept { return kTopicsCommand; }
-
-int runTopics(const Call& call) {
-  const auto arguments = readCall(kTopicsCommand, call);
-  if (!arguments) return 0;
-  checkCombinations(*arguments);
-  Admin admin(adminConfig(*arguments, "klamm-topics"));
+int runTopics(const Arguments& arguments) {
+  checkCombinations(arguments);
+  Admin admin(adminConfig(arguments, "klamm-topics"));
   try {
-    if (arguments->has("create"))
-      create(admin, *arguments);
-    else if (arguments->has("list"))
-      list(admin, *arguments);
-    else if (arguments->has("alter"))
-      alter(admin, *arguments);
-    else if (arguments->has("delete"))
-      admin.deleteTopics(matchingTopics(admin, *arguments)).all.get();
-    else if (const auto id = arguments->text("topic-id"))
-      describeTopicId(admin, *arguments, *id);
+    if (arguments.has("create"))
+      create(admin, arguments);
+    else if (arguments.has("list"))
+      list(admin, arguments);
+    else if (arguments.has("alter"))
+      alter(admin, arguments);
+    else if (arguments.has("delete"))
+      admin.deleteTopics(matchingTopics(admin, arguments)).all.get();
+    else if (const auto id = arguments.text("topic-id"))
+      describeTopicId(admin, arguments, *id);
     else
-      describeTopics(admin, *arguments, matchingTopics(admin, *arguments));
+      describeTopics(admin, arguments, matchingTopics(admin, arguments));
   } catch (const TopicError& error) {
     say(fmt::format("Error while executing topic command : {}", error.what()));
     return 1;
@@ -247,5 +230,19 @@ int runTopics(const Call& call) {
   }
   return 0;
 }
+
+}  // namespace
+
+extern const Command kTopicsCommand = {
+    .summary = "Creates, lists, describes, alters and deletes topics.",
+    .usage = "--bootstrap-server HOST:PORT (--create | --list | --describe | --alter | --delete) [options]",
+    .examples =
+        "  klamm topics --bootstrap-server localhost:9092 --create --topic orders --partitions 3 --config "
+        "retention.ms=86400000\n"
+        "  klamm topics --bootstrap-server localhost:9092 --describe --topic orders\n"
+        "  klamm topics --bootstrap-server localhost:9092 --list --exclude-internal\n",
+    .options = kTopicsOptions,
+    .retired = kTopicsRetired,
+    .run = runTopics};
 
 }  // namespace klamm::tools

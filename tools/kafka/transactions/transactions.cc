@@ -18,7 +18,7 @@ namespace {
 
 constexpr Option kTransactionsOptions[] = {
     kBootstrapServer,
-    {"command-config", Takes::Value, "FILE", "A .properties file with admin client settings."},
+    kAdminConfigFile,
     {"duration-filter", Takes::Value, "MS", "list: only transactions that began longer ago than this."},
     {"transactional-id-pattern", Takes::Value, "REGEX", "list: only ids that match this pattern."},
     {"transactional-id", Takes::Value, "ID", "describe: the transactional id."},
@@ -44,18 +44,6 @@ constexpr Verb kTransactionsVerbs[] = {
      "topic partition broker-id max-transaction-timeout"},
     {"forceTerminateTransaction", "Abort a transaction and fence its producer.", "transactionalId"},
 };
-
-constexpr Command kTransactionsCommand = {
-    "transactions",
-    "Inspects and aborts transactions.",
-    "--bootstrap-server HOST:PORT COMMAND [options]",
-    "  klamm transactions --bootstrap-server localhost:9092 list\n"
-    "  klamm transactions --bootstrap-server localhost:9092 describe --transactional-id payments\n"
-    "  klamm transactions --bootstrap-server localhost:9092 find-hanging --broker-id 1\n",
-    kTransactionsOptions,
-    {},
-    false,
-    kTransactionsVerbs};
 
 constexpr std::int64_t kMillisPerMinute = 60'000;
 
@@ -183,22 +171,29 @@ void forceTerminate(Admin& admin, const Arguments& arguments) {
   attempt(fmt::format("force terminate transactionalId `{}`", id), [&] { admin.forceTerminateTransaction(id).get(); });
 }
 
-}  // namespace
-
-const Command& transactionsCommand() noexcept { return kTransactionsCommand; }
-
-int runTransactions(const Call& call) {
-  const auto arguments = readCall(kTransactionsCommand, call);
-  if (!arguments) return 0;
-  const std::string_view verb = verbOf(kTransactionsCommand, *arguments);
-  Admin admin(adminConfig(*arguments, "klamm-transactions"));
-  if (verb == "list") printTransactions(admin, *arguments);
-  if (verb == "describe") printTransaction(admin, *arguments);
-  if (verb == "describe-producers") printProducers(admin, *arguments);
-  if (verb == "abort") abortOnPartition(admin, *arguments);
-  if (verb == "find-hanging") printHanging(admin, *arguments);
-  if (verb == "forceTerminateTransaction") forceTerminate(admin, *arguments);
+int runTransactions(const Arguments& arguments) {
+  const std::string_view verb = arguments.verb();
+  Admin admin(adminConfig(arguments, "klamm-transactions"));
+  if (verb == "list") printTransactions(admin, arguments);
+  if (verb == "describe") printTransaction(admin, arguments);
+  if (verb == "describe-producers") printProducers(admin, arguments);
+  if (verb == "abort") abortOnPartition(admin, arguments);
+  if (verb == "find-hanging") printHanging(admin, arguments);
+  if (verb == "forceTerminateTransaction") forceTerminate(admin, arguments);
   return 0;
 }
+
+}  // namespace
+
+extern const Command kTransactionsCommand = {
+    .summary = "Inspects and aborts transactions.",
+    .usage = "--bootstrap-server HOST:PORT COMMAND [options]",
+    .examples =
+        "  klamm transactions --bootstrap-server localhost:9092 list\n"
+        "  klamm transactions --bootstrap-server localhost:9092 describe --transactional-id payments\n"
+        "  klamm transactions --bootstrap-server localhost:9092 find-hanging --broker-id 1\n",
+    .options = kTransactionsOptions,
+    .verbs = kTransactionsVerbs,
+    .run = runTransactions};
 
 }  // namespace klamm::tools

@@ -2,6 +2,8 @@
 
 #include <nlohmann/json.hpp>
 
+#include "common/java_text.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -9,36 +11,7 @@ using Json = nlohmann::ordered_json;
 
 Json textOf(const VerifiableEvents::Text& text) { return text ? Json(std::string(*text)) : Json(nullptr); }
 
-/// Returns the exception's name from errors.def. In Java, a few of these are outside the package of protocol errors.
-std::string_view exceptionOf(ErrorCode code) {
-  switch (code) {
-#define KLAMM_ERROR(number, name, kafkaName, exception, retriable, sentence) \
-  case ErrorCode::name:                                                      \
-    return #exception;
-#include <klamm/errors.def>
-#undef KLAMM_ERROR
-  }
-  return "UnknownServerException";
-}
-
-std::string_view packageOf(std::string_view exception) {
-  if (exception == "KafkaException") return "org.apache.kafka.common.";
-  if (exception == "ConfigException") return "org.apache.kafka.common.config.";
-  if (exception == "BufferExhaustedException") return "org.apache.kafka.clients.producer.";
-  if (exception == "IllegalStateException" || exception == "IllegalArgumentException") return "java.lang.";
-  if (exception == "ConcurrentModificationException") return "java.util.";
-  for (const std::string_view consumers :
-       {"CommitFailedException", "RetriableCommitFailedException", "NoOffsetForPartitionException"})
-    if (exception == consumers) return "org.apache.kafka.clients.consumer.";
-  return "org.apache.kafka.common.errors.";
-}
-
 }  // namespace
-
-std::string javaClassOf(ErrorCode code) {
-  const std::string_view exception = exceptionOf(code);
-  return std::string(packageOf(exception)).append(exception);
-}
 
 /// A line under construction. Threading: value type.
 class VerifiableEvents::Line {

@@ -16,9 +16,6 @@
 
 namespace klamm::tools {
 
-/// Returns the Java exception class for an error, e.g. "org.apache.kafka.common.errors.RecordTooLargeException".
-[[nodiscard]] std::string javaClassOf(ErrorCode code);
-
 /// The records that one poll returned from one partition. Threading: value type.
 struct ConsumedRange {
   TopicPartition partition = {};

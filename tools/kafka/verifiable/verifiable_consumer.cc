@@ -35,13 +35,6 @@ constexpr Option kVerifiableConsumerOptions[] = {
     {"broker-list", Takes::Value, "", ""},
 };
 
-constexpr Command kVerifiableConsumerCommand = {
-    "verifiable-consumer",
-    "Reads a topic as a member of a group and prints a line of JSON per event: assigned, consumed, committed, revoked.",
-    "--bootstrap-server HOST:PORT --topic TOPIC --group-id GROUP [options]",
-    "  klamm verifiable-consumer --bootstrap-server localhost:9092 --topic orders --group-id audit --verbose\n",
-    kVerifiableConsumerOptions};
-
 using TextConsumer = Consumer<std::string_view, std::string_view>;
 using TextRecords = ConsumerRecords<std::string_view, std::string_view>;
 
@@ -170,21 +163,15 @@ class VerifiableReading {
   const bool autoCommit_;
 };
 
-}  // namespace
-
-const Command& verifiableConsumerCommand() noexcept { return kVerifiableConsumerCommand; }
-
-int runVerifiableConsumer(const Call& call) {
-  const auto arguments = readCall(kVerifiableConsumerCommand, call.words.empty() ? Call{call.name, {"--help"}} : call);
-  if (!arguments) return 0;
-  const std::string topic = arguments->required("topic");
-  const auto closeTimeout = closeTimeoutOf(*arguments);
+int runVerifiableConsumer(const Arguments& arguments) {
+  const std::string topic = arguments.required("topic");
+  const auto closeTimeout = closeTimeoutOf(arguments);
   VerifiableEvents events(1, [] {
     return std::int64_t(
         std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count());
   });
-  TextConsumer consumer(clientConfig(consumerProperties(*arguments), ClientKind::Consumer));
-  VerifiableReading reading(consumer, events, *arguments);
+  TextConsumer consumer(clientConfig(consumerProperties(arguments), ClientKind::Consumer));
+  VerifiableReading reading(consumer, events, arguments);
   const StopSignal stop([](void* waiting) noexcept { static_cast<TextConsumer*>(waiting)->wakeup(); }, &consumer);
   events.startupComplete();
   try {
@@ -202,5 +189,18 @@ int runVerifiableConsumer(const Call& call) {
   if (!wasStopped) events.shutdownRequested();
   return wasStopped ? stop.exitCode() : 0;
 }
+
+}  // namespace
+
+extern const Command kVerifiableConsumerCommand = {
+    .summary =
+        "Reads a topic as a member of a group and prints a line of JSON per event: assigned, consumed, committed, "
+        "revoked.",
+    .usage = "--bootstrap-server HOST:PORT --topic TOPIC --group-id GROUP [options]",
+    .examples =
+        "  klamm verifiable-consumer --bootstrap-server localhost:9092 --topic orders --group-id audit --verbose\n",
+    .options = kVerifiableConsumerOptions,
+    .helpsIfEmpty = true,
+    .run = runVerifiableConsumer};
 
 }  // namespace klamm::tools

@@ -31,14 +31,6 @@ constexpr Option kVerifiableProducerOptions[] = {
     {"broker-list", Takes::Value, "", ""},
 };
 
-constexpr Command kVerifiableProducerCommand = {
-    "verifiable-producer",
-    "Sends consecutive numbers to a topic and prints a line of JSON per record: acknowledged or failed.",
-    "--bootstrap-server HOST:PORT --topic TOPIC [options]",
-    "  klamm verifiable-producer --bootstrap-server localhost:9092 --topic orders --max-messages 1000 --throughput "
-    "100\n",
-    kVerifiableProducerOptions};
-
 using TextProducer = Producer<std::string_view, std::string_view>;
 
 std::int64_t nowMs() {
@@ -141,23 +133,17 @@ class Counting {
   bool stop_ = false;
 };
 
-}  // namespace
-
-const Command& verifiableProducerCommand() noexcept { return kVerifiableProducerCommand; }
-
-int runVerifiableProducer(const Call& call) {
-  const auto arguments = readCall(kVerifiableProducerCommand, call.words.empty() ? Call{call.name, {"--help"}} : call);
-  if (!arguments) return 0;
-  Counting::Plan plan{.topic = arguments->required("topic"),
-                      .records = {arguments->int32("value-prefix"), arguments->int32("repeating-keys")},
-                      .count = arguments->int32("max-messages").value_or(-1),
-                      .throughput = arguments->int32("throughput").value_or(-1),
-                      .createTime = arguments->int64("message-create-time")};
+int runVerifiableProducer(const Arguments& arguments) {
+  Counting::Plan plan{.topic = arguments.required("topic"),
+                      .records = {arguments.int32("value-prefix"), arguments.int32("repeating-keys")},
+                      .count = arguments.int32("max-messages").value_or(-1),
+                      .throughput = arguments.int32("throughput").value_or(-1),
+                      .createTime = arguments.int64("message-create-time")};
   if (plan.count < 0) plan.count = std::numeric_limits<std::int64_t>::max();
   if (plan.createTime == -1) plan.createTime.reset();
   const std::int32_t throughput = plan.throughput;
 
-  TextProducer producer(clientConfig(producerProperties(*arguments), ClientKind::Producer));
+  TextProducer producer(clientConfig(producerProperties(arguments), ClientKind::Producer));
   VerifiableEvents events(1, nowMs);
   Counting counting(producer, events, std::move(plan));
   const StopSignal stop;
@@ -169,5 +155,17 @@ int runVerifiableProducer(const Call& call) {
   events.toolData(counting.sent(), counting.acked(), throughput, static_cast<double>(counting.acked()) / seconds);
   return stop.stopped() != 0 ? stop.exitCode() : 0;
 }
+
+}  // namespace
+
+extern const Command kVerifiableProducerCommand = {
+    .summary = "Sends consecutive numbers to a topic and prints a line of JSON per record: acknowledged or failed.",
+    .usage = "--bootstrap-server HOST:PORT --topic TOPIC [options]",
+    .examples =
+        "  klamm verifiable-producer --bootstrap-server localhost:9092 --topic orders --max-messages 1000 --throughput "
+        "100\n",
+    .options = kVerifiableProducerOptions,
+    .helpsIfEmpty = true,
+    .run = runVerifiableProducer};
 
 }  // namespace klamm::tools
