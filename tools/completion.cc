@@ -58,7 +58,7 @@ std::string toolNames() {
 }
 
 /// Returns the patterns "a/--x | a/--y" (command and option) for the options that take this kind of value.
-std::string patternsOf(Values values) {
+std::string casePatterns(Values values) {
   std::string patterns;
   for (const Tool& tool : completedTools())
     for (const Option& option : shownOptions(tool.command))
@@ -114,8 +114,8 @@ std::string bashScript() {
       "  [[ -z $words ]] || mapfile -t COMPREPLY < <(compgen -W \"$words\" -- \"$current\")\n"
       "}}\n"
       "complete -F _klamm klamm {5}\n",
-      toolNames(), fmt::join(kShells, " "), patternsOf(Values::Files), patternsOf(Values::Directories),
-      patternsOf(Values::Anything), fmt::join(otherPrograms(), " "));
+      toolNames(), fmt::join(kShells, " "), casePatterns(Values::Files), casePatterns(Values::Directories),
+      casePatterns(Values::Anything), fmt::join(otherPrograms(), " "));
   return script;
 }
 

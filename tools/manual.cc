@@ -8,7 +8,7 @@ namespace klamm::tools {
 namespace {
 
 /// Escapes text so that roff prints it literally.
-std::string plain(std::string_view text) {
+std::string roffText(std::string_view text) {
   std::string result;
   bool atStart = true;
   for (const char c : text) {
@@ -29,11 +29,11 @@ std::string heading(std::string_view page) {
   std::transform(title.begin(), title.end(), title.begin(),
                  [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
   return fmt::format(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
-                     plain(title), KLAMM_VERSION);
+                     roffText(title), KLAMM_VERSION);
 }
 
 /// Marks lines as preformatted.
-std::string verbatim(std::string_view text) { return ".nf\n" + plain(text) + ".fi\n"; }
+std::string verbatim(std::string_view text) { return ".nf\n" + roffText(text) + ".fi\n"; }
 
 /// Formats a summary sentence for the NAME section.
 std::string lowered(std::string_view sentence) {
@@ -55,12 +55,12 @@ std::string overviewPage() {
                      "[options]\n" +
                      ".br\n.B klamm\n.I COMMAND\n.B \\-\\-help\n.SH COMMANDS\n";
   for (const auto& [section, title] : kSectionTitles) {
-    page += fmt::format(".SS {}\n", plain(title));
+    page += fmt::format(".SS {}\n", roffText(title));
     for (const Tool& tool : allTools())
-      if (tool.section == section) page += fmt::format(".TP\n.B {}\n{}\n", plain(tool.name), plain(tool.summary));
+      if (tool.section == section) page += fmt::format(".TP\n.B {}\n{}\n", roffText(tool.name), roffText(tool.summary));
   }
   page += ".SH DESCRIPTION\n" +
-          plain(
+          roffText(
               "The tools' options, output and exit codes match Apache Kafka 4.4. The program can also be run as "
               "klamm-topics and so on; Kafka's\n"
               "own names, kafka-topics.sh and so on, are links in a directory that you can put first in your PATH.\n") +
@@ -68,7 +68,7 @@ std::string overviewPage() {
   std::string others;
   for (const Tool& tool : allTools())
     if (const std::string program = programOf(tool); !program.empty())
-      others += fmt::format("{}.BR {} (1)", others.empty() ? "" : ",\n", plain(program));
+      others += fmt::format("{}.BR {} (1)", others.empty() ? "" : ",\n", roffText(program));
   return page + others + "\n";
 }
 
@@ -76,17 +76,18 @@ std::string toolPage(const Tool& tool) {
   const Command& command = tool.command;
   const std::string name = programOf(tool);
   std::string page = heading(name) + fmt::format(".SH NAME\n{} \\- {}\n.SH SYNOPSIS\n.B {}\n{}\n.SH DESCRIPTION\n{}\n",
-                                                 plain(name), plain(lowered(command.summary)), plain(name),
-                                                 plain(command.usage), plain(command.summary));
+                                                 roffText(name), roffText(lowered(command.summary)), roffText(name),
+                                                 roffText(command.usage), roffText(command.summary));
   if (!command.verbs.empty()) page += ".SH COMMANDS\n";
-  for (const Verb& verb : command.verbs) page += fmt::format(".TP\n.B {}\n{}\n", plain(verb.name), plain(verb.summary));
+  for (const Verb& verb : command.verbs)
+    page += fmt::format(".TP\n.B {}\n{}\n", roffText(verb.name), roffText(verb.summary));
   page += ".SH OPTIONS\n";
   for (const Option& option : shownOptions(command)) {
-    page += fmt::format(".TP\n\\fB\\-\\-{}\\fR", plain(option.name));
+    page += fmt::format(".TP\n\\fB\\-\\-{}\\fR", roffText(option.name));
     if (option.letter != 0) page += fmt::format(", \\fB\\-{}\\fR", option.letter);
-    if (option.takes == Takes::Value) page += fmt::format(" \\fI{}\\fR", plain(option.value));
-    if (option.takes == Takes::OptionalValue) page += fmt::format(" [\\fI{}\\fR]", plain(option.value));
-    page += fmt::format("\n{}\n", plain(option.help));
+    if (option.takes == Takes::Value) page += fmt::format(" \\fI{}\\fR", roffText(option.value));
+    if (option.takes == Takes::OptionalValue) page += fmt::format(" [\\fI{}\\fR]", roffText(option.value));
+    page += fmt::format("\n{}\n", roffText(option.help));
   }
   if (!command.examples.empty()) page += ".SH EXAMPLES\n" + verbatim(command.examples);
   return page + ".SH SEE ALSO\n.BR klamm (1)\n";

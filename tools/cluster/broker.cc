@@ -14,9 +14,9 @@
 
 #include "base/platform/system.h"
 #include "cluster/daemons.h"
+#include "common/arguments.h"
 #include "common/server_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 
 namespace klamm::tools {
 namespace {

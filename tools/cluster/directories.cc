@@ -118,7 +118,7 @@ std::optional<std::string> clusterIdOf(const std::vector<ClusterNode>& nodes) {
 }
 
 /// Runs another command of this program, with its output on stderr.
-void runTool(std::vector<std::string> words) {
+void runOwnProgram(std::vector<std::string> words) {
   std::vector<char*> pointers;
   for (std::string& word : words) pointers.push_back(word.data());
   pointers.push_back(nullptr);
@@ -152,8 +152,8 @@ std::string formatCluster(const std::vector<ClusterNode>& nodes) {
     files.push_back(node.file);
   }
   for (const std::string& file : files)
-    runTool({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
-             fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
+    runOwnProgram({"klamm", "storage", "format", "--cluster-id=" + clusterId, "--config=" + file,
+                   fmt::format("--initial-controllers={}", fmt::join(voters, ","))});
   return clusterId;
 }
 

@@ -2,8 +2,6 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 namespace klamm::tools {
 
 broker::faults::Injector::Listener faultRecorder(ui::Timeline& timeline) {

@@ -5,7 +5,6 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <array>
 #include <cstdlib>
 #include <filesystem>
 #include <memory>
@@ -142,8 +141,7 @@ class LocalCluster {
   std::vector<ClusterNode> readNodes() const {
     std::vector<std::string> files = arguments_.all("config");
     files.insert(files.end(), arguments_.words().begin(), arguments_.words().end());
-    arguments_.rejectTogether(
-        "config", std::array<std::string_view, 7>{"nodes", "data", "port", "advertise", "user", "acls", "tls"});
+    arguments_.rejectTogether("config", {"nodes", "data", "port", "advertise", "user", "acls", "tls"});
     return givenFiles(files);
   }
 

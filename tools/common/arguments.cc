@@ -117,6 +117,10 @@ std::string helpEntry(const std::string& left, std::string_view text, std::size_
 
 }  // namespace
 
+std::size_t Arguments::countOf(std::span<const std::string_view> options) const {
+  return static_cast<std::size_t>(std::ranges::count_if(options, [&](auto option) { return has(option); }));
+}
+
 const std::vector<std::string>& Arguments::all(std::string_view option) const {
   static const std::vector<std::string> none;
   const auto found = values_.find(option);
@@ -154,7 +158,7 @@ std::string Arguments::required(std::string_view option) const {
   return *value;
 }
 
-void Arguments::rejectTogether(std::string_view option, std::span<const std::string_view> others) const {
+void Arguments::rejectTogether(std::string_view option, const std::vector<std::string_view>& others) const {
   if (!has(option)) return;
   for (const std::string_view other : others)
     if (has(other))

@@ -84,6 +84,8 @@ struct Command {
 class Arguments {
  public:
   [[nodiscard]] bool has(std::string_view option) const { return values_.find(option) != values_.end(); }
+  /// Returns how many of `options` were given.
+  [[nodiscard]] std::size_t countOf(std::span<const std::string_view> options) const;
   /// Returns all values of an option, in order. An omitted optional value is "".
   [[nodiscard]] const std::vector<std::string>& all(std::string_view option) const;
   /// Returns the value of an option. Throws UsageError if it was given more than once.
@@ -97,7 +99,7 @@ class Arguments {
   /// Throws UsageError if the option is missing.
   [[nodiscard]] std::string required(std::string_view option) const;
   /// Throws UsageError if `option` was given together with any of `others`.
-  void rejectTogether(std::string_view option, std::span<const std::string_view> others) const;
+  void rejectTogether(std::string_view option, const std::vector<std::string_view>& others) const;
   /// Returns the positional arguments.
   [[nodiscard]] const std::vector<std::string>& words() const noexcept { return words_; }
   /// Returns the verb of a command that has verbs.

@@ -11,7 +11,7 @@ namespace klamm::tools {
 namespace {
 
 /// Returns the exception's name from errors.def. In Java, a few of these are outside the package of protocol errors.
-std::string_view exceptionOf(ErrorCode code) {
+std::string_view exceptionName(ErrorCode code) {
   switch (code) {
 #define KLAMM_ERROR(number, name, kafkaName, exception, retriable, sentence) \
   case ErrorCode::name:                                                      \
@@ -37,7 +37,7 @@ std::string_view packageOf(std::string_view exception) {
 }  // namespace
 
 std::string javaClassOf(ErrorCode code) {
-  const std::string_view exception = exceptionOf(code);
+  const std::string_view exception = exceptionName(code);
   return std::string(packageOf(exception)).append(exception);
 }
 

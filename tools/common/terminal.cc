@@ -183,6 +183,10 @@ StopSignal::~StopSignal() {
 
 int StopSignal::stopped() const noexcept { return stopSignal.load(); }
 
+void StopSignal::wait() const noexcept {
+  for (pollfd signal{descriptor(), POLLIN, 0}; stopped() == 0;) (void)::poll(&signal, 1, -1);
+}
+
 void runUntilStopped(const StopSignal& stop, const std::function<void()>& work,
                      const std::function<void()>& interrupt) {
   platform::Event finished;

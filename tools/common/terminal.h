@@ -102,6 +102,8 @@ class StopSignal {
   ~StopSignal();
   /// Returns the signal received, or 0.
   [[nodiscard]] int stopped() const noexcept;
+  /// Blocks until the first signal.
+  void wait() const noexcept;
   /// Returns a descriptor for poll() that becomes readable at the first signal. Do not read it.
   [[nodiscard]] int descriptor() const noexcept { return event_.descriptor(); }
   /// Returns the conventional exit code after a signal: 128 plus its number.

@@ -10,9 +10,9 @@
 namespace klamm::tools::inspect {
 namespace {
 
-using broker::metrics::Page;
+using MetricsPage = broker::metrics::Page;
 
-void exportBrokers(Page& page, const Snapshot& snapshot) {
+void exportBrokers(MetricsPage& page, const Snapshot& snapshot) {
   std::size_t listed = 0;
   page.metric("kafka_broker_info", "Always 1. The labels identify a broker that the cluster lists.");
   for (const NodeStatus& node : snapshot.nodes) {
@@ -23,7 +23,7 @@ void exportBrokers(Page& page, const Snapshot& snapshot) {
   page.metric("kafka_brokers", "Brokers that the cluster lists.").add({}, listed);
 }
 
-void exportTopics(Page& page, const Snapshot& snapshot) {
+void exportTopics(MetricsPage& page, const Snapshot& snapshot) {
   page.metric("kafka_topic_partitions", "Partitions of a topic.");
   for (const TopicStatus& topic : snapshot.topics) {
     if (!topic.partitions.empty()) page.add({{"topic", topic.name}}, topic.partitions.size());
@@ -48,7 +48,7 @@ void exportTopics(Page& page, const Snapshot& snapshot) {
 }
 
 /// Adds a value for each committed partition, and its sum for each topic.
-void exportOffsets(Page& page, const Snapshot& snapshot, const std::string& name, const std::string& help,
+void exportOffsets(MetricsPage& page, const Snapshot& snapshot, const std::string& name, const std::string& help,
                    MaybeOffset GroupPartition::* value) {
   page.metric(name, help + ".");
   for (const GroupStatus& group : snapshot.groups) {
@@ -76,7 +76,7 @@ void exportOffsets(Page& page, const Snapshot& snapshot, const std::string& name
 
 std::string metricsOf(const Snapshot& snapshot) {
   if (!snapshot.error.empty()) return {};
-  Page page;
+  MetricsPage page;
   exportBrokers(page, snapshot);
   exportTopics(page, snapshot);
   page.metric("kafka_consumergroup_members", "Members of a group.");

@@ -12,7 +12,6 @@
 #include "common/client_config.h"
 #include "common/java_text.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "processing/error_headers.h"
 
 namespace klamm::tools {

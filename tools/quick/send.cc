@@ -8,10 +8,10 @@
 #include <atomic>
 #include <mutex>
 
+#include "common/arguments.h"
 #include "common/line_reader.h"
 #include "common/lists.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "quick/record_json.h"
 #include "quick/send_schemas.h"
 #include "quick/topic_check.h"

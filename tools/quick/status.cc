@@ -10,7 +10,6 @@
 #include "base/clock.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "inspect/inspector.h"
 #include "quick/full_screen.h"
 #include "quick/reports.h"

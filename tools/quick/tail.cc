@@ -9,9 +9,9 @@
 #include <set>
 
 #include "base/text.h"
+#include "common/arguments.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "inspect/topic_reader.h"
 #include "kafka/groups/reset.h"
 #include "quick/follower.h"
@@ -57,9 +57,7 @@ constexpr Option kTailOptions[] = {
 };
 
 std::int64_t parseSince(const std::string& text) {
-  using std::chrono::system_clock;
-  if (const auto age = parseShortDuration(text))
-    return (std::chrono::duration_cast<Millis>(system_clock::now().time_since_epoch()) - *age).count();
+  if (const auto age = parseShortDuration(text)) return systemClock().wallMillis() - age->count();
   if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
     constexpr std::int64_t kYear1973 = 100'000'000'000;
     if (*millis == 0 || *millis >= kYear1973) return *millis;

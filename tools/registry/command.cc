@@ -1,11 +1,9 @@
 // klamm registry: serves a schema registry for any cluster.
 
 #include <klamm/registry.h>
-#include <poll.h>
 
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "http_server/host.h"
 #include "quick/topic_check.h"
 
@@ -42,7 +40,7 @@ int runRegistry(const Arguments& arguments) {
     say("Warning: the registry has no login, so anyone who can reach it can change and delete schemas.");
   print("registry " + registry.url() + "\n");
   if (isTerminal(1)) print("\nThis registry is for development and tests. Ctrl-C stops it.\n");
-  for (pollfd signal{stop.descriptor(), POLLIN, 0}; stop.stopped() == 0;) (void)::poll(&signal, 1, -1);
+  stop.wait();
   return 0;
 }
 

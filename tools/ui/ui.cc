@@ -1,7 +1,6 @@
 // klamm ui: serves the web console for any cluster.
 
 #include <fmt/format.h>
-#include <poll.h>
 
 #include <cerrno>
 #include <cstring>
@@ -55,7 +54,7 @@ ui::ConsoleOptions consoleOptions(const Arguments& arguments) {
   if (!arguments.words().empty())
     throw UsageError(
         fmt::format("unexpected argument {}: pass an address with -b", arguments.quoted(arguments.words()[0])));
-  arguments.rejectTogether("metrics-only", std::array<std::string_view, 2>{"allow-writes", "registry"});
+  arguments.rejectTogether("metrics-only", {"allow-writes", "registry"});
   ui::ConsoleOptions options{.client = quickProperties(arguments, "klamm-ui"),
                              .allowedHosts = arguments.all("allow-host"),
                              .allowsWrites = arguments.has("allow-writes"),
@@ -86,7 +85,7 @@ int runUi(const Arguments& arguments) {
                       options.client.at("bootstrap.servers"), console.link()));
   else
     print(console.link() + "\n");
-  for (pollfd signal{stop.descriptor(), POLLIN, 0}; stop.stopped() == 0;) (void)::poll(&signal, 1, -1);
+  stop.wait();
   return 0;
 }
 

@@ -5,6 +5,7 @@
 #include "catalogue.h"
 #include "kafka/storage/plan.h"
 #include "kafka/storage/scram_users.h"
+#include "support/fixtures/complaint.h"
 
 namespace klamm::tools {
 namespace {
@@ -13,15 +14,7 @@ using Words = std::vector<std::string>;
 
 Arguments parse(const Words& words) { return parseArguments(findTool("storage")->command, words); }
 
-template <class Action>
-std::string complaint(Action action) {
-  try {
-    static_cast<void>(action());
-  } catch (const std::exception& error) {
-    return error.what();
-  }
-  return "nothing was rejected";
-}
+using test::complaint;
 
 PropertyMap controller() {
   return {{"node.id", "5"},

@@ -2,6 +2,8 @@
 
 #include <gtest/gtest.h>
 
+#include "support/fixtures/complaint.h"
+
 namespace klamm::tools {
 namespace {
 
@@ -18,13 +20,8 @@ constexpr Command kCommand = {"A test.", "--topic TOPIC", "  test --topic x\n", 
 
 Arguments parse(std::vector<std::string> words) { return parseArguments(kCommand, std::move(words)); }
 
-std::string complaint(std::vector<std::string> words) {
-  try {
-    static_cast<void>(parse(std::move(words)));
-  } catch (const UsageError& error) {
-    return error.what();
-  }
-  return "accepted";
+std::string parseError(const std::vector<std::string>& words) {
+  return test::complaint<UsageError>([&] { return parse(words); });
 }
 
 TEST(Arguments, AValueFollowsASpaceOrAnEqualsSign) {
@@ -63,7 +60,7 @@ TEST(Arguments, UnambiguousPrefixesAreAccepted) {
   EXPECT_TRUE(parse({"--l"}).has("list"));
   EXPECT_EQ(parse({"--topic", "a"}).text("topic"),
             "a");  // an exact match wins, even if it is a prefix of another option
-  EXPECT_EQ(complaint({"--top", "a"}), "--top is ambiguous: it may be --topic or --topic-id");
+  EXPECT_EQ(parseError({"--top", "a"}), "--top is ambiguous: it may be --topic or --topic-id");
 }
 
 TEST(Arguments, RepeatedOptionsKeepAllValuesAndLeavePositionalArguments) {
@@ -82,11 +79,11 @@ TEST(Arguments, AnOptionalValueIsTakenUnlessAnOptionFollows) {
 }
 
 TEST(Arguments, ErrorsNameTheProblemAndSuggestAFix) {
-  EXPECT_EQ(complaint({"--bogus"}), "bogus is not a recognized option");
-  EXPECT_EQ(complaint({"--tpoic", "x"}), "tpoic is not a recognized option. Did you mean --topic?");
-  EXPECT_EQ(complaint({"--topic"}), "Option topic requires an argument");
-  EXPECT_EQ(complaint({"--list=1"}), "--list takes no value");
-  EXPECT_EQ(complaint({"--zookeeper", "x"}), "--zookeeper was removed: use --bootstrap-server");
+  EXPECT_EQ(parseError({"--bogus"}), "bogus is not a recognized option");
+  EXPECT_EQ(parseError({"--tpoic", "x"}), "tpoic is not a recognized option. Did you mean --topic?");
+  EXPECT_EQ(parseError({"--topic"}), "Option topic requires an argument");
+  EXPECT_EQ(parseError({"--list=1"}), "--list takes no value");
+  EXPECT_EQ(parseError({"--zookeeper", "x"}), "--zookeeper was removed: use --bootstrap-server");
 }
 
 TEST(Arguments, RejectsMalformedAndOutOfRangeNumbers) {
@@ -100,13 +97,8 @@ TEST(Arguments, RejectsMalformedAndOutOfRangeNumbers) {
 TEST(Arguments, ReportsMissingAndConflictingOptions) {
   const Arguments arguments = parse({"--list", "--state"});
   EXPECT_THROW(static_cast<void>(arguments.required("topic")), UsageError);
-  const std::string_view others[] = {"state"};
-  try {
-    arguments.rejectTogether("list", others);
-    FAIL();
-  } catch (const UsageError& error) {
-    EXPECT_STREQ(error.what(), "Option \"[list]\" can't be used with option \"[state]\"");
-  }
+  EXPECT_EQ(test::complaint<UsageError>([&] { arguments.rejectTogether("list", {"state"}); }),
+            "Option \"[list]\" can't be used with option \"[state]\"");
 }
 
 TEST(Arguments, HelpShowsEveryOptionWithinTheWidth) {

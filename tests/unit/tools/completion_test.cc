@@ -4,6 +4,7 @@
 
 #include "catalogue.h"
 #include "manual.h"
+#include "support/fixtures/complaint.h"
 
 namespace klamm::tools {
 namespace {
@@ -57,12 +58,7 @@ TEST(Completion, CompletesFileNamesForFileOptions) {
 }
 
 TEST(Completion, RejectsAnUnknownShellAndSuggestsTheNearest) {
-  try {
-    static_cast<void>(completionScript("fihs"));
-    FAIL() << "an unknown shell should be rejected";
-  } catch (const UsageError& error) {
-    EXPECT_TRUE(contains(error.what(), "Did you mean fish?")) << error.what();
-  }
+  EXPECT_TRUE(test::complaint<UsageError>([] { return completionScript("fihs"); }).ends_with("Did you mean fish?"));
 }
 
 TEST(Manual, ContainsNoAccidentalRoffCommands) {

@@ -5,19 +5,12 @@
 
 #include "catalogue.h"
 #include "kafka/features/levels.h"
+#include "support/fixtures/complaint.h"
 
 namespace klamm::tools {
 namespace {
 
-template <class Action>
-std::string complaint(Action action) {
-  try {
-    static_cast<void>(action());
-  } catch (const std::exception& error) {
-    return error.what();
-  }
-  return "nothing was refused";
-}
+using test::complaint;
 
 TEST(FeatureLevels, AreLookedUpByRelease) {
   EXPECT_EQ(versionMappingText(""),

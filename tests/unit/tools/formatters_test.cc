@@ -7,27 +7,21 @@
 
 #include <algorithm>
 
+#include "support/fixtures/record_batches.h"
 #include "support/process/captured_stderr.h"
 
 namespace klamm::tools {
 namespace {
 
-using Bytes = std::vector<std::byte>;
+using record::test::fromHex;
 
-Bytes fromHex(std::string_view hex) {
-  Bytes bytes;
-  for (std::size_t i = 0; i + 1 < hex.size(); i += 2)
-    bytes.push_back(static_cast<std::byte>(std::stoi(std::string(hex.substr(i, 2)), nullptr, 16)));
-  return bytes;
-}
-
-std::string printed(std::string_view formatter, std::optional<Bytes> key, std::optional<Bytes> value) {
+std::string formatted(std::string_view formatter, std::optional<Buffer> key, std::optional<Buffer> value) {
   int ends[2];
   EXPECT_EQ(pipe(ends), 0);
   RecordFormatter::Record record;
   record.timestamp = 1700000000000;
-  if (key) record.key = *key;
-  if (value) record.value = *value;
+  if (key) record.key = key->view();
+  if (value) record.value = value->view();
   {
     Output out(ends[1]);
     formatterOf(formatter, {})(record, out);
@@ -39,28 +33,28 @@ std::string printed(std::string_view formatter, std::optional<Bytes> key, std::o
   return text;
 }
 
-const Bytes kOffsetKey = fromHex("000100016700066f726465727300000002");
-const Bytes kOffsetValue = fromHex("0003000000000000002a0000000500036d22650000000000000011");
-const Bytes kGroupKey = fromHex("0002000167");
+const Buffer kOffsetKey = fromHex("000100016700066f726465727300000002");
+const Buffer kOffsetValue = fromHex("0003000000000000002a0000000500036d22650000000000000011");
+const Buffer kGroupKey = fromHex("0002000167");
 
 TEST(Formatters, PrintCommittedOffsets) {
   const std::string key = R"({"key":{"type":1,"data":{"group":"g","topic":"orders","partition":2}},"value":)";
   for (const char* name : {"OffsetsMessageFormatter", "org.apache.kafka.tools.consumer.OffsetsMessageFormatter"}) {
-    EXPECT_EQ(printed(name, kOffsetKey, kOffsetValue),
+    EXPECT_EQ(formatted(name, kOffsetKey, kOffsetValue),
               key + R"({"version":3,"data":{"offset":42,"leaderEpoch":5,"metadata":"m\"e","commitTimestamp":17}}})");
   }
-  EXPECT_EQ(printed("OffsetsMessageFormatter", kOffsetKey, std::nullopt), key + "null}");
+  EXPECT_EQ(formatted("OffsetsMessageFormatter", kOffsetKey, std::nullopt), key + "null}");
 }
 
 TEST(Formatters, PrintOnlyTheirOwnRecordTypes) {
-  EXPECT_EQ(printed("GroupMetadataMessageFormatter", kGroupKey, std::nullopt),
+  EXPECT_EQ(formatted("GroupMetadataMessageFormatter", kGroupKey, std::nullopt),
             R"({"key":{"type":2,"data":{"group":"g"}},"value":null})");
-  EXPECT_EQ(printed("ShareGroupMessageFormatter", fromHex("000b00027367"), fromHex("000000000003000000000000000000")),
+  EXPECT_EQ(formatted("ShareGroupMessageFormatter", fromHex("000b00027367"), fromHex("000000000003000000000000000000")),
             R"({"key":{"type":11,"data":{"groupId":"sg"}},"value":{"version":0,"data":{"epoch":3,"metadataHash":0}}})");
-  EXPECT_EQ(printed("OffsetsMessageFormatter", kGroupKey, std::nullopt), "");
-  EXPECT_EQ(printed("GroupMetadataMessageFormatter", kOffsetKey, kOffsetValue), "");
-  EXPECT_EQ(printed("OffsetsMessageFormatter", std::nullopt, kOffsetValue), "");
-  EXPECT_EQ(printed("OffsetsMessageFormatter", fromHex("0063"), kOffsetValue), "");
+  EXPECT_EQ(formatted("OffsetsMessageFormatter", kGroupKey, std::nullopt), "");
+  EXPECT_EQ(formatted("GroupMetadataMessageFormatter", kOffsetKey, kOffsetValue), "");
+  EXPECT_EQ(formatted("OffsetsMessageFormatter", std::nullopt, kOffsetValue), "");
+  EXPECT_EQ(formatted("OffsetsMessageFormatter", fromHex("0063"), kOffsetValue), "");
 }
 
 TEST(Formatters, NameTheStateOfATransaction) {
@@ -78,14 +72,14 @@ TEST(Formatters, NameTheStateOfATransaction) {
            std::string(state) +
            R"(","transactionPartitions":[],"transactionLastUpdateTimestampMs":0,"transactionStartTimestampMs":0}}})";
   };
-  const Bytes key = fromHex("000000027478");
-  EXPECT_EQ(printed("TransactionLogMessageFormatter", key, value("04")), expected("CompleteCommit"));
-  EXPECT_EQ(printed("TransactionLogMessageFormatter", key, value("08")), expected("8"));
+  const Buffer key = fromHex("000000027478");
+  EXPECT_EQ(formatted("TransactionLogMessageFormatter", key, value("04")), expected("CompleteCommit"));
+  EXPECT_EQ(formatted("TransactionLogMessageFormatter", key, value("08")), expected("8"));
 }
 
 TEST(Formatters, RejectBytesThatAreNotAValidRecord) {
   const auto refused = [](std::string_view key, std::string_view value) {
-    EXPECT_THROW(printed("OffsetsMessageFormatter", fromHex(key), fromHex(value)), KafkaException)
+    EXPECT_THROW(formatted("OffsetsMessageFormatter", fromHex(key), fromHex(value)), KafkaException)
         << key << ' ' << value;
   };
   refused("00", "00");
@@ -97,13 +91,13 @@ TEST(Formatters, RejectBytesThatAreNotAValidRecord) {
 
 TEST(Formatters, LoggingFormatterAlsoWritesToStderr) {
   const test::CapturedStderr captured;
-  EXPECT_EQ(printed("LoggingMessageFormatter", fromHex("6b"), fromHex("76")), "v\n");
-  EXPECT_EQ(printed("LoggingMessageFormatter", std::nullopt, fromHex("76")), "v\n");
+  EXPECT_EQ(formatted("LoggingMessageFormatter", fromHex("6b"), fromHex("76")), "v\n");
+  EXPECT_EQ(formatted("LoggingMessageFormatter", std::nullopt, fromHex("76")), "v\n");
   EXPECT_EQ(captured.text(), "CreateTime:1700000000000, key:k, value:v\nCreateTime:1700000000000, key:null value:v\n");
 }
 
 TEST(Formatters, UnknownClassesAreRejected) {
-  EXPECT_EQ(printed("NoOpMessageFormatter", fromHex("6b"), fromHex("76")), "");
+  EXPECT_EQ(formatted("NoOpMessageFormatter", fromHex("6b"), fromHex("76")), "");
   EXPECT_THROW((void)formatterOf("com.example.MyMessageFormatter", {}), UsageError);
   EXPECT_THROW((void)formatterOf("MyDefaultMessageFormatter", {}), UsageError);
 }

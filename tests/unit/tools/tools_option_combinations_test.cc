@@ -5,25 +5,21 @@
 
 #include "catalogue.h"
 #include "common/name_pattern.h"
+#include "support/fixtures/complaint.h"
 
 namespace klamm::tools {
 namespace {
 
 using Words = std::vector<std::string>;
 
-std::string complaint(std::string_view tool, Words words) {
+std::string usageErrorOf(std::string_view tool, Words words) {
   const Words server = {"--bootstrap-server", "127.0.0.1:1"};
   words.insert(words.begin(), server.begin(), server.end());
-  try {
-    runTool(*findTool(tool), {"test", std::move(words)});
-  } catch (const UsageError& error) {
-    return error.what();
-  }
-  return "nothing was refused";
+  return test::complaint<UsageError>([&] { return runTool(*findTool(tool), {"test", words}); });
 }
 
 TEST(ConsumerGroups, RejectsConflictingOptions) {
-  const auto groups = [](Words words) { return complaint("consumer-groups", std::move(words)); };
+  const auto groups = [](Words words) { return usageErrorOf("consumer-groups", std::move(words)); };
   EXPECT_EQ(groups({"--delete", "--group", "g", "--topic", "t"}),
             "Option [delete] deletes whole groups: use [delete-offsets] for the offsets of a topic");
   EXPECT_EQ(groups({"--delete", "--all-groups", "--group", "g"}),
@@ -35,12 +31,12 @@ TEST(ConsumerGroups, RejectsConflictingOptions) {
 }
 
 TEST(Topics, RejectsTopicsWithOverridesCombinedWithAPartitionFilter) {
-  EXPECT_EQ(complaint("topics", {"--describe", "--unavailable-partitions", "--topics-with-overrides"}),
+  EXPECT_EQ(usageErrorOf("topics", {"--describe", "--unavailable-partitions", "--topics-with-overrides"}),
             "Option \"[unavailable-partitions]\" can't be used with option \"[topics-with-overrides]\"");
 }
 
 TEST(ConsoleConsumer, RejectsGroupCombinedWithPartition) {
-  EXPECT_EQ(complaint("console-consumer", {"--topic", "t", "--partition", "0", "--group", "g"}),
+  EXPECT_EQ(usageErrorOf("console-consumer", {"--topic", "t", "--partition", "0", "--group", "g"}),
             "Options group and partition cannot be specified together.");
 }
 

@@ -59,12 +59,10 @@ void checkAclOptions(const Arguments& arguments) {
   const auto has = [&](std::string_view option) { return arguments.has(option); };
   if (int{has("list")} + int{has("add")} + int{has("remove")} != 1)
     throw UsageError("Command must include exactly one action: --list, --add, --remove.");
-  constexpr std::string_view kNotForLists[] = {"producer",        "consumer",  "allow-host",
-                                               "allow-principal", "deny-host", "deny-principal"};
-  arguments.rejectTogether("list", kNotForLists);
-  constexpr std::string_view kNotForRoles[] = {"operation", "deny-principal", "deny-host"};
-  arguments.rejectTogether("producer", kNotForRoles);
-  arguments.rejectTogether("consumer", kNotForRoles);
+  arguments.rejectTogether("list",
+                           {"producer", "consumer", "allow-host", "allow-principal", "deny-host", "deny-principal"});
+  for (const std::string_view role : {"producer", "consumer"})
+    arguments.rejectTogether(role, {"operation", "deny-principal", "deny-host"});
   if (has("principal") && !has("list")) throw UsageError("The --principal option is only available if --list is set");
   if (has("producer") && !has("topic")) throw UsageError("With --producer you must specify a --topic");
   if (has("idempotent") && !has("producer"))

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 
 #include "common/client_config.h"
 #include "common/terminal.h"
@@ -21,8 +22,7 @@ std::string usableText(const VersionRange& range, const protocol::ApiInfo& api) 
   return fmt::format("[usable: {}]", std::min(range.max, api.versions.last));
 }
 
-}  // namespace
-
+/// Returns one line for each API that the node or this client knows, e.g. "Produce(0): 0 to 13 [usable: 13]".
 std::string apiVersionsText(const std::map<std::int16_t, VersionRange>& versions) {
   std::map<std::int16_t, std::string> lines;
   for (const auto& [key, range] : versions) {
@@ -40,6 +40,8 @@ std::string apiVersionsText(const std::map<std::int16_t, VersionRange>& versions
   for (const auto& [key, line] : lines) text += fmt::format("\t{}{}\n", line, key == lines.rbegin()->first ? "" : ",");
   return text + ")";
 }
+
+}  // namespace
 
 void printApiVersions(Admin& admin) {
   std::vector<Node> nodes = admin.describeCluster().get().nodes;

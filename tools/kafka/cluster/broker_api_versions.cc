@@ -3,7 +3,6 @@
 #include <klamm/admin.h>
 
 #include "common/client_config.h"
-#include "common/tools.h"
 #include "kafka/cluster/api_versions.h"
 
 namespace klamm::tools {

@@ -13,7 +13,7 @@ namespace klamm::tools {
 namespace {
 
 using Entities = std::vector<ConfigEntity>;
-using ConfigChanges = std::vector<AlterConfigOp>;
+using ClientChanges = std::vector<AlterConfigOp>;
 
 struct QuotaType {
   std::string_view typeName;  ///< as in --entity-type
@@ -86,7 +86,7 @@ void printCredentials(Admin& admin, const std::optional<std::string>& name) {
   }
 }
 
-void rejectUnknownKeys(const Entities& entities, const ConfigChanges& changes, AlterConfigOp::Type type) {
+void rejectUnknownKeys(const Entities& entities, const ClientChanges& changes, AlterConfigOp::Type type) {
   const bool isUser = isOnlyUsers(entities);
   std::vector<std::string> unknown;
   for (const AlterConfigOp& change : changes)
@@ -122,7 +122,7 @@ UserScramCredentialUpsertion parseCredential(const std::string& user, ScramMecha
   return {user, {mechanism, *iterations}, std::string(text.substr(kPassword.size()))};
 }
 
-void alterCredentials(Admin& admin, const std::string& user, const ConfigChanges& changes) {
+void alterCredentials(Admin& admin, const std::string& user, const ClientChanges& changes) {
   if (user.empty())
     throw UsageError(
         "The use of --entity-default or --user-defaults is not allowed with User SCRAM Credentials using "
@@ -141,7 +141,7 @@ void alterCredentials(Admin& admin, const std::string& user, const ConfigChanges
   admin.alterUserScramCredentials(std::move(alterations)).all.get();
 }
 
-void alterQuotas(Admin& admin, const Entities& entities, const ConfigChanges& changes) {
+void alterQuotas(Admin& admin, const Entities& entities, const ClientChanges& changes) {
   ClientQuotaAlteration alteration;
   for (const ConfigEntity& entity : entities)
     alteration.entity.entries[quotaTypeOf(entity)] = entity.name == "" ? std::nullopt : entity.name;
@@ -165,7 +165,7 @@ void describeClients(Admin& admin, const Entities& entities) {
   if (isOnlyUsers(entities) && entities.front().name != "") printCredentials(admin, entities.front().name);
 }
 
-void alterClients(Admin& admin, const Entities& entities, const ConfigChanges& changes) {
+void alterClients(Admin& admin, const Entities& entities, const ClientChanges& changes) {
   for (const auto type : {AlterConfigOp::Type::Set, AlterConfigOp::Type::Delete})
     rejectUnknownKeys(entities, changes, type);
   if (std::any_of(changes.begin(), changes.end(),

@@ -9,7 +9,6 @@
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/configs/changes.h"
 #include "kafka/configs/clients.h"
 #include "kafka/configs/entity.h"
@@ -17,7 +16,7 @@
 namespace klamm::tools {
 namespace {
 
-using ConfigType = ConfigResource::Type;
+using ConfigResourceType = ConfigResource::Type;
 
 constexpr Option kConfigsOptions[] = {
     kBootstrapServer,
@@ -58,30 +57,29 @@ constexpr RetiredOption kRetiredConfigsOptions[] = {
 void checkAction(const Arguments& arguments) {
   if (arguments.has("describe") == arguments.has("alter"))
     throw UsageError("Command must include exactly one action: --describe, --alter");
-  constexpr std::string_view kChanges[] = {"add-config", "add-config-file", "delete-config"};
-  arguments.rejectTogether("describe", kChanges);
+  arguments.rejectTogether("describe", {"add-config", "add-config-file", "delete-config"});
   if (arguments.has("alter") && arguments.has("all")) say("Warning: --all has no effect with --alter.");
 }
 
 /// Returns the names of the entities that exist or have dynamic settings.
-std::set<std::string> existingNames(Admin& admin, ConfigType type) {
+std::set<std::string> existingNames(Admin& admin, ConfigResourceType type) {
   std::set<std::string> names;
-  if (type == ConfigType::Topic) {
+  if (type == ConfigResourceType::Topic) {
     for (const auto& topic : admin.listTopics({.listInternal = true}).get()) names.insert(topic.first);
-  } else if (type == ConfigType::Broker || type == ConfigType::BrokerLogger) {
+  } else if (type == ConfigResourceType::Broker || type == ConfigResourceType::BrokerLogger) {
     for (const Node& node : admin.describeCluster().get().nodes) names.insert(std::to_string(node.id));
   } else {
     for (const ConfigResource& resource : admin.listConfigResources({type}).get()) names.insert(resource.name);
   }
-  if (type == ConfigType::Group) {
+  if (type == ConfigResourceType::Group) {
     for (const GroupListing& group : admin.listGroups().get()) names.insert(group.groupId);
   }
   return names;
 }
 
 /// Throws InvalidTopicException for a name that no topic can have.
-bool entityExists(Admin& admin, ConfigType type, const std::string& name) {
-  if (type != ConfigType::Topic) return existingNames(admin, type).contains(name);
+bool entityExists(Admin& admin, ConfigResourceType type, const std::string& name) {
+  if (type != ConfigResourceType::Topic) return existingNames(admin, type).contains(name);
   try {
     admin.describeTopics({name}).all.get();
     return true;
@@ -93,16 +91,16 @@ bool entityExists(Admin& admin, ConfigType type, const std::string& name) {
 /// Returns true if the value was set on this resource itself. Every logger counts, as in Kafka's tool.
 bool isDynamicIn(const ConfigResource& resource, ConfigSource source) {
   switch (resource.type) {
-    case ConfigType::Topic:
+    case ConfigResourceType::Topic:
       return source == ConfigSource::DynamicTopicConfig;
-    case ConfigType::Broker:
+    case ConfigResourceType::Broker:
       return source ==
              (resource.name.empty() ? ConfigSource::DynamicDefaultBrokerConfig : ConfigSource::DynamicBrokerConfig);
-    case ConfigType::ClientMetrics:
+    case ConfigResourceType::ClientMetrics:
       return source == ConfigSource::DynamicClientMetricsConfig;
-    case ConfigType::Group:
+    case ConfigResourceType::Group:
       return source == ConfigSource::DynamicGroupConfig;
-    case ConfigType::BrokerLogger:
+    case ConfigResourceType::BrokerLogger:
       break;
   }
   return true;
@@ -120,7 +118,7 @@ std::vector<ConfigResource> resourcesOf(Admin& admin, const ConfigEntity& entity
   if (entity.name) return {{*entity.type, *entity.name}};
   std::vector<ConfigResource> resources;
   for (const std::string& name : existingNames(admin, *entity.type)) resources.push_back({*entity.type, name});
-  if (entity.type == ConfigType::Broker) resources.push_back({*entity.type, ""});
+  if (entity.type == ConfigResourceType::Broker) resources.push_back({*entity.type, ""});
   return resources;
 }
 

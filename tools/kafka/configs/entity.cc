@@ -11,21 +11,21 @@
 namespace klamm::tools {
 namespace {
 
-using ConfigType = ConfigResource::Type;
+using ConfigResourceType = ConfigResource::Type;
 
 struct EntityType {
   std::string_view name;
-  std::string_view option;          ///< selects one entity of this type
-  std::string_view defaultsOption;  ///< selects the defaults; empty if the type has none
-  std::optional<ConfigType> type;   ///< absent for the types that hold quotas and credentials
+  std::string_view option;                 ///< selects one entity of this type
+  std::string_view defaultsOption;         ///< selects the defaults; empty if the type has none
+  std::optional<ConfigResourceType> type;  ///< absent for the types that hold quotas and credentials
 };
 
 constexpr EntityType kEntityTypes[] = {
-    {"topics", "topic", "", ConfigType::Topic},
-    {"brokers", "broker", "broker-defaults", ConfigType::Broker},
-    {"broker-loggers", "broker-logger", "", ConfigType::BrokerLogger},
-    {"groups", "group", "", ConfigType::Group},
-    {"client-metrics", "client-metrics", "", ConfigType::ClientMetrics},
+    {"topics", "topic", "", ConfigResourceType::Topic},
+    {"brokers", "broker", "broker-defaults", ConfigResourceType::Broker},
+    {"broker-loggers", "broker-logger", "", ConfigResourceType::BrokerLogger},
+    {"groups", "group", "", ConfigResourceType::Group},
+    {"client-metrics", "client-metrics", "", ConfigResourceType::ClientMetrics},
     {"clients", "client", "client-defaults", std::nullopt},
     {"users", "user", "user-defaults", std::nullopt},
     {"ips", "ip", "ip-defaults", std::nullopt},
@@ -91,7 +91,7 @@ void checkEntity(const Arguments& arguments, const ConfigEntity& entity) {
   const std::string name = entity.name.value_or("");
   const bool isAlter = arguments.has("alter");
   const bool hasDefaults = !findEntityType(entity.typeName).defaultsOption.empty();
-  const bool isLogger = entity.type == ConfigType::BrokerLogger;
+  const bool isLogger = entity.type == ConfigResourceType::BrokerLogger;
   if (!isAlter && !hasDefaults && arguments.has("entity-default"))
     throw UsageError(fmt::format("--entity-default must not be specified with --describe of {}", entity.typeName));
   if (isAlter && hasDefaults && !entity.name)
@@ -101,7 +101,7 @@ void checkEntity(const Arguments& arguments, const ConfigEntity& entity) {
     throw UsageError(fmt::format("An entity name must be specified with --{} of {}", isAlter ? "alter" : "describe",
                                  entity.typeName));
   if (name.empty()) return;
-  if ((entity.type == ConfigType::Broker || isLogger) && !parseDecimal<std::int32_t>(name))
+  if ((entity.type == ConfigResourceType::Broker || isLogger) && !parseDecimal<std::int32_t>(name))
     throw UsageError(
         fmt::format("The entity name for {} must be a valid integer broker id, but it is: {}", entity.typeName, name));
   if (entity.typeName == "ips" && !isResolvable(name))

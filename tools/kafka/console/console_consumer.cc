@@ -9,11 +9,11 @@
 #include <set>
 #include <thread>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/console/formatters.h"
 #include "kafka/console/schema_properties.h"
 
@@ -66,7 +66,6 @@ constexpr RetiredOption kConsoleConsumerRetired[] = {
 };
 
 using ByteConsumer = Consumer<BytesView, BytesView>;
-using SteadyTime = std::chrono::steady_clock::time_point;
 
 /// Where --partition starts reading: at an offset or at either end of the log.
 struct Start {
@@ -105,7 +104,7 @@ std::optional<std::string> groupOf(const Arguments& arguments, const PropertyMap
   return set->second;
 }
 
-PropertyMap consumerProperties(const Arguments& arguments) {
+PropertyMap consoleConsumerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "consumer.config", "command-property", "consumer-property"});
   mergeBootstrap(properties, arguments);
@@ -210,11 +209,11 @@ struct Blockers {
 };
 
 /// The loop that reads and prints. Threading: one thread.
-class Reading {
+class ConsoleReading {
  public:
   /// `commits` is true if auto-commit is enabled.
-  Reading(ByteConsumer& consumer, const Arguments& arguments, const Formatter& formatter, schemas::Decoder* decoder,
-          bool commits)
+  ConsoleReading(ByteConsumer& consumer, const Arguments& arguments, const Formatter& formatter,
+                 schemas::Decoder* decoder, bool commits)
       : consumer_(consumer),
         formatter_(formatter),
         decoder_(decoder),
@@ -224,14 +223,14 @@ class Reading {
         timeout_(arguments.int64("timeout-ms").value_or(-1)) {}
 
   void run(const StopSignal& stop) {
-    SteadyTime last = std::chrono::steady_clock::now();
+    TimePoint last = std::chrono::steady_clock::now();
     bool printed = false;
     while (stop.stopped() == 0 && left_ != 0 && !out_.failed()) {
       // Print the available records before waiting for more.
       auto records = consumer_.poll(Millis(0));
       if (records.isEmpty()) {
         out_.flush();
-        const SteadyTime now = std::chrono::steady_clock::now();
+        const TimePoint now = std::chrono::steady_clock::now();
         if (std::exchange(printed, false)) last = now;  // the timeout excludes time blocked on stdout
         const auto quiet = std::chrono::duration_cast<Millis>(now - last).count();
         if (timeout_ >= 0 && quiet >= timeout_) break;
@@ -321,15 +320,15 @@ int runConsoleConsumer(const Arguments& arguments) {
   PropertyMap properties = formatterProperties(arguments);
   const auto decoder = takeDecoder(formatterClass, properties);
   const Formatter formatter = formatterOf(formatterClass, properties, decoder.get());
-  const Config settings = clientConfig(consumerProperties(arguments), ClientKind::Consumer);
+  const Config settings = clientConfig(consoleConsumerProperties(arguments), ClientKind::Consumer);
   ByteConsumer consumer(settings);
   Blockers blockers{consumer, decoder.get()};
   const StopSignal stop(Blockers::wake, &blockers);
   std::uint64_t count = 0;
   int code = 0;
   {
-    Reading reading(consumer, arguments, formatter, decoder.get(),
-                    settings.get(config::enableAutoCommit, ClientKind::Consumer));
+    ConsoleReading reading(consumer, arguments, formatter, decoder.get(),
+                           settings.get(config::enableAutoCommit, ClientKind::Consumer));
     try {
       if (reachCluster(consumer, arguments)) {
         startReading(consumer, arguments, start);

@@ -10,7 +10,6 @@
 #include "common/client_config.h"
 #include "common/line_reader.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/console/schema_properties.h"
 
 namespace klamm::tools {
@@ -59,7 +58,7 @@ constexpr RetiredOption kConsoleProducerRetired[] = {
     {"queue-size", "--queue-size was removed: use --max-memory-bytes"},
 };
 
-PropertyMap producerProperties(const Arguments& arguments) {
+PropertyMap consoleProducerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-property"});
   mergeBootstrap(properties, arguments);
@@ -181,7 +180,7 @@ int runConsoleProducer(const Arguments& arguments) {
   if (!reader.ends_with("LineMessageReader") && !schemaTypeOfClass(reader, "Reader"))
     throw UsageError("--line-reader: Java classes cannot be loaded; only the built-in readers are supported");
   PropertyMap readerProperties = readProperties(arguments, {"reader-config", "", "reader-property", "property"});
-  const PropertyMap properties = producerProperties(arguments);
+  const PropertyMap properties = consoleProducerProperties(arguments);
   const auto encoder = takeEncoder(reader, readerProperties, topic);
   LineParser parser(readerProperties);
 

@@ -3,7 +3,6 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <array>
 
 #include "base/utf8.h"
 #include "kafka/stored_records/coordinator_json.h"
@@ -27,7 +26,7 @@ using protocol::MessageKind;
 using record::ControlRecordType;
 
 /// Returns the topic whose records a decoder reads.
-CoordinatorLog logOf(Decoder decoder) {
+CoordinatorLog decodedLog(Decoder decoder) {
   if (decoder == Decoder::TransactionLog) return CoordinatorLog::Transactions;
   return decoder == Decoder::ShareGroupState ? CoordinatorLog::ShareState : CoordinatorLog::Groups;
 }
@@ -97,7 +96,7 @@ Contents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
   const Buffer key = Buffer::unowned(*record.key);
   const auto type = protocol::storedPrefix(key);
   if (!type) return unreadable(record, type.error().context());
-  const MessageInfo* keyInfo = findRecord(logOf(decoder), MessageKind::CoordinatorKey, *type);
+  const MessageInfo* keyInfo = findRecord(decodedLog(decoder), MessageKind::CoordinatorKey, *type);
   if (keyInfo == nullptr)
     return {fmt::format("Unknown record type {} at offset {}, skipping.", *type, record.offset), {}};
   StoredMessage keyMessage(*keyInfo);
@@ -110,7 +109,7 @@ Contents coordinatorRecord(Decoder decoder, const record::RecordView& record) {
   }
   const Buffer value = Buffer::unowned(*record.value);
   const auto version = protocol::storedPrefix(value);
-  const MessageInfo* valueInfo = findRecord(logOf(decoder), MessageKind::CoordinatorValue, *type);
+  const MessageInfo* valueInfo = findRecord(decodedLog(decoder), MessageKind::CoordinatorValue, *type);
   if (!version || valueInfo == nullptr) return unreadable(record, "the value has no version");
   StoredMessage valueMessage(*valueInfo);
   if (auto status = valueMessage.read(value.slice(2), *version); !status)

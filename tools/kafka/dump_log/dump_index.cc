@@ -22,7 +22,6 @@ namespace {
 constexpr std::size_t kOffsetEntry = 8;
 constexpr std::size_t kTimeEntry = 12;
 constexpr std::size_t kTransactionEntry = 34;
-constexpr std::size_t kDecompressionLimit = std::numeric_limits<std::int32_t>::max();
 /// Kafka maps an index of at most 2 GiB; ours are 10 MiB unless segment.index.bytes is set.
 constexpr std::size_t kMaxIndexBytes = std::size_t{1} << 31;
 

@@ -2,19 +2,13 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-
 #include "base/text.h"
+#include "common/arguments.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/dump_log/dumpers.h"
 
 namespace klamm::tools {
 namespace {
-
-using dump::Decoder;
-using dump::DumpOptions;
-using dump::Findings;
 
 constexpr Option kDumpLogOptions[] = {
     {"files", Takes::Value, "FILE,...",
@@ -35,18 +29,18 @@ constexpr Option kDumpLogOptions[] = {
     {"remote-log-metadata-decoder", Takes::Nothing, "", ""},
 };
 
-DumpOptions dumpOptionsOf(const Arguments& arguments) {
-  DumpOptions dumpOptions;
+dump::DumpOptions dumpOptionsOf(const Arguments& arguments) {
+  dump::DumpOptions dumpOptions;
   if (arguments.has("remote-log-metadata-decoder"))
     throw UsageError("tiered storage is not supported: --remote-log-metadata-decoder");
   for (const char* option : {"key-decoder-class", "value-decoder-class"})
     if (arguments.has(option) && !arguments.textOr(option, "").ends_with("StringDecoder"))
       throw UsageError(fmt::format("--{}: Java classes cannot be loaded; keys and values are printed as text", option));
-  if (arguments.has("offsets-decoder")) dumpOptions.decoder = Decoder::Offsets;
-  if (arguments.has("transaction-log-decoder")) dumpOptions.decoder = Decoder::TransactionLog;
-  if (arguments.has("cluster-metadata-decoder")) dumpOptions.decoder = Decoder::ClusterMetadata;
-  if (arguments.has("share-group-state-decoder")) dumpOptions.decoder = Decoder::ShareGroupState;
-  dumpOptions.contents = arguments.has("print-data-log") || dumpOptions.decoder != Decoder::Text ||
+  if (arguments.has("offsets-decoder")) dumpOptions.decoder = dump::Decoder::Offsets;
+  if (arguments.has("transaction-log-decoder")) dumpOptions.decoder = dump::Decoder::TransactionLog;
+  if (arguments.has("cluster-metadata-decoder")) dumpOptions.decoder = dump::Decoder::ClusterMetadata;
+  if (arguments.has("share-group-state-decoder")) dumpOptions.decoder = dump::Decoder::ShareGroupState;
+  dumpOptions.contents = arguments.has("print-data-log") || dumpOptions.decoder != dump::Decoder::Text ||
                          arguments.has("key-decoder-class") || arguments.has("value-decoder-class");
   dumpOptions.deep = arguments.has("deep-iteration") || dumpOptions.contents;
   dumpOptions.skipMetadata = arguments.has("skip-record-metadata");
@@ -64,7 +58,7 @@ std::vector<std::string> filesOf(const Arguments& arguments) {
   return files;
 }
 
-Status dumpFile(const std::string& file, const DumpOptions& dumpOptions, Findings& findings, Output& out) {
+Status dumpFile(const std::string& file, const dump::DumpOptions& dumpOptions, dump::Findings& findings, Output& out) {
   out.write("Dumping " + file + "\n");
   const std::filesystem::path path(file);
   const std::string ending = path.extension().string();
@@ -79,8 +73,8 @@ Status dumpFile(const std::string& file, const DumpOptions& dumpOptions, Finding
 
 int runDumpLog(const Arguments& arguments) {
   const std::vector<std::string> files = filesOf(arguments);
-  const DumpOptions dumpOptions = dumpOptionsOf(arguments);
-  Findings findings;
+  const dump::DumpOptions dumpOptions = dumpOptionsOf(arguments);
+  dump::Findings findings;
   Output out;
   for (const std::string& file : files) {
     if (out.failed()) break;

@@ -13,9 +13,6 @@ using record::RecordBatchView;
 using record::RecordView;
 using record::TimestampType;
 
-/// The decompressed size of a Kafka batch always fits in an int32.
-constexpr std::size_t kDecompressionLimit = std::numeric_limits<std::int32_t>::max();
-
 std::string_view timestampName(const BatchHeader& header) {
   return header.timestampType() == TimestampType::LogAppendTime ? "LogAppendTime" : "CreateTime";
 }
@@ -36,7 +33,7 @@ void printBatch(const RecordBatchView& batch, std::uint64_t position, Output& ou
       header.magic, codec ? compress::compressionName(*codec) : "unknown", header.crc, batch.checkCrc().has_value()));
 }
 
-std::int32_t sizeOf(const std::optional<BytesView>& field) {
+std::int32_t fieldSize(const std::optional<BytesView>& field) {
   return field ? static_cast<std::int32_t>(field->size()) : -1;
 }
 
@@ -50,8 +47,8 @@ void printRecord(const RecordBatchView& batch, const RecordView& record, const D
             : record::incrementSequence(header.baseSequence,
                                         static_cast<std::int32_t>(record.offset - header.baseOffset));
     fmt::format_to(std::back_inserter(line), "| offset: {} {}: {} keySize: {} valueSize: {} sequence: {} headerKeys: [",
-                   record.offset, timestampName(header), record.timestamp, sizeOf(record.key), sizeOf(record.value),
-                   sequence);
+                   record.offset, timestampName(header), record.timestamp, fieldSize(record.key),
+                   fieldSize(record.value), sequence);
     bool first = true;
     for (const auto& recordHeader : record.headers) {
       if (!std::exchange(first, false)) line += ',';

@@ -14,6 +14,9 @@
 
 namespace klamm::tools::dump {
 
+/// The decompressed size of a Kafka batch always fits in an int32.
+inline constexpr std::size_t kDecompressionLimit = std::numeric_limits<std::int32_t>::max();
+
 /// The command-line options.
 struct DumpOptions {
   Decoder decoder = Decoder::Text;

@@ -11,7 +11,6 @@
 #include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/groups/partitions.h"
 #include "kafka/groups/reset.h"
 #include "kafka/groups/tables.h"
@@ -67,14 +66,7 @@ constexpr std::string_view kStates[] = {"Dead",   "CompletingRebalance", "Reconc
                                         "Stable", "PreparingRebalance",  "Empty"};
 constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
 
-void rejectCombination(const Arguments& arguments, std::string_view option,
-                       std::initializer_list<std::string_view> others) {
-  arguments.rejectTogether(option, {others.begin(), others.size()});
-}
-
-void checkCombinations(const Arguments& arguments) {
-  const auto count = std::count_if(std::begin(kConsumerGroupsActions), std::end(kConsumerGroupsActions),
-                                   [&](std::string_view action) { return arguments.has(action); });
+void checkConsumerGroupsOptions(const Arguments& arguments) {
   if (arguments.has("describe")) {
     if (arguments.has("group") == arguments.has("all-groups"))
       throw UsageError("Option [describe] takes one of these options: [group], [all-groups]");
@@ -83,17 +75,17 @@ void checkCombinations(const Arguments& arguments) {
     if (arguments.has("state") && !arguments.all("state").front().empty())
       throw UsageError("Option [describe] does not take a value for [state]");
   }
-  if (count != 1)
+  if (arguments.countOf(kConsumerGroupsActions) != 1)
     throw UsageError(
         "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, "
         "--validate-regex");
   // Silently ignoring an option could delete more than the user intended.
   if (arguments.has("delete") && arguments.has("topic"))
     throw UsageError("Option [delete] deletes whole groups: use [delete-offsets] for the offsets of a topic");
-  rejectCombination(arguments, "group", {"all-groups", "list"});
-  rejectCombination(arguments, "topic", {"list", "describe"});
+  arguments.rejectTogether("group", {"all-groups", "list"});
+  arguments.rejectTogether("topic", {"list", "describe"});
   for (const std::string_view option : {"members", "offsets", "verbose"})
-    rejectCombination(arguments, option, {"list", "delete", "reset-offsets", "delete-offsets"});
+    arguments.rejectTogether(option, {"list", "delete", "reset-offsets", "delete-offsets"});
   if (arguments.has("delete") && !arguments.has("group") && !arguments.has("all-groups"))
     throw UsageError("Option [delete] takes one of these options: [group], [all-groups]");
   if (arguments.has("delete-offsets") && (!arguments.has("group") || !arguments.has("topic")))
@@ -115,7 +107,7 @@ Config groupsConfig(const Arguments& arguments) {
 }
 
 /// Normalizes a state or type for comparison: lower case, without spaces or underscores.
-std::string plain(std::string_view text) {
+std::string comparable(std::string_view text) {
   std::string copy = lowerCase(text);
   std::erase_if(copy, [](char c) { return c == ' ' || c == '_'; });
   return copy;
@@ -123,8 +115,8 @@ std::string plain(std::string_view text) {
 
 /// Returns Kafka's spelling of `word`, or an empty view if it is unknown.
 std::string_view knownAs(std::string_view word, std::span<const std::string_view> known) {
-  const auto found =
-      std::find_if(known.begin(), known.end(), [&](std::string_view name) { return plain(name) == plain(word); });
+  const auto found = std::find_if(known.begin(), known.end(),
+                                  [&](std::string_view name) { return comparable(name) == comparable(word); });
   return found == known.end() ? std::string_view() : *found;
 }
 
@@ -143,7 +135,7 @@ std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_vie
   return chosen;
 }
 
-void list(Admin& admin, const Arguments& arguments) {
+void listGroups(Admin& admin, const Arguments& arguments) {
   ListGroupsOptions options{.timeout = timeoutOption(arguments)};
   options.groupStates = chosenAmong(arguments, "state", kStates);
   options.groupTypes = chosenAmong(arguments, "type", kTypes);
@@ -162,7 +154,7 @@ bool explainState(const ConsumerGroupDescription& group, std::size_t rows) {
 }
 
 /// Returns one row per assigned partition, grouped by member, then one per unassigned partition that has an offset.
-std::vector<GroupPartition> partitionsOf(const ConsumerGroupDescription& group, const OffsetMap& committed) {
+std::vector<GroupPartition> groupPartitions(const ConsumerGroupDescription& group, const OffsetMap& committed) {
   std::vector<GroupPartition> rows;
   std::set<TopicPartition> assigned;
   const auto add = [&](const TopicPartition& partition) -> GroupPartition& {
@@ -210,7 +202,7 @@ void fillEnds(Admin& admin, std::optional<Millis> timeout, std::vector<GroupPart
   }
 }
 
-bool describe(Admin& admin, const Arguments& arguments) {
+bool describeGroups(Admin& admin, const Arguments& arguments) {
   const std::optional<Millis> timeout = timeoutOption(arguments);
   std::vector<std::string> groups = arguments.all("group");
   if (arguments.has("all-groups"))
@@ -232,7 +224,7 @@ bool describe(Admin& admin, const Arguments& arguments) {
         for (const auto& [key, offsets] :
              admin.listConsumerGroupOffsets({{name, std::nullopt}}, {.timeout = timeout}).values)
           committed = offsets.get();
-        auto rows = partitionsOf(group, committed);
+        auto rows = groupPartitions(group, committed);
         fillEnds(admin, timeout, rows);
         if (explainState(group, rows.size())) table = offsetsTable(name, rows, verbose);
       }
@@ -316,7 +308,7 @@ void validateRegex(const std::string& regex) {
 }
 
 int runConsumerGroups(const Arguments& arguments) {
-  checkCombinations(arguments);
+  checkConsumerGroupsOptions(arguments);
   if (const auto regex = arguments.text("validate-regex")) {
     validateRegex(*regex);
     return 0;
@@ -325,9 +317,9 @@ int runConsumerGroups(const Arguments& arguments) {
   bool fine = true;
   try {
     if (arguments.has("list"))
-      list(admin, arguments);
+      listGroups(admin, arguments);
     else if (arguments.has("describe"))
-      fine = describe(admin, arguments);
+      fine = describeGroups(admin, arguments);
     else if (arguments.has("delete"))
       fine = deleteGroups(admin, arguments);
     else if (arguments.has("delete-offsets"))

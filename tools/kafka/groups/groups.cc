@@ -7,7 +7,6 @@
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/groups/tables.h"
 
 namespace klamm::tools {
@@ -26,9 +25,9 @@ constexpr Option kGroupsOptions[] = {
 
 void checkFilters(const Arguments& arguments) {
   if (!arguments.has("list")) throw UsageError("Command must include exactly one action: --list.");
-  constexpr std::string_view kFilters[] = {"consumer", "share", "streams", "group-type", "protocol"};
-  for (std::size_t i = 0; i < 3; ++i)  // only the last two can be combined
-    arguments.rejectTogether(kFilters[i], std::span(kFilters).subspan(i + 1));
+  arguments.rejectTogether("consumer", {"share", "streams", "group-type", "protocol"});
+  arguments.rejectTogether("share", {"streams", "group-type", "protocol"});
+  arguments.rejectTogether("streams", {"group-type", "protocol"});
 }
 
 /// Returns the selected type in lower case, if there is one.

@@ -4,12 +4,12 @@
 
 #include <algorithm>
 #include <charconv>
-#include <chrono>
 #include <cmath>
 #include <fstream>
 #include <limits>
 #include <regex>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "common/terminal.h"
 #include "kafka/groups/csv.h"
@@ -145,10 +145,7 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
   } else if (const auto time = arguments.text("to-datetime")) {
     offsets = atTime(admin, partitions, parseDateTime(*time));
   } else if (const auto duration = arguments.text("by-duration")) {
-    const auto now =
-        std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-            .count();
-    offsets = atTime(admin, partitions, now - parseDuration(*duration));
+    offsets = atTime(admin, partitions, systemClock().wallMillis() - parseDuration(*duration));
   } else {
     currentOr(OffsetSpec::latest());
   }
@@ -200,7 +197,7 @@ void printPlan(const Plan& plan) {
   print("\n" + table.text());
 }
 
-void checkOptions(const Arguments& arguments) {
+void checkResetOptions(const Arguments& arguments) {
   if (!arguments.has("execute") && !arguments.has("dry-run"))
     say("WARN: No action will be performed as the --execute option is missing. In version 5.0, this command will "
         "require either --dry-run or "
@@ -211,8 +208,7 @@ void checkOptions(const Arguments& arguments) {
     throw UsageError("Option \"[reset-offsets]\" only accepts one of [execute] and [dry-run]");
   if (!arguments.has("group") && !arguments.has("all-groups"))
     throw UsageError("Option [reset-offsets] takes one of these options: [group], [all-groups]");
-  const auto chosen = std::count_if(std::begin(kScenarios), std::end(kScenarios),
-                                    [&](std::string_view scenario) { return arguments.has(scenario); });
+  const auto chosen = arguments.countOf(kScenarios);
   if (chosen == 0)
     throw UsageError(
         "Option '[reset-offsets]' requires one of the following scenarios: [[shift-by], [to-offset], [to-earliest], "
@@ -229,7 +225,7 @@ void checkOptions(const Arguments& arguments) {
 }  // namespace
 
 bool resetOffsets(Admin& admin, const Arguments& arguments) {
-  checkOptions(arguments);
+  checkResetOptions(arguments);
   std::vector<std::string> groups = arguments.all("group");
   if (arguments.has("all-groups"))
     for (const GroupListing& group : admin.listConsumerGroups().get()) groups.push_back(group.groupId);

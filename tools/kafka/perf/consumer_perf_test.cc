@@ -10,7 +10,6 @@
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/perf/date_format.h"
 #include "kafka/perf/print_metrics.h"
 
@@ -86,7 +85,7 @@ class RebalanceClock final : public RebalanceListener {
 };
 
 /// Cumulative records, bytes and rebalance time at one moment.
-struct Reading {
+struct Totals {
   SystemTime at = {};
   std::uint64_t records = 0;
   std::uint64_t bytes = 0;
@@ -94,7 +93,7 @@ struct Reading {
 };
 
 /// Formats the last eight columns. Rates cover the interval, and counts cover the whole run.
-std::string columns(const Reading& from, const Reading& to) {
+std::string columns(const Totals& from, const Totals& to) {
   constexpr double mebibyte = 1024.0 * 1024.0;
   const double seconds = secondsBetween(from.at, to.at);
   const double megabytes = static_cast<double>(to.bytes - from.bytes) / mebibyte;
@@ -107,7 +106,7 @@ std::string columns(const Reading& from, const Reading& to) {
                      quotient(megabytes / fetchSeconds), quotient(records / fetchSeconds));
 }
 
-PropertyMap consumerProperties(const Arguments& arguments) {
+PropertyMap perfConsumerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "command-property", ""});
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "perf-consumer-client");
@@ -146,13 +145,13 @@ class PerfTest {
 
   void run(const Arguments& arguments, const StopSignal& stop) {
     if (!arguments.has("hide-header")) printHeader();
-    const Reading start{std::chrono::system_clock::now()};
+    const Totals start{std::chrono::system_clock::now()};
     rebalances_->begin(start.at);
     if (const auto topic = arguments.text("topic"))
       consumer_.subscribe({*topic}, rebalances_);
     else
       consumer_.subscribePattern(arguments.required("include"), rebalances_);
-    Reading window = start;
+    Totals window = start;
     now_ = start;
     SystemTime last = start.at;
     while (now_.records < wanted_ && stop.stopped() == 0) {
@@ -183,7 +182,7 @@ class PerfTest {
                     "fetch.MB.sec, fetch.nMsg.sec\n",
                     detailed_ ? "time, threadId, " : "start.time, end.time, "));
   }
-  void printWindow(const Reading& window) const {
+  void printWindow(const Totals& window) const {
     print(fmt::format("{}, 0, {}\n", dates_.format(now_.at), columns(window, now_)));
   }
   void count(const ConsumerRecords<BytesView, BytesView>& records) {
@@ -200,14 +199,14 @@ class PerfTest {
   std::int64_t interval_;
   std::int64_t timeout_;
   std::uint64_t wanted_;
-  Reading now_;
+  Totals now_;
   std::shared_ptr<RebalanceClock> rebalances_ = std::make_shared<RebalanceClock>();
 };
 
 int runConsumerPerfTest(const Arguments& arguments) {
   if (arguments.has("topic") == arguments.has("include"))
     throw UsageError("Exactly one of the following arguments is required: [topic], [include]");
-  ByteConsumer consumer(clientConfig(consumerProperties(arguments), ClientKind::Consumer));
+  ByteConsumer consumer(clientConfig(perfConsumerProperties(arguments), ClientKind::Consumer));
   const StopSignal stop([](void* waiting) noexcept { static_cast<ByteConsumer*>(waiting)->wakeup(); }, &consumer);
   PerfTest test(consumer, arguments);
   try {

@@ -10,7 +10,7 @@ namespace klamm::tools {
 namespace {
 
 /// Formats the tags like a Java map.
-std::string nameOf(const Metric& metric) {
+std::string metricName(const Metric& metric) {
   std::string tags;
   for (const auto& [key, value] : metric.tags) tags += fmt::format("{}{}={}", tags.empty() ? "" : ", ", key, value);
   return fmt::format("{}:{}:{{{}}}", metric.group, metric.name, tags);
@@ -23,7 +23,7 @@ std::string metricsTable(const Metrics& metrics) {
   std::map<std::string, double> sorted;
   std::size_t width = 0;
   for (const Metric& metric : metrics) {
-    const auto at = sorted.insert_or_assign(nameOf(metric), metric.value).first;
+    const auto at = sorted.insert_or_assign(metricName(metric), metric.value).first;
     width = std::max(width, at->first.size());
   }
   std::string table = fmt::format("\n{:<{}}   {}\n", "Metric Name", width, "Value");

@@ -8,9 +8,9 @@
 #include <fstream>
 #include <random>
 
+#include "base/clock.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/perf/latency_histogram.h"
 #include "kafka/perf/pace.h"
 #include "kafka/perf/print_metrics.h"
@@ -38,8 +38,6 @@ constexpr Option kProducerPerfOptions[] = {
     {"transaction-duration-ms", Takes::Value, "MS",
      "Send in transactions, and commit each after this time (default 3000)."},
 };
-
-using SteadyTime = Pace::Clock::time_point;
 
 /// Generates record values. Threading: one thread.
 class Payloads {
@@ -122,7 +120,7 @@ class Payloads {
 /// Accumulates records, bytes and latencies over an interval. Threading: one thread at a time.
 class Tally {
  public:
-  explicit Tally(SteadyTime start) : start_(start) {}
+  explicit Tally(TimePoint start) : start_(start) {}
   void add(std::uint64_t records, std::uint64_t bytes, Micros delay) noexcept {
     bytes_ += bytes;
     delays_.add(delay, records);
@@ -131,20 +129,20 @@ class Tally {
     bytes_ += others.bytes_;
     delays_.add(others.delays_);
   }
-  void restart(SteadyTime now) {
+  void restart(TimePoint now) {
     start_ = now;
     bytes_ = 0;
     delays_.clear();
   }
-  [[nodiscard]] SteadyTime start() const noexcept { return start_; }
+  [[nodiscard]] TimePoint start() const noexcept { return start_; }
 
-  void printWindow(SteadyTime now) const {
+  void printWindow(TimePoint now) const {
     print(fmt::format(
         "{} records sent, {:.1f} records/sec ({:.2f} MB/sec), {:.1f} ms avg latency, {:.1f} ms max latency.\n",
         delays_.count(), perSecond(static_cast<double>(delays_.count()), now), perSecond(mebibytes(), now),
         delays_.averageMillis(), maxMillis()));
   }
-  void printTotal(std::string_view kind, SteadyTime now) const {
+  void printTotal(std::string_view kind, TimePoint now) const {
     const auto millis = [&](double share) { return delays_.percentile(share).count() / 1000; };
     print(fmt::format(
         "{} {}records sent, {:.6f} records/sec ({:.2f} MB/sec), {:.2f} ms avg latency, {:.2f} ms max latency, {} ms "
@@ -154,13 +152,13 @@ class Tally {
   }
 
  private:
-  [[nodiscard]] double perSecond(double amount, SteadyTime now) const noexcept {
+  [[nodiscard]] double perSecond(double amount, TimePoint now) const noexcept {
     return amount / std::max(1e-3, std::chrono::duration<double>(now - start_).count());
   }
   [[nodiscard]] double mebibytes() const noexcept { return static_cast<double>(bytes_) / (1024.0 * 1024.0); }
   [[nodiscard]] double maxMillis() const noexcept { return static_cast<double>(delays_.max().count()) / 1000.0; }
 
-  SteadyTime start_;
+  TimePoint start_;
   std::uint64_t bytes_ = 0;
   LatencyHistogram delays_;
 };
@@ -169,12 +167,12 @@ class Tally {
 /// the producer is closed.
 class Statistics {
  public:
-  Statistics(SteadyTime start, Millis interval, std::uint64_t warmup)
+  Statistics(TimePoint start, Millis interval, std::uint64_t warmup)
       : interval_(interval), warmupLeft_(warmup), hasWarmup_(warmup > 0), all_(start), window_(start), steady_(start) {}
 
   /// `sent` is when send() was called. Records with the same send time all use the first one's latency, which saves
   /// clock reads.
-  void acknowledged(SteadyTime sent, std::size_t bytes) {
+  void acknowledged(TimePoint sent, std::size_t bytes) {
     if (sent != run_.sent || hasWarmup_) beginRun(sent);
     ++run_.records;
     run_.bytes += bytes;
@@ -183,7 +181,7 @@ class Statistics {
     ++failures_;
     if (error.code() != ErrorCode::Closed && failures_ <= kMaxErrorsShown) reportError(error.message());
   }
-  void printTotal(SteadyTime now) {
+  void printTotal(TimePoint now) {
     endRun();
     endWindow();
     all_.printTotal("", now);
@@ -195,12 +193,12 @@ class Statistics {
   static constexpr std::uint64_t kMaxErrorsShown = 10;
   /// Records that were sent at one moment.
   struct Run {
-    SteadyTime sent = {};
+    TimePoint sent = {};
     Micros delay = {};
     std::uint64_t records = 0;
     std::uint64_t bytes = 0;
   };
-  void beginRun(SteadyTime sent) {
+  void beginRun(TimePoint sent) {
     endRun();
     if (sent != run_.sent) {
       now_ = Pace::Clock::now();
@@ -234,11 +232,11 @@ class Statistics {
   Tally window_;
   Tally steady_;
   Run run_;
-  SteadyTime now_{};
+  TimePoint now_{};
   std::uint64_t failures_ = 0;
 };
 
-PropertyMap producerProperties(const Arguments& arguments) {
+PropertyMap perfProducerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-props"});
   for (auto& [key, value] : parsePairs(arguments.words()))
@@ -267,7 +265,7 @@ class TimedTransactions {
     start_ = Pace::Clock::now();
   }
   /// Commits the transaction if it is due, and then updates `now`.
-  void afterSend(SteadyTime& now) {
+  void afterSend(TimePoint& now) {
     if (!isOpen_ || std::chrono::duration_cast<Millis>(now - start_) < duration_) return;
     commit();
     now = Pace::Clock::now();
@@ -280,7 +278,7 @@ class TimedTransactions {
   PerfProducer& producer_;
   std::optional<Millis> duration_;
   bool isOpen_ = false;
-  SteadyTime start_{};
+  TimePoint start_{};
 };
 
 std::optional<Millis> transactionDuration(const Arguments& arguments, const PropertyMap& properties) {
@@ -293,7 +291,7 @@ void sendAll(PerfProducer& producer, const std::string& topic, std::uint64_t cou
              const Pace& pace, TimedTransactions& transactions, Statistics& statistics, const StopSignal& stop) {
   constexpr std::uint64_t shareOneClock =
       16;  // Reading the clock costs as much as a send. At full speed, 16 records take less than 10 us.
-  SteadyTime now{};
+  TimePoint now{};
   for (std::uint64_t n = 0; n < count && stop.stopped() == 0; ++n) {
     if (pace.limited() || n % shareOneClock == 0) {
       pace.await(n, [&stop] { return stop.stopped() != 0; });
@@ -331,10 +329,10 @@ int runProducerPerfTest(const Arguments& arguments) {
                       warmup));
 
   Payloads payloads(arguments);
-  const PropertyMap properties = producerProperties(arguments);
+  const PropertyMap properties = perfProducerProperties(arguments);
   const std::optional<Millis> duration = transactionDuration(arguments, properties);
   const StopSignal stop;
-  const SteadyTime start = Pace::Clock::now();
+  const TimePoint start = Pace::Clock::now();
   Statistics statistics(start, Millis(interval), static_cast<std::uint64_t>(warmup));
   PerfProducer producer(clientConfig(properties, ClientKind::Producer));
   const Pace pace(static_cast<double>(*arguments.int64("throughput")), start);
@@ -350,7 +348,7 @@ int runProducerPerfTest(const Arguments& arguments) {
         }
       },
       [&] { producer.close(kTimeoutAfterSignal); });
-  const SteadyTime end = Pace::Clock::now();
+  const TimePoint end = Pace::Clock::now();
   const Metrics metrics = arguments.has("print-metrics") ? producer.metrics() : Metrics();
   producer.close();
   statistics.printTotal(end);

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <klamm/admin.h>
 
-#include <chrono>
 #include <filesystem>
 
+#include "base/clock.h"
 #include "base/uuid.h"
 #include "common/client_config.h"
 #include "common/server_config.h"
@@ -37,13 +37,11 @@ constexpr Verb kMetadataQuorumVerbs[] = {
      "controller-id controller-directory-id unregister dry-run"},
 };
 
-void describe(Admin& admin, const Arguments& arguments) {
+void printQuorum(Admin& admin, const Arguments& arguments) {
   if (arguments.has("replication")) {
     std::optional<std::int64_t> now;
     const QuorumInfo quorum = admin.describeMetadataQuorum().get();
-    if (arguments.has("human-readable"))
-      now = std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-                .count();
+    if (arguments.has("human-readable")) now = systemClock().wallMillis();
     return print(replicationText(quorum, now));
   }
   const std::string clusterId = admin.describeCluster().get().clusterId;
@@ -162,7 +160,7 @@ int runMetadataQuorum(const Arguments& arguments) {
   }
   Admin admin(adminConfig(arguments, std::move(properties), "klamm-metadata-quorum"));
   if (verb == "describe")
-    describe(admin, arguments);
+    printQuorum(admin, arguments);
   else if (verb == "remove-controller")
     removeController(admin, arguments);
   else

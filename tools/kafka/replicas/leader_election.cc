@@ -30,7 +30,7 @@ constexpr Option kLeaderElectionOptions[] = {
      R"(Elect leaders for the partitions in a file. Example: {"partitions": [{"topic": "orders", "partition": 0}]})"},
 };
 
-void checkOptions(const Arguments& arguments) {
+void checkElectionOptions(const Arguments& arguments) {
   if (!arguments.has("election-type")) throw UsageError("Missing required option(s): election-type");
   if (arguments.has("topic") + arguments.has("all-topic-partitions") + arguments.has("path-to-json-file") != 1)
     throw UsageError(
@@ -40,15 +40,15 @@ void checkOptions(const Arguments& arguments) {
     throw UsageError("Option partition is only allowed if topic is used");
 }
 
-std::string_view nameOf(ElectionType type) { return type == ElectionType::Preferred ? "PREFERRED" : "UNCLEAN"; }
+std::string_view electionName(ElectionType type) { return type == ElectionType::Preferred ? "PREFERRED" : "UNCLEAN"; }
 
 ElectionType parseType(const std::string& text) {
   for (const ElectionType type : {ElectionType::Preferred, ElectionType::Unclean})
-    if (lowerCase(text) == lowerCase(nameOf(type))) return type;
+    if (lowerCase(text) == lowerCase(electionName(type))) return type;
   throw UsageError("Cannot parse argument '" + text + "' of option election-type: use preferred or unclean");
 }
 
-std::optional<TopicPartitions> partitionsOf(const Arguments& arguments) {
+std::optional<TopicPartitions> partitionsToElect(const Arguments& arguments) {
   if (const auto path = arguments.text("path-to-json-file")) return parseElectionJson(readTextFile(*path));
   if (const auto index = arguments.int32("partition")) return TopicPartitions{{arguments.required("topic"), *index}};
   return std::nullopt;
@@ -68,18 +68,18 @@ void report(ElectionType type, const std::map<TopicPartition, Error>& results) {
                                      error.context().empty() ? error.message() : error.context()));
   }
   if (!elected.empty())
-    print(fmt::format("Successfully completed leader election ({}) for partitions {}\n", nameOf(type),
+    print(fmt::format("Successfully completed leader election ({}) for partitions {}\n", electionName(type),
                       joinList(elected, ", ")));
   if (!unchanged.empty()) print("Valid replica already elected for partitions " + joinList(unchanged, ", ") + "\n");
   for (const std::string& failure : failures)
-    print(fmt::format("Error completing leader election ({}) for partition: {}\n", nameOf(type), failure));
+    print(fmt::format("Error completing leader election ({}) for partition: {}\n", electionName(type), failure));
   if (!failures.empty()) throw ToolError(fmt::format("{} replica(s) could not be elected", failures.size()));
 }
 
 int runLeaderElection(const Arguments& arguments) {
-  checkOptions(arguments);
+  checkElectionOptions(arguments);
   const ElectionType type = parseType(arguments.required("election-type"));
-  const auto partitions = partitionsOf(arguments);
+  const auto partitions = partitionsToElect(arguments);
   PropertyMap properties = readProperties(arguments, {"command-config", "admin.config", "", ""});
   if (!properties.contains("default.api.timeout.ms") && !properties.contains("request.timeout.ms"))
     properties.insert({{"default.api.timeout.ms", "30000"}, {"request.timeout.ms", "15000"}});

@@ -25,7 +25,7 @@ ReassignmentPlan planOf(const Arguments& arguments) {
 
 Millis timeoutOf(const Arguments& arguments) { return Millis(arguments.int64("timeout").value_or(10'000)); }
 
-std::string nameOf(const TopicPartitionReplica& replica) {
+std::string replicaName(const TopicPartitionReplica& replica) {
   return fmt::format("{}-{}-{}", replica.topic, replica.partition, replica.brokerId);
 }
 
@@ -124,9 +124,9 @@ std::vector<std::string> tryLogDirMoves(Admin& admin, ReplicaLogDirs& pending) {
                         pending.at(replica), replica.topic, replica.partition, replica.brokerId));
       pending.erase(replica);
     } catch (const ReplicaNotAvailableException&) {
-      waiting.push_back(nameOf(replica));
+      waiting.push_back(replicaName(replica));
     } catch (const KafkaException& error) {
-      throw ToolError(fmt::format("Failed to alter dir for {}: {}", nameOf(replica), error.what()));
+      throw ToolError(fmt::format("Failed to alter dir for {}: {}", replicaName(replica), error.what()));
     }
   }
   return waiting;
@@ -201,11 +201,12 @@ std::string logDirStatus(const TopicPartitionReplica& replica, const ReplicaLogD
     return fmt::format(
         "{} is not found in any live log dir on broker {}. There is likely an offline log directory on the broker.",
         subject, replica.brokerId);
-  if (info.futureLogDir == target) return "Reassignment of replica " + nameOf(replica) + " is still in progress.";
+  if (info.futureLogDir == target) return "Reassignment of replica " + replicaName(replica) + " is still in progress.";
   if (info.futureLogDir)
     return fmt::format("{} on broker {} is being moved to log dir {} instead of {}.", subject, replica.brokerId,
                        *info.futureLogDir, target);
-  if (info.currentLogDir == target) return "Reassignment of replica " + nameOf(replica) + " completed successfully.";
+  if (info.currentLogDir == target)
+    return "Reassignment of replica " + replicaName(replica) + " completed successfully.";
   return fmt::format("{} on broker {} is not being moved from log dir {} to {}.", subject, replica.brokerId,
                      *info.currentLogDir, target);
 }

@@ -6,7 +6,6 @@
 
 #include "common/client_config.h"
 #include "common/lists.h"
-#include "common/tools.h"
 #include "kafka/replicas/reassign.h"
 
 namespace klamm::tools {
@@ -62,7 +61,7 @@ const Action& actionOf(const Arguments& arguments) {
   return *std::find_if(std::begin(kReassignPartitionsActions), std::end(kReassignPartitionsActions), isGiven);
 }
 
-void checkOptions(const Action& action, const Arguments& arguments) {
+void checkReassignOptions(const Action& action, const Arguments& arguments) {
   if (arguments.has("bootstrap-server") && arguments.has("bootstrap-controller"))
     throw UsageError("Please don't specify both --bootstrap-server and --bootstrap-controller");
   for (const std::string& option : splitList(action.required)) static_cast<void>(arguments.required(option));
@@ -76,7 +75,7 @@ void checkOptions(const Action& action, const Arguments& arguments) {
 
 int runReassignPartitions(const Arguments& arguments) {
   const Action& action = actionOf(arguments);
-  checkOptions(action, arguments);
+  checkReassignOptions(action, arguments);
   Admin admin(adminConfig(arguments, "klamm-reassign-partitions"));
   action.run(admin, arguments);
   return 0;

@@ -40,7 +40,7 @@ PropertyMap parseScramFields(std::string_view text) {
   return fields;
 }
 
-std::string decodedField(const PropertyMap& fields, const std::string& key) {
+std::string base64Field(const PropertyMap& fields, const std::string& key) {
   const auto bytes = security::fromBase64(fields.at(key));
   if (!bytes) throw ToolError("Failed to decode given " + key + ": it must be in base64");
   return *bytes;
@@ -69,9 +69,9 @@ protocol::UserScramCredentialRecord parseScramUser(std::string_view text) {
     throw ToolError("You must supply one of 'password' or 'saltedpassword' to add-scram");
   if (!hasPassword && !fields.contains("salt"))
     throw ToolError("You must supply 'salt' with 'saltedpassword' to add-scram");
-  const std::string secret = hasPassword ? fields.at("password") : decodedField(fields, "saltedpassword");
+  const std::string secret = hasPassword ? fields.at("password") : base64Field(fields, "saltedpassword");
   if (secret.empty()) throw ToolError("The password for add-scram must not be empty");
-  const std::string salt = fields.contains("salt") ? decodedField(fields, "salt") : security::randomNonce();
+  const std::string salt = fields.contains("salt") ? base64Field(fields, "salt") : security::randomNonce();
   const std::int32_t iterations = iterationsIn(fields);
   const std::string salted = hasPassword ? security::saltedPassword(*hash, secret, salt, iterations) : secret;
   return broker::raft::scramRecord(fields.at("name"), *hash, security::credentialOf(*hash, salted, salt, iterations));

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 #include <fmt/ranges.h>
 
-#include <chrono>
 #include <filesystem>
 
+#include "base/clock.h"
 #include "base/random.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -51,11 +51,6 @@ constexpr Verb kStorageVerbs[] = {
     {"version-mapping", "Show the feature levels that belong to a release.", "release-version"},
     {"feature-dependencies", "Show the dependencies of feature levels.", "feature"},
 };
-
-std::int64_t nowMillis() {
-  return std::chrono::duration_cast<std::chrono::milliseconds>(std::chrono::system_clock::now().time_since_epoch())
-      .count();
-}
 
 /// Reads the node's file, and rejects the mistakes that klamm-broker rejects.
 config::BrokerConfig readNode(const Arguments& arguments) {
@@ -138,7 +133,7 @@ void format(const Arguments& arguments) {
           }
     }
     print(fmt::format("Formatting {} {} with metadata.version {}.\n", kind, path, release));
-    const Status done = raft::formatDirectory(log::systemDisk(), path, how, nowMillis());
+    const Status done = raft::formatDirectory(log::systemDisk(), path, how, systemClock().wallMillis());
     if (!done) throw ToolError("Error while writing meta.properties file " + path + ": " + done.error().context());
   }
 }

@@ -45,7 +45,7 @@ std::string ids(const std::vector<Node>& nodes) {
 std::string idList(const std::optional<std::vector<Node>>& nodes) { return nodes ? ids(*nodes) : "N/A"; }
 
 /// Returns the topic's non-default settings as "name=value,...".
-std::string overridesOf(const std::vector<ConfigEntry>& entries) {
+std::string overridesText(const std::vector<ConfigEntry>& entries) {
   std::string text;
   for (const ConfigEntry& entry : entries)
     if (!entry.isDefault())
@@ -81,7 +81,7 @@ std::int32_t replicaCount(const TopicPartitionInfo& partition, const PartitionRe
   return static_cast<std::int32_t>(partition.replicas.size() - std::min(adding, partition.replicas.size()));
 }
 
-void describe(Admin& admin, const Arguments& arguments, const std::map<std::string, TopicDescription>& topics) {
+void printTopics(Admin& admin, const Arguments& arguments, const std::map<std::string, TopicDescription>& topics) {
   if (topics.empty()) return;
   const Filters filters(arguments);
   std::vector<ConfigResource> resources;
@@ -91,7 +91,7 @@ void describe(Admin& admin, const Arguments& arguments, const std::map<std::stri
   Output out;
   for (const auto& [name, topic] : topics) {
     const std::vector<ConfigEntry> entries = configs.values.at({ConfigResource::Type::Topic, name}).get();
-    const std::string overrides = overridesOf(entries);
+    const std::string overrides = overridesText(entries);
     if (!filters.selectsPartitions() && !(filters.overrides && overrides.empty())) {
       const std::size_t factor = topic.partitions.empty() ? 0 : topic.partitions.front().replicas.size();
       out.write(fmt::format("Topic: {}\tTopicId: {}\tPartitionCount: {}\tReplicationFactor: {}\tConfigs: {}\n", name,
@@ -127,7 +127,7 @@ void describeTopics(Admin& admin, const Arguments& arguments, const std::vector<
   if (names.empty()) return;
   std::map<std::string, TopicDescription> topics;
   for (const auto& [name, topic] : admin.describeTopics(names).values) topics[name] = topic.get();
-  describe(admin, arguments, topics);
+  printTopics(admin, arguments, topics);
 }
 
 void describeTopicId(Admin& admin, const Arguments& arguments, const std::string& id) {
@@ -139,7 +139,7 @@ void describeTopicId(Admin& admin, const Arguments& arguments, const std::string
       throw UnknownTopicIdException(
           Error(ErrorCode::UnknownTopicId, "TopicId '" + id + "' does not exist as expected"));
   }
-  describe(admin, arguments, topics);
+  printTopics(admin, arguments, topics);
 }
 
 }  // namespace klamm::tools

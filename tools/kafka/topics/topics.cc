@@ -5,13 +5,11 @@
 #include <klamm/admin.h>
 
 #include <algorithm>
-#include <set>
 
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/topics/describe.h"
 
 namespace klamm::tools {
@@ -64,9 +62,8 @@ class TopicError : public std::runtime_error {
   using std::runtime_error::runtime_error;
 };
 
-void checkCombinations(const Arguments& arguments) {
-  if (std::count_if(std::begin(kTopicsActions), std::end(kTopicsActions),
-                    [&](std::string_view action) { return arguments.has(action); }) != 1)
+void checkTopicsOptions(const Arguments& arguments) {
+  if (arguments.countOf(kTopicsActions) != 1)
     throw UsageError("Command must include exactly one action: --list, --describe, --create, --alter or --delete");
   if (arguments.has("alter") && arguments.has("config"))
     throw UsageError(
@@ -91,17 +88,13 @@ void checkCombinations(const Arguments& arguments) {
   only("if-exists", {"alter", "delete", "describe"});
   only("exclude-internal", {"list", "describe"});
   only("topic-id", {"describe"});
-  constexpr std::string_view overrides[] = {"topics-with-overrides"};
-  only(overrides[0], {"describe"});
+  only("topics-with-overrides", {"describe"});
   for (const std::string_view filter :
        {"under-replicated-partitions", "unavailable-partitions", "under-min-isr-partitions", "at-min-isr-partitions"}) {
     only(filter, {"describe"});
-    arguments.rejectTogether(filter, overrides);
+    arguments.rejectTogether(filter, {"topics-with-overrides"});
   }
-  if (arguments.has("create"))
-    for (const std::string_view number : {"partitions", "replication-factor"})
-      if (arguments.has("replica-assignment") && arguments.has(number))
-        throw UsageError(fmt::format("Option \"[replica-assignment]\" can't be used with option \"[{}]\"", number));
+  if (arguments.has("create")) arguments.rejectTogether("replica-assignment", {"partitions", "replication-factor"});
   if (arguments.has("delete-config"))
     say("delete-config option is no longer supported and deprecated since version 4.0. The config will be fully "
         "removed in future releases.");
@@ -200,19 +193,19 @@ void alter(Admin& admin, const Arguments& arguments) {
   admin.createPartitions(std::move(changes)).all.get();
 }
 
-void list(Admin& admin, const Arguments& arguments) {
+void listTopics(Admin& admin, const Arguments& arguments) {
   Output out;
   for (const std::string& name : matchingTopics(admin, arguments)) out.write(name + "\n");
 }
 
 int runTopics(const Arguments& arguments) {
-  checkCombinations(arguments);
+  checkTopicsOptions(arguments);
   Admin admin(adminConfig(arguments, "klamm-topics"));
   try {
     if (arguments.has("create"))
       create(admin, arguments);
     else if (arguments.has("list"))
-      list(admin, arguments);
+      listTopics(admin, arguments);
     else if (arguments.has("alter"))
       alter(admin, arguments);
     else if (arguments.has("delete"))

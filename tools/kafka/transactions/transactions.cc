@@ -4,8 +4,8 @@
 #include <klamm/admin.h>
 
 #include <algorithm>
-#include <chrono>
 
+#include "base/clock.h"
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/table.h"
@@ -47,10 +47,10 @@ constexpr Verb kTransactionsVerbs[] = {
 
 constexpr std::int64_t kMillisPerMinute = 60'000;
 
-std::int64_t wallMillis() { return std::chrono::system_clock::now().time_since_epoch() / Millis(1); }
-
 /// Producers choose their timestamps, so any value is possible. -1 means that there is none.
-std::int64_t millisSince(std::int64_t timestamp) { return wallMillis() - std::max<std::int64_t>(timestamp, -1); }
+std::int64_t millisSince(std::int64_t timestamp) {
+  return systemClock().wallMillis() - std::max<std::int64_t>(timestamp, -1);
+}
 
 template <class... Cells>
 TableRow rowOf(const Cells&... cells) {
@@ -152,7 +152,7 @@ void abortOnPartition(Admin& admin, const Arguments& arguments) {
 void printHanging(Admin& admin, const Arguments& arguments) {
   const std::int64_t timeout = arguments.int32("max-transaction-timeout").value_or(15) * kMillisPerMinute;
   const HangingSearch search{arguments.int32("broker-id"), arguments.text("topic"), arguments.int32("partition"),
-                             wallMillis() - timeout};
+                             systemClock().wallMillis() - timeout};
   if (!search.topic && !search.broker) throw UsageError("find-hanging needs --topic or --broker-id");
   if (search.partition && !search.topic) throw UsageError("--partition needs --topic");
   const auto hanging = attempt("find hanging transactions", [&] { return findHanging(admin, search); });

@@ -7,9 +7,11 @@
 namespace klamm::tools {
 namespace {
 
-using Json = nlohmann::ordered_json;
+using EventJson = nlohmann::ordered_json;
 
-Json textOf(const VerifiableEvents::Text& text) { return text ? Json(std::string(*text)) : Json(nullptr); }
+EventJson jsonOrNull(const VerifiableEvents::Text& text) {
+  return text ? EventJson(std::string(*text)) : EventJson(nullptr);
+}
 
 }  // namespace
 
@@ -24,23 +26,23 @@ class VerifiableEvents::Line {
   }
   [[nodiscard]] std::string finished(std::int64_t timestamp) {
     json_["timestamp"] = timestamp;
-    return json_.dump(-1, ' ', false, Json::error_handler_t::replace) + '\n';
+    return json_.dump(-1, ' ', false, EventJson::error_handler_t::replace) + '\n';
   }
 
  private:
-  Json json_;
+  EventJson json_;
 };
 
 void VerifiableEvents::sendSucceeded(Text key, std::string_view value, const RecordMetadata& sent) {
   Line line("producer_send_success");
-  line.set("key", textOf(key)).set("value", std::string(value)).set("offset", sent.offset);
+  line.set("key", jsonOrNull(key)).set("value", std::string(value)).set("offset", sent.offset);
   line.set("topic", std::string(sent.topic)).set("partition", sent.partition);
   write(line);
 }
 
 void VerifiableEvents::sendFailed(std::string_view topic, Text key, std::string_view value, const Error& error) {
   Line line("producer_send_error");
-  line.set("topic", std::string(topic)).set("key", textOf(key)).set("value", std::string(value));
+  line.set("topic", std::string(topic)).set("key", jsonOrNull(key)).set("value", std::string(value));
   line.set("exception", "class " + javaClassOf(error.code())).set("message", error.message());
   write(line);
 }
@@ -57,19 +59,21 @@ void VerifiableEvents::toolData(std::int64_t sent, std::int64_t acked, std::int6
 
 void VerifiableEvents::recordData(const ConsumerRecord<std::string_view, std::string_view>& record) {
   Line line("record_data");
-  line.set("key", textOf(record.key)).set("value", textOf(record.value)).set("topic", std::string(record.topic));
+  line.set("key", jsonOrNull(record.key))
+      .set("value", jsonOrNull(record.value))
+      .set("topic", std::string(record.topic));
   line.set("partition", record.partition).set("offset", record.offset);
   write(line);
 }
 
 void VerifiableEvents::recordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges) {
-  Json partitions = Json::array();
+  EventJson partitions = EventJson::array();
   for (const ConsumedRange& range : ranges) {
-    partitions.push_back(Json{{"topic", range.partition.topic},
-                              {"partition", range.partition.partition},
-                              {"count", range.count},
-                              {"minOffset", range.minOffset},
-                              {"maxOffset", range.maxOffset}});
+    partitions.push_back(EventJson{{"topic", range.partition.topic},
+                                   {"partition", range.partition.partition},
+                                   {"count", range.count},
+                                   {"minOffset", range.minOffset},
+                                   {"maxOffset", range.maxOffset}});
   }
   Line line("records_consumed");
   line.set("count", count).set("partitions", std::move(partitions));
@@ -77,9 +81,10 @@ void VerifiableEvents::recordsConsumed(std::size_t count, const std::vector<Cons
 }
 
 void VerifiableEvents::offsetsCommitted(const OffsetMap& offsets, const Error& error) {
-  Json list = Json::array();
+  EventJson list = EventJson::array();
   for (const auto& [partition, committed] : offsets)
-    list.push_back(Json{{"topic", partition.topic}, {"partition", partition.partition}, {"offset", committed.offset}});
+    list.push_back(
+        EventJson{{"topic", partition.topic}, {"partition", partition.partition}, {"offset", committed.offset}});
   Line line("offsets_committed");
   line.set("offsets", std::move(list));
   if (error) line.set("error", error.message());
@@ -98,9 +103,9 @@ void VerifiableEvents::bare(std::string_view name) {
 }
 
 void VerifiableEvents::assignment(std::string_view name, const TopicPartitions& partitions) {
-  Json list = Json::array();
+  EventJson list = EventJson::array();
   for (const TopicPartition& partition : partitions)
-    list.push_back(Json{{"topic", partition.topic}, {"partition", partition.partition}});
+    list.push_back(EventJson{{"topic", partition.topic}, {"partition", partition.partition}});
   Line line(name);
   line.set("partitions", std::move(list));
   write(line);

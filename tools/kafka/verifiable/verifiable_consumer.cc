@@ -4,11 +4,11 @@
 
 #include <chrono>
 
+#include "base/clock.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/verifiable/events.h"
 
 namespace klamm::tools {
@@ -57,7 +57,7 @@ std::optional<Millis> closeTimeoutOf(const Arguments& arguments) {
   return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
 }
 
-PropertyMap consumerProperties(const Arguments& arguments) {
+PropertyMap verifiableConsumerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "", ""});
   mergeBrokerList(properties, arguments);
   properties["group.id"] = arguments.required("group-id");
@@ -166,11 +166,8 @@ class VerifiableReading {
 int runVerifiableConsumer(const Arguments& arguments) {
   const std::string topic = arguments.required("topic");
   const auto closeTimeout = closeTimeoutOf(arguments);
-  VerifiableEvents events(1, [] {
-    return std::int64_t(
-        std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count());
-  });
-  TextConsumer consumer(clientConfig(consumerProperties(arguments), ClientKind::Consumer));
+  VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
+  TextConsumer consumer(clientConfig(verifiableConsumerProperties(arguments), ClientKind::Consumer));
   VerifiableReading reading(consumer, events, arguments);
   const StopSignal stop([](void* waiting) noexcept { static_cast<TextConsumer*>(waiting)->wakeup(); }, &consumer);
   events.startupComplete();

@@ -7,9 +7,9 @@
 #include <limits>
 #include <mutex>
 
+#include "base/clock.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
-#include "common/tools.h"
 #include "kafka/verifiable/events.h"
 #include "kafka/verifiable/numbered_records.h"
 
@@ -33,11 +33,7 @@ constexpr Option kVerifiableProducerOptions[] = {
 
 using TextProducer = Producer<std::string_view, std::string_view>;
 
-std::int64_t nowMs() {
-  return std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count();
-}
-
-PropertyMap producerProperties(const Arguments& arguments) {
+PropertyMap verifiableProducerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "producer.config", "", ""});
   // Here the file overrides the options, as in Kafka's tool.
   if (!properties.contains("bootstrap.servers")) mergeBrokerList(properties, arguments);
@@ -102,7 +98,7 @@ class Counting {
     const std::string value = plan_.records.value(number);
     TextProducer::Record record{.topic = plan_.topic, .timestamp = plan_.createTime, .value = value};
     if (key) record.key = *key;
-    if (plan_.createTime) *plan_.createTime += nowMs() - startedMs_;
+    if (plan_.createTime) *plan_.createTime += systemClock().wallMillis() - startedMs_;
     ++sent_;
     try {
       producer_.send(
@@ -125,7 +121,7 @@ class Counting {
   TextProducer& producer_;
   VerifiableEvents& events_;
   Plan plan_;
-  const std::int64_t startedMs_ = nowMs();
+  const std::int64_t startedMs_ = systemClock().wallMillis();
   std::int64_t sent_ = 0;
   std::atomic<std::int64_t> acked_{0};
   std::mutex mutex_;
@@ -143,8 +139,8 @@ int runVerifiableProducer(const Arguments& arguments) {
   if (plan.createTime == -1) plan.createTime.reset();
   const std::int32_t throughput = plan.throughput;
 
-  TextProducer producer(clientConfig(producerProperties(arguments), ClientKind::Producer));
-  VerifiableEvents events(1, nowMs);
+  TextProducer producer(clientConfig(verifiableProducerProperties(arguments), ClientKind::Producer));
+  VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
   Counting counting(producer, events, std::move(plan));
   const StopSignal stop;
   const auto started = std::chrono::steady_clock::now();

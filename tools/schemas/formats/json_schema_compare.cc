@@ -73,10 +73,10 @@ bool isExactInteger(long double value) { return std::abs(value) < 0x1p64L && val
 
 /// An upper limit, and whether it is inclusive. The smaller one is tighter.
 using Limit = std::pair<long double, bool>;
-constexpr Limit kNoLimit{HUGE_VALL, true};
+constexpr Limit kUnbounded{HUGE_VALL, true};
 
 Limit limitOf(Node schema, const LimitKind& kind) {
-  Limit limit = kNoLimit;
+  Limit limit = kUnbounded;
   Node exclusive = kind.exclusive.empty() ? nullptr : memberOf(schema, kind.exclusive);
   if (Node value = memberOf(schema, kind.keyword)) limit = {kind.sign * exactNumber(value), !isTrue(exclusive)};
   if (exclusive && exclusive->type == JsonType::Number)
@@ -92,14 +92,14 @@ Limit limitOf(const Shape& shape, const LimitKind& kind) {
                 (kind.types == kNumber ? exactNumber(value) : static_cast<long double>(letters + value->items.size())),
             true};
   }
-  Limit limit = kind.types != kNumber && kind.sign < 0 ? Limit(0, true) : kNoLimit;
+  Limit limit = kind.types != kNumber && kind.sign < 0 ? Limit(0, true) : kUnbounded;
   for (Node part : shape.parts) limit = std::min(limit, limitOf(part, kind));
   if (shape.types != kInteger || std::abs(limit.first) >= 0x1p53) return limit;
   return {limit.second ? std::floor(limit.first) : std::ceil(limit.first) - 1, true};
 }
 
 std::string limitText(Limit limit, const LimitKind& kind) {
-  if (limit == kNoLimit) return "none";
+  if (limit == kUnbounded) return "none";
   const long double value = kind.sign * limit.first + 0.0L;
   return (isExactInteger(value) ? fmt::format("{:.0f}", value) : fmt::format("{}", static_cast<double>(value))) +
          (limit.second ? "" : " (exclusive)");

@@ -28,7 +28,7 @@ constexpr int kMaxMembers = 20'000;  // fields or enum values
 constexpr int kMaxOtherEntries = 2000;
 // These two apply to a schema together with its imports.
 constexpr std::int64_t kMaxEntries = 100'000;
-constexpr std::int64_t kMaxSteps = 50'000'000;
+constexpr std::int64_t kMaxLoadSteps = 50'000'000;
 /// The parser's name for the option map_entry. It has the same length, so that errors keep their columns.
 constexpr const char* kHiddenMapEntry = "map_entr_";
 
@@ -235,7 +235,7 @@ class ProtoLoader {
     if (addPlaceholders(file, isDescriptor, normalize_) && !isImport) countedMapEntries_ = true;
     KLAMM_TRY(prepare(file, file.package().size()));
     // For each option in braces, libprotobuf prepares the types that it can reach.
-    if (entries_ > kMaxEntries || steps_ + aggregateOptions_ * entries_ > kMaxSteps)
+    if (entries_ > kMaxEntries || steps_ + aggregateOptions_ * entries_ > kMaxLoadSteps)
       return invalidSchema("it has too many declarations and options, together with its imports");
     if (hasCustomOptions_ && messages_ > kMaxMessagesWithOptions)
       return invalidSchema(fmt::format(
