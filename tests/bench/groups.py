@@ -7,7 +7,6 @@ import argparse
 import collections
 import contextlib
 import resource
-import struct
 import subprocess
 import sys
 import tempfile
@@ -16,9 +15,10 @@ import time
 
 from klammtest.broker import KlammCluster
 from klammtest.kafka import SmallKafkaCluster
+from klammtest.messages import parse_response, request_body
 from klammtest.run import BIN, wait_until
 from klammtest.verifiable import ASSIGNOR_CLASSES, now_ms
-from klammtest.wire import Reader, array, check, one_record_batch, text
+from klammtest.wire import check, one_record_batch
 
 import bench
 import clients
@@ -156,8 +156,8 @@ def settling(cluster, count):
 @contextlib.contextmanager
 def producing(cluster, topic, partitions):
     batch, over = one_record_batch(), threading.Event()
-    batches = array([struct.pack(">ii", partition, len(batch)) + batch for partition in range(partitions)])
-    request = struct.pack(">hhi", -1, 1, 10_000) + array([text(topic) + batches])
+    data = [dict(name=topic, partitionData=[dict(index=index, records=batch) for index in range(partitions)])]
+    request = request_body("Produce", 7, dict(acks=1, timeoutMs=10_000, topicData=data))
 
     def produce():
         with cluster.connect() as wire:
@@ -208,40 +208,30 @@ def second_member(cluster, groups):
         yield f"{KIP_848}: a second member has its partition, with default heartbeats (s)", 1.5, longest / 1000
 
 
-def compact(value):
-    return bytes([len(value) + 1]) + value.encode()
-
-
 def join_with_heartbeats(wires, groups, topic):
     """Sends ConsumerGroupHeartbeat requests until every member owns 10 partitions."""
-    size_of_ten = 1 + 16 + 1 + 10 * 4 + 1  # one topic, its id, the partitions, no tags
-    states = [(0, b"\x01")] * len(wires)  # the epoch and the owned partitions
-    subscription = b"\0\0" + struct.pack(">i", TIMEOUT * 1000) + b"\x02" + compact(topic) + b"\0\0"
+    subscription = dict(rebalanceTimeoutMs=TIMEOUT * 1000, subscribedTopicNames=[topic])
+    members = [dict(groupId=group, memberId=f"{index:022}", topicPartitions=[]) for index, group in enumerate(groups)]
 
     def is_settled():
-        for member, (wire, group, (epoch, owned)) in enumerate(zip(wires, groups, states)):
-            identity = compact(group) + compact(f"{member:022}") + struct.pack(">i", epoch)
-            wire.send(68, 1, b"\0" + identity + subscription + owned + b"\0")
-        for member, wire in enumerate(wires):
-            response = Reader(wire.receive())
-            _correlation, _tags, _throttle_time, error = response.take("iBih")
-            check(error, "ConsumerGroupHeartbeat")
-            for _message_and_member_id in range(2):
-                response.bytes(response.compact_length())
-            epoch, _interval, has_assignment = response.take("iib")
-            # An assignment has the same layout as the list of owned partitions.
-            states[member] = epoch, response.data[response.at : -2] if has_assignment > 0 else states[member][1]
-        return all(len(owned) == size_of_ten for _, owned in states)
+        for wire, member in zip(wires, members):
+            wire.send_request("ConsumerGroupHeartbeat", 1, **member, **subscription)
+        for wire, member in zip(wires, members):
+            response = parse_response("ConsumerGroupHeartbeat", 1, wire.receive())
+            check(response["errorCode"], "ConsumerGroupHeartbeat")
+            member.update(response["assignment"] or {}, memberEpoch=response["memberEpoch"])
+        return all([len(owned["partitions"]) for owned in member["topicPartitions"]] == [10] for member in members)
 
     wait_until(is_settled, "the members have their partitions", TIMEOUT)
 
 
 def await_coordinator(cluster, groups):
     with cluster.connect() as wire:
-        wait_until(lambda: wire.request(10, 0, text("any")).take("h") == 0, "the coordinator exists", TIMEOUT)
+        wait_until(
+            lambda: wire.call("FindCoordinator", 0, key="any")["errorCode"] == 0, "the coordinator exists", TIMEOUT
+        )
         for group in groups:
-            offset_fetch = text(group) + array([])
-            wait_until(lambda: wire.request(9, 2, offset_fetch).take("ih")[1] == 0, "the coordinator loads", TIMEOUT)
+            wait_until(lambda: wire.call("OffsetFetch", 2, groupId=group)["errorCode"] == 0, "the group loads", TIMEOUT)
 
 
 def memory(cluster, groups, size):

@@ -16,7 +16,7 @@ import time
 
 from klammtest.broker import KlammCluster
 from klammtest.run import BIN, klamm, reserve_ports, run
-from klammtest.wire import array, check, text
+from klammtest.wire import check
 
 import bench
 import machine
@@ -32,14 +32,15 @@ def create_acls(wire):
     """A third are for the measured topic, a third for its prefixes, and a third for other topics."""
 
     def acl(name, pattern, user):
-        return bytes([TOPIC_RESOURCE]) + text(name) + bytes([pattern]) + text(user) + text("*") + bytes([ALL, ALLOW])
+        entry = dict(principal=user, host="*", operation=ALL, permissionType=ALLOW)
+        return dict(resourceType=TOPIC_RESOURCE, resourceName=name, resourcePatternType=pattern, **entry)
 
     acls = [acl(TOPIC, LITERAL, "User:alice")]
     for number in range(1, ACLS):
         name, pattern = [(TOPIC, LITERAL), (TOPIC[: 1 + number % 7], PREFIXED), (f"r{number}", PREFIXED)][number % 3]
         acls.append(acl(name, pattern, f"User:{number}"))
-    for error, _ in wire.request(30, 1, array(acls)).after_throttle_time().array("hS"):
-        check(error, "CreateAcls")
+    for result in wire.call("CreateAcls", 1, creations=acls)["results"]:
+        check(result["errorCode"], "CreateAcls")
 
 
 def start(stack, certificates, protocol, has_acls):

@@ -3,9 +3,8 @@ import collections
 
 from klammtest.broker import KlammCluster
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.messages import Connection
 from klammtest.run import release_ports, reserve_ports, wait_until
-from klammtest.wire import check, one_record_batch
+from klammtest.wire import Wire, check, one_record_batch
 
 TOPIC, GROUP, CLUSTER, TRANSACTIONAL_ID = 2, 3, 4, 5
 ANY, MATCH, LITERAL, PREFIXED = 1, 2, 3, 4
@@ -78,7 +77,7 @@ transaction.state.log.replication.factor=1
         """Returns an open connection to the node, or to the first node with this role."""
         node = node or (2 if self.separate and role == "controller" else 1)
         if (key := (name, role, source, node)) not in self.connections:
-            self.connections[key] = Connection(self.user_address(node, role), (name, f"{name}-secret"), source)
+            self.connections[key] = Wire(self.user_address(node, role), login=(name, f"{name}-secret"), source=source)
         return self.connections[key]
 
     def disconnect(self):

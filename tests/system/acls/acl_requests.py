@@ -1,7 +1,6 @@
 """A random request for every served API. A permitted one changes nothing, or only what restore() puts back."""
-import struct
 
-from klammtest.messages import NO_ID, request_frame, varint
+from klammtest.messages import NO_ID, embedded, request_frame
 from klammtest.wire import one_record_batch
 
 from acl_cluster import ANY, CLUSTER, GROUP, NAMES, SPARE_TOPIC, TOPIC, TRANSACTIONAL_ID, USERS, Acl
@@ -28,9 +27,9 @@ def random_acl(rng):
 
 
 def envelope(name, version, values, user="alice", address=bytes([127, 0, 0, 1])):
-    principal = struct.pack(">h", 0) + b"".join(varint(len(part) + 1) + part.encode() for part in ["User", user])
+    principal = embedded("default_principal_data", 0, type="User", name=user)
     frame = request_frame(name, version, values)
-    return dict(requestData=frame, requestPrincipal=principal + b"\0\0", clientHostAddress=address)
+    return dict(requestData=frame, requestPrincipal=principal, clientHostAddress=address)
 
 
 def restore(cluster, name, response):

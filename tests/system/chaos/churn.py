@@ -8,14 +8,13 @@ import argparse
 import collections
 import contextlib
 import glob
-import struct
 import subprocess
 import sys
 import time
 
 from klammtest.broker import KlammCluster
-from klammtest.messages import Connection
-from klammtest.wire import array, check, one_record_batch, text
+from klammtest.messages import embedded
+from klammtest.wire import Wire, check, one_record_batch
 
 SETTINGS = """
 offsets.topic.num.partitions=3
@@ -88,10 +87,10 @@ class Round(contextlib.ExitStack):
         super().__init__()
         self.number, self.name, self.is_tidy, self.nodes = number, f"a-name-used-only-once-{number:06}", number % 3, {}
         for node in cluster.nodes:
-            with Connection(cluster.address(node), source=f"127.1.{number // 250 % 250}.{number % 250 + 1}") as passing:
+            with Wire(cluster.address(node), source=f"127.1.{number // 250 % 250}.{number % 250 + 1}") as passing:
                 passing.api_versions()
             source = f"127.2.0.{number % 10 + 1}"  # the log's limiter would take long to fill its 1,000 addresses
-            self.nodes[node] = self.enter_context(Connection(cluster.address(node), source=source))
+            self.nodes[node] = self.enter_context(Wire(cluster.address(node), source=source))
             self.nodes[node].client_id = self.name
         self.anyone = self.nodes[1 + number // 3 % 3]
 
@@ -118,7 +117,8 @@ class Round(contextlib.ExitStack):
         self.call(self.anyone, "CreateTopics", 5, topics=[topic], timeoutMs=30_000)
 
     def classic_group(self, group):
-        node, subscription = self.coordinator(GROUP, group), b"\0\0" + array([text(self.name)]) + struct.pack(">i", -1)
+        node = self.coordinator(GROUP, group)
+        subscription = embedded("consumer_protocol_subscription", 0, topics=[self.name])
         protocols = [dict(name="range", metadata=subscription)]
         join = dict(groupId=group, sessionTimeoutMs=6000, protocolType="consumer", protocols=protocols)
         node.call("JoinGroup", 5, **join | dict(groupId=f"never-joined-{self.name}"))

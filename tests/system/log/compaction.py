@@ -73,8 +73,7 @@ class Workload:
         with self.cluster.connect() as wire:
             for topic, tombstone_ms in TOMBSTONE_MS.items():
                 configs = {"cleanup.policy": "compact", "delete.retention.ms": tombstone_ms, "segment.bytes": 2**20}
-                pairs = [(key, str(value)) for key, value in configs.items()]
-                check(wire.create(topic, 1, pairs, replicas=len(self.cluster.nodes)), f"CreateTopics {topic}")
+                check(wire.create(topic, 1, configs.items(), replicas=len(self.cluster.nodes)), f"CreateTopics {topic}")
         for producer in [*TRANSACTIONAL, *PLAIN, FILLER]:
             self.open(producer)
 

@@ -1,9 +1,8 @@
 """Tests that klamm-broker and Apache Kafka continue each other's consumer groups (KIP-848) from __consumer_offsets."""
-import struct
 
 from klammtest import harness
 from klammtest.kafka import java_tool
-from klammtest.messages import Connection
+from klammtest.messages import embedded
 from klammtest.run import klamm, wait_until
 from klammtest.transactional import KafkaNodes
 
@@ -12,8 +11,8 @@ offsets.topic.replication.factor=1
 group.initial.rebalance.delay.ms=0
 group.consumer.assignment.interval.ms=0
 """
-SUBSCRIPTION = struct.pack(">hih1si", 0, 1, 1, b"t", -1)
-ASSIGNMENT = struct.pack(">hih1si4ii", 0, 1, 1, b"t", 4, 0, 1, 2, 3, -1)
+SUBSCRIPTION = embedded("consumer_protocol_subscription", 0, topics=["t"])
+ASSIGNMENT = embedded("consumer_protocol_assignment", 0, assignedPartitions=[dict(topic="t", partitions=range(4))])
 KINDS = ["revoking", "static", "pattern", "upgraded", "downgraded", "deleted"]
 
 
@@ -47,9 +46,7 @@ class ConsumerGroupLog(harness.SystemTest):
     def start(self, kafka):
         self.cluster.kafkas = {1} if kafka else set()
         self.cluster.start()
-        connection = Connection(self.cluster.bootstrap)
-        self.addCleanup(connection.socket.close)
-        self.call = connection.call
+        self.call = self.enterContext(self.cluster.connect()).call
         wait_until(lambda: self.call("FindCoordinator", 3, key="g")["errorCode"] == 0, "the coordinator")
         wait_until(lambda: self.call("OffsetFetch", 7, groupId="g", topics=None)["errorCode"] == 0, "its groups")
 

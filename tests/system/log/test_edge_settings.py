@@ -4,7 +4,6 @@ import struct
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.messages import Connection
 from klammtest.wire import check, one_record_batch
 
 TOPIC, BROKER = 2, 4
@@ -47,7 +46,7 @@ class EdgeSettingsTest(harness.SystemTest):
         self.serial = itertools.count()
 
     def connect(self):
-        self.wire = self.enterContext(Connection(self.cluster.bootstrap))
+        self.wire = self.enterContext(self.cluster.connect())
 
     def alter(self, kind, name, settings, operation=SET):
         configs = [dict(name=key, configOperation=operation, value=str(value)) for key, value in settings.items()]
@@ -56,7 +55,7 @@ class EdgeSettingsTest(harness.SystemTest):
 
     def create(self, settings, keys=(b"a", b"b", b"c")):
         topic = f"t{next(self.serial)}"
-        self.wire.create_topics([topic], 1, [(key, str(value)) for key, value in settings.items()])
+        self.wire.create_topics([topic], 1, settings.items())
         for key in keys:
             check(self.wire.produce(topic, one_record_batch(key=key)), f"Produce {settings}")
         return topic

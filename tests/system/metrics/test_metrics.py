@@ -4,7 +4,6 @@ import json
 import os
 import pathlib
 import signal
-import struct
 import subprocess
 import sys
 import tempfile
@@ -14,7 +13,7 @@ import urllib.request
 
 from klammtest.broker import KlammBroker, KlammCluster, overrides
 from klammtest.harness import SystemTest, main
-from klammtest.messages import Connection, request_frame
+from klammtest.messages import request_frame
 from klammtest.run import BIN, reserve_ports, run, wait_until
 from klammtest.wire import ProtocolError, one_record_batch
 
@@ -75,7 +74,7 @@ def series(name, api, **labels):
 class Metrics(SystemTest):
     def start_with_topic(self, *options):
         broker = self.enterContext(Broker(*options)).start()
-        wire = self.enterContext(Connection(broker.bootstrap))
+        wire = self.enterContext(broker.connect())
         wire.create_topics(["t"], 2)
         return broker, wire
 
@@ -90,7 +89,7 @@ class Metrics(SystemTest):
         for acks, partitions in [(1, [0]), (0, [1]), (-1, [0, 7, 8])]:
             data = [{"index": index, "records": one_record_batch()} for index in partitions]
             frame = request_frame("Produce", 7, {"acks": acks, "topicData": [{"name": "t", "partitionData": data}]})
-            wire.socket.sendall(struct.pack(">i", len(frame)) + frame)
+            wire.send_frame(frame)
             sent, received = sent + 4 + len(frame), received + (4 + len(wire.receive()) if acks else 0)
         at_end = {"partition": 0, "fetchOffset": 2, "partitionMaxBytes": 100}
         wire.call("Fetch", 4, maxWaitMs=300, minBytes=1, topics=[{"topic": "t", "partitions": [at_end]}])
@@ -126,7 +125,7 @@ class Metrics(SystemTest):
         }
         broker = self.enterContext(Broker(*overrides(settings))).start()
         for password in (b"secret", b"wrong"):
-            with Connection(broker.bootstrap) as wire:
+            with broker.connect() as wire:
                 wire.call("SaslHandshake", 1, mechanism="PLAIN")
                 wire.call("SaslAuthenticate", 1, authBytes=b"\0a\0" + password)
         failures = series("request_errors_total", "SaslAuthenticate", error="SASL_AUTHENTICATION_FAILED")

@@ -32,10 +32,6 @@ RULES = r"RULE:[2:$1-$2](app-.*)s/app/service/U,RULE:[2:$1](kafka),RULE:[1:$1]"
 SASL_AUTHENTICATE = 36
 
 
-def framed(data):
-    return struct.pack(">i", len(data)) + data
-
-
 class KerberosTest(SystemTest):
     @classmethod
     def setUpClass(cls):
@@ -144,8 +140,8 @@ class KlammKerberos(KerberosLogins, KerberosTest):
                 client.socket = server.accept()[0]
 
                 def relay(request):
-                    broker.socket.sendall(framed(request))
-                    client.socket.sendall(framed(broker.receive()))
+                    broker.send_frame(request)
+                    client.send_frame(broker.receive())
 
                 while (request := client.receive())[:2] != struct.pack(">h", SASL_AUTHENTICATE):
                     relay(request)

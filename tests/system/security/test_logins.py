@@ -14,7 +14,7 @@ from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
 from klammtest.run import klamm, port_in_use, wait_until
-from klammtest.wire import ProtocolError, Wire, array, text
+from klammtest.wire import ProtocolError, Wire
 
 import logins
 
@@ -43,15 +43,14 @@ def alice(mechanism, password=PASSWORD):
 
 class SaslWire(Wire):
     def handshake(self, mechanism, version=1):
-        response = self.request(17, version, text(mechanism))
-        return response.take("h"), sorted(response.array("S"))
+        response = self.call("SaslHandshake", version, mechanism=mechanism)
+        return response["errorCode"], sorted(response["mechanisms"])
 
     def authenticate(self, message):
         """Returns (error, the broker's message, the session's lifetime)."""
-        response = self.request(36, 1, struct.pack(">i", len(message)) + message)
-        error, why, size = response.take("hSi")
-        challenge = response.bytes(size)
-        return error, why.encode() if error else challenge, response.take("q")
+        response = self.call("SaslAuthenticate", 1, authBytes=message)
+        reply = (response["errorMessage"] or "").encode() if response["errorCode"] else response["authBytes"]
+        return response["errorCode"], reply, response["sessionLifetimeMs"]
 
     def plain(self, user="alice", password=PASSWORD, authorization=""):
         assert self.handshake("PLAIN")[0] == 0
@@ -156,19 +155,19 @@ class Logins:
         self.assertEqual(self.stored(topic), count)
 
     def test_RequestBeforeLogin(self):
-        metadata, versions, message = (3, 1, array([])), (18, 0, b""), (36, 0, struct.pack(">i", 0))
+        metadata, versions, message = ("Metadata", 1), ("ApiVersions", 0), ("SaslAuthenticate", 0)
         for requests in [[metadata], [message], [versions, metadata], [versions, versions]]:
             with self.subTest(requests=requests):
                 wire = self.wire()
                 for request in requests:  # pipelined
-                    wire.send(*request)
+                    wire.send_request(*request)
                 responses = list(iter(wire.receive, None))
                 self.assertEqual(len(responses), len(requests) - 1)
 
     def test_no_request_is_served_in_the_middle_of_a_login(self):
         wire = self.wire()
         wire.handshake("PLAIN")
-        wire.send(3, 1, struct.pack(">i", -1))
+        wire.send_request("Metadata", 1, topics=None)
         self.assertNotIn(b"localhost", b"".join(iter(wire.receive, None)))
 
     def test_a_huge_token_is_not_read(self):
@@ -191,7 +190,7 @@ class Logins:
     def test_a_handshake_of_version_0_is_followed_by_bare_messages(self):
         wire, message = self.wire(), f"\0alice\0{PASSWORD}".encode()
         wire.handshake("PLAIN", version=0)
-        wire.socket.sendall(struct.pack(">i", len(message)) + message)
+        wire.send_frame(message)
         self.assertEqual(wire.receive(), b"")
         self.assertTrue(wire.metadata()[0])
 

@@ -1,10 +1,9 @@
 """Replaces a broker's certificates while it runs. Both klamm-broker and Apache Kafka must pass the class Reloading."""
 import pathlib
 import ssl
-import struct
 
 from klammtest.run import run, wait_until
-from klammtest.wire import Wire, array, text
+from klammtest.wire import Wire
 
 BROKER, SET, DELETE = 4, 0, 1
 INVALID_REQUEST = 42
@@ -24,19 +23,22 @@ def issue(file, subject="/O=Klamm/CN=localhost", names="DNS:localhost,IP:127.0.0
 def alter(wire, settings, broker="1", legacy=False, validate_only=False):
     """Sends IncrementalAlterConfigs, or AlterConfigs. None deletes a key. Returns (error, message)."""
     changes = [
-        text(key) + (b"" if legacy else bytes([DELETE if value is None else SET])) + text(str(value or ""))
+        dict(name=key, value=str(value or ""))
+        | ({} if legacy else dict(configOperation=DELETE if value is None else SET))
         for key, value in settings.items()
     ]
-    body = array([bytes([BROKER]) + text(broker) + array(changes)]) + struct.pack("?", validate_only)
-    return tuple(wire.request(33 if legacy else 44, 0, body).after_throttle_time().take("ihS")[1:])
+    request = dict(
+        resources=[dict(resourceType=BROKER, resourceName=broker, configs=changes)], validateOnly=validate_only
+    )
+    (result,) = wire.call("AlterConfigs" if legacy else "IncrementalAlterConfigs", 0, **request)["responses"]
+    return result["errorCode"], result["errorMessage"]
 
 
 def described(wire):
     """Returns {key: (value, whether it is sensitive)} for broker 1."""
-    body = array([bytes([BROKER]) + text("1") + struct.pack(">i", -1)]) + b"\0"
-    response = wire.request(32, 1, body).after_throttle_time()
-    rows = [response.take("SSbbbi") for _ in range(response.take("ihSbSi")[-1])]
-    return {name: (value, bool(sensitive)) for name, value, _, _, sensitive, _ in rows}
+    resources = [dict(resourceType=BROKER, resourceName="1", configurationKeys=None)]
+    (result,) = wire.call("DescribeConfigs", 1, resources=resources)["results"]
+    return {one["name"]: (one["value"], one["isSensitive"]) for one in result["configs"]}
 
 
 class Reloading:

@@ -99,7 +99,7 @@ class OneBroker(Reloading, TlsTest):
         self.broker.restart()
         self.assertEqual(self.served(), certificate)
         with self.broker.connect() as wire:
-            self.assertEqual(described(wire)[f"{PREFIX}keystore.key"], ("", True))
+            self.assertEqual(described(wire)[f"{PREFIX}keystore.key"], (None, True))
         self.assertNotIn(key.splitlines()[1], self.broker.log_text())
         self.assertNotIn("no effect", self.broker.log_text())
         self.rotate({PREFIX + name: None for name in inline}, original)

@@ -7,7 +7,6 @@ SETTINGS.
 import json
 import os
 import pathlib
-import struct
 import time
 
 from klammtest import harness
@@ -245,8 +244,7 @@ class ReplicaToolsTest(ComparedTools):
 
     def test_our_broker_reports_a_timeout_for_each_partition(self):
         """Java's client checks only the per-partition results in the response."""
-        partition = b"\x02\x02t\x02" + struct.pack(">i", 0)
-        request = struct.pack(">i", 100) + partition + b"\x03" + struct.pack(">ii", 1, 2) + b"\0\0\0"
+        topics = [dict(name="t", partitions=[dict(replicas=[1, 2])])]
         for leader_survives in (True, False):
             with self.subTest(leader_survives=leader_survives), KlammCluster(2).start() as pair:
                 leader, _ = pair.leader()
@@ -254,8 +252,9 @@ class ReplicaToolsTest(ComparedTools):
                 with pair.connect(survivor) as wire:
                     self.assertEqual(wire.create("t", 1), 0)
                     pair.kill(3 - survivor)
-                    response = wire.request(45, 0, request, flexible=True)
-                self.assertIn(partition + struct.pack(">h", REQUEST_TIMED_OUT), response.data)
+                    (topic,) = wire.call("AlterPartitionReassignments", 0, timeoutMs=100, topics=topics)["responses"]
+                errors = {(topic["name"], one["partitionIndex"]): one["errorCode"] for one in topic["partitions"]}
+                self.assertEqual(errors, {("t", 0): REQUEST_TIMED_OUT})
 
     def test_offsets_are_listed(self):
         self.create("one", [3, 1], records=5)

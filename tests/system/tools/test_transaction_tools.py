@@ -1,11 +1,10 @@
 """Kafka's transactions and dump-log tools work on the transactions of klamm-broker, and ours print the same."""
 import re
-import struct
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.run import wait_until
-from klammtest.wire import array, one_record_batch, text
+from klammtest.wire import one_record_batch
 
 from compared_tools import ComparedTools, our_tools
 
@@ -49,10 +48,13 @@ class TransactionToolsTest(ComparedTools):
         """Leaves a transaction with one record open. Returns the producer id."""
         self.rows("forceTerminateTransaction", "--transactionalId", name)  # creates the coordinator
         with self.broker.connect() as wire:
-            _, error, *producer = wire.request(22, 0, text(name) + struct.pack(">i", 900_000)).take("ihqh")
-            self.assertEqual(error, 0)
+            given = wire.call("InitProducerId", 0, transactionalId=name, transactionTimeoutMs=900_000)
+            self.assertEqual(given["errorCode"], 0)
+            producer = given["producerId"], given["producerEpoch"]
             if adds_partition:
-                wire.request(24, 0, text(name) + struct.pack(">qh", *producer) + array([text("t") + array([bytes(4)])]))
+                added = dict(v3AndBelowTransactionalId=name, v3AndBelowTopics=[dict(name="t", partitions=[0])])
+                added |= dict(v3AndBelowProducerId=producer[0], v3AndBelowProducerEpoch=producer[1])
+                wire.call("AddPartitionsToTxn", 0, **added)
         self.write(name, producer)
         return str(producer[0])
 

@@ -3,14 +3,14 @@
 import base64
 import json
 import os
-import struct
 import tempfile
 import unittest
 
 from klammtest import harness
+from klammtest.messages import embedded
 from klammtest.run import BIN, run, wait_until
 from klammtest.ui import Console
-from klammtest.wire import Wire, array, text
+from klammtest.wire import Wire
 
 PAGES = ("cluster", "topic", "records", "groups")
 WRITES = ("send", "create-topic", "delete-topic", "reset-group", "delete-group", "fault")
@@ -99,24 +99,20 @@ class OwnCluster(unittest.TestCase):
             self.assertEqual(faults, ["fail-requests CreateTopics POLICY_VIOLATION"])
 
     def test_a_hostile_assignment_is_not_multiplied(self):
-        def blob(data):
-            return struct.pack(">i", len(data)) + data
-
+        protocols = [dict(name="range", metadata=embedded("consumer_protocol_subscription", 0, userData=b""))]
+        join = dict(sessionTimeoutMs=300_000, rebalanceTimeoutMs=60_000, protocolType="consumer", protocols=protocols)
         with Console.with_cluster(1) as console, Wire(console.bootstrap) as wire:
             console.create_topic("t")
             for group, topic, kept in (("long", "x" * 32_000, 0), ("many", "x", 1000)):
-                wait_until(lambda: wire.request(10, 0, text(group)).take("h") == 0, "the coordinator exists")
+                wait_until(
+                    lambda: wire.call("FindCoordinator", 0, key=group)["errorCode"] == 0, "the coordinator exists"
+                )
                 wire.committed(group, "t")  # waits until it has loaded
-                join = text(group) + struct.pack(">ii", 300_000, 60_000) + text("") + text("consumer")
-                response = wire.request(11, 2, join + array([text("range") + blob(bytes(10))]))
-                _, _, generation, _, _, member = response.take("ihiSSS")
-                assigned = (
-                    bytes(2) + array([text(topic) + array([struct.pack(">i", n) for n in range(2500)])]) + blob(b"")
-                )
-                sync = (
-                    text(group) + struct.pack(">i", generation) + text(member) + array([text(member) + blob(assigned)])
-                )
-                self.assertEqual(wire.request(14, 1, sync).take("ih")[1], 0)
+                joined = wire.call("JoinGroup", 2, groupId=group, **join)
+                partitions, member = [dict(topic=topic, partitions=range(2500))], dict(memberId=joined["memberId"])
+                assigned = embedded("consumer_protocol_assignment", 0, assignedPartitions=partitions, userData=b"")
+                sync = dict(generationId=joined["generationId"], assignments=[member | dict(assignment=assigned)])
+                self.assertEqual(wire.call("SyncGroup", 1, groupId=group, **member, **sync)["errorCode"], 0)
                 page = console.await_page("groups", lambda content: content["group"]["state"] == "Stable", group=group)
                 self.assertEqual(page["content"]["partitions"]["total"], kept)
 

@@ -5,16 +5,16 @@ A field that a request's version lacks is dropped, so one dict serves every vers
 import collections
 import functools
 import re
-import socket
 import struct
 import sys
 
 from .run import ROOT
-from .wire import ProtocolError, Reader, Wire, check, text
+
 
 sys.path.append(str(ROOT / "libclient" / "codegen"))
 import kdef_parser  # noqa: E402
 
+SCHEMA = ROOT / "libclient" / "schema"
 NUMBERS = dict(bool="?", int8="b", int16="h", uint16="H", int32="i", uint32="I", int64="q", float64="d", error="h")
 NO_ID = bytes(16)
 Api = collections.namedtuple("Api", "key request response")
@@ -22,7 +22,7 @@ Api = collections.namedtuple("Api", "key request response")
 
 @functools.cache
 def api_files():
-    return {int(path.name[:2]): path for path in (ROOT / "libclient" / "schema").glob("[0-9]*.kdef")}
+    return {int(path.name[:2]): path for path in SCHEMA.glob("[0-9]*.kdef")}
 
 
 @functools.cache
@@ -44,9 +44,24 @@ def varint(value):
     return bytes([value]) if value < 128 else bytes([value & 127 | 128]) + varint(value >> 7)
 
 
-def read_varint(reader):
-    byte = reader.field("B")
-    return byte if byte < 128 else byte & 127 | read_varint(reader) << 7
+class Reader:
+    def __init__(self, data):
+        self.data, self.at = data, 0
+
+    def field(self, form):
+        (value,) = struct.unpack_from(">" + form, self.data, self.at)
+        self.at += struct.calcsize(">" + form)
+        return value
+
+    def bytes(self, length):
+        return self.field(f"{length}s")
+
+    def varint(self):
+        byte = self.field("B")
+        return byte if byte < 128 else byte & 127 | self.varint() << 7
+
+    def tagged_fields(self):
+        return [(self.varint(), self.bytes(self.varint())) for _ in range(self.varint())]
 
 
 class Codec:
@@ -104,14 +119,13 @@ class Codec:
     def decode(self, reader, struct_name=None):
         regular, tagged, _ = self.structs[struct_name]
         values = {field.name: self.decode_field(field, reader) for field in regular}
-        for _ in range(read_varint(reader) if self.flexible else 0):
-            tag, data = read_varint(reader), reader.bytes(read_varint(reader))
+        for tag, data in reader.tagged_fields() if self.flexible else []:
             if tag in tagged:
                 values[tagged[tag].name] = self.decode_field(tagged[tag], Reader(data))
         return values
 
     def decode_length(self, form, reader):
-        return read_varint(reader) - 1 if self.flexible else reader.field(form)
+        return reader.varint() - 1 if self.flexible else reader.field(form)
 
     def decode_field(self, field, reader):
         if field.array:
@@ -137,48 +151,31 @@ def codec_of(name, direction, version):
     return Codec(getattr(api(name), direction), version)
 
 
-def request_frame(name, version, values, correlation=0, client_id="wire"):
-    """Returns a request with its header, but without its size."""
+def request_header(key, version, correlation=0, client_id="wire"):
+    """Returns the part of a header that all versions have."""
+    return struct.pack(">hhih", key, version, correlation, len(client_id)) + client_id.encode()
+
+
+def request_body(name, version, values):
+    """Returns what follows request_header()."""
     codec = codec_of(name, "request", version)
-    header = struct.pack(">hhi", api(name).key, version, correlation) + text(client_id) + b"\0" * codec.flexible
-    return header + codec.encode(values)
+    return b"\0" * codec.flexible + codec.encode(values)
+
+
+def request_frame(name, version, values):
+    """Returns a request with its header, but without its size."""
+    return request_header(api(name).key, version) + request_body(name, version, values)
 
 
 def parse_response(name, version, frame):
     codec, reader = codec_of(name, "response", version), Reader(frame)
-    reader.take("i")
+    reader.field("i")  # the correlation id
     if codec.flexible and name != "ApiVersions":
         reader.tagged_fields()
     return codec.decode(reader)
 
 
-class Connection(Wire):
-    """A connection from the local address `source`. With `login`, a (user, password) pair, it uses SASL/PLAIN."""
-
-    client_id = "wire"
-
-    def __init__(self, address, login=None, source="127.0.0.1", seconds=30):
-        host, port = address.rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), seconds, (source, 0))
-        self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
-        self.correlation = 0
-        if login:
-            check(self.call("SaslHandshake", 1, mechanism="PLAIN")["errorCode"], "SaslHandshake")
-            token = "\0".join(["", *login]).encode()
-            check(self.call("SaslAuthenticate", 1, authBytes=token)["errorCode"], "SaslAuthenticate")
-
-    def call(self, name, version, /, **values):
-        frame = request_frame(name, version, values, client_id=self.client_id)
-        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
-        if (response := self.receive()) is None:
-            raise ProtocolError("the broker closed the connection")
-        return parse_response(name, version, response)
-
-    def served(self):
-        """Returns {name: versions} for the APIs of this listener."""
-        names = {key: name for name, key in api_keys().items()}
-        listed = {names[one["apiKey"]]: one for one in self.call("ApiVersions", 0)["apiKeys"]}
-        return {
-            name: range(max(one["minVersion"], api(name).request.versions.first), one["maxVersion"] + 1)
-            for name, one in listed.items()
-        }
+def embedded(name, version, /, **values):
+    """Encodes the structure of records/NAME.kdef, which travels in a field of bytes after its version."""
+    (message,) = kdef_parser.parse_file(SCHEMA / "records" / f"{name}.kdef").messages
+    return struct.pack(">h", version) + Codec(message, version).encode(values)

@@ -1,15 +1,17 @@
 """A minimal protocol client for benchmarks and tests.
 
-It is independent, so that a client under test never prepares or checks its own run.
+It shares only the schema with Klamm, so that a client under test never prepares or checks its own run.
 """
 import socket
 import struct
 import time
 
+from .messages import api, api_keys, parse_response, request_body, request_header
+
 NO_ERROR, UNKNOWN_TOPIC, REQUEST_TIMED_OUT, TOPIC_EXISTS, INVALID_PARTITIONS = 0, 3, 7, 36, 37
 NOT_SERVED_YET = (UNKNOWN_TOPIC, 5, 6)  # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER; normal just after topic creation
 COORDINATOR_LOADS = (14, 15)
-TOPIC_RESOURCE, INCREMENTAL_SET = 2, 0
+TOPIC_RESOURCE, SET = 2, 0
 
 
 class ProtocolError(Exception):
@@ -40,14 +42,6 @@ def crc32c(data):
     return crc ^ 0xFFFFFFFF
 
 
-def text(value):
-    return struct.pack(">h", len(value)) + value.encode()
-
-
-def array(items):
-    return struct.pack(">i", len(items)) + b"".join(items)
-
-
 def one_record_batch(value=b"hi", producer=None, *, key=None, magic=2, count=1, last_delta=0, crc=None, length=None):
     """Builds a batch with one record. Every length must fit in a one-byte varint.
 
@@ -68,60 +62,25 @@ def one_record_batch(value=b"hi", producer=None, *, key=None, magic=2, count=1, 
     return struct.pack(">qiibI", 0, length, -1, magic, crc) + checked
 
 
-class Reader:
-    """Decodes a response. The compact types of flexible versions must have one-byte lengths."""
-
-    def __init__(self, data):
-        self.data, self.at = data, 0
-
-    def take(self, form):
-        """Returns one value for each letter of `form`. The letters are those of `struct`, and S for a string."""
-        values = [self.text() if letter == "S" else self.field(letter) for letter in form]
-        return values[0] if len(values) == 1 else values
-
-    def field(self, form):
-        (value,) = struct.unpack_from(">" + form, self.data, self.at)
-        self.at += struct.calcsize(">" + form)
-        return value
-
-    def bytes(self, length):
-        return self.field(f"{max(0, length)}s")
-
-    def text(self):
-        return self.bytes(self.take("h")).decode()
-
-    def array(self, form):
-        return [self.take(form) for _ in range(self.take("i"))]
-
-    def compact_length(self):
-        return max(0, self.take("B") - 1)
-
-    def tagged_fields(self):
-        for _ in range(self.take("B")):
-            _tag, size = self.take("BB")
-            self.bytes(size)
-
-    def only_topic(self):
-        """Skips to the first field after the name, in an array of one topic."""
-        self.take("iS")
-        return self
-
-    def after_throttle_time(self):
-        self.take("i")
-        return self
-
-
 class Wire:
-    """One connection, one request at a time. A method that changes one topic returns the error code.
+    """One connection. A method that changes one topic returns the error code.
+
+    With `login`, a (user, password) pair, it uses SASL/PLAIN. `source` is the local address.
 
     Threading: one thread.
     """
 
-    def __init__(self, bootstrap, seconds=30):
+    client_id = "wire"
+
+    def __init__(self, bootstrap, seconds=30, *, login=None, source=None):
         host, port = bootstrap.split(",")[0].rsplit(":", 1)
-        self.socket = socket.create_connection((host, int(port)), timeout=seconds)
+        self.socket = socket.create_connection((host, int(port)), seconds, source and (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.correlation = 0
+        if login:
+            check(self.call("SaslHandshake", 1, mechanism="PLAIN")["errorCode"], "SaslHandshake")
+            token = "\0".join(["", *login]).encode()
+            check(self.call("SaslAuthenticate", 1, authBytes=token)["errorCode"], "SaslAuthenticate")
 
     def __enter__(self):
         return self
@@ -129,10 +88,14 @@ class Wire:
     def __exit__(self, *_):
         self.socket.close()
 
+    # Bytes, for malformed requests and for timing the broker without the codec.
+
+    def send_frame(self, frame):
+        self.socket.sendall(struct.pack(">i", len(frame)) + frame)
+
     def send(self, key, version, body):
         self.correlation += 1
-        request = struct.pack(">hhi", key, version, self.correlation) + text("wire") + body
-        self.socket.sendall(struct.pack(">i", len(request)) + request)
+        self.send_frame(request_header(key, version, self.correlation, self.client_id) + body)
 
     def receive_bytes(self, count):
         data = b""
@@ -149,26 +112,40 @@ class Wire:
         except ConnectionResetError:
             return None
 
-    def request(self, key, version, body, flexible=False):
-        """Sends a request and returns a Reader for the body of its response."""
-        self.send(key, version, b"\0" + body if flexible else body)
+    def request(self, key, version, body):
+        """Sends a request and returns the frame of its response."""
+        self.send(key, version, body)
         if (frame := self.receive()) is None:
             raise ProtocolError("the broker closed the connection")
-        response = Reader(frame)
-        if response.take("i") != self.correlation:
+        if struct.unpack_from(">i", frame) != (self.correlation,):
             raise ProtocolError("the response does not match the request")
-        if flexible:
-            response.tagged_fields()
-        return response
+        return frame
 
     def api_versions(self):
-        check(self.request(18, 0, b"").take("h"), "ApiVersions")
+        """Decodes only the error, because benchmarks time this call."""
+        check(*struct.unpack_from(">h", self.request(18, 0, b""), 4), "ApiVersions")
+
+    # Messages, as the dicts of messages.py.
+
+    def send_request(self, name, version, /, **values):
+        self.send(api(name).key, version, request_body(name, version, values))
+
+    def call(self, name, version, /, **values):
+        return parse_response(name, version, self.request(api(name).key, version, request_body(name, version, values)))
+
+    def served(self):
+        """Returns {name: versions} for the APIs of this listener."""
+        names = {key: name for name, key in api_keys().items()}
+        listed = {names[one["apiKey"]]: one for one in self.call("ApiVersions", 0)["apiKeys"]}
+        return {
+            name: range(max(one["minVersion"], api(name).request.versions.first), one["maxVersion"] + 1)
+            for name, one in listed.items()
+        }
 
     def create(self, topic, partitions, configs=(), timeout_ms=10_000, replicas=1):
-        settings = array([text(key) + text(value) for key, value in configs])
-        topics = array([text(topic) + struct.pack(">ih", partitions, replicas) + array([]) + settings])
-        response = self.request(19, 2, topics + struct.pack(">i?", timeout_ms, False))
-        return response.after_throttle_time().only_topic().take("h")
+        settings = [dict(name=key, value=str(value)) for key, value in configs]
+        topics = [dict(name=topic, numPartitions=partitions, replicationFactor=replicas, configs=settings)]
+        return self.call("CreateTopics", 2, topics=topics, timeoutMs=timeout_ms)["topics"][0]["errorCode"]
 
     def create_topics(self, topics, partitions=1, configs=()):
         """Creates topics on a single node, and waits until it serves them."""
@@ -177,50 +154,37 @@ class Wire:
             self.await_served(topic, partitions)
 
     def delete(self, topic, timeout_ms=10_000):
-        response = self.request(20, 1, array([text(topic)]) + struct.pack(">i", timeout_ms))
-        return response.after_throttle_time().only_topic().take("h")
+        return self.call("DeleteTopics", 1, topicNames=[topic], timeoutMs=timeout_ms)["responses"][0]["errorCode"]
 
     def add_partitions(self, topic, count):
-        topics = array([text(topic) + struct.pack(">ii", count, -1)])
-        response = self.request(37, 0, topics + struct.pack(">i?", 10_000, False))
-        return response.after_throttle_time().only_topic().take("h")
+        topics = [dict(name=topic, count=count, assignments=None)]
+        return self.call("CreatePartitions", 0, topics=topics, timeoutMs=10_000)["results"][0]["errorCode"]
 
     def set_config(self, topic, key, value):
-        change = text(key) + bytes([INCREMENTAL_SET]) + text(value)
-        response = self.request(44, 0, array([bytes([TOPIC_RESOURCE]) + text(topic) + array([change])]) + b"\0")
-        _resources, error = response.after_throttle_time().take("ih")
-        return error
+        change = dict(name=key, configOperation=SET, value=value)
+        resources = [dict(resourceType=TOPIC_RESOURCE, resourceName=topic, configs=[change])]
+        return self.call("IncrementalAlterConfigs", 0, resources=resources)["responses"][0]["errorCode"]
 
     def set_quota(self, entity_type, name, key, value):
         """A name of None stands for the default entity."""
-        entity = array([text(entity_type) + (struct.pack(">h", -1) if name is None else text(name))])
-        response = self.request(49, 0, array([entity + array([text(key) + struct.pack(">d?", value, False)])]) + b"\0")
-        _entries, error = response.after_throttle_time().take("ih")
-        return error
+        entry = dict(entity=[dict(entityType=entity_type, entityName=name)], ops=[dict(key=key, value=value)])
+        return self.call("AlterClientQuotas", 0, entries=[entry])["entries"][0]["errorCode"]
 
     def config(self, topic, key):
-        response = self.request(32, 1, array([bytes([TOPIC_RESOURCE]) + text(topic) + array([text(key)])]) + b"\0")
-        _resources, error = response.after_throttle_time().take("ih")
-        check(error, f"DescribeConfigs {topic}")
-        _message, _type, _topic, _configs, _key, value = response.take("SbSiSS")
-        return value
+        resources = [dict(resourceType=TOPIC_RESOURCE, resourceName=topic, configurationKeys=[key])]
+        (result,) = self.call("DescribeConfigs", 1, resources=resources)["results"]
+        check(result["errorCode"], f"DescribeConfigs {topic}")
+        return result["configs"][0]["value"]
 
     def metadata(self, topic=None):
         """Returns (nodes, topics): {id: "host:port"} and {name: [(partition, leader, replicas, isr), ...]}."""
-        response = self.request(3, 1, array([text(topic)]) if topic else struct.pack(">i", -1))
-        nodes, topics = {}, {}
-        for _ in range(response.take("i")):
-            node, host, port, _rack = response.take("iSiS")
-            nodes[node] = f"{host}:{port}"
-        _controller, count = response.take("ii")
-        for _ in range(count):
-            _error, name, _internal = response.take("hS?")
-            partitions = []
-            for _ in range(response.take("i")):
-                _error, partition, leader = response.take("hii")
-                partitions.append((partition, leader, tuple(response.array("i")), tuple(response.array("i"))))
-            topics[name] = sorted(partitions)
-        return nodes, topics
+
+        def row(one):
+            return one["partitionIndex"], one["leaderId"], tuple(one["replicaNodes"]), tuple(one["isrNodes"])
+
+        response = self.call("Metadata", 1, topics=[dict(name=topic)] if topic else None)
+        nodes = {one["nodeId"]: f"{one['host']}:{one['port']}" for one in response["brokers"]}
+        return nodes, {one["name"]: sorted(map(row, one["partitions"])) for one in response["topics"]}
 
     def has_leaders(self, topic):
         partitions = self.metadata(topic)[1][topic]
@@ -228,9 +192,9 @@ class Wire:
 
     def list_offsets(self, topic, partitions):
         """Returns (error, end offset) for each partition."""
-        latest = array([struct.pack(">iq", partition, -1) for partition in range(partitions)])
-        response = self.request(2, 1, struct.pack(">i", -1) + array([text(topic) + latest]))
-        return [(error, offset) for _partition, error, _time, offset in response.only_topic().array("ihqq")]
+        latest = [dict(partitionIndex=partition, timestamp=-1) for partition in range(partitions)]
+        response = self.call("ListOffsets", 1, replicaId=-1, topics=[dict(name=topic, partitions=latest)])
+        return [(one["errorCode"], one["offset"]) for one in response["topics"][0]["partitions"]]
 
     def end_offsets(self, topic, partitions):
         """Returns the sum of the end offsets, which is the record count if nothing was deleted."""
@@ -250,19 +214,18 @@ class Wire:
     def committed(self, group, topic):
         """Returns the group's committed offset for partition 0, or -1 if there is none."""
         while True:
-            response = self.request(9, 1, text(group) + array([text(topic) + array([struct.pack(">i", 0)])]))
-            _partitions, _partition, offset, _metadata, error = response.only_topic().take("iiqSh")
-            if error not in COORDINATOR_LOADS:
-                check(error, f"OffsetFetch {group}")
-                return offset
+            response = self.call("OffsetFetch", 1, groupId=group, topics=[dict(name=topic, partitionIndexes=[0])])
+            result = response["topics"][0]["partitions"][0]
+            if result["errorCode"] not in COORDINATOR_LOADS:
+                check(result["errorCode"], f"OffsetFetch {group}")
+                return result["committedOffset"]
             time.sleep(0.02)
 
     def produce(self, topic, batches, partition=0, acks=1, transactional_id=None):
-        identity = text(transactional_id) if transactional_id else struct.pack(">h", -1)
-        topics = array([text(topic) + array([struct.pack(">ii", partition, len(batches)) + batches])])
-        response = self.request(0, 7, identity + struct.pack(">hi", acks, 10_000) + topics)  # zstd needs version 7
-        _partitions, _partition, error = response.only_topic().take("iih")
-        return error
+        data = [dict(name=topic, partitionData=[dict(index=partition, records=batches)])]
+        request = dict(transactionalId=transactional_id, acks=acks, timeoutMs=10_000, topicData=data)
+        response = self.call("Produce", 7, **request)  # zstd needs version 7
+        return response["responses"][0]["partitionResponses"][0]["errorCode"]
 
     def produce_one(self, topic, value=b"first"):
         """Appends a record to partition 0. Returns False if the broker does not know or lead it yet."""
@@ -273,25 +236,16 @@ class Wire:
 
     def fetch(self, topic, partition):
         """Fetches the first megabyte of batches, from offset 0. Returns (error, bytes)."""
-        topics = array([text(topic) + array([struct.pack(">iqi", partition, 0, 1_000_000)])])
-        response = self.request(1, 4, struct.pack(">iiiib", -1, 0, 0, 1_000_000, 0) + topics)
-        _partitions, _partition, error = response.after_throttle_time().only_topic().take("iih")
-        _high_watermark, _last_stable_offset, aborted, length = response.take("qqii")
-        assert aborted <= 0
-        return error, response.bytes(length)
+        topics = [dict(topic=topic, partitions=[dict(partition=partition, partitionMaxBytes=1_000_000)])]
+        result = self.call("Fetch", 4, maxBytes=1_000_000, topics=topics)["responses"][0]["partitions"][0]
+        assert not result["abortedTransactions"]
+        return result["errorCode"], result["records"] or b""
 
     def describe_quorum(self):
         """Returns (error, leader, epoch, {voter: fetched offset}). Only the leader responds without an error."""
-        name = b"__cluster_metadata"
-        topics = b"\x02" + bytes([len(name) + 1]) + name + b"\x02" + struct.pack(">i", 0) + b"\0\0"
-        response = self.request(55, 0, topics + b"\0", flexible=True)
-        if error := response.take("h"):
-            return error, -1, -1, {}
-        response.compact_length()  # one topic
-        response.bytes(response.compact_length())  # its name
-        _partitions, _partition, error, leader, epoch, _high_watermark = response.take("Bihiiq")
-        ends = {}
-        for _ in range(response.compact_length()):
-            voter, ends[voter] = response.take("iq")
-            response.tagged_fields()
-        return error, leader, epoch, ends
+        response = self.call("DescribeQuorum", 0, topics=[dict(topicName="__cluster_metadata", partitions=[{}])])
+        if response["errorCode"]:
+            return response["errorCode"], -1, -1, {}
+        result = response["topics"][0]["partitions"][0]
+        ends = {voter["replicaId"]: voter["logEndOffset"] for voter in result["currentVoters"]}
+        return result["errorCode"], result["leaderId"], result["leaderEpoch"], ends
