@@ -184,7 +184,7 @@ def run_batch(seeds):
 
 def main():
     options = stress.argument_parser("avro", __doc__, runs=2000, jobs=1, kafka=False).parse_args()
-    seeds = range(options.seed, options.seed + options.runs)
+    seeds = stress.seeds(options)
     batches = [seeds[at:][:BATCH] for at in range(0, len(seeds), BATCH)]
     counts = sum(stress.run_all(run_batch, batches, options.jobs), collections.Counter())
     print(f"{options.runs} pairs of schemas, with {VALUES} values each")

@@ -1,7 +1,6 @@
 #!/usr/bin/env python3
 """Tests `klamm cluster start` and `run` as users of other languages would use them."""
 import contextlib
-import http.client
 import json
 import os
 import pathlib
@@ -14,10 +13,9 @@ import threading
 import unittest
 
 from klammtest.harness import need_address
-from klammtest.run import command_line, reserve_ports
+from klammtest.run import BIN, ROOT, command_line, reserve_ports
+from klammtest.web import http_request
 
-BIN = pathlib.Path(os.environ["KLAMM_BIN"])
-ROOT = pathlib.Path(__file__).resolve().parents[3]
 SYNTAX = re.findall(r'^KLAMM_COMMAND\(\w+, "(.*?)"', (ROOT / "broker-ref/src/faults/commands.def").read_text(), re.M)
 
 
@@ -42,11 +40,7 @@ class ClusterTool(unittest.TestCase):
         return line.split()[-1] if line else self.fail(f"the tool ended without '{word}': {self.tool.stderr.read()}")
 
     def request(self, method, body=None, path="/", **headers):
-        connection = http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)
-        self.addCleanup(connection.close)
-        connection.request(method, path, body, headers)
-        response = connection.getresponse()
-        return response.status, response.read().decode()
+        return http_request(f"127.0.0.1:{self.port}", method, path, body, headers)[:2]
 
     def test_a_scenario_waits_for_a_client_request(self):
         self.start(

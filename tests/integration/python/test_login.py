@@ -8,7 +8,7 @@ from unittest import mock
 
 import pytest
 from klammtest.broker import KlammCluster
-from klammtest.run import ROOT
+from klammtest.run import ROOT, properties_text
 
 import klamm
 import klamm.aio
@@ -65,7 +65,7 @@ def test_token_provider(caplog):
 
     with contextlib.ExitStack() as stack:
         idp = oidc.OidcServer(stack.callback)
-        address = stack.enter_context(listener(oidc.LISTENER, logins.lines(idp.broker_settings())))
+        address = stack.enter_context(listener(oidc.LISTENER, properties_text(idp.broker_settings())))
         config = {"bootstrap.servers": address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
         use_each_client(address, config, "orders", token_provider=provider(""))
         with klamm.Admin(config, token_provider=provider("?aud=billing")) as admin:

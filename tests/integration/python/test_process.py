@@ -6,12 +6,12 @@ import subprocess
 import sys
 import textwrap
 import threading
-import urllib.request
 
 import pytest
 
 import klamm
 from klammtest.run import wait_until
+from klammtest.web import read_url
 
 T0 = ("t", 0)
 
@@ -93,9 +93,8 @@ def test_gunicorn_workers_produce_after_a_fork(kafka, tmp_path):
         command = [sys.executable, "-m", "gunicorn", *options]
         with subprocess.Popen(command, cwd=tmp_path, env=environment, pass_fds=[listener.fileno()]) as server:
             try:
-                direct = urllib.request.build_opener(urllib.request.ProxyHandler({}))
                 for path in paths:
-                    direct.open(f"http://127.0.0.1:{listener.getsockname()[1]}{path}", timeout=60).close()
+                    read_url(f"http://127.0.0.1:{listener.getsockname()[1]}{path}")
             finally:
                 server.terminate()
     records = kafka.records("t")

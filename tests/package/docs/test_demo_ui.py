@@ -2,16 +2,14 @@
 """Checks that the demo with --ui keeps three nodes under load, and that it stops on a signal."""
 import json
 import subprocess
-import urllib.request
 
 from klammtest.run import BIN, ROOT, wait_until
+from klammtest.web import read_url
 
 
 def is_busy(link):
     url, token = link.split("/#token=")
-    request = urllib.request.Request(f"{url}/api/cluster", headers={"Authorization": f"Bearer {token}"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as response:
-        page = json.load(response)
+    page = json.loads(read_url(f"{url}/api/cluster", Authorization=f"Bearer {token}"))
     return [node["state"] for node in page["nodes"]] == 3 * ["up"] and any(
         topic["name"] == "payments" and topic["rate"] for topic in page["content"]["topics"]["rows"]
     )

@@ -16,6 +16,7 @@ from acl_cluster import (
     DENIALS,
     DENY,
     DESCRIBE,
+    EVERY_ACL,
     GROUP,
     PREFIXED,
     READ,
@@ -42,9 +43,7 @@ def new_topic(name):
 class BrokerAndController(harness.SystemTest):
     @classmethod
     def setUpClass(cls):
-        cls.cluster = KlammWithAcls(separate=True)
-        cls.addClassCleanup(cls.cluster.close)
-        cls.cluster.start().populate()
+        cls.cluster = cls.enterClassContext(KlammWithAcls(separate=True)).start().populate()
         cls.alice, cls.root = cls.cluster.user("alice"), cls.cluster.user("root")
 
     def is_refused(self, role, name, response):
@@ -145,16 +144,6 @@ class BrokerAndController(harness.SystemTest):
     def test_a_broker_has_a_change_before_it_responds(self):
         self.cluster.set_acls()
         acl = Acl(ALL, TOPIC, SPARE_TOPIC)
-        filters = [
-            dict(
-                resourceTypeFilter=1,
-                resourceNameFilter=None,
-                principalFilter=None,
-                hostFilter=None,
-                operation=1,
-                permissionType=1,
-            )
-        ]
         for _ in range(10):
             self.root.call("CreateAcls", 1, creations=[acl._asdict()])
             self.assertEqual(self.cluster.acls(), {acl})
@@ -162,7 +151,7 @@ class BrokerAndController(harness.SystemTest):
             self.assertEqual(list(self.alice.metadata()[1]), [])
             self.alice.call("CreateTopics", 2, **new_topic(SPARE_TOPIC))
             self.assertEqual(list(self.alice.metadata()[1]), [SPARE_TOPIC])
-            self.root.call("DeleteAcls", 1, filters=filters)
+            self.root.call("DeleteAcls", 1, filters=[EVERY_ACL])
             self.assertEqual(self.cluster.acls(), set())
         self.root.delete(SPARE_TOPIC)
         self.cluster.create_topic(SPARE_TOPIC)

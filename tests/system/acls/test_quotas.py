@@ -12,9 +12,7 @@ class MutationQuota(harness.SystemTest):
     @classmethod
     def setUpClass(cls):
         settings = "allow.everyone.if.no.acl.found=true\ncontroller.quota.window.num=1"
-        cls.cluster = KlammWithAcls(settings=settings, separate=True)
-        cls.addClassCleanup(cls.cluster.close)
-        cls.cluster.start()
+        cls.cluster = cls.enterClassContext(KlammWithAcls(settings=settings, separate=True)).start()
 
     def limit(self, user, rate):
         with self.cluster.connect() as wire:

@@ -242,7 +242,7 @@ def main():
     if options.kafka:
         kafka.jars()
     prefix, total, failed = sandbox(), collections.Counter(), []
-    seeds = range(options.seed, options.seed + options.runs)
+    seeds = stress.seeds(options)
     jobs = options.jobs or (1 if options.kafka else 4)
     for seed, (passed, counts) in zip(seeds, stress.run_all(lambda seed: run_seed(prefix, seed, options), seeds, jobs)):
         total.update(counts)

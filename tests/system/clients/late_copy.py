@@ -15,10 +15,9 @@ import threading
 import time
 
 from klammtest import kafka
-from klammtest.harness import create_served_topic
+from klammtest.harness import create_served_topic, run_tool
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.relay import Relay
-from klammtest.run import klamm
 
 TOPIC = "late"
 TIMEOUT = 12  # request and delivery timeout, in seconds
@@ -107,24 +106,8 @@ def main():
     with SmallKafkaCluster().start() as broker:
         create_served_topic(broker.bootstrap, TOPIC)
         run_producer(HoldingProxy(broker.ports[1]))
-        log = (
-            klamm(
-                "console-consumer",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--topic",
-                TOPIC,
-                "--partition",
-                0,
-                "--offset",
-                0,
-                "--timeout-ms",
-                5000,
-                check=False,
-            )
-            .stdout.decode()
-            .split()
-        )
+        start = ("--topic", TOPIC, "--partition", 0, "--offset", 0, "--timeout-ms", 5000)
+        log = run_tool(broker.bootstrap, "console-consumer", *start, check=False).stdout.decode().split()
     print("the log:", *log)
     return 0 if log == ["first", "expires", "twice", "twice"] else 1
 

@@ -25,9 +25,10 @@ import time
 
 from klammtest import invariants, kafka, stress
 from klammtest.broker import KlammBroker, overrides
+from klammtest.harness import run_tool
 from klammtest.invariants import Partition
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import ROOT, klamm
+from klammtest.run import ROOT, properties_text, wait_until
 from klammtest.verifiable import VerifiableClient, clients, committed_offsets, now_ms, start_member
 
 MAKES = ["klamm", "java", "librdkafka", "franz"]
@@ -82,6 +83,10 @@ def stages_of(scenario, seed):
     }[scenario]
 
 
+def wait_for(condition, what):
+    wait_until(condition, what, SETTLE_SECONDS)
+
+
 class GroupError(AssertionError):
     """The group misbehaved."""
 
@@ -128,7 +133,7 @@ class MixedGroup:
 
     def tool(self, name, *args):
         with self.broker_lock:
-            return klamm(name, "--bootstrap-server", self.broker.bootstrap, *args).stdout.decode()
+            return run_tool(self.broker.bootstrap, name, *args).stdout.decode()
 
     def offsets(self):
         with self.broker_lock:
@@ -158,7 +163,7 @@ class MixedGroup:
         member = member or self.pick()
         self.members.remove(member)
         # A member that joined in this round may not handle signals yet.
-        self.wait_for(lambda: member.counts["startup_complete"], f"{member.name} has started")
+        wait_for(lambda: member.counts["startup_complete"], f"{member.name} has started")
         code = member.stop(number=self.rng.choice([signal.SIGTERM, signal.SIGINT]))
         if code not in (128 + signal.SIGTERM, 128 + signal.SIGINT):
             raise GroupError(f"{member.name} ended with {code}\n{member.log_text()[-2000:]}")
@@ -167,7 +172,7 @@ class MixedGroup:
     def restart(self, member=None):
         """A static member's successor takes over its partitions."""
         member = member or self.pick()
-        self.wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")
+        wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")
         words = self.leave(member)
         if member.static and not self.may_replace:
             self.outlast_lost_leave()
@@ -206,9 +211,8 @@ class MixedGroup:
         if not self.may_replace:
             return self.restart(self.rng.choice(static))
         member = self.rng.choice(static)
-        self.wait_for(
-            lambda: member.counts["partitions_assigned"], f"{member.name} is a member"
-        )  # otherwise it might join second
+        # Otherwise it might join second.
+        wait_for(lambda: member.counts["partitions_assigned"], f"{member.name} is a member")
         self.members.remove(member)
         words = f"replace {member.name}, {self.join(member.static, any_make=True)}"
         member.run.replaced_by = self.members[-1].name
@@ -312,15 +316,7 @@ class MixedGroup:
             return self.stage.assignors[0] in state.split() and self.group in listed.split()
 
         if all(member.stage == self.stage for member in self.members):
-            self.wait_for(is_reported, f"the group has reached {self.stage}")
-
-    @staticmethod
-    def wait_for(condition, what, seconds=SETTLE_SECONDS):
-        begin = time.monotonic()
-        while not condition():
-            if time.monotonic() - begin > seconds:
-                raise GroupError(f"not within {seconds} s: {what}")
-            time.sleep(0.02)
+            wait_for(is_reported, f"the group has reached {self.stage}")
 
     @staticmethod
     def reached(some):
@@ -337,7 +333,7 @@ class MixedGroup:
             producer.stop()
         producers, self.producers = self.producers, []
         ends = self.offsets()[1]
-        self.wait_for(
+        wait_for(
             lambda: all(self.reached(self.consumers).get(partition, -1) == end - 1 for partition, end in ends.items()),
             f"the end {ends} is read",
         )
@@ -423,7 +419,7 @@ def run_scenario(broker, broker_lock, scenario, seed, rounds):
 
 def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
     """Runs the scenarios at the same time on a new broker. Returns whether all passed."""
-    lines = "".join(f"{key}={value}\n" for key, value in BROKER_SETTINGS.items())
+    lines = properties_text(BROKER_SETTINGS)
     with SmallKafkaCluster(1, lines) if on_kafka else KlammBroker(*overrides(BROKER_SETTINGS)) as broker:
         broker.start()
         broker.restarted_ms = 0
@@ -433,10 +429,7 @@ def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
 
 
 def main():
-    parser = stress.argument_parser("groups", __doc__, runs=1, jobs=1)
-    parser.add_argument(
-        "--rounds", type=stress.positive, default=50, metavar="N", help="rounds in each run (%(default)s)"
-    )
+    parser = stress.argument_parser("groups", __doc__, runs=1, jobs=1, rounds=50)
     parser.add_argument("--only", action="append", choices=SCENARIOS, help="run only this group; may be repeated")
     options = parser.parse_args()
     kafka.jars()  # before several runs would fetch them at once
@@ -444,7 +437,7 @@ def main():
     def run(seed):
         return run_seed(seed, options.rounds, options.kafka, options.only or SCENARIOS)
 
-    return int(not all(stress.run_all(run, range(options.seed, options.seed + options.runs), options.jobs)))
+    return int(not all(stress.run_all(run, stress.seeds(options), options.jobs)))
 
 
 if __name__ == "__main__":

@@ -1,8 +1,8 @@
 """kcat, confluent-kafka-python and franz-go produce to klamm-broker and consume from it; groups commit."""
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import CODECS, LINES, SystemTest
-from klammtest.run import BIN, PEERS, ROOT, klamm, run
+from klammtest.harness import CODECS, LINES, SystemTest, group_rows, kcat
+from klammtest.run import BIN, PEERS, ROOT, run
 
 RECORDS = 20_000
 PYTHON = PEERS / "venv" / "bin" / "python3"
@@ -16,8 +16,7 @@ class ClientsTest(SystemTest):
     def setUpClass(cls):
         harness.need("kcat", PYTHON, PEERS / "franz")
         cls.text = harness.real_text()
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def test_kcat_produces_and_klamm_consumes(self):
         for codec in CODECS:
@@ -26,7 +25,7 @@ class ClientsTest(SystemTest):
                 self.create_topic(self.broker, topic)
                 # kcat skips empty lines, so remove them.
                 text = b"\n".join(line for line in self.text.split(b"\n") if line) + b"\n"
-                run("kcat", "-b", self.broker.bootstrap, "-P", "-t", topic, "-z", codec, data=text)
+                kcat(self.broker.bootstrap, "-P", "-t", topic, "-z", codec, data=text)
                 got = harness.consume_lines(self.broker.bootstrap, topic, text.count(b"\n"))
                 self.assert_same_lines(text, got)
 
@@ -35,7 +34,7 @@ class ClientsTest(SystemTest):
             with self.subTest(codec=codec):
                 topic = f"kcat-in-{codec}"
                 harness.produce_lines(self.broker.bootstrap, topic, self.text, "--compression-codec", codec)
-                got = run("kcat", "-b", self.broker.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-q").stdout
+                got = kcat(self.broker.bootstrap, "-C", "-t", topic, "-o", "beginning", "-e", "-q")
                 self.assert_same_lines(self.text, got)
 
     def test_every_client_reads_what_every_client_wrote(self):
@@ -55,29 +54,16 @@ class ClientsTest(SystemTest):
 
     def assert_committed(self, group, records):
         """Checks that the group has no lag, and that its committed offsets add up to the number of records."""
-        lines = klamm(
-            "consumer-groups", "--bootstrap-server", self.broker.bootstrap, "--describe", "--group", group
-        ).stdout.decode()
-        rows = [line.split() for line in lines.splitlines() if line.startswith(group + " ")]
-        self.assertEqual(sum(int(row[3]) for row in rows), records, lines)
-        self.assertEqual([row[5] for row in rows], ["0"] * len(rows), lines)
+        rows = group_rows(self.broker.bootstrap, group)
+        self.assertEqual(sum(int(row[3]) for row in rows), records, rows)
+        self.assertEqual([row[5] for row in rows], ["0"] * len(rows), rows)
 
     def test_100_000_lines_are_read_by_a_kcat_group(self):
         topic = "kcat-group"
-        klamm("console-producer", "--bootstrap-server", self.broker.bootstrap, "--topic", topic, data=self.text)
-        got = run(
-            "kcat",
-            "-b",
-            self.broker.bootstrap,
-            "-q",
-            "-c",
-            LINES,
-            "-X",
-            "auto.offset.reset=earliest",
-            "-G",
-            "kcat-g",
-            topic,
-        ).stdout
+        harness.produce_lines(self.broker.bootstrap, topic, self.text)
+        got = kcat(
+            self.broker.bootstrap, "-q", "-c", LINES, "-G", "kcat-g", topic, settings=["auto.offset.reset=earliest"]
+        )
         self.assert_same_lines(self.text, got)
 
 

@@ -2,7 +2,7 @@
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest
-from klammtest.run import klamm, wait_until
+from klammtest.run import wait_until
 from klammtest.verifiable import OTHER_MAKES, clients, committed_offsets, start_member
 from klammtest.wire import check, one_record_batch
 
@@ -13,8 +13,7 @@ class ConsumerProtocolTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java", "node", OTHER_MAKES["librdkafka"][0])
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def share_and_hand_over(self, make, subscription=None):
         """One member reads alone, then beside a second one, which then reads alone. No record is read twice."""
@@ -40,9 +39,7 @@ class ConsumerProtocolTest(SystemTest):
             for number in range(2):
                 started.append(start_member(make, f"{make}-{number}", self.broker, subscription or topic, settings))
                 read_with(started)
-            listed = klamm(
-                "consumer-groups", "--bootstrap-server", self.broker.bootstrap, "--list", "--type", "consumer"
-            )
+            listed = harness.run_tool(self.broker.bootstrap, "consumer-groups", "--list", "--type", "consumer")
             self.assertIn(group, listed.stdout.decode().split())
             started[0].stop()
             read_with(started[1:])

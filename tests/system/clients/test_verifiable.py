@@ -8,7 +8,7 @@ from unittest import mock
 
 from klammtest import harness, invariants, kafka
 from klammtest.broker import KlammBroker
-from klammtest.harness import SystemTest, create_served_topic
+from klammtest.harness import SystemTest, create_served_topic, run_tool
 from klammtest.invariants import Partition
 from klammtest.run import BIN, PEERS, klamm, run
 from klammtest.verifiable import MAKES, VerifiableClient, clients, committed_offsets
@@ -29,6 +29,12 @@ class Pairings:
         cls.broker = cls.start_broker()
         cls.bootstrap = cls.broker.bootstrap
         cls.shapes = {}  # (event, fields in order) -> first client to print it
+
+    def start(self, make, role, topic, *args, **options):
+        """Starts a client that is killed after the test if it still runs."""
+        client = VerifiableClient(make, role, f"{make}-{role}", self.bootstrap, topic, *args, **options)
+        self.enterContext(clients()).append(client)
+        return client
 
     def assert_no_violations(self, found):
         self.assertEqual(found, [], "\n".join(map(str, found[:10])))
@@ -63,37 +69,14 @@ class Pairings:
     def pair(self, producer_make, consumer_make, topic, producer_args=(), consumer_args=()):
         """Runs a producer to completion and stops a consumer with a signal. Checks every invariant and returns both."""
         create_served_topic(self.bootstrap, topic, PARTITIONS)
-        with clients() as started:
-            consumer = VerifiableClient(
-                consumer_make,
-                "consumer",
-                f"{consumer_make}-consumer",
-                self.bootstrap,
-                topic,
-                "--group-id",
-                topic,
-                "--verbose",
-                *consumer_args,
-            )
-            started.append(consumer)
-            producer = VerifiableClient(
-                producer_make,
-                "producer",
-                f"{producer_make}-producer",
-                self.bootstrap,
-                topic,
-                "--max-messages",
-                RECORDS,
-                "--repeating-keys",
-                17,
-                *producer_args,
-            )
-            started.append(producer)
-            self.assertEqual(producer.finish(), 0, producer.log_text())
-            self.assertEqual(producer.counts["producer_send_success"], RECORDS, producer.state())
-            self.wait_for_records(consumer, RECORDS)
-            committed, ends = self.committed_at_end(topic)
-            self.assertEqual(consumer.stop(), 128 + signal.SIGTERM, consumer.log_text())
+        consumer = self.start(consumer_make, "consumer", topic, "--group-id", topic, "--verbose", *consumer_args)
+        records = ("--max-messages", RECORDS, "--repeating-keys", 17)
+        producer = self.start(producer_make, "producer", topic, *records, *producer_args)
+        self.assertEqual(producer.finish(), 0, producer.log_text())
+        self.assertEqual(producer.counts["producer_send_success"], RECORDS, producer.state())
+        self.wait_for_records(consumer, RECORDS)
+        committed, ends = self.committed_at_end(topic)
+        self.assertEqual(consumer.stop(), 128 + signal.SIGTERM, consumer.log_text())
         self.assert_same_shapes(producer, consumer)
         self.assertEqual(sum(ends.values()), RECORDS)
         self.assert_no_violations(
@@ -138,21 +121,9 @@ class Pairings:
     def read_part(self, make, topic):
         """The consumer exits at --max-messages, and its commit covers the reported records."""
         group = topic + "-part"
-        consumer = VerifiableClient(
-            make,
-            "consumer",
-            f"{make}-part",
-            self.bootstrap,
-            topic,
-            "--group-id",
-            group,
-            "--verbose",
-            "--max-messages",
-            100,
-            limited=True,
-        )
+        options = ("--group-id", group, "--verbose", "--max-messages", 100)
+        consumer = self.start(make, "consumer", topic, *options, limited=True)
         self.assertEqual(consumer.finish(), 0, consumer.log_text())
-        consumer.log.close()
         self.assertEqual(consumer.counts["record_data"], 100)
         self.assertEqual(
             [event["name"] for event in consumer.run.events[-3:]],
@@ -166,11 +137,8 @@ class Pairings:
         create_served_topic(self.bootstrap, "slow")
         for make in MAKES:
             for number in (signal.SIGTERM, signal.SIGINT):
-                with self.subTest(make=make, signal=number), clients() as started:
-                    producer = VerifiableClient(
-                        make, "producer", f"{make}-slow", self.bootstrap, "slow", "--throughput", 50
-                    )
-                    started.append(producer)
+                with self.subTest(make=make, signal=number):
+                    producer = self.start(make, "producer", "slow", "--throughput", 50)
                     self.wait_until(
                         lambda: producer.counts["producer_send_success"] >= 30, "30 records are acknowledged"
                     )
@@ -184,19 +152,8 @@ class Pairings:
         config = self.options_file(max_request_size=60)
         shapes = []
         for make in MAKES:
-            with self.subTest(make=make), clients() as started:
-                producer = VerifiableClient(
-                    make,
-                    "producer",
-                    f"{make}-large",
-                    self.bootstrap,
-                    "large",
-                    "--max-messages",
-                    3,
-                    "--command-config",
-                    config,
-                )
-                started.append(producer)
+            with self.subTest(make=make):
+                producer = self.start(make, "producer", "large", "--max-messages", 3, "--command-config", config)
                 self.assertEqual(producer.finish(), 0)
                 errors = [event for event in producer.run.events if event["name"] == "producer_send_error"]
                 self.assertEqual(len(errors), 3)
@@ -208,21 +165,10 @@ class Pairings:
     def test_automatic_commits_cover_all_consumed_records_on_clean_shutdown(self):
         topic = "automatic"
         create_served_topic(self.bootstrap, topic)
-        klamm("verifiable-producer", "--bootstrap-server", self.bootstrap, "--topic", topic, "--max-messages", 100)
+        run_tool(self.bootstrap, "verifiable-producer", "--topic", topic, "--max-messages", 100)
         for make in MAKES:
-            with self.subTest(make=make), clients() as started:
-                consumer = VerifiableClient(
-                    make,
-                    "consumer",
-                    f"{make}-automatic",
-                    self.bootstrap,
-                    topic,
-                    "--group-id",
-                    make,
-                    "--verbose",
-                    "--enable-autocommit",
-                )
-                started.append(consumer)
+            with self.subTest(make=make):
+                consumer = self.start(make, "consumer", topic, "--group-id", make, "--verbose", "--enable-autocommit")
                 self.wait_for_records(consumer, 100)
                 self.assertEqual(consumer.stop(), 128 + signal.SIGTERM)
                 self.assertEqual(consumer.counts["offsets_committed"], 0)
@@ -232,30 +178,10 @@ class Pairings:
     def test_our_consumer_auto_commits_only_printed_records(self):
         topic = "printed"
         create_served_topic(self.bootstrap, topic, PARTITIONS)
-        klamm(
-            "verifiable-producer",
-            "--broker-list",
-            self.bootstrap,
-            "--topic",
-            topic,
-            "--max-messages",
-            100,
-            "--repeating-keys",
-            17,
-        )
-        output = klamm(
-            "verifiable-consumer",
-            "--broker-list",
-            self.bootstrap,
-            "--topic",
-            topic,
-            "--group-id",
-            topic,
-            "--max-messages",
-            10,
-            "--enable-autocommit",
-            "--verbose",
-        ).stdout
+        source = ("--broker-list", self.bootstrap, "--topic", topic)
+        klamm("verifiable-producer", *source, "--max-messages", 100, "--repeating-keys", 17)
+        options = ("--group-id", topic, "--max-messages", 10, "--enable-autocommit", "--verbose")
+        output = klamm("verifiable-consumer", *source, *options).stdout
         self.assertEqual(output.count(b"record_data"), 10)
         self.assertEqual(sum(committed_offsets(self.bootstrap, topic)[0].values()), 10)
 
@@ -267,19 +193,8 @@ class Pairings:
         topic = "nowhere"
         create_served_topic(self.bootstrap, topic)
         for make in MAKES:
-            with self.subTest(make=make), clients() as started:
-                consumer = VerifiableClient(
-                    make,
-                    "consumer",
-                    f"{make}-nowhere",
-                    self.bootstrap,
-                    topic,
-                    "--group-id",
-                    f"none-{make}",
-                    "--reset-policy",
-                    "none",
-                )
-                started.append(consumer)
+            with self.subTest(make=make):
+                consumer = self.start(make, "consumer", topic, "--group-id", f"none-{make}", "--reset-policy", "none")
                 self.assertEqual(consumer.finish(), 0)
                 self.assertEqual(
                     [event["name"] for event in consumer.run.events],
@@ -298,14 +213,8 @@ class Pairings:
 class WrongCallsTest(SystemTest):
     """Both implementations exit with the same code on a usage error, before printing any event."""
 
-    PRODUCER, CONSUMER = ["--bootstrap-server", "127.0.0.1:1", "--topic", "t"], [
-        "--bootstrap-server",
-        "127.0.0.1:1",
-        "--topic",
-        "t",
-        "--group-id",
-        "g",
-    ]
+    PRODUCER = ["--bootstrap-server", "127.0.0.1:1", "--topic", "t"]
+    CONSUMER = [*PRODUCER, "--group-id", "g"]
     CALLS = [
         ("producer", [], 0),
         ("consumer", [], 0),
@@ -366,9 +275,7 @@ class VerifiableOnKlammBrokerTest(Pairings, SystemTest):
     def start_broker(cls):
         # These cases compare the order of JSON fields, which the class archive would change.
         cls.enterClassContext(mock.patch.object(kafka, "CLASS_ARCHIVE", PEERS / "no-archive"))
-        broker = KlammBroker()
-        cls.addClassCleanup(broker.close)
-        return broker.start()
+        return cls.enterClassContext(KlammBroker()).start()
 
 
 if __name__ == "__main__":

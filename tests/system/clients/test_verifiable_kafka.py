@@ -11,10 +11,7 @@ class VerifiableOnApacheKafkaTest(Pairings, SystemTest):
 
     @classmethod
     def start_broker(cls):
-        broker = SmallKafkaCluster()
-        cls.addClassCleanup(broker.close)
-        broker.start()
-        return broker
+        return cls.enterClassContext(SmallKafkaCluster()).start()
 
 
 if __name__ == "__main__":

@@ -17,7 +17,7 @@ import time
 from klammtest import peers, stress
 from klammtest.broker import KlammCluster
 from klammtest.harness import CODECS
-from klammtest.run import wait_until
+from klammtest.run import wait_for_value, wait_until
 from klammtest.transactional import KafkaNodes, Peer
 from klammtest.wire import check
 
@@ -174,9 +174,6 @@ class Workload:
         position, *words = self.peer.run(f"read {topic} {isolation}")
         return int(position), [record for record in map(Record.parse, words) if record.key != FILLER]
 
-    def wait(self, condition, what, state):
-        wait_until(condition, what, TIMEOUT, lambda: f"{state()}\n{self.cluster.log_tails()}")
-
     def check_table(self):
         """Reads only KEPT. In PURGED, a slow consumer may see a value and then miss its tombstone."""
         position, found = self.read(KEPT, "read_committed")
@@ -191,7 +188,7 @@ class Workload:
         def found():
             return {group: int(self.peer.run(f"committed {group} {KEPT}")[0]) for group in expected}
 
-        self.wait(lambda: found() == expected, f"the groups' offsets are {expected}", found)
+        wait_for_value(found, expected, TIMEOUT, self.cluster.log_tails)
 
     def run_round(self, meanwhile=lambda: None):
         """Writes, and checks the result after the cleaner has run. Leaves transactions open."""
@@ -211,11 +208,10 @@ class Workload:
             self.roll()
             return self.read(topic, "read_uncommitted")[1] == expected
 
-        self.wait(
-            is_clean,
-            f"{topic} holds only the newest committed records",
-            lambda: difference(expected, self.read(topic, "read_uncommitted")[1]),
-        )
+        def state():
+            return f"{difference(expected, self.read(topic, 'read_uncommitted')[1])}\n{self.cluster.log_tails()}"
+
+        wait_until(is_clean, f"{topic} holds only the newest committed records", TIMEOUT, state)
 
     def settle(self):
         """Ends the transactions and waits until nothing is left to clean. Returns {topic: the consumer's table}."""
@@ -264,22 +260,16 @@ def run_seed(seed, rounds):
         ours, theirs = stress.run_all(lambda kind: final_tables(kind, seed, rounds), [KlammCluster, KafkaNodes], 2)
         assert ours == theirs, "the two brokers' tables differ"
     except Exception as error:
-        hint = stress.repeat_hint("compaction", seed, False, "--rounds", rounds)
-        print(f"seed {seed}: FAILED: {type(error).__name__}: {error}\n{hint}", flush=True)
+        print(f"seed {seed}: FAILED: {type(error).__name__}: {error}", flush=True)
         return False
     print(f"seed {seed}: both brokers keep the same {sum(map(len, ours.values()))} values", flush=True)
     return True
 
 
 def main():
-    parser = stress.argument_parser("compaction", __doc__, runs=10, jobs=1, kafka=False)
-    parser.add_argument("--rounds", type=stress.positive, default=5, metavar="N", help="rounds in each run (5)")
-    options = parser.parse_args()
+    options = stress.argument_parser("compaction", __doc__, runs=10, jobs=1, kafka=False, rounds=5).parse_args()
     peers.java_peers()  # before several runs would build them at once
-    seeds = range(options.seed, options.seed + options.runs)
-    passed = sum(stress.run_all(lambda seed: run_seed(seed, options.rounds), seeds, options.jobs))
-    print(f"compaction: {passed} of {options.runs} runs passed")
-    return int(passed < options.runs)
+    return stress.run_seeds("compaction", options, lambda seed: run_seed(seed, options.rounds))
 
 
 if __name__ == "__main__":

@@ -4,14 +4,13 @@ import contextlib
 import json
 import re
 import signal
-import subprocess
 import time
-import urllib.request
 
 from klammtest import harness, kafka, peers
 from klammtest.broker import KlammCluster
-from klammtest.run import reserve_ports, run
+from klammtest.run import reserve_ports
 from klammtest.transactional import read_topic
+from klammtest.web import read_url
 
 from cleaning import ROLL_MS, TIMEOUT, await_cleaned, eager_cluster, rolled_offsets
 
@@ -29,8 +28,7 @@ class ProgramTest(harness.SystemTest):
     def start(self, main_class, *args):
         command = kafka.java(main_class, *args, class_path=[*peers.java_peers(), self.cluster.home])
         with open(self.output, "ab") as output:
-            self.program = self.enterContext(subprocess.Popen(command, stdout=output, stderr=output))
-        self.addCleanup(self.program.kill)
+            self.program = self.spawn(*command, stdout=output, stderr=output)
 
     def kill(self):
         self.program.kill()
@@ -70,7 +68,7 @@ class StreamsTest(ProgramTest):
     def count(self, words):
         """Sends the words. The application must emit one update for each, and reach the right totals."""
         self.counts.update(words)
-        run("kcat", "-b", self.bootstrap, "-P", "-t", "input", data="\n".join(words).encode())
+        harness.kcat(self.bootstrap, "-P", "-t", "input", data="\n".join(words).encode())
         self.wait(lambda: len(read_topic(self.bootstrap, "output")) >= self.counts.total(), "all words are counted")
         totals = {word: int(count) for word, count in map(str.split, read_topic(self.bootstrap, "output"))}
         self.assertEqual(totals, dict(self.counts))
@@ -124,13 +122,12 @@ scheduled.rebalance.max.delay.ms=0
 
     def call(self, method, path, body=None):
         """Calls the REST API. It fails while the worker starts or rebalances, so this retries."""
-        url, data, responses = f"http://127.0.0.1:{self.port}/{path}", body and json.dumps(body).encode(), []
-        request = urllib.request.Request(url, data, {"Content-Type": "application/json"}, method=method)
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+        url, data, responses = f"http://127.0.0.1:{self.port}/{path}", body and json.dumps(body), []
 
         def succeeds():
-            with contextlib.suppress(OSError), opener.open(request, timeout=TIMEOUT) as response:
-                responses.append(json.loads(response.read() or "null"))
+            with contextlib.suppress(OSError):
+                text = read_url(url, data, method, **{"Content-Type": "application/json"})
+                responses.append(json.loads(text or "null"))
             return responses
 
         self.wait(succeeds, f"{method} {path} succeeds")

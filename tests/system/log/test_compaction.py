@@ -56,7 +56,7 @@ class CompactionTest(harness.SystemTest):
     def check_dumps(self, cluster):
         def dump(suffix, *options, topics=COMPACTED):
             files = [path for topic in topics for path in sorted(cluster.data().glob(f"{topic}-0/*.{suffix}"))]
-            return ["kafka-dump-log", *options, "--files", ",".join(map(str, files))]
+            return harness.dump_command(files, *options)
 
         results = harness.java_tools(
             [

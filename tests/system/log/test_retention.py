@@ -3,7 +3,6 @@ import contextlib
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.run import klamm
 from klammtest.wire import check
 
 MB = 2**20
@@ -40,7 +39,7 @@ class RetentionTest(harness.SystemTest):
                 self.assertEqual(self.tool("get-offsets", "by-time", "--time", end), f"by-time:0:{RECORDS}\n")
 
     def tool(self, name, topic, *options):
-        return klamm(name, "--bootstrap-server", self.cluster.bootstrap, "--topic", topic, *options).stdout.decode()
+        return harness.run_tool(self.cluster.bootstrap, name, "--topic", topic, *options).stdout.decode()
 
     def size(self, node, topic):
         """Includes the segments that wait for deletion. Returns None if one goes meanwhile."""

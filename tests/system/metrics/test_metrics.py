@@ -15,6 +15,7 @@ from klammtest.broker import KlammBroker, KlammCluster, overrides
 from klammtest.harness import SystemTest, main
 from klammtest.messages import request_frame
 from klammtest.run import BIN, reserve_ports, run, wait_until
+from klammtest.web import read_url
 from klammtest.wire import ProtocolError, one_record_batch
 
 HOSTILE = 'a"} 1\n\\ä\x1b\0b'
@@ -25,12 +26,6 @@ with klamm.Producer(config) as one, klamm.Producer(config) as two, klamm.Consume
         one.send_and_wait("t", b"tea", partition=0)
     print(klamm.to_prometheus(one.metrics() + two.metrics() + consumer.metrics()), end="")
 """
-
-
-def get(url, **headers):
-    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-    with opener.open(urllib.request.Request(url, headers=headers), timeout=60) as response:
-        return response.read().decode()
 
 
 def lint(page):
@@ -51,7 +46,7 @@ class Metered:
         self.urls = self.urls | {node: self.processes[node].stdout.readline().decode().removeprefix("metrics ").strip()}
 
     def samples(self, node=1):
-        lines = (line.rsplit(" ", 1) for line in get(self.urls[node]).splitlines() if line[0] != "#")
+        lines = (line.rsplit(" ", 1) for line in read_url(self.urls[node]).splitlines() if line[0] != "#")
         return {name.removeprefix("klamm_broker_"): float(value) for name, value in lines}
 
     def await_samples(self, node=1, **wanted):
@@ -77,11 +72,6 @@ class Metrics(SystemTest):
         wire = self.enterContext(broker.connect())
         wire.create_topics(["t"], 2)
         return broker, wire
-
-    def spawn(self, *command, **options):
-        process = self.enterContext(subprocess.Popen(command, **options))
-        self.addCleanup(process.kill)
-        return process
 
     def test_counts_equal_the_traffic(self):
         broker, wire = self.start_with_topic()
@@ -113,7 +103,7 @@ class Metrics(SystemTest):
         self.assertEqual({name: samples.get(name) for name in counts | errors}, counts | errors)
         self.assertGreater(samples[series("request_duration_seconds_sum", "Fetch")], 0.25)
         broker.await_samples(connections=1, partitions=2, leaders=2, active_controller=1, offline_partitions=0)
-        lint(get(broker.urls[1]))
+        lint(read_url(broker.urls[1]))
 
     def test_logins_are_counted(self):
         module = 'org.apache.kafka.common.security.plain.PlainLoginModule required user_a="secret";'
@@ -133,11 +123,11 @@ class Metrics(SystemTest):
 
     def test_other_addresses_and_names_must_be_allowed(self):
         local = self.enterContext(Broker()).start().urls[1]
-        self.assertRaisesRegex(urllib.error.URLError, "refused", get, local.replace("127.0.0.1", "127.0.0.2"))
+        self.assertRaisesRegex(urllib.error.URLError, "refused", read_url, local.replace("127.0.0.1", "127.0.0.2"))
         public = self.enterContext(Broker("--metrics-listen", "0.0.0.0", "--metrics-allow-host", "kafka")).start()
         url = public.urls[1].replace("0.0.0.0", "127.0.0.2")
-        self.assertIn("klamm_broker_responsive", get(url, Host="kafka:9404"))
-        self.assertRaisesRegex(urllib.error.HTTPError, "403", get, url, Host="example.com")
+        self.assertIn("klamm_broker_responsive", read_url(url, Host="kafka:9404"))
+        self.assertRaisesRegex(urllib.error.HTTPError, "403", read_url, url, Host="example.com")
         for options, message in [
             (["--metrics-port", str(urllib.parse.urlsplit(local).port)], b"cannot listen for metrics"),
             (["--metrics-listen", "::"], b"requires --metrics-port"),
@@ -165,7 +155,7 @@ class Metrics(SystemTest):
                 self.assertTrue(wire.produce_one("t"))
         cluster.kill(follower)
         cluster.await_samples(leader, **dict.fromkeys(unhealthy, 1), **{lag: 5}, isr_shrinks_total=1)
-        lint(get(cluster.urls[leader]))
+        lint(read_url(cluster.urls[leader]))
 
         cluster.start(follower)
         cluster.await_samples(leader, **healthy, isr_shrinks_total=1, isr_expands_total=1)
@@ -186,14 +176,14 @@ class Metrics(SystemTest):
 
         def values(query):
             try:
-                response = get(f"http://{address}/api/v1/query?query={urllib.parse.quote(query)}")
+                response = read_url(f"http://{address}/api/v1/query?query={urllib.parse.quote(query)}")
             except OSError as starting:
                 return starting
             return [float(one["value"][1]) for one in json.loads(response)["data"]["result"]]
 
         def expect(query, value):
             def state():
-                return values(query), get(f"http://{address}/api/v1/targets")
+                return values(query), read_url(f"http://{address}/api/v1/targets")
 
             wait_until(lambda: values(query) == [value], f"{query} is {value}", 90, state)
 
@@ -227,7 +217,7 @@ class Metrics(SystemTest):
             expect(f'kafka_topic_partition_current_offset{{job="{job}",topic="t",partition="0"}}', 7)
             for name in ("kafka_consumergroup_lag", "kafka_consumergroup_lag_sum"):
                 expect(f'{name}{{job="{job}",topic="t",consumergroup={json.dumps(HOSTILE)}}}', 4)
-        lint(get(jobs["exporter"][0] + "/metrics"))
+        lint(read_url(jobs["exporter"][0] + "/metrics"))
 
 
 if __name__ == "__main__":

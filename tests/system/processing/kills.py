@@ -16,8 +16,9 @@ import sys
 import threading
 import time
 
-from klammtest import kafka, stress
+from klammtest import stress
 from klammtest.broker import KlammCluster
+from klammtest.harness import group_rows, run_tool
 from klammtest.run import BIN, ROOT, klamm
 from klammtest.transactional import KafkaNodes, formatted_cluster
 from klammtest.verifiable import ASSIGNOR_CLASSES
@@ -100,7 +101,7 @@ class Trial:
         ends = self.end_offsets(topic)
 
         def has_committed():
-            rows = map(str.split, self.tool("consumer-groups", "--describe", "--group", group.name, check=False))
+            rows = group_rows(self.cluster.bootstrap, group.name, check=False)
             offsets = {int(row[2]): int(row[3]) for row in rows if row[1:2] == [topic] and row[3] != "-"}
             return all(offsets.get(partition, 0) >= end for partition, end in ends.items())
 
@@ -145,9 +146,7 @@ class Trial:
         fields = ("timestamp", "partition", "offset", "headers", "key")
         options = [f"--formatter-property=print.{field}=true" for field in fields]
         options += ["--include", f"{INPUT}|{DEAD_LETTERS}", "--from-beginning", "--max-messages", count]
-        output = kafka.java_tool(
-            "kafka-console-consumer", "--bootstrap-server", self.cluster.bootstrap, *options
-        ).stdout
+        output = run_tool(self.cluster.bootstrap, "console-consumer", *options, java=True).stdout
         records = collections.defaultdict(list)
         for line in output.decode().splitlines():
             *numbers, headers, key, value = line.split("\t")
@@ -202,22 +201,13 @@ def run_seed(seed, rounds, on_kafka=False):
 
 
 def main():
-    parser = stress.argument_parser("processing", __doc__, runs=6, jobs=2)
-    parser.add_argument(
-        "--rounds", type=stress.positive, default=12, metavar="N", help="rounds of faults in a run (12)"
-    )
-    options = parser.parse_args()
+    options = stress.argument_parser("processing", __doc__, runs=6, jobs=2, rounds=12).parse_args()
     choices = [*([fault] for fault in FAULTS), *itertools.product(LED_TOPICS, FAULTS[:2])]
 
     def passes(seed):
-        passed = run_seed(seed, random.Random(seed).choices(choices, k=options.rounds), options.kafka)
-        if not passed:
-            print(stress.repeat_hint("processing", seed, options.kafka, "--rounds", options.rounds))
-        return passed
+        return run_seed(seed, random.Random(seed).choices(choices, k=options.rounds), options.kafka)
 
-    passed = sum(stress.run_all(passes, range(options.seed, options.seed + options.runs), options.jobs))
-    print(f"processing: {passed} of {options.runs} runs passed")
-    return int(passed < options.runs)
+    return stress.run_seeds("processing", options, passes)
 
 
 if __name__ == "__main__":

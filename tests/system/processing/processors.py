@@ -2,9 +2,9 @@
 import collections
 import contextlib
 import json
-import subprocess
 
-from klammtest.run import BIN, run, wait_until
+from klammtest.harness import kcat
+from klammtest.run import BIN, run, running, wait_until
 
 TIMEOUT = 120  # seconds
 ATTEMPTS = 3  # in memory, or with two retry topics
@@ -17,13 +17,12 @@ class Processes(contextlib.ExitStack):
 
     def __init__(self, home, name, command):
         super().__init__()
-        self.name, self.command, self.running = name, list(map(str, command)), []
+        self.name, self.command, self.running = name, command, []
         self.output, self.log = home / f"{name}.out", home / f"{name}.log"
 
     def start(self, **options):
         with open(self.output, "ab") as output, open(self.log, "ab") as log:
-            process = self.enter_context(subprocess.Popen(self.command, stdout=output, stderr=log, **options))
-        self.callback(process.kill)
+            process = self.enter_context(running(*self.command, stdout=output, stderr=log, **options))
         self.running.append(process)
         return process
 
@@ -60,7 +59,7 @@ def processors(cluster, topic, group, *options):
 
 def read_records(broker, topic):
     """Reads a topic with kcat. Headers are (name, value) pairs. Each character of a string stands for one byte."""
-    output = run("kcat", "-b", broker.bootstrap, "-C", "-t", topic, "-eqJ", "-X", "fetch.wait.max.ms=10").stdout
+    output = kcat(broker.bootstrap, "-C", "-t", topic, "-eqJ", "-X", "fetch.wait.max.ms=10")
     records = []
     for line in output.split(b"\n")[:-1]:
         fields = json.loads(line.decode("latin-1"))

@@ -3,7 +3,6 @@ import contextlib
 import json
 import os
 import pty
-import subprocess
 import tty
 
 from klammtest import harness
@@ -34,9 +33,7 @@ class RecordCommandTest(harness.SystemTest):
         return done.stdout
 
     def start_tail(self, *args, **options):
-        process = self.enterContext(subprocess.Popen(self.command("tail", *args), **options))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*self.command("tail", *args), **options)
 
     def on_terminal(self, *args, **environment):
         master, slave = pty.openpty()

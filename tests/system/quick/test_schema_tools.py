@@ -6,11 +6,11 @@ import os
 import signal
 import socket
 import subprocess
-import urllib.request
 
 from klammtest import harness, peers
 from klammtest.run import reserve_ports, run
 from klammtest.ui import Console
+from klammtest.web import read_url
 
 from record_commands import RecordCommandTest, json_lines
 
@@ -67,8 +67,7 @@ class SchemaTools(RecordCommandTest):
             self.assertEqual([key for key, _ in headers], ["__key_schema_id", "__value_schema_id"] * (form == "header"))
 
     def latest(self, subject):
-        with urllib.request.urlopen(f"{self.url}/subjects/{subject}/versions/latest") as response:
-            return json.load(response)
+        return json.loads(read_url(f"{self.url}/subjects/{subject}/versions/latest"))
 
     def records(self, topic, *args):
         return [record | {"topic": ""} for record in parsed(self.tail(topic, "--json", *args))]
@@ -312,10 +311,7 @@ class SchemaTools(RecordCommandTest):
         settings |= {"schema.registry.timeout.ms": 600_000, "http.read.timeout.ms": 600_000}
         settings["basic.auth.user.info"] = "ann:secret"
         signal.signal(signal.SIGINT, signal.default_int_handler)  # a background job would pass on SIG_IGN
-        tool = self.enterContext(
-            subprocess.Popen(self.command(*words, *options(kind, settings)), stdout=subprocess.PIPE)
-        )
-        self.addCleanup(tool.kill)
+        tool = self.spawn(*self.command(*words, *options(kind, settings)), stdout=subprocess.PIPE)
         request = self.enterContext(silent.accept()[0]).recv(65536)
         self.assertIn(b"Authorization: Basic " + base64.b64encode(b"ann:secret"), request)
         tool.send_signal(signal.SIGINT)

@@ -63,7 +63,7 @@ class TailTest(RecordCommandTest):
         return name
 
     def kcat(self, topic, *args):
-        return run("kcat", *self.connection, "-CeqX", "fetch.wait.max.ms=10", "-t", topic, *args).stdout
+        return harness.kcat(self.broker.bootstrap, "-CeqX", "fetch.wait.max.ms=10", "-t", topic, *args)
 
     def jq(self, program, data):
         return [json.loads(line) for line in run("jq", "-c", program, data=data).stdout.splitlines()]

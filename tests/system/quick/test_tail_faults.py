@@ -1,27 +1,24 @@
 """klamm tail and klamm send on clusters that are slow, secured, compacted or partly down."""
 import contextlib
-import json
 import pathlib
 import select
 import subprocess
-import urllib.request
 
 from klammtest import harness
+from klammtest.broker import cluster_tool
 from klammtest.run import BIN, reserve_ports, run
+from klammtest.web import read_url
 
 from record_commands import RecordCommandTest, json_lines
 
 
 class TailFaultsTest(RecordCommandTest):
     def start_cluster(self, *options):
-        command = [BIN / "klamm", "cluster", "start", "--json", "--stop-on-eof", "--fault-port", "0", *options]
-        process = self.enterContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        self.cluster = json.loads(process.stdout.readline())
+        self.cluster = self.enterContext(cluster_tool("--fault-port", 0, *options))
         self.connection = ["-b", self.cluster["bootstrap"]]
 
     def fault(self, command):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        opener.open(self.cluster["faults"], command.encode(), timeout=60).close()
+        read_url(self.cluster["faults"], command)
 
     def topics(self, *args):
         run(*self.command("topics", "--topic", "orders", *args))

@@ -10,6 +10,7 @@ import time
 from klammtest import harness
 from klammtest.broker import MixedCluster
 from klammtest.harness import SystemTest
+from klammtest.run import wait_for_value
 from klammtest.wire import Wire, one_record_batch
 
 THEIRS = 3
@@ -110,11 +111,7 @@ class MixedQuorumTest(SystemTest):
                 {topic: len(partitions) for topic, partitions in quorum.topics(node).items()} for node in quorum.nodes
             ]
 
-        self.wait_until(
-            lambda: views() == [self.expected] * 2,
-            f"both brokers describe the {len(self.expected)} topics",
-            state=lambda: str(views()),
-        )
+        wait_for_value(views, [self.expected] * 2)
 
     def lead_in_turn(self, quorum):
         """Keeps killing the leader until each implementation has followed the other."""

@@ -7,7 +7,7 @@ import subprocess
 from klammtest import harness
 from klammtest.broker import KlammCluster, MixedCluster
 from klammtest.harness import SystemTest
-from klammtest.run import BIN, klamm
+from klammtest.run import BIN, wait_for_value
 
 SHORT_LOG = "metadata.log.max.record.bytes.between.snapshots=1000\nmetadata.max.retention.bytes=1\n"
 
@@ -22,7 +22,7 @@ class VotersTest(SystemTest):
         self.quorum.start(node)
 
     def tool(self, name, *words):
-        return klamm(name, "--bootstrap-server", self.quorum.bootstrap, *words, check=False)
+        return harness.run_tool(self.quorum.bootstrap, name, *words, check=False)
 
     def repeat(self, *words):
         """Retries a command. Voter changes are rejected while a node lags or another change is in progress."""
@@ -40,12 +40,7 @@ class VotersTest(SystemTest):
             return sorted(re.findall(r'"id": (\d+), "directoryId": "(\S+)",', status))
 
         expected = [(str(node), self.quorum.directory_id(node)) for node in nodes]
-        self.wait_until(
-            lambda: voters() == expected,
-            f"the voters are {expected}",
-            60,
-            lambda: f"{voters()}\n{self.quorum.log_tails()}",
-        )
+        wait_for_value(voters, expected, 60, self.quorum.log_tails)
 
     def add(self, node):
         self.repeat("metadata-quorum", "--command-config", self.quorum.config_file(node), "add-controller")

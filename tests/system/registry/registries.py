@@ -1,11 +1,11 @@
 """Starts `klamm registry`, and calls a registry's API."""
 import contextlib
-import http.client
 import json
 import signal
 import subprocess
 
-from klammtest.run import BIN
+from klammtest.run import BIN, stop_cleanly
+from klammtest.web import http_request
 
 TOPIC = "_klamm_schemas"
 
@@ -21,13 +21,10 @@ class Api:
 
     def request(self, method, path, body=None, **headers):
         """Returns the status, and the body as JSON if it has the registry's content type."""
-        with contextlib.closing(
-            http.client.HTTPConnection(self.url.removeprefix("http://"), timeout=120)
-        ) as connection:
-            connection.request(method, path, body and json.dumps(body), headers)
-            response = connection.getresponse()
-            is_json = response.headers["Content-Type"] == "application/vnd.schemaregistry.v1+json"
-            return response.status, json.load(response) if is_json else response.read().decode()
+        address = self.url.removeprefix("http://")
+        status, text, returned = http_request(address, method, path, body and json.dumps(body), headers)
+        is_json = returned["Content-Type"] == "application/vnd.schemaregistry.v1+json"
+        return status, json.loads(text) if is_json else text
 
     def call(self, *request):
         status, body = self.request(*request)
@@ -76,9 +73,4 @@ class Registry(Api):
         return self
 
     def __exit__(self, *_):
-        self.process.terminate()
-        try:
-            code = self.process.wait(60)
-        finally:
-            self.kill()
-        assert code == 0, f"the registry exited with {code}"
+        stop_cleanly(self.process, "the registry")

@@ -2,7 +2,7 @@
 """Writes to two registries that share a topic, while they and the nodes are killed and paused.
 
 Each acknowledged id must be readable from the other registry at once. At the end, both registries and a new one must
-list every acknowledged schema under its id and version, and no id may have two schemas.
+list every acknowledged schema under its id and version, and no id may have two schemas. A round has six faults.
 """
 import concurrent.futures
 import contextlib
@@ -104,9 +104,7 @@ def run_once(seed, rounds, kafka=False):
 
 
 def main():
-    parser = stress.argument_parser("registry", __doc__, runs=10, jobs=2)
-    parser.add_argument("--rounds", type=stress.positive, default=5, metavar="N", help="rounds of six faults (5)")
-    options = parser.parse_args()
+    options = stress.argument_parser("registry", __doc__, runs=10, jobs=2, rounds=5).parse_args()
 
     def run(seed):
         try:
@@ -115,7 +113,7 @@ def main():
             error.add_note(stress.repeat_hint("registry", seed, options.kafka, "--rounds", options.rounds))
             raise
 
-    stress.run_all(run, range(options.seed, options.seed + options.runs), options.jobs)
+    stress.run_all(run, stress.seeds(options), options.jobs)
 
 
 if __name__ == "__main__":

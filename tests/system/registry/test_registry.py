@@ -7,12 +7,12 @@ import signal
 import sys
 import tempfile
 import unittest
-import urllib.request
 import uuid
 
 from klammtest import harness, peers
 from klammtest.run import BIN, klamm, run, wait_until
 from klammtest.ui import Console
+from klammtest.web import read_url
 
 from registries import TOPIC, Api, Registry
 
@@ -33,7 +33,7 @@ class AnyCluster(unittest.TestCase):
         return self.enterContext(Registry(self.cluster.bootstrap, "--topic", self.topic, *options, **how))
 
     def tool(self, name, *options, **how):
-        return klamm(name, "--bootstrap-server", self.cluster.bootstrap, *options, **how)
+        return harness.run_tool(self.cluster.bootstrap, name, *options, **how)
 
     def assert_refused(self, reason):
         result = self.tool("registry", "--port=0", "--topic", self.topic, check=False)
@@ -132,9 +132,7 @@ class Faults(unittest.TestCase):
         return self.enterContext(Registry(self.cluster.bootstrap, *options, **how))
 
     def fault(self, *commands):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(self.cluster.ready["faults"], "\n".join(commands).encode()) as response:
-            return response.read().decode()
+        return read_url(self.cluster.ready["faults"], "\n".join(commands))
 
     def test_a_writer_that_is_overtaken_at_any_step_takes_the_next_id(self):
         self.start()

@@ -140,9 +140,7 @@ class RegistryClient(harness.SystemTest):
             self.assertEqual(client(fake.stdout.readline().decode().strip(), command="tour").splitlines(), TOUR)
 
     def test_every_method_against_klamms_registry(self):
-        broker = KlammBroker().start()
-        self.addCleanup(broker.close)
-        with Registry(broker.bootstrap) as registry:
+        with KlammBroker().start() as broker, Registry(broker.bootstrap) as registry:
             self.assertEqual(client(registry.url, command="tour").splitlines(), TOUR)
 
 

@@ -1,11 +1,11 @@
 """Klamm and confluent-kafka for Python and Go read each other's keys and values, in each format and wire form."""
 import itertools
 import json
-import subprocess
-import urllib.request
 
 from klammtest import harness, peers
+from klammtest.broker import cluster_tool
 from klammtest.run import BIN, klamm, run
+from klammtest.web import read_url
 
 FORMATS, FORMS = ("avro", "protobuf", "json"), ("prefix", "header")
 TEA = {"item": "thé 🍵", "price": {"cents": 2**63 - 1}, "tags": ["hot", ""], "note": "x" * 300}
@@ -30,9 +30,7 @@ def topics_of(*writers):
 class SchemaExchangeTest(harness.SystemTest):
     @classmethod
     def setUpClass(cls):
-        command = [BIN / "klamm", "cluster", "start", "-n", "1", "--json", "--stop-on-eof", "--registry-port", "0"]
-        process = cls.enterClassContext(subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        cls.cluster = json.loads(process.stdout.readline())
+        cls.cluster = cls.enterClassContext(cluster_tool("-n", 1, "--registry-port", 0))
         cls.clients = {
             "klamm": [BIN / "klamm-schema-peer"],
             "python": [peers.schemas(), "confluent_peer.py"],
@@ -61,9 +59,7 @@ class SchemaExchangeTest(harness.SystemTest):
             self.assertEqual(first.count(b"_schema_id"), 2 if "header" in topic else 0, topic)
 
     def test_text_from_go_and_descriptors_from_the_others_get_one_id(self):
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
-        with opener.open(f"{self.cluster['registry']}/subjects/price.proto/versions") as response:
-            self.assertEqual(json.load(response), [1])
+        self.assertEqual(json.loads(read_url(f"{self.cluster['registry']}/subjects/price.proto/versions")), [1])
 
     def test_tail_decodes_what_each_has_written(self):
         options = ["-b", self.cluster["bootstrap"], "--registry", self.cluster["registry"]]

@@ -5,7 +5,7 @@ from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
-from klammtest.run import klamm, run
+from klammtest.run import klamm
 
 SELECTOR = "replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector\n"
 VALUES = ["one", "two", "three"]
@@ -13,21 +13,8 @@ VALUES = ["one", "two", "three"]
 
 class FollowerReadsTest(SystemTest):
     def brokers_that_serve(self, rack):
-        output = run(
-            "kcat",
-            "-b",
-            self.quorum.bootstrap,
-            "-C",
-            "-t",
-            "near",
-            "-o",
-            "0",
-            "-c",
-            len(VALUES),
-            "-J",
-            "-X",
-            f"client.rack={rack}",
-        ).stdout
+        options = ("-C", "-t", "near", "-o", 0, "-c", len(VALUES), "-J")
+        output = harness.kcat(self.quorum.bootstrap, *options, settings=[f"client.rack={rack}"])
         records = [json.loads(line) for line in output.splitlines()]
         self.assertEqual([record["payload"] for record in records], VALUES)
         return {record["broker"] for record in records}

@@ -31,12 +31,10 @@ class GrowingCluster(KlammCluster):
 
 class ProcedureTest(SystemTest):
     def tool(self, name, *words, **options):
-        return klamm(name, "--bootstrap-server", self.quorum.bootstrap, *words, **options).stdout
+        return harness.run_tool(self.quorum.bootstrap, name, *words, **options).stdout
 
     def consume(self, group, count):
-        return self.tool(
-            "console-consumer", "--topic", "old", "--group", group, "--from-beginning", "--max-messages", count
-        )
+        return harness.consume_lines(self.quorum.bootstrap, "old", count, "--group", group)
 
     def store_old_data(self):
         """Writes records, a topic setting and a committed offset that no client touches during the procedure."""

@@ -10,14 +10,13 @@ import random
 import re
 import signal
 import statistics
-import subprocess
 import time
 
 from klammtest import harness, kafka
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
-from klammtest.run import klamm
+from klammtest.run import klamm, running
 from klammtest.verifiable import MAKES, VerifiableClient, clients
 
 ROUNDS = int(os.environ.get("KLAMM_REPLICATION_ROUNDS", "6"))
@@ -164,24 +163,16 @@ class ReplicationTest(SystemTest):
             "--report-interval-ms",
             "200",
         )
-        with open(report, "wb") as output, subprocess.Popen(command, stdout=output, stderr=output) as tool:
-            try:
-                self.wait_until(
-                    lambda: "max lag is 0" in report.read_text(), "the replicas are verified", 60, report.read_text
-                )
-            finally:
-                tool.kill()
+        with open(report, "wb") as output, running(*command, stdout=output, stderr=output):
+            self.wait_until(
+                lambda: "max lag is 0" in report.read_text(), "the replicas are verified", 60, report.read_text
+            )
         self.assertNotIn("doesn't match", report.read_text())
         self.quorum.await_equal_replicas()
 
     def check_dumps(self):
         dumps = harness.java_tools(
-            [
-                "kafka-dump-log",
-                "--print-data-log",
-                "--files",
-                ",".join(map(str, self.quorum.segments(node, f"{TOPIC}-0"))),
-            ]
+            harness.dump_command(self.quorum.segments(node, f"{TOPIC}-0"), "--print-data-log")
             for node in self.quorum.nodes
         )
         self.assertEqual([(code, errors) for code, _, errors in dumps], [(0, "")] * 3)

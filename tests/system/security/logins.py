@@ -1,14 +1,15 @@
 """Lets each client log in with a Java client's properties, and gives either broker a SASL listener."""
 import base64
+import functools
 import json
 import os
 import re
 import tempfile
-import urllib.request
 
 from klammtest import peers
-from klammtest.kafka import java_tool
-from klammtest.run import PEERS, klamm, reserve_ports, run
+from klammtest.harness import kcat, run_tool
+from klammtest.run import PEERS, properties_text, reserve_ports, run
+from klammtest.web import read_url
 
 MODULES = {
     "PLAIN": "org.apache.kafka.common.security.plain.PlainLoginModule",
@@ -29,16 +30,31 @@ def properties(mechanism, **options):
     return settings | {"sasl.jaas.config": jaas(mechanism, **options)}
 
 
-def lines(settings):
-    return "".join(f"{key}={value}\n" for key, value in settings.items())
-
-
 def properties_file(settings):
     """Returns a context manager for a temporary file, whose path is its `name`."""
     file = tempfile.NamedTemporaryFile("w", suffix=".properties")
-    file.write(lines(settings))
+    file.write(properties_text(settings))
     file.flush()
     return file
+
+
+def tool(address, settings, name, *words, **options):
+    """Runs a tool with a client's settings."""
+    with properties_file(settings) as file:
+        return run_tool(address, name, "--command-config", file.name, *words, **options)
+
+
+class Topics:
+    """Lets a test class create and count the topics of its `cluster` without a login."""
+
+    def topic(self, name):
+        with self.cluster.connect() as wire:
+            wire.create_topics([name])
+        return name
+
+    def stored(self, topic):
+        with self.cluster.connect() as wire:
+            return wire.end_offsets(topic, 1)
 
 
 def add_listeners(cluster, listeners, protocol="SASL_PLAINTEXT"):
@@ -56,16 +72,14 @@ def add_listeners(cluster, listeners, protocol="SASL_PLAINTEXT"):
     }
     for name, keys in listeners.items():
         settings |= {f"listener.name.{name.lower()}.{key}": value for key, value in keys.items()}
-    cluster.configure(1, lines(settings))
+    cluster.configure(1, properties_text(settings))
     return addresses
 
 
 def fetch_token(url, client_id, secret, scope):
     credentials = base64.b64encode(f"{client_id}:{secret}".encode()).decode()
     body = "grant_type=client_credentials" + (f"&scope={scope}" if scope else "")
-    request = urllib.request.Request(url, body.encode(), {"Authorization": f"Basic {credentials}"})
-    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=30) as response:
-        return json.load(response)["access_token"]
+    return json.loads(read_url(url, body, Authorization=f"Basic {credentials}"))["access_token"]
 
 
 def as_json(settings):
@@ -83,13 +97,9 @@ def as_json(settings):
     return json.dumps(login).encode()
 
 
-def verifiable(tool):
-    def produce(address, topic, settings, count, **options):
-        with properties_file(settings) as file:
-            words = ["--bootstrap-server", address, "--topic", topic, "--command-config", file.name]
-            return tool(*words, "--max-messages", count, "--throughput", 10, **options)
-
-    return produce
+def verifiable(address, topic, settings, count, **options):
+    words = ["--topic", topic, "--max-messages", count, "--throughput", 10]
+    return tool(address, settings, "verifiable-producer", *words, **options)
 
 
 def python_peer(name, interpreter):
@@ -107,7 +117,7 @@ def franz(address, topic, settings, count, **options):
 def kcat_with_kerberos(address, topic, settings, count):
     """Stands in for librdkafka, whose wheel lacks GSSAPI. It uses the default ticket cache."""
     options = ["security.protocol=SASL_PLAINTEXT", "sasl.kerberos.min.time.before.relogin=0"]
-    return run("kcat", "-P", "-b", address, "-t", topic, *(f"-X{option}" for option in options), data=b"a\n" * count)
+    return kcat(address, "-P", "-t", topic, settings=options, data=b"a\n" * count)
 
 
 def kafka_python_with_kerberos(address, topic, settings, count):
@@ -117,10 +127,9 @@ def kafka_python_with_kerberos(address, topic, settings, count):
     return produce(address, topic, settings, count, env=os.environ | {"PYTHONPATH": str(packages)})
 
 
-# Each takes (address, topic, settings, count, options of run()), and sends `count` records, ten a second.
-ours = verifiable(lambda *words, **options: klamm("verifiable-producer", *words, **options))
+# Like verifiable(), each takes (address, topic, settings, count, options of run()), and sends ten records a second.
 FOREIGN = {
-    "java": verifiable(lambda *words, **options: java_tool("kafka-verifiable-producer", *words, **options)),
+    "java": functools.partial(verifiable, java=True),
     "librdkafka": python_peer("librdkafka", peers.confluent),
     "franz-go": franz,
     "kafka-python": python_peer("kafka-python", peers.kafka_python),

@@ -5,10 +5,10 @@ import pathlib
 import select
 import subprocess
 import tempfile
-import urllib.request
 
 from klammtest import harness, peers
 from klammtest.run import BIN, run
+from klammtest.web import read_url
 
 import logins
 
@@ -48,8 +48,7 @@ class OidcServer:
         os.environ["JDK_JAVA_OPTIONS"] = allowed
 
     def get(self, path):
-        with urllib.request.urlopen(self.url + path, timeout=30) as response:
-            return json.load(response)
+        return json.loads(read_url(self.url + path))
 
     def requests(self, client):
         return self.get("/counts").get(client, 0)

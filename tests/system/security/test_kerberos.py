@@ -10,7 +10,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
-from klammtest.run import BIN, klamm, wait_until
+from klammtest.run import BIN, klamm, properties_text, wait_until
 from klammtest.wire import Wire
 
 import logins
@@ -49,14 +49,13 @@ class KerberosTest(SystemTest):
         return logins.properties("GSSAPI", serviceName=serviceName, **options)
 
 
-class KerberosLogins:
+class KerberosLogins(logins.Topics):
     """Cases that both brokers must pass. The test class provides `make_cluster`."""
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = cls.make_cluster()
-        cls.addClassCleanup(cls.cluster.close)
+        cls.cluster = cls.enterClassContext(cls.make_cluster())
         listener = {
             "gssapi.sasl.jaas.config": cls.keytab(SERVICE)["sasl.jaas.config"],
             "gssapi.connections.max.reauth.ms": 2000,
@@ -65,26 +64,17 @@ class KerberosLogins:
         cls.at = logins.add_listeners(cls.cluster, {"KERBEROS": listener})["KERBEROS"]
         cls.cluster.start()
 
-    def topic(self, name):
-        with self.cluster.connect() as wire:
-            wire.create_topics([name])
-        return name
-
     def assert_stored(self, topic, count):
-        with self.cluster.connect() as wire:
-            self.assertEqual(wire.end_offsets(topic, 1), count, topic)
+        self.assertEqual(self.stored(topic), count, topic)
 
     def list_topics(self, settings, at=None, **options):
-        with logins.properties_file(settings) as file:
-            return klamm(
-                "topics", "--bootstrap-server", at or self.at, "--command-config", file.name, "--list", **options
-            )
+        return logins.tool(at or self.at, settings, "topics", "--list", **options)
 
     def test_our_client_logs_in_with_a_keytab_or_a_ticket_cache(self):
         cache = self.kdc.folder / "alice-tickets"
         self.kdc.kinit("alice", "-c", cache)
-        logins.ours(self.at, self.topic("keytab"), self.keytab("alice"), 25)  # outlasts a session
-        logins.ours(self.at, self.topic("cache"), self.login(useTicketCache="true", ticketCache=cache), 1)
+        logins.verifiable(self.at, self.topic("keytab"), self.keytab("alice"), 25)  # outlasts a session
+        logins.verifiable(self.at, self.topic("cache"), self.login(useTicketCache="true", ticketCache=cache), 1)
         self.assert_stored("keytab", 25)
         self.assert_stored("cache", 1)
 
@@ -166,8 +156,7 @@ class KlammKerberos(KerberosLogins, KerberosTest):
         file = logins.properties_file(settings | {"sasl.kerberos.min.time.before.relogin": 100})
         self.addCleanup(file.close)
         words = ["--bootstrap-server", self.at, "--topic", self.topic(topic), "--command-config", file.name]
-        producer = self.enterContext(subprocess.Popen([BIN / "klamm-console-producer", *words], stdin=subprocess.PIPE))
-        self.addCleanup(producer.kill)
+        producer = self.spawn(BIN / "klamm-console-producer", *words, stdin=subprocess.PIPE)
         producer.stdin.write(b"first\n")
         producer.stdin.flush()
         return producer
@@ -210,7 +199,7 @@ class KerberosBetweenNodes(KerberosTest):
         jaas = self.keytab("kafka/127.0.0.1")["sasl.jaas.config"]
         settings = {f"listener.name.{name}.gssapi.sasl.jaas.config": jaas for name in ("controller", "plaintext")}
         settings["listener.security.protocol.map"] = "CONTROLLER:SASL_PLAINTEXT,PLAINTEXT:SASL_PLAINTEXT"
-        with KlammCluster(2, logins.lines(settings)).start() as cluster, logins.properties_file(
+        with KlammCluster(2, properties_text(settings)).start() as cluster, logins.properties_file(
             self.keytab("alice")
         ) as file:
             client, topic = ("--command-config", file.name), ("--topic", "copied")

@@ -8,7 +8,7 @@ import tempfile
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest
-from klammtest.run import BIN, ROOT, klamm, run
+from klammtest.run import BIN, ROOT, run
 from klammtest.wire import Wire
 
 SCRAM_USER = [
@@ -27,7 +27,7 @@ def libraries_of(broker):
 
 
 def add_user(broker):
-    return klamm("configs", "--bootstrap-server", broker.bootstrap, *SCRAM_USER, check=False)
+    return harness.run_tool(broker.bootstrap, "configs", *SCRAM_USER, check=False)
 
 
 class LightStartTest(SystemTest):

@@ -13,7 +13,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
-from klammtest.run import klamm, port_in_use, wait_until
+from klammtest.run import port_in_use, properties_text, wait_until
 from klammtest.wire import ProtocolError, Wire
 
 import logins
@@ -68,36 +68,22 @@ class SaslWire(Wire):
         return f"{final},p=".encode() + base64.b64encode(bytes(a ^ b for a, b in zip(key, signature)))
 
 
-class Logins:
+class Logins(logins.Topics):
     """Cases that both brokers must pass. The test class provides `make_cluster`."""
 
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.cluster = cls.make_cluster(1, "offsets.topic.replication.factor=1")
-        cls.addClassCleanup(cls.cluster.close)
+        cls.cluster = cls.enterClassContext(cls.make_cluster(1, "offsets.topic.replication.factor=1"))
         cls.at = logins.add_listeners(cls.cluster, LISTENERS)
         cls.cluster.format(flags=ADD_SCRAM)
         cls.cluster.start()
 
     def wire(self, listener="LOGIN"):
-        wire = SaslWire(self.at[listener])
-        self.addCleanup(wire.socket.close)
-        return wire
-
-    def topic(self, name):
-        with self.cluster.connect() as wire:
-            wire.create_topics([name])
-        return name
-
-    def stored(self, topic):
-        with self.cluster.connect() as wire:
-            return wire.end_offsets(topic, 1)
+        return self.enterContext(SaslWire(self.at[listener]))
 
     def tool(self, name, listener, settings, *words, **options):
-        with logins.properties_file(settings) as file:
-            address = self.at.get(listener, self.cluster.bootstrap)
-            return klamm(name, "--bootstrap-server", address, "--command-config", file.name, *words, **options)
+        return logins.tool(self.at.get(listener, self.cluster.bootstrap), settings, name, *words, **options)
 
     def test_our_tools_log_in(self):
         for mechanism in MECHANISMS:
@@ -254,7 +240,7 @@ class KlammLogins(Logins, SystemTest):
 class BetweenNodes(SystemTest):
     @staticmethod
     def settings(password):
-        return logins.lines(
+        return properties_text(
             {
                 "listener.security.protocol.map": "PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:SASL_PLAINTEXT",
                 "sasl.enabled.mechanisms": "SCRAM-SHA-256,SCRAM-SHA-512",
@@ -272,8 +258,7 @@ class BetweenNodes(SystemTest):
         )
 
         def tool(name, password, *words, **options):
-            with logins.properties_file(alice("SCRAM-SHA-512", password)) as file:
-                return klamm(name, "-b", cluster.bootstrap, "--command-config", file.name, *words, **options)
+            return logins.tool(cluster.bootstrap, alice("SCRAM-SHA-512", password), name, *words, **options)
 
         cluster.format(flags=ADD_SCRAM)
         cluster.start()

@@ -14,7 +14,7 @@ import time
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.run import ROOT, klamm, run
+from klammtest.run import ROOT, klamm, properties_text, run
 
 import logins
 import oidc
@@ -102,7 +102,7 @@ class ManagedClusters(harness.SystemTest):
             "ssl.truststore.type": "PEM",
             "ssl.truststore.location": idp.folder / "ca.pem",
         }
-        cluster.configure(1, logins.lines(settings))
+        cluster.configure(1, properties_text(settings))
         cluster.format(flags=[f"--add-scram={name}=[name=alice,password={oidc.SECRET}]" for name in SCRAM])
         cluster.start()
         return at

@@ -8,7 +8,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammCluster
 from klammtest.harness import SystemTest
-from klammtest.run import klamm
+from klammtest.run import properties_text
 from klammtest.verifiable import VerifiableClient
 
 import logins
@@ -28,12 +28,7 @@ def encoded(data):
     return base64.urlsafe_b64encode(data if isinstance(data, bytes) else json.dumps(data).encode()).decode().strip("=")
 
 
-def tool(name, address, settings, *words, **options):
-    with logins.properties_file(settings) as file:
-        return klamm(name, "--bootstrap-server", address, "--command-config", file.name, *words, **options)
-
-
-class OAuthLogins:
+class OAuthLogins(logins.Topics):
     """Cases that both brokers must pass. The test class provides `make_cluster`."""
 
     @classmethod
@@ -41,36 +36,24 @@ class OAuthLogins:
         super().setUpClass()
         cls.idp = oidc.OidcServer(cls.addClassCleanup)
         cls.keys = cls.idp.get("/jwks")["keys"]
-        cls.cluster = cls.make_cluster()
-        cls.addClassCleanup(cls.cluster.close)
+        cls.cluster = cls.enterClassContext(cls.make_cluster())
         cls.at = logins.add_listeners(cls.cluster, {"OIDC": oidc.LISTENER, "UNSECURED": UNSECURED})
         groups = {"group.min.session.timeout.ms": 1000, "offsets.topic.replication.factor": 1}
-        cls.cluster.configure(1, logins.lines(cls.idp.broker_settings() | groups))
+        cls.cluster.configure(1, properties_text(cls.idp.broker_settings() | groups))
         cls.cluster.start()
         cls.first_fetches = cls.idp.requests("/jwks")
 
     def error_of(self, settings, listener="OIDC"):
         """Returns what a tool prints if it cannot log in, and otherwise ""."""
-        done = tool("topics", self.at[listener], settings, "--list", check=False)
+        done = logins.tool(self.at[listener], settings, "topics", "--list", check=False)
         self.assertNotIn(oidc.SECRET.encode(), done.stderr)
         return done.stderr.decode() or "failed silently" if done.returncode else ""
 
     def present(self, token):
         """Returns the connection and the broker's response to the token."""
-        wire = SaslWire(self.at["OIDC"])
-        self.addCleanup(wire.socket.close)
+        wire = self.enterContext(SaslWire(self.at["OIDC"]))
         wire.handshake("OAUTHBEARER")
         return wire, wire.authenticate(f"n,,\1auth=Bearer {token}\1\1".encode())
-
-    def topic(self, name):
-        with self.cluster.connect() as wire:
-            wire.create_topics([name])
-            wire.await_served(name, 1)
-        return name
-
-    def stored(self, topic):
-        with self.cluster.connect() as wire:
-            return wire.end_offsets(topic, 1)
 
     def test_our_client_logs_in_with_each_kind_of_token(self):
         folder, prefix = self.idp.folder, "sasl.oauthbearer.assertion."
@@ -104,7 +87,7 @@ class OAuthLogins:
     def test_tokens_are_refreshed_under_load(self):
         settings = self.idp.client_settings("busy", "?seconds=4") | {"sasl.login.refresh.window.factor": 0.5}
         words = ["--topic", self.topic("busy"), "--max-messages", 3000, "--throughput", 500]
-        done = tool("verifiable-producer", self.at["OIDC"], settings, *words)
+        done = logins.tool(self.at["OIDC"], settings, "verifiable-producer", *words)
         self.assertEqual(done.stdout.count(b'"producer_send_success"'), 3000, done.stderr)
         self.assertEqual(self.stored("busy"), 3000)
         self.assertGreaterEqual(self.idp.requests("busy"), 3)
@@ -207,11 +190,11 @@ class OAuthOnKlamm(OAuthLogins, SystemTest):
             "sasl.mechanism.controller.protocol": "OAUTHBEARER",
             "sasl.mechanism.inter.broker.protocol": "OAUTHBEARER",
         }
-        with KlammCluster(2, logins.lines(settings)) as cluster:
+        with KlammCluster(2, properties_text(settings)) as cluster:
             cluster.start()
             copied = ["--replication-factor", 2, "--config", "min.insync.replicas=2"]
-            tool("topics", cluster.bootstrap, login, "--create", "--topic", "t", *copied)
-            tool("console-producer", cluster.bootstrap, login, "--topic", "t", data=b"a\n")
+            logins.tool(cluster.bootstrap, login, "topics", "--create", "--topic", "t", *copied)
+            logins.tool(cluster.bootstrap, login, "console-producer", "--topic", "t", data=b"a\n")
             self.assertGreater(min(cluster.segments(node, "t-0")[0].stat().st_size for node in (1, 2)), 0)
 
 

@@ -19,16 +19,10 @@ class OneBroker(Reloading, TlsTest):
     def setUpClass(cls):
         harness.need("openssl")
         super().setUpClass()
-        cls.broker = TlsBroker(cls.secure)
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(TlsBroker(cls.secure))
         cls.broker.lines["listener.name.mutual.ssl.principal.mapping.rules"] = "RULE:CN=(.*),O=Klamm/$1/U"
         cls.broker.lines["listener.name.asking.ssl.principal.mapping.rules"] = "RULE:CN=admin.*/admin/"
         cls.broker.start()
-
-    def list_topics(self, listener, config, **options):
-        return klamm(
-            "topics", "--bootstrap-server", self.broker.at(listener), "--command-config", config, "--list", **options
-        )
 
     def test_java_stores_work_on_both_sides(self):
         harness.need("keytool")

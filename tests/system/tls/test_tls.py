@@ -13,9 +13,8 @@ import time
 
 from klammtest import harness
 from klammtest.broker import KlammBroker, overrides
-from klammtest.harness import SystemTest
-from klammtest.kafka import java_tool
-from klammtest.run import BIN, klamm, reserve_ports, run
+from klammtest.harness import SystemTest, run_tool
+from klammtest.run import BIN, properties_text, reserve_ports, run
 
 LINES = 500
 SOON = 15  # seconds within which a tool must fail, well below its 60 s of retries
@@ -80,7 +79,7 @@ class Secure:
         }
         for key, value in more.items():
             lines[key.replace("_", ".")] = value
-        text = "".join(f"{key}={value}\n" for key, value in lines.items() if value is not None)
+        text = properties_text(lines)
         file = self.folder / f"client-{abs(hash(text))}.properties"
         file.write_text(text)
         return str(file)
@@ -109,15 +108,14 @@ class TlsTest(SystemTest):
         cls.addClassCleanup(cls.secure.close)
         cls.text = harness.real_text(LINES)
 
+    def list_topics(self, listener, config, **how):
+        return run_tool(self.broker.at(listener), "topics", "--command-config", config, "--list", **how)
+
     def round_trip(self, broker, listener, config, java=False):
         """Creates a topic, writes to it and reads it back, with Klamm's tools or with Java's."""
         address, options = broker.at(listener), ("--command-config", config)
         topic = f"{'java' if java else 'ours'}-{listener}"
-        create = ("--bootstrap-server", address, *options, "--create", "--topic", topic)
-        if java:
-            java_tool("kafka-topics", *create)
-        else:
-            klamm("topics", *create)
+        run_tool(address, "topics", *options, "--create", "--topic", topic, java=java)
         harness.produce_lines(address, topic, self.text, *options, java=java)
         self.assert_same_lines(self.text, harness.consume_lines(address, topic, LINES, *options, java=java))
 
@@ -171,16 +169,8 @@ class TlsTest(SystemTest):
                 with self.subTest(listener=listener, config=pathlib.Path(config).read_text(), tool=tool):
                     begin = time.monotonic()
                     what = ["--list"] if tool == "topics" else ["--topic", "refused"]
-                    done = klamm(
-                        tool,
-                        "--bootstrap-server",
-                        broker.at(listener),
-                        "--command-config",
-                        config,
-                        *what,
-                        data=b"line\n",
-                        check=False,
-                    )
+                    options = ("--command-config", config, *what)
+                    done = run_tool(broker.at(listener), tool, *options, data=b"line\n", check=False)
                     text = done.stderr.decode()
                     self.assertNotEqual(done.returncode, 0)
                     self.assertLess(time.monotonic() - begin, SOON)
@@ -194,41 +184,17 @@ class KlammBrokerOverTls(TlsTest):
     @classmethod
     def setUpClass(cls):
         super().setUpClass()
-        cls.broker = TlsBroker(cls.secure)
-        cls.addClassCleanup(cls.broker.close)
-        cls.broker.start()
+        cls.broker = cls.enterClassContext(TlsBroker(cls.secure)).start()
 
     def lines_of(self, listener):
         return [line for line in self.broker.log_text().splitlines() if f"on listener {listener}: " in line]
 
     def test_our_tools(self):
         self.check_our_tools(self.broker)
-        known = self.secure.known()
-        klamm(
-            "console-consumer",
-            "--bootstrap-server",
-            self.broker.at("MUTUAL"),
-            "--command-config",
-            known,
-            "--topic",
-            "ours-MUTUAL",
-            "--group",
-            "g",
-            "--from-beginning",
-            "--max-messages",
-            LINES,
-        )
-        described = klamm(
-            "consumer-groups",
-            "--bootstrap-server",
-            self.broker.at("MUTUAL"),
-            "--command-config",
-            known,
-            "--describe",
-            "--group",
-            "g",
-        ).stdout.decode()
-        self.assertRegex(described, rf"g +ours-MUTUAL +0 +{LINES} +{LINES} +0")
+        address, known = self.broker.at("MUTUAL"), ("--command-config", self.secure.known())
+        harness.consume_lines(address, "ours-MUTUAL", LINES, *known, "--group", "g")
+        rows = harness.group_rows(address, "g", *known)
+        self.assertEqual([row[1:6] for row in rows], [["ours-MUTUAL", "0", str(LINES), str(LINES), "0"]])
 
     def test_java_tools(self):
         harness.need("java")
@@ -243,46 +209,30 @@ class KlammBrokerOverTls(TlsTest):
 
     def test_kcat(self):
         harness.need("kcat")
-        options = ["-X", "security.protocol=ssl", "-X", f"ssl.ca.location={self.secure.path('ca.pem')}"]
-        own = [
-            "-X",
-            f"ssl.certificate.location={self.secure.path('client.pem')}",
-            "-X",
-            f"ssl.key.location={self.secure.path('client.pem')}",
-        ]
+        trust = ["security.protocol=ssl", f"ssl.ca.location={self.secure.path('ca.pem')}"]
+        own = [f"ssl.{part}.location={self.secure.path('client.pem')}" for part in ("certificate", "key")]
         text = re.sub(rb"\n+", b"\n", self.text)  # kcat sends no empty lines
         for listener, more in {"OPEN": [], "MUTUAL": own, "OLD": []}.items():
             with self.subTest(listener=listener):
-                topic = f"kcat-{listener}"
-                to = ["kcat", "-b", self.broker.at(listener), *options, *more, "-t", topic]
-                run(*to, "-P", data=text)
-                self.assert_same_lines(text, run(*to, "-C", "-e", "-q", "-o", "beginning").stdout)
+                to, settings = (self.broker.at(listener), "-t", f"kcat-{listener}"), trust + more
+                harness.kcat(*to, "-P", settings=settings, data=text)
+                self.assert_same_lines(text, harness.kcat(*to, "-C", "-e", "-q", "-o", "beginning", settings=settings))
 
     def test_the_principal_is_the_name_in_the_certificate(self):
-        klamm(
-            "topics", "--bootstrap-server", self.broker.at("ASKING"), "--command-config", self.secure.known(), "--list"
-        )
+        self.list_topics("ASKING", self.secure.known())
         self.assertIn(" principal=User:CN=client,O=Klamm ", self.broker.log_text())
 
     def test_a_key_with_a_password(self):
-        list_topics = ["topics", "--bootstrap-server", self.broker.at("MUTUAL"), "--list", "--command-config"]
-        klamm(*list_topics, self.secure.known("client-encrypted.pem", ssl_key_password="secret"))
+        self.list_topics("MUTUAL", self.secure.known("client-encrypted.pem", ssl_key_password="secret"))
         for password, advice in (("wrong", "is ssl.key.password correct?"), (None, "set ssl.key.password")):
-            done = klamm(
-                *list_topics, self.secure.known("client-encrypted.pem", ssl_key_password=password), check=False
+            done = self.list_topics(
+                "MUTUAL", self.secure.known("client-encrypted.pem", ssl_key_password=password), check=False
             )
             self.assertNotEqual(done.returncode, 0)
             self.assertIn(advice, done.stderr.decode())
 
     def test_the_tools_detect_a_pem_store_without_a_configured_type(self):
-        klamm(
-            "topics",
-            "--bootstrap-server",
-            self.broker.at("OPEN"),
-            "--list",
-            "--command-config",
-            self.secure.client(ssl_truststore_type=None),
-        )
+        self.list_topics("OPEN", self.secure.client(ssl_truststore_type=None))
 
     def test_one_clear_error_per_tls_problem(self):
         self.check_rejections(self.broker)
@@ -304,15 +254,7 @@ class KlammBrokerOverTls(TlsTest):
             with self.subTest(listener=listener, pattern=pattern):
                 time.sleep(1.1)  # log lines caused by peers are limited to 20 per second
                 before = len(self.lines_of(listener))
-                klamm(
-                    "topics",
-                    "--bootstrap-server",
-                    self.broker.at(listener),
-                    "--command-config",
-                    config,
-                    "--list",
-                    check=False,
-                )
+                self.list_topics(listener, config, check=False)
                 self.wait_until(lambda: len(self.lines_of(listener)) > before, "a line in the broker's log")
                 lines = self.lines_of(listener)[before:]
                 self.assertRegex(lines[0], pattern)
@@ -320,15 +262,8 @@ class KlammBrokerOverTls(TlsTest):
 
     def test_tls_client_on_a_plaintext_port_gets_a_hint(self):
         begin = time.monotonic()
-        done = klamm(
-            "topics",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--command-config",
-            self.secure.client(default_api_timeout_ms=3000, request_timeout_ms=2000),
-            "--list",
-            check=False,
-        )
+        config = self.secure.client(default_api_timeout_ms=3000, request_timeout_ms=2000)
+        done = run_tool(self.broker.bootstrap, "topics", "--command-config", config, "--list", check=False)
         self.assertNotEqual(done.returncode, 0)
         self.assertLess(time.monotonic() - begin, SOON)
         self.assertIn("check that this port uses TLS", done.stderr.decode())
@@ -339,15 +274,7 @@ class KlammBrokerOverTls(TlsTest):
     def test_javas_client_gets_an_ssl_authentication_exception(self):
         harness.need("java")
         for listener in ("EXPIRED", "MUTUAL"):
-            done = java_tool(
-                "kafka-topics",
-                "--bootstrap-server",
-                self.broker.at(listener),
-                "--command-config",
-                self.secure.client(),
-                "--list",
-                check=False,
-            )
+            done = self.list_topics(listener, self.secure.client(), java=True, check=False)
             self.assertNotEqual(done.returncode, 0)
             self.assertIn("SslAuthenticationException", (done.stdout + done.stderr).decode())
 
@@ -355,15 +282,7 @@ class KlammBrokerOverTls(TlsTest):
         port = self.broker.tls_ports["OPEN"]
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(20)]
         silent[0].sendall(b"\x16\x03\x01")
-        klamm(
-            "topics",
-            "--bootstrap-server",
-            self.broker.at("OPEN"),
-            "--command-config",
-            self.secure.client(),
-            "--list",
-            timeout=SOON,
-        )
+        self.list_topics("OPEN", self.secure.client(), timeout=SOON)
         for one in silent:
             one.close()
 

@@ -1,7 +1,7 @@
 """Tests our clients over TLS on Apache Kafka, with the listeners and error cases of test_tls.py."""
 from klammtest import harness
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import reserve_ports
+from klammtest.run import properties_text, reserve_ports
 
 from reloading import Reloading
 from test_tls import LISTENERS, TlsTest
@@ -12,7 +12,7 @@ class TlsKafka(SmallKafkaCluster):
         self.tls_ports = dict(zip(LISTENERS, reserve_ports(len(LISTENERS))))
         super().__init__()
         lines = secure.broker(self.tls_ports, f"PLAINTEXT://{self.bootstrap},CONTROLLER://{self.controllers}")
-        self.configure(1, "".join(f"{key}={value}\n" for key, value in lines.items()))
+        self.configure(1, properties_text(lines))
 
     def at(self, listener):
         return f"localhost:{self.tls_ports[listener]}"
@@ -23,9 +23,7 @@ class ApacheKafkaOverTls(Reloading, TlsTest):
     def setUpClass(cls):
         harness.need("java", "openssl")
         super().setUpClass()
-        cls.broker = TlsKafka(cls.secure)
-        cls.addClassCleanup(cls.broker.close)
-        cls.broker.start()
+        cls.broker = cls.enterClassContext(TlsKafka(cls.secure)).start()
 
     def test_our_tools(self):
         self.check_our_tools(self.broker)

@@ -9,9 +9,9 @@ import tempfile
 
 from klammtest import harness
 from klammtest.broker import KlammBroker, overrides
-from klammtest.harness import SystemTest
+from klammtest.harness import SystemTest, consume_lines, produce_lines
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import BIN, klamm, run
+from klammtest.run import BIN, klamm, reserve_ports, run
 from klammtest.wire import one_record_batch
 
 PRODUCE, METADATA, API_VERSIONS = 0, 3, 18
@@ -20,24 +20,13 @@ PRODUCE, METADATA, API_VERSIONS = 0, 3, 18
 class BrokerBadInputTest(SystemTest):
     @classmethod
     def setUpClass(cls):
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
         klamm("topics", "--bootstrap-server", cls.broker.bootstrap, "--create", "--topic", "stored")
-        klamm("console-producer", "--bootstrap-server", cls.broker.bootstrap, "--topic", "stored", data=b"one\ntwo\n")
+        produce_lines(cls.broker.bootstrap, "stored", b"one\ntwo\n")
 
     def tearDown(self):
         """After any input, the broker must still work and its data must be intact."""
-        got = klamm(
-            "console-consumer",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "stored",
-            "--from-beginning",
-            "--max-messages",
-            "2",
-        ).stdout
-        self.assertEqual(got, b"one\ntwo\n")
+        self.assertEqual(consume_lines(self.broker.bootstrap, "stored", 2), b"one\ntwo\n")
 
     def client(self):
         return self.enterContext(self.broker.connect(seconds=10))
@@ -124,17 +113,7 @@ class BrokerBadInputTest(SystemTest):
             (one_record_batch(value=b"B"), 0),
         ):
             self.assertEqual(self.client().produce("between", records), error)
-        got = klamm(
-            "console-consumer",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "between",
-            "--from-beginning",
-            "--max-messages",
-            "2",
-        ).stdout
-        self.assertEqual(got, b"A\nB\n")
+        self.assertEqual(consume_lines(self.broker.bootstrap, "between", 2), b"A\nB\n")
 
 
 class CommandLineTest(SystemTest):
@@ -161,62 +140,19 @@ class CommandLineTest(SystemTest):
         self.rejected(BIN / "klamm-topics", "--zookeeper", "localhost:2181", "--list", message="--bootstrap-server")
 
     def test_an_unreachable_broker(self):
-        with socket.socket() as unused:
-            unused.bind(("127.0.0.1", 0))
-            nobody = f"127.0.0.1:{unused.getsockname()[1]}"
-            short = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.properties"
-            short.write_text("request.timeout.ms=1000\ndefault.api.timeout.ms=1500\nmax.block.ms=1500\n")
-            self.rejected(
-                BIN / "klamm-topics",
-                "--bootstrap-server",
-                nobody,
-                "--list",
-                "--command-config",
-                short,
-                message="(?i)time",
-            )
-            self.rejected(
-                BIN / "klamm-console-consumer",
-                "--bootstrap-server",
-                nobody,
-                "--topic",
-                "t",
-                "--command-config",
-                short,
-                message="(?i)" + re.escape(nobody) + "|time",
-            )
-            self.rejected(
-                BIN / "klamm-console-producer",
-                "--bootstrap-server",
-                nobody,
-                "--topic",
-                "t",
-                "--command-config",
-                short,
-                data=b"x\n",
-                message="(?i)time|" + re.escape(nobody),
-            )
+        nobody = f"127.0.0.1:{reserve_ports(1)[0]}"
+        short = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.properties"
+        short.write_text("request.timeout.ms=1000\ndefault.api.timeout.ms=1500\nmax.block.ms=1500\n")
+        options, message = ("--bootstrap-server", nobody, "--command-config", short), "(?i)time|" + re.escape(nobody)
+        self.rejected(BIN / "klamm-topics", *options, "--list", message="(?i)time")
+        self.rejected(BIN / "klamm-console-consumer", *options, "--topic", "t", message=message)
+        self.rejected(BIN / "klamm-console-producer", *options, "--topic", "t", data=b"x\n", message=message)
 
     def test_a_topic_that_does_not_exist(self):
         with KlammBroker().start() as broker:
-            self.rejected(
-                BIN / "klamm-topics",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--describe",
-                "--topic",
-                "nowhere",
-                message="nowhere",
-            )
-            self.rejected(
-                BIN / "klamm-topics",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--delete",
-                "--topic",
-                "nowhere",
-                message="nowhere",
-            )
+            for verb in ("--describe", "--delete"):
+                options = ("--bootstrap-server", broker.bootstrap, verb, "--topic", "nowhere")
+                self.rejected(BIN / "klamm-topics", *options, message="nowhere")
 
     def test_a_port_in_use(self):
         with KlammBroker().start() as broker:
@@ -292,21 +228,7 @@ class CommandLineTest(SystemTest):
 
     def test_an_unknown_client_key_warns_with_the_nearest_known_name(self):
         with KlammBroker().start() as broker:
-            done = subprocess.run(
-                [
-                    BIN / "klamm-console-producer",
-                    "--bootstrap-server",
-                    broker.bootstrap,
-                    "--topic",
-                    "t",
-                    "--command-property",
-                    "linger.mss=3",
-                ],
-                input=b"x\n",
-                capture_output=True,
-                timeout=60,
-                check=True,
-            )
+            done = produce_lines(broker.bootstrap, "t", b"x\n", "--command-property", "linger.mss=3")
             self.assertRegex(done.stderr.decode(), "linger.mss.*linger.ms")
 
 

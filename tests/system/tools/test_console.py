@@ -5,7 +5,7 @@ import threading
 from klammtest import harness, kafka
 from klammtest.broker import KlammBroker
 from klammtest.harness import CODECS, LINES, SystemTest
-from klammtest.run import run
+from klammtest.run import repeated
 
 
 class ConsoleTest(SystemTest):
@@ -13,8 +13,7 @@ class ConsoleTest(SystemTest):
     def setUpClass(cls):
         harness.need("java")
         cls.text = harness.real_text()
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def test_java_producer_to_klamm_consumer(self):
         for codec in CODECS:
@@ -41,17 +40,9 @@ class KillTest(SystemTest):
         half = text.index(b"\n", len(text) // 2) + 1
         with KlammBroker().start() as broker:
             self.create_topic(broker, "killed")
-            command = kafka.tool(
-                "kafka-console-producer",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--topic",
-                "killed",
-                "--command-property",
-                "linger.ms=5",
-                "--command-property",
-                "request.timeout.ms=5000",
-            )
+            settings = repeated("--command-property", "linger.ms=5", "request.timeout.ms=5000")
+            options = ("--bootstrap-server", broker.bootstrap, "--topic", "killed", *settings)
+            command = kafka.tool("kafka-console-producer", *options)
             producer = subprocess.Popen(
                 command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE
             )
@@ -71,7 +62,7 @@ class KillTest(SystemTest):
             self.assert_same_lines(text, got)
 
     def end_offset(self, broker):
-        from_kcat = run("kcat", "-b", broker.bootstrap, "-Q", "-t", "killed:0:-1").stdout.decode()
+        from_kcat = harness.kcat(broker.bootstrap, "-Q", "-t", "killed:0:-1").decode()
         return int(from_kcat.rsplit(" ", 1)[1])
 
 

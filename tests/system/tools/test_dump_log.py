@@ -9,7 +9,7 @@ from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import CODECS, SystemTest
 from klammtest.kafka import SmallKafkaCluster, java_tool
-from klammtest.run import klamm, run
+from klammtest.run import klamm
 
 from compared_tools import JavaTools
 
@@ -50,26 +50,10 @@ class DumpLogTest(SystemTest):
 
     def fill(self, bootstrap, text):
         """Writes one batch per codec and topic with one program, so that both brokers get the same bytes."""
+        settings = ["linger.ms=1000", "batch.num.messages=500"]
         for codec in CODECS:
-            run(
-                "kcat",
-                "-b",
-                bootstrap,
-                "-P",
-                "-t",
-                f"dump-{codec}",
-                "-z",
-                codec,
-                "-X",
-                "linger.ms=1000",
-                "-X",
-                "batch.num.messages=500",
-                "-K",
-                " ",
-                "-H",
-                "name=value",
-                data=text,
-            )
+            options = ("-P", "-t", f"dump-{codec}", "-z", codec, "-K", " ", "-H", "name=value")
+            harness.kcat(bootstrap, *options, settings=settings, data=text)
 
     def test_kafka_dumps_our_log_and_its_own_identically(self):
         """Sends the batches that klamm-broker stored to Apache Kafka unchanged. The dumps of both logs must match."""
@@ -96,14 +80,7 @@ class DumpLogTest(SystemTest):
     def test_several_files_from_a_shell_glob_are_accepted(self):
         with KlammBroker().start() as broker:
             for topic in ("pattern-a", "pattern-b", "pattern-c"):
-                klamm(
-                    "console-producer",
-                    "--bootstrap-server",
-                    broker.bootstrap,
-                    "--topic",
-                    topic,
-                    data=topic.encode() + b"\n",
-                )
+                harness.produce_lines(broker.bootstrap, topic, topic.encode() + b"\n")
             broker.stop()
             files = sorted(broker.data().glob("pattern-*/*.log"))
             printed = klamm("dump-log", "--files", *files, "--print-data-log").stdout.decode()
@@ -113,19 +90,8 @@ class DumpLogTest(SystemTest):
     def test_kafka_decodes_our_metadata_log_and_our_group_log(self):
         with KlammBroker().start() as broker:
             self.create_topic(broker, "seen", partitions=2)
-            klamm("console-producer", "--bootstrap-server", broker.bootstrap, "--topic", "seen", data=b"one\ntwo\n")
-            klamm(
-                "console-consumer",
-                "--bootstrap-server",
-                broker.bootstrap,
-                "--topic",
-                "seen",
-                "--group",
-                "readers",
-                "--from-beginning",
-                "--max-messages",
-                "2",
-            )
+            harness.produce_lines(broker.bootstrap, "seen", b"one\ntwo\n")
+            harness.consume_lines(broker.bootstrap, "seen", 2, "--group", "readers")
             broker.stop()
             metadata = java_tool(
                 "kafka-dump-log",

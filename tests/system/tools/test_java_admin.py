@@ -3,7 +3,7 @@ from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest
 from klammtest.kafka import java_tool
-from klammtest.run import ROOT, klamm
+from klammtest.run import ROOT
 
 LINES = 1000
 
@@ -12,8 +12,7 @@ class JavaAdminTest(SystemTest):
     @classmethod
     def setUpClass(cls):
         harness.need("java")
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
 
     def java(self, name, *args, check=True):
         done = java_tool(name, "--bootstrap-server", self.broker.bootstrap, *args, check=check)
@@ -43,28 +42,10 @@ class JavaAdminTest(SystemTest):
 
     def test_groups_are_listed_described_reset_and_deleted(self):
         self.create_topic(self.broker, "work", partitions=2)
-        klamm(
-            "console-producer",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "work",
-            data=harness.real_text(LINES),
-        )
-        java_tool(
-            "kafka-console-consumer",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "work",
-            "--group",
-            "crew",
-            "--from-beginning",
-            "--max-messages",
-            LINES,
-        )
+        harness.produce_lines(self.broker.bootstrap, "work", harness.real_text(LINES))
+        harness.consume_lines(self.broker.bootstrap, "work", LINES, "--group", "crew", java=True)
         self.assertIn("crew\n", self.java("kafka-consumer-groups", "--list"))
-        rows = self.rows(self.java("kafka-consumer-groups", "--describe", "--group", "crew"), "crew")
+        rows = harness.group_rows(self.broker.bootstrap, "crew", java=True)
         self.assertEqual(sum(int(row[3]) for row in rows), LINES)
         self.assertEqual([row[5] for row in rows], ["0", "0"])
         self.assertRegex(self.java("kafka-consumer-groups", "--describe", "--group", "crew", "--state"), "crew.*Empty")
@@ -78,24 +59,14 @@ class JavaAdminTest(SystemTest):
             "--to-earliest",
             "--execute",
         )
-        rows = self.rows(self.java("kafka-consumer-groups", "--describe", "--group", "crew"), "crew")
+        rows = harness.group_rows(self.broker.bootstrap, "crew", java=True)
         self.assertEqual([row[3] for row in rows], ["0", "0"])
         self.assertIn("was successful", self.java("kafka-consumer-groups", "--delete", "--group", "crew"))
         self.assertNotIn("crew\n", self.java("kafka-consumer-groups", "--list"))
 
-    def rows(self, text, group):
-        return [line.split() for line in text.splitlines() if line.startswith(group + " ")]
-
     def test_offsets_are_found_by_time(self):
         self.create_topic(self.broker, "times")
-        klamm(
-            "console-producer",
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "times",
-            data=harness.real_text(LINES),
-        )
+        harness.produce_lines(self.broker.bootstrap, "times", harness.real_text(LINES))
         self.assertIn(f"times:0:{LINES}\n", self.java("kafka-get-offsets", "--topic", "times"))
         self.assertIn("times:0:0\n", self.java("kafka-get-offsets", "--topic", "times", "--time", "earliest"))
         self.assertIn("times:0:", self.java("kafka-get-offsets", "--topic", "times", "--time", "max-timestamp"))

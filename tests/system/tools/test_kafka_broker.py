@@ -16,9 +16,7 @@ class KafkaBrokerTest(SystemTest):
     def setUpClass(cls):
         harness.need("java")
         cls.text = harness.real_text()
-        cls.kafka = SmallKafkaCluster()
-        cls.addClassCleanup(cls.kafka.close)
-        cls.kafka.start()
+        cls.kafka = cls.enterClassContext(SmallKafkaCluster()).start()
 
     def test_our_tools_against_apache_kafka(self):
         bootstrap = self.kafka.bootstrap
@@ -30,10 +28,7 @@ class KafkaBrokerTest(SystemTest):
                 harness.produce_lines(bootstrap, topic, self.text, "--compression-codec", codec)
                 got = harness.consume_lines(bootstrap, topic, LINES, "--group", f"g-{codec}")
                 self.assert_same_lines(self.text, got)
-                described = klamm(
-                    "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", f"g-{codec}"
-                ).stdout.decode()
-                row = next(line.split() for line in described.splitlines() if line.startswith(f"g-{codec} "))
+                row = harness.group_rows(bootstrap, f"g-{codec}")[0]
                 self.assertEqual(row[1:6], [topic, "0", str(LINES), str(LINES), "0"])
         ours = klamm("topics", "--bootstrap-server", bootstrap, "--describe").stdout
         theirs = java_tool("kafka-topics", "--bootstrap-server", bootstrap, "--describe").stdout
@@ -85,16 +80,7 @@ class KafkaBrokerTest(SystemTest):
         self.wait_until(lambda: self.owners(bootstrap, name) == 2, "both members own partitions", seconds=60)
         # A key per line spreads them over the partitions.
         keyed = b"".join(b"%d\t%s\n" % (number, line) for number, line in enumerate(self.text.splitlines()))
-        klamm(
-            "console-producer",
-            "--bootstrap-server",
-            bootstrap,
-            "--topic",
-            name,
-            "--reader-property",
-            "parse.key=true",
-            data=keyed,
-        )
+        harness.produce_lines(bootstrap, name, keyed, "--reader-property", "parse.key=true")
         # Read both concurrently, so that neither blocks on a full pipe.
         with concurrent.futures.ThreadPoolExecutor() as pool:
             outputs = list(pool.map(lambda reader: reader.communicate(timeout=120)[0], readers))
@@ -103,10 +89,7 @@ class KafkaBrokerTest(SystemTest):
         self.assert_same_lines(self.text, b"".join(outputs), ordered=False)
 
     def owners(self, bootstrap, group):
-        described = klamm(
-            "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group, check=False
-        ).stdout.decode()
-        rows = [line.split() for line in described.splitlines() if line.startswith(group + " ")]
+        rows = harness.group_rows(bootstrap, group, check=False)
         return len({row[6] for row in rows if len(row) > 6 and row[6] != "-"}) if len(rows) == PARTITIONS else 0
 
 

@@ -1,11 +1,10 @@
 """Checks that the two perf tools print the same format as Kafka's, with consistent figures."""
+import functools
 import re
 
 from klammtest import harness
 from klammtest.broker import KlammBroker
-from klammtest.harness import SystemTest, need
-from klammtest.kafka import java_tool
-from klammtest.run import klamm
+from klammtest.harness import SystemTest, need, run_tool
 
 RECORDS = 60_000
 SIZE = 100
@@ -31,11 +30,8 @@ HEADER = (
 )
 
 
-def kafkas(name, *args):
-    return java_tool("kafka-" + name, *args)
-
-
-TOOLS = {"Kafka's": kafkas, "ours": klamm}
+kafkas = functools.partial(run_tool, java=True)
+TOOLS = {"Kafka's": kafkas, "ours": run_tool}
 
 
 def lines(done):
@@ -60,36 +56,13 @@ class PerfTest(SystemTest):
         need("java")
         cls.broker = cls.enterClassContext(KlammBroker()).start()
 
-    def produce(self, tool, topic, *args, records=RECORDS):
-        return lines(
-            tool(
-                "producer-perf-test",
-                "--bootstrap-server",
-                self.broker.bootstrap,
-                "--topic",
-                topic,
-                "--num-records",
-                records,
-                "--record-size",
-                SIZE,
-                "--throughput",
-                "-1",
-                *args,
-            )
-        )
+    def produce(self, tool, topic, *args):
+        load = ("--topic", topic, "--num-records", RECORDS, "--record-size", SIZE, "--throughput", -1)
+        return lines(tool(self.broker.bootstrap, "producer-perf-test", *load, *args))
 
-    def consume(self, tool, topic, *args):
+    def consume(self, tool, topic, *args, records=RECORDS):
         return lines(
-            tool(
-                "consumer-perf-test",
-                "--bootstrap-server",
-                self.broker.bootstrap,
-                "--topic",
-                topic,
-                "--num-records",
-                RECORDS,
-                *args,
-            )
+            tool(self.broker.bootstrap, "consumer-perf-test", "--topic", topic, "--num-records", records, *args)
         )
 
     def test_the_producer_output_matches_kafkas_format(self):
@@ -134,7 +107,7 @@ class PerfTest(SystemTest):
 
     def test_the_consumer_output_matches_kafkas_format(self):
         self.create_topic(self.broker, "read")
-        self.produce(klamm, "read")
+        self.produce(run_tool, "read")
         for who, tool in TOOLS.items():
             with self.subTest(who):
                 output = self.consume(tool, "read", "--print-metrics")
@@ -158,46 +131,26 @@ class PerfTest(SystemTest):
 
     def test_detailed_stats_are_printed_every_interval(self):
         self.create_topic(self.broker, "watched")
-        self.produce(klamm, "watched")
+        self.produce(run_tool, "watched")
         for who, tool in TOOLS.items():
             with self.subTest(who):
                 # Ask for more records than exist, so the tools wait. Kafka's tool reports only intervals with records;
                 # ours reports all.
-                output = lines(
-                    tool(
-                        "consumer-perf-test",
-                        "--bootstrap-server",
-                        self.broker.bootstrap,
-                        "--topic",
-                        "watched",
-                        "--num-records",
-                        RECORDS + 1,
-                        "--show-detailed-stats",
-                        "--reporting-interval",
-                        200,
-                        "--timeout",
-                        2000,
-                        "--hide-header",
-                    )
-                )
+                options = ("--show-detailed-stats", "--reporting-interval", 200, "--timeout", 2000, "--hide-header")
+                output = self.consume(tool, "watched", *options, records=RECORDS + 1)
                 intervals = [match for match in map(INTERVAL.fullmatch, output) if match]
                 self.assertGreaterEqual(len(intervals), 1 if tool is kafkas else 3, output)
                 self.assertNotIn("threadId", "".join(output))
                 counts = [int(match[4]) for match in intervals]
                 self.assertEqual(counts, sorted(counts))
                 self.assertLessEqual(counts[-1], RECORDS)
-                if tool is klamm:
+                if tool is run_tool:
                     self.assertEqual(counts[-1], RECORDS)
 
     def test_every_metric_uses_kafkas_name(self):
         self.create_topic(self.broker, "named")
-        for produced in (True, False):
-            run_tool = (
-                (lambda tool: self.produce(tool, "named", "--print-metrics"))
-                if produced
-                else (lambda tool: self.consume(tool, "named", "--print-metrics"))
-            )
-            theirs, ours = metrics(run_tool(kafkas))[0], metrics(run_tool(klamm))[0]
+        for measure in (self.produce, self.consume):
+            theirs, ours = (metrics(measure(tool, "named", "--print-metrics"))[0] for tool in (kafkas, run_tool))
             self.assertGreater(len(ours), 5)
             self.assertEqual([name for name in ours if name not in theirs], [])
 

@@ -1,7 +1,6 @@
 """Compares Klamm's quorum, feature and storage tools with Kafka's, on an Apache Kafka that our tool formatted."""
 import pathlib
 import re
-import subprocess
 import tempfile
 
 from klammtest import harness, kafka
@@ -9,7 +8,7 @@ from klammtest.broker import KlammBroker
 from klammtest.cluster import CLUSTER_ID
 from klammtest.harness import SystemTest, java_tools
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import BIN, klamm, reserve_ports
+from klammtest.run import BIN, klamm, reserve_ports, running
 
 DIRECTORY = "JEXY6aqzQY-32P5TStzaFg"
 
@@ -159,9 +158,8 @@ log.dirs={folder}/data
 """
             )
             klamm("storage", "format", "-t", CLUSTER_ID, "-c", config, "--no-initial-controllers")
-            with open(log, "wb") as output:
-                node = subprocess.Popen(kafka.java("kafka.Kafka", config, log="broker"), stdout=output, stderr=output)
-            try:
+            command = kafka.java("kafka.Kafka", config, log="broker")
+            with open(log, "wb") as output, running(*command, stdout=output, stderr=output):
                 self.wait_until(
                     lambda: b"Kafka Server started" in log.read_bytes(),
                     "the controller runs",
@@ -189,9 +187,6 @@ log.dirs={folder}/data
                 )
                 removed = klamm(*tool, "remove-controller", "-i", "2", "-d", directory).stdout.decode()
                 self.assertEqual(removed, f"Removed KRaft controller 2 with directory id {directory}\n")
-            finally:
-                node.kill()
-                node.wait()
         gone = klamm("cluster", "unregister-controller", *self.controllers, "--id", "2").stdout
         self.assertEqual(gone, b"Controller 2 is no longer registered.\n")
 

@@ -7,11 +7,10 @@ SETTINGS.
 import json
 import os
 import pathlib
-import time
 
 from klammtest import harness
 from klammtest.broker import KlammCluster
-from klammtest.run import klamm
+from klammtest.run import klamm, repeated, wait_for_value
 from klammtest.wire import REQUEST_TIMED_OUT, Wire
 
 from compared_tools import TIMEOUT, ComparedTools, our_tools
@@ -34,24 +33,16 @@ class ReplicaToolsTest(ComparedTools):
         entries = [{"topic": topic, "partition": index, "replicas": ids, **more} for index, ids in enumerate(replicas)]
         return "--reassignment-json-file", self.file({"version": 1, "partitions": entries})
 
-    def await_value(self, read, expected):
-        deadline = time.monotonic() + TIMEOUT
-        while (value := read()) != expected and time.monotonic() < deadline:
-            time.sleep(0.05)
-        self.assertEqual(value, expected)
-
     def await_everywhere(self, read, expected):
         """Waits until every broker has seen a change, because a tool may ask any of them."""
         for address in self.bootstrap.split(","):
             with Wire(address) as wire:
-                self.await_value(lambda: read(wire), expected)
+                wait_for_value(lambda: read(wire), expected, TIMEOUT)
 
     def await_replicas(self, topic, *replicas):
         self.await_everywhere(lambda wire: [list(row[2]) for row in wire.metadata()[1].get(topic, [])], list(replicas))
-        self.await_value(
-            lambda: our_tools("log-dirs", *self.server, "--describe", "--topic-list", topic)[1].count('"size"'),
-            sum(map(len, replicas)),
-        )
+        describe = ("log-dirs", *self.server, "--describe", "--topic-list", topic)
+        wait_for_value(lambda: our_tools(*describe)[1].count('"size"'), sum(map(len, replicas)), TIMEOUT)
 
     def await_throttled(self, topic, leaders, followers):
         keys = [f"{side}.replication.throttled.replicas" for side in ("leader", "follower")]
@@ -69,17 +60,8 @@ class ReplicaToolsTest(ComparedTools):
         )
         self.await_replicas(topic, *replicas)
         if records:
-            klamm(
-                "console-producer",
-                *self.server,
-                "--topic",
-                topic,
-                "--command-property",
-                "batch.size=16384",
-                "--command-property",
-                "acks=all",
-                data=(b"x" * 1000 + b"\n") * records,
-            )
+            settings = repeated("--command-property", "batch.size=16384", "acks=all")
+            harness.produce_lines(self.bootstrap, topic, (b"x" * 1000 + b"\n") * records, *settings)
 
     def throttled(self, topic, step):
         self.create(topic, [1, 2], records=3000)

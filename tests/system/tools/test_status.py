@@ -4,7 +4,7 @@ import signal
 import subprocess
 
 from klammtest import harness
-from klammtest.run import BIN, klamm, run
+from klammtest.run import BIN, klamm, run, wait_for_value
 from klammtest.transactional import Peer
 from klammtest.wire import Wire
 
@@ -23,7 +23,7 @@ class StatusTest(harness.SystemTest):
         return run("jq", "-r", program, data=data).stdout.decode().splitlines()
 
     def await_query(self, expected, *query):
-        self.wait_until(lambda: self.query(*query) == expected, str(expected), 60, lambda: str(self.query(*query)))
+        wait_for_value(lambda: self.query(*query), expected, 60)
 
     def fill(self, topic, partitions, records):
         with Wire(self.broker.bootstrap) as wire:
@@ -39,9 +39,7 @@ class StatusTest(harness.SystemTest):
     def member(self, group, topic, *settings):
         options = [f"--command-property={setting}" for setting in ("enable.auto.commit=false", *settings)]
         command = [BIN / "klamm-console-consumer", "-b", self.broker.bootstrap, "--topic", topic, "--group", group]
-        process = self.enterContext(subprocess.Popen(command + options, stdout=subprocess.DEVNULL))
-        self.addCleanup(process.kill)
-        return process
+        return self.spawn(*command, *options, stdout=subprocess.DEVNULL)
 
     def test_status_and_lag_equal_kafkas_tools(self):
         topic, groups = "status-compared", ["status-classic", "status-consumer", "status-empty"]

@@ -13,7 +13,7 @@ import time
 
 from klammtest import harness
 from klammtest.harness import SystemTest
-from klammtest.run import BIN, klamm, run
+from klammtest.run import BIN, klamm, repeated, run
 
 
 class ToolsTest(SystemTest):
@@ -23,10 +23,10 @@ class ToolsTest(SystemTest):
         cls.addClassCleanup(cls.broker.close)
 
     def tool(self, name, *args, **options):
-        return klamm(name, "--bootstrap-server", self.broker.bootstrap, *self.broker.options, *args, **options)
+        return harness.run_tool(self.broker.bootstrap, name, *self.broker.options, *args, **options)
 
-    def produce(self, topic, text, *args):
-        self.tool("console-producer", "--topic", topic, *args, data=text)
+    def produce(self, topic, text, *args, **options):
+        return self.tool("console-producer", "--topic", topic, *args, data=text, **options)
 
     def consume(self, topic, *args):
         return self.tool("console-consumer", "--topic", topic, "--from-beginning", *args).stdout
@@ -37,55 +37,22 @@ class ToolsTest(SystemTest):
 
     def group_row(self, group, topic):
         """Returns the committed offset, end offset and lag of partition 0."""
-        text = self.tool("consumer-groups", "--describe", "--group", group, check=False).stdout.decode()
-        rows = [line.split() for line in text.splitlines() if line.split()[:3] == [group, topic, "0"]]
-        return rows[0][3:6] if rows else None
+        rows = harness.group_rows(self.broker.bootstrap, group, *self.broker.options, check=False)
+        return next((row[3:6] for row in rows if row[1:3] == [topic, "0"]), None)
 
     def test_keys_headers_and_nulls_round_trip(self):
-        self.produce(
-            "fields",
-            b"h1:a,h2:NULL\tk1\tv1\nNULL\tNULL\tNULL\nh:\t\t\n",
-            "--reader-property",
-            "parse.key=true",
-            "--reader-property",
-            "parse.headers=true",
-            "--reader-property",
-            "null.marker=NULL",
-            "--sync",
-        )
-        got = self.consume(
-            "fields",
-            "--max-messages",
-            "3",
-            "--formatter-property",
-            "print.key=true",
-            "--formatter-property",
-            "print.headers=true",
-            "--formatter-property",
-            "print.offset=true",
-            "--formatter-property",
-            "print.partition=true",
-            "--formatter-property",
-            "key.separator=|",
-            "--formatter-property",
-            "null.literal=~",
-        )
+        reader = repeated("--reader-property", "parse.key=true", "parse.headers=true", "null.marker=NULL")
+        self.produce("fields", b"h1:a,h2:NULL\tk1\tv1\nNULL\tNULL\tNULL\nh:\t\t\n", *reader, "--sync")
+        printed = [f"print.{field}=true" for field in ("key", "headers", "offset", "partition")]
+        formatter = repeated("--formatter-property", *printed, "key.separator=|", "null.literal=~")
+        got = self.consume("fields", "--max-messages", "3", *formatter)
         self.assertEqual(
             got,
             b"Partition:0|Offset:0|h1:a,h2:~|k1|v1\nPartition:0|Offset:1|NO_HEADERS|~|~\nPartition:0|Offset:2|h:||\n",
         )
 
     def test_deprecated_option_names_work_and_warn(self):
-        done = self.tool(
-            "console-producer",
-            "--topic",
-            "old",
-            "--property",
-            "parse.key=true",
-            "--producer-property",
-            "linger.ms=1",
-            data=b"k\tv\n",
-        )
+        done = self.produce("old", b"k\tv\n", "--property", "parse.key=true", "--producer-property", "linger.ms=1")
         self.assertIn(b"--property is deprecated", done.stderr)
         self.assertIn(b"--producer-property is deprecated", done.stderr)
         done = self.tool(
@@ -102,15 +69,7 @@ class ToolsTest(SystemTest):
         self.assertIn(b"Use --formatter-property instead", done.stderr)
 
     def test_a_line_without_its_key_stops_the_producer_with_the_line_number(self):
-        done = self.tool(
-            "console-producer",
-            "--topic",
-            "keyless",
-            "--reader-property",
-            "parse.key=true",
-            data=b"a\tb\nnokey\nc\td\n",
-            check=False,
-        )
+        done = self.produce("keyless", b"a\tb\nnokey\nc\td\n", "--reader-property", "parse.key=true", check=False)
         self.assertEqual(done.returncode, 1)
         self.assertIn(b"No key separator found on line number 2: 'nokey'", done.stderr)
         self.assertEqual(self.consume("keyless", "--max-messages", "1"), b"b\n")
@@ -135,15 +94,7 @@ class ToolsTest(SystemTest):
             client = pathlib.Path(folder) / "client.properties"
             client.write_text("default.api.timeout.ms=700\nrequest.timeout.ms=500\n")
             begin = time.monotonic()
-            done = klamm(
-                "consumer-groups",
-                "--bootstrap-server",
-                "127.0.0.1:1",
-                "--command-config",
-                client,
-                "--list",
-                check=False,
-            )
+            done = harness.run_tool("127.0.0.1:1", "consumer-groups", "--command-config", client, "--list", check=False)
             self.assertEqual(done.returncode, 1)
             self.assertIn(b"REQUEST_TIMED_OUT", done.stderr)
             self.assertLess(time.monotonic() - begin, 20)
@@ -360,12 +311,11 @@ class ToolsTest(SystemTest):
         self.assertIn(b"--bootstrap-server must be specified", done.stderr)
 
     def test_an_applications_settings_are_accepted(self):
-        def settings(*pairs):
-            return [word for pair in pairs for word in ("--command-property", pair)]
-
         classes = ("value.serializer=org.example.Order", "value.deserializer=org.example.Order")
-        self.produce("application", b"one\n", *settings(*classes, "max.poll.records=${RECORDS}"))
-        got = self.consume("application", "--max-messages", "1", *settings(*classes, "acks=${ACKS}"))
+        self.produce("application", b"one\n", *repeated("--command-property", *classes, "max.poll.records=${RECORDS}"))
+        got = self.consume(
+            "application", "--max-messages", "1", *repeated("--command-property", *classes, "acks=${ACKS}")
+        )
         self.assertEqual(got, b"one\n")
 
     def test_misspelt_reader_and_formatter_properties_get_a_suggestion(self):
@@ -400,18 +350,8 @@ class ToolsTest(SystemTest):
             reader.write_text("parse.key = true\nkey.separator : \\:\n")
             client = pathlib.Path(folder) / "client.properties"
             client.write_text(self.broker.properties + "linger.ms=0\n")
-            klamm(
-                "console-producer",
-                "--bootstrap-server",
-                self.broker.bootstrap,
-                "--topic",
-                "filed",
-                "--reader-config",
-                reader,
-                "--command-config",
-                client,
-                data=b"k:v\n",
-            )
+            files = ("--reader-config", reader, "--command-config", client)
+            harness.produce_lines(self.broker.bootstrap, "filed", b"k:v\n", *files)
             self.assertEqual(
                 self.consume("filed", "--max-messages", "1", "--formatter-property", "print.key=true"), b"k\tv\n"
             )

@@ -6,7 +6,6 @@ import json
 import pathlib
 import random
 import signal
-import socket
 import struct
 import subprocess
 import tempfile
@@ -15,8 +14,7 @@ import time
 from klammtest import harness
 from klammtest.broker import KlammBroker
 from klammtest.harness import SystemTest
-from klammtest.kafka import java_tool
-from klammtest.run import BIN, klamm
+from klammtest.run import BIN, klamm, reserve_ports
 
 import tool_situations
 
@@ -34,37 +32,21 @@ def shell(redirection, *command, **options):
     )
 
 
-def unreachable_address():
-    """Reserves a port that nothing listens on. The caller must keep the socket open."""
-    taken = socket.socket()
-    taken.bind(("127.0.0.1", 0))
-    return taken, f"127.0.0.1:{taken.getsockname()[1]}"
-
-
 class StressTest(SystemTest):
     @classmethod
     def setUpClass(cls):
-        cls.broker = KlammBroker().start()
-        cls.addClassCleanup(cls.broker.close)
+        cls.broker = cls.enterClassContext(KlammBroker()).start()
         cls.folder = pathlib.Path(cls.enterClassContext(tempfile.TemporaryDirectory()))
 
     def command(self, name, *args, bootstrap=None):
         return [str(BIN / f"klamm-{name}"), "--bootstrap-server", bootstrap or self.broker.bootstrap, *map(str, args)]
 
     def tool(self, name, *args, **options):
-        return klamm(name, "--bootstrap-server", self.broker.bootstrap, *args, **options)
+        return harness.run_tool(self.broker.bootstrap, name, *args, **options)
 
     def start(self, name, *args, bootstrap=None, **options):
         options = {"stdin": subprocess.DEVNULL, "stdout": subprocess.DEVNULL, "stderr": subprocess.PIPE} | options
-        process = subprocess.Popen(self.command(name, *args, bootstrap=bootstrap), **options)
-        self.addCleanup(self.end, process)
-        return process
-
-    @staticmethod
-    def end(process):
-        if process.poll() is None:
-            process.kill()
-        process.communicate()
+        return self.spawn(*self.command(name, *args, bootstrap=bootstrap), **options)
 
     def produce(self, topic, text, *args):
         self.tool("console-producer", "--topic", topic, *args, data=text)
@@ -80,9 +62,8 @@ class StressTest(SystemTest):
 
     def committed(self, group, topic):
         """Returns the committed offset of partition 0, or 0 if there is none."""
-        text = self.tool("consumer-groups", "--describe", "--group", group, check=False).stdout.decode()
-        rows = [line.split() for line in text.splitlines() if line.split()[:3] == [group, topic, "0"]]
-        return int(rows[0][3]) if rows and rows[0][3] != "-" else 0
+        rows = harness.group_rows(self.broker.bootstrap, group, check=False)
+        return next((int(row[3]) for row in rows if row[1:3] == [topic, "0"] and row[3] != "-"), 0)
 
 
 class SituationsTest(SystemTest):
@@ -210,20 +191,11 @@ class RecordsTest(StressTest):
         """Matches Apache Kafka's console consumer, which runs alongside ours."""
         numbers = [struct.pack(">q", 0x4141414141414100 + number) for number in range(0x30, 0x44)]
         self.produce("numbers", b"\n".join(numbers[:10]) + b"\nshort\n" + b"\n".join(numbers[10:]) + b"\n")
-        args = [
-            "--bootstrap-server",
-            self.broker.bootstrap,
-            "--topic",
-            "numbers",
-            "--from-beginning",
-            "--formatter-property",
-            "value.deserializer=org.apache.kafka.common.serialization.LongDeserializer",
-            "--group",
-        ]
+        longs = "value.deserializer=org.apache.kafka.common.serialization.LongDeserializer"
+        args = ["--topic", "numbers", "--from-beginning", "--formatter-property", longs]
         harness.need("java")
-        ours, javas = klamm("console-consumer", *args, "ours", check=False), java_tool(
-            "kafka-console-consumer", *args, "javas", check=False
-        )
+        ours = self.tool("console-consumer", *args, "--group", "ours", check=False)
+        javas = self.tool("console-consumer", *args, "--group", "javas", java=True, check=False)
         self.assertEqual(ours.stdout, javas.stdout)
         self.assertEqual(len(ours.stdout.splitlines()), 10)
         self.assertEqual(
@@ -347,15 +319,13 @@ class SignalTest(StressTest):
         ]
 
     def test_every_tool_stops_promptly_on_a_signal_when_no_broker_is_listening(self):
-        taken, nobody = unreachable_address()
-        with taken:
-            clients = self.clients(nobody)
-            clients[0].stdin.write(b"never sent\n")
-            clients[0].stdin.flush()
-            time.sleep(1)
-            for client in clients:
-                with self.subTest(client.args[0]):
-                    self.assertEqual(self.interrupt(client, seconds=3), 130)
+        clients = self.clients(f"127.0.0.1:{reserve_ports(1)[0]}")
+        clients[0].stdin.write(b"never sent\n")
+        clients[0].stdin.flush()
+        time.sleep(1)
+        for client in clients:
+            with self.subTest(client.args[0]):
+                self.assertEqual(self.interrupt(client, seconds=3), 130)
 
 
 if __name__ == "__main__":

@@ -1,15 +1,13 @@
 """Runs klamm status, top and lag in a terminal, through outages, and with a login."""
-import json
 import os
 import re
 import signal
-import subprocess
 import time
-import urllib.request
 
 from klammtest import harness
-from klammtest.broker import KlammBroker
+from klammtest.broker import KlammBroker, cluster_tool
 from klammtest.run import BIN, klamm, reserve_ports, run
+from klammtest.web import read_url
 
 
 class TerminalTest(harness.SystemTest):
@@ -93,11 +91,8 @@ class ConnectionTest(harness.SystemTest):
             self.assert_fails(f"cannot reach {address}: Connection refused", command, "-b", address)
 
     def test_logins_and_missing_permissions(self):
-        options = "-n 1 --json --stop-on-eof --fault-port 0 --tls --acls --user admin:secret --user alice:secret"
-        command = [BIN / "klamm", "cluster", "start", *options.split()]
-        cluster = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE)
-        self.addCleanup(cluster.communicate)
-        ready = json.loads(cluster.stdout.readline())
+        options = "-n 1 --fault-port 0 --tls --acls --user admin:secret --user alice:secret"
+        ready = self.enterContext(cluster_tool(*options.split()))
         admin, alice = (["-b", ready["bootstrap"], "-F", file] for file in sorted(ready["clients"]))
         wrong = 'org.apache.kafka.common.security.plain.PlainLoginModule required username="admin" password="no";'
         self.assert_fails("cannot log in", "status", *admin, "-X", "sasl.jaas.config=" + wrong)
@@ -107,7 +102,7 @@ class ConnectionTest(harness.SystemTest):
         limited = klamm("status", *alice, "--timeout", "30s").stdout.decode()
         self.assertRegex(limited, "(?s)1 of 1 broker up.*warning: cannot identify the controller")
         # Each request now fits in the timeout, but connecting does not.
-        urllib.request.urlopen(ready["faults"], b"delay clients 1 300ms").close()
+        read_url(ready["faults"], "delay clients 1 300ms")
         distant = klamm("status", *admin, "--timeout", "2500ms")
         self.assertIn(b"1 of 1 broker up, controller 1", distant.stdout)
         self.assertEqual(distant.stderr, b"")

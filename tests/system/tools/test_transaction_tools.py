@@ -2,7 +2,7 @@
 import re
 
 from klammtest import harness
-from klammtest.broker import KlammBroker
+from klammtest.broker import KlammBroker, overrides
 from klammtest.run import wait_until
 from klammtest.wire import one_record_batch
 
@@ -12,14 +12,8 @@ from compared_tools import ComparedTools, our_tools
 class TransactionToolsTest(ComparedTools):
     def setUp(self):
         # Without verification a producer can write outside its transaction, which leaves a hanging one.
-        self.broker = KlammBroker(
-            "--override",
-            "transaction.partition.verification.enable=false",
-            "--override",
-            "transaction.state.log.num.partitions=1",
-        )
-        self.addCleanup(self.broker.close)
-        self.broker.start()
+        settings = {"transaction.partition.verification.enable": "false", "transaction.state.log.num.partitions": 1}
+        self.broker = self.enterContext(KlammBroker(*overrides(settings))).start()
         self.server = ("--bootstrap-server", self.broker.bootstrap)
         self.create_topic(self.broker, "t")
 

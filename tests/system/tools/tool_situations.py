@@ -20,7 +20,7 @@ from typing import NamedTuple
 
 from klammtest import kafka
 from klammtest.kafka import SmallKafkaCluster
-from klammtest.run import BIN
+from klammtest.run import BIN, wait_until
 from klammtest.wire import Wire
 
 RESULTS = pathlib.Path(__file__).with_name("kafka_tools.json")
@@ -129,17 +129,16 @@ class Situations:
         if name == "console-producer":
             process.stdin.write(b"d\ne\nunfinished")
             process.stdin.flush()
-        deadline, printed = time.monotonic() + self.seconds, b""
+        printed = b""
         while tool.ready and tool.ready not in printed:
             part = os.read(process.stdout.fileno(), 65536)
             if not part:
                 raise AssertionError(f"{name} ended before it worked: {printed}")
             printed += part
-        with Wire(self.bootstrap) as wire:
-            while not tool.ready and wire.end_offsets(topic, 1) < len(LINES.split()) + 2:
-                if time.monotonic() > deadline:
-                    raise AssertionError(f"{name} stored nothing")
-                time.sleep(0.02)
+        if not tool.ready:
+            with Wire(self.bootstrap) as wire:
+                goal = len(LINES.split()) + 2
+                wait_until(lambda: wire.end_offsets(topic, 1) >= goal, f"{name} stores two records", self.seconds)
         return process, topic, group
 
     def wait(self, process):

@@ -23,8 +23,8 @@ import time
 
 from klammtest import kafka, peers, stress
 from klammtest.broker import KlammCluster
-from klammtest.harness import SystemTest
-from klammtest.run import BIN, ROOT, klamm, run, wait_until
+from klammtest.harness import SystemTest, kcat
+from klammtest.run import BIN, ROOT, klamm, running, wait_until
 from klammtest.transactional import KafkaNodes, formatted_cluster, read_topic
 
 INPUT, OUTPUT, NAME, END = "input", "output", "application", "end"
@@ -50,11 +50,7 @@ class Application:
     def spawn(self, name, command, **options):
         """Starts a process that ends with the run. It writes to NAME.out and NAME.log."""
         with open(self.cluster.home / f"{name}.out", "ab") as out, open(self.cluster.home / f"{name}.log", "ab") as log:
-            process = self.stack.enter_context(
-                subprocess.Popen(list(map(str, command)), stdout=out, stderr=log, **options)
-            )
-        self.stack.callback(process.kill)
-        return process
+            return self.stack.enter_context(running(*command, stdout=out, stderr=log, **options))
 
     def start(self):
         self.process = self.spawn(NAME, self.command())
@@ -145,19 +141,8 @@ class Copier(Application):
     def begin_input(self):
         lines = [f"record {len(self.fed) + number}" for number in range(100_000)]
         self.fed += lines
-        run(
-            "kcat",
-            "-b",
-            self.bootstrap,
-            "-P",
-            "-t",
-            INPUT,
-            "-X",
-            "enable.idempotence=true",
-            "-X",
-            "batch.num.messages=500",
-            data="\n".join(lines).encode(),
-        )
+        settings = ["enable.idempotence=true", "batch.num.messages=500"]
+        kcat(self.bootstrap, "-P", "-t", INPUT, settings=settings, data="\n".join(lines).encode())
 
     def supervise(self):
         if self.process.poll() == 0:
@@ -169,7 +154,7 @@ class Copier(Application):
         """Also ends the open transaction. Otherwise the next copier would wait for it to time out, because it
         fetches its offsets before it fences this copier."""
         super().kill()
-        run("kcat", "-b", self.bootstrap, "-P", "-t", INPUT, "-m", 60, "-X", f"transactional.id={NAME}")
+        kcat(self.bootstrap, "-P", "-t", INPUT, "-m", 60, "-X", f"transactional.id={NAME}")
 
     def finish(self):
         """The output must be the input up to the committed offset."""
@@ -299,7 +284,7 @@ class Trial:
         expected, bootstrap = self.application.finish(), self.cluster.bootstrap
         self.wait(lambda: len(self.watched()) >= len(expected), f"the output has {len(expected)} records")
         for partition in range(len(self.files)):
-            run("kcat", "-b", bootstrap, "-P", "-t", OUTPUT, "-p", partition, data=END.encode())
+            kcat(bootstrap, "-P", "-t", OUTPUT, "-p", partition, data=END.encode())
             expected.append(END)
         self.wait(lambda: self.watched().count(END) == len(self.files), "no transaction stays open")
         for values in (self.watched(), read_topic(bootstrap, OUTPUT)):

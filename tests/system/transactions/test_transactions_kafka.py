@@ -96,12 +96,7 @@ class TransactionsOnKafkaTest(TransactionTest):
         self.cluster.stop(1)
 
         def dump(pattern, *options):
-            return [
-                "kafka-dump-log",
-                *options,
-                "--files",
-                ",".join(map(str, sorted(self.cluster.data(1).glob(pattern)))),
-            ]
+            return harness.dump_command(sorted(self.cluster.data(1).glob(pattern)), *options)
 
         results = harness.java_tools(
             [

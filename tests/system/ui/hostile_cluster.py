@@ -3,7 +3,7 @@ import contextlib
 import json
 import subprocess
 
-from klammtest.run import BIN, run
+from klammtest.run import BIN, run, running
 from klammtest.ui import Console
 
 
@@ -22,11 +22,8 @@ def hostile_cluster(nodes):
         read = [BIN / "klamm", "console-consumer", "-b", console.bootstrap, "--topic", "html", "--from-beginning"]
         read += ["--group", html("group"), "--command-property", f"client.id={html('client')}"]
         run(*read, "--max-messages", 1)
-        with subprocess.Popen(read, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as member:
-            try:
-                yield console
-            finally:
-                member.kill()
+        with running(*read, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL):
+            yield console
 
 
 @contextlib.contextmanager

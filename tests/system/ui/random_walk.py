@@ -51,5 +51,5 @@ def walk(seed):
 
 if __name__ == "__main__":
     options = stress.argument_parser("ui", __doc__, runs=5, jobs=1, kafka=False).parse_args()
-    stress.run_all(walk, range(options.seed, options.seed + options.runs), options.jobs)
+    stress.run_all(walk, stress.seeds(options), options.jobs)
     print(f"{options.runs} walks without a failure")

@@ -1,10 +1,13 @@
 """Starts klamm-broker: as a cluster, as a single node without a properties file, or together with Apache Kafka."""
+import contextlib
+import json
 import re
 import select
+import subprocess
 
 from .cluster import CLUSTER_ID, Cluster, ClusterError
 from .kafka import KafkaCluster
-from .run import BIN
+from .run import BIN, repeated
 
 METADATA_VERSION = "4.4-IV2"  # kMetadataLevel in broker-ref/src/image/features.h
 MISSING_FEATURES = ["share.version", "streams.version"]
@@ -80,6 +83,14 @@ class MixedCluster(KlammCluster, KafkaCluster):
         self.kind(node).await_ready(self, node)
 
 
+@contextlib.contextmanager
+def cluster_tool(*options):
+    """Runs `klamm cluster start`, and yields the JSON that it prints."""
+    command = [BIN / "klamm", "cluster", "start", "--json", "--stop-on-eof", *map(str, options)]
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+        yield json.loads(process.stdout.readline())
+
+
 def overrides(settings):
     """Returns the command line options for a dict of broker settings."""
-    return [word for key, value in settings.items() for word in ("--override", f"{key}={value}")]
+    return repeated("--override", *(f"{key}={value}" for key, value in settings.items()))

@@ -9,7 +9,7 @@ import unittest
 
 from . import kafka
 from .broker import KlammBroker, overrides
-from .run import BIN, ROOT, SKIPPED, klamm, run, skip, wait_until
+from .run import BIN, ROOT, SKIPPED, klamm, properties_text, repeated, run, running, skip, wait_until
 from .wire import Wire
 
 CODECS = ["none", "gzip", "snappy", "lz4", "zstd"]
@@ -43,6 +43,28 @@ def main():
         print(f"SKIPPED: {test}: {reason}", file=sys.stderr)
     nothing_ran = result.skipped and len(result.skipped) >= result.testsRun
     sys.exit(1 if not result.wasSuccessful() else SKIPPED if nothing_ran else 0)
+
+
+def run_tool(bootstrap, name, *options, java=False, **how):
+    """Runs Klamm's tool, or with `java` Apache Kafka's, on a cluster. Returns its CompletedProcess."""
+    tool, prefix = (kafka.java_tool, "kafka-") if java else (klamm, "")
+    return tool(prefix + name, "--bootstrap-server", bootstrap, *options, **how)
+
+
+def group_rows(bootstrap, group, *options, **how):
+    """Returns the words of each of the group's rows in `consumer-groups --describe`."""
+    output = run_tool(bootstrap, "consumer-groups", "--describe", "--group", group, *options, **how).stdout
+    return [line.split() for line in output.decode().splitlines() if line.startswith(group + " ")]
+
+
+def kcat(bootstrap, *options, settings=(), data=None):
+    """Runs kcat with KEY=VALUE `settings`, and returns its standard output."""
+    return run("kcat", "-b", bootstrap, *repeated("-X", *settings), *options, data=data).stdout
+
+
+def dump_command(files, *options):
+    """Returns the command for java_tools() that dumps the files."""
+    return ["kafka-dump-log", *options, "--files", ",".join(map(str, files))]
 
 
 def java_tools(commands):
@@ -89,24 +111,19 @@ def create_served_topic(bootstrap, topic, partitions=1):
     Apache Kafka answers CreateTopics once the controller has the topic. The broker may briefly return
     NOT_LEADER_OR_FOLLOWER after that, which fails a producer without retries.
     """
-    klamm("topics", "--bootstrap-server", bootstrap, "--create", "--topic", topic, "--partitions", partitions)
+    run_tool(bootstrap, "topics", "--create", "--topic", topic, "--partitions", partitions)
     with Wire(bootstrap) as wire:
         wire.await_served(topic, partitions)
 
 
-def console_tool(name, bootstrap, topic, *options, java=False, **how):
-    """Runs Klamm's console-NAME on a topic, or with `java` Apache Kafka's. Returns its standard output."""
-    tool, prefix = (kafka.java_tool, "kafka-") if java else (klamm, "")
-    return tool(f"{prefix}console-{name}", "--bootstrap-server", bootstrap, "--topic", topic, *options, **how).stdout
-
-
-def produce_lines(bootstrap, topic, text, *options, java=False):
-    console_tool("producer", bootstrap, topic, *options, java=java, data=text)
+def produce_lines(bootstrap, topic, text, *options, **how):
+    return run_tool(bootstrap, "console-producer", "--topic", topic, *options, data=text, **how)
 
 
 def consume_lines(bootstrap, topic, count, *options, java=False):
     """Returns the first `count` values of a topic, one per line."""
-    return console_tool("consumer", bootstrap, topic, "--from-beginning", "--max-messages", count, *options, java=java)
+    start = ("--topic", topic, "--from-beginning", "--max-messages", count)
+    return run_tool(bootstrap, "console-consumer", *start, *options, java=java).stdout
 
 
 class KlammTlsBroker(KlammBroker):
@@ -115,8 +132,7 @@ class KlammTlsBroker(KlammBroker):
     def __init__(self):
         super().__init__()
         run(BIN / "klamm-test-certificates", self.home)
-        lines = {"security.protocol": "SSL", **self.stores("client.pem")}
-        self.properties = "".join(f"{key}={value}\n" for key, value in lines.items())
+        self.properties = properties_text({"security.protocol": "SSL", **self.stores("client.pem")})
         (self.home / "client.properties").write_text(self.properties)
         self.options = ["--command-config", str(self.home / "client.properties")]
 
@@ -182,8 +198,10 @@ class SystemTest(unittest.TestCase):
         )
 
     def create_topic(self, broker, topic, partitions=1):
-        klamm(
-            "topics", "--bootstrap-server", broker.bootstrap, "--create", "--topic", topic, "--partitions", partitions
-        )
+        run_tool(broker.bootstrap, "topics", "--create", "--topic", topic, "--partitions", partitions)
+
+    def spawn(self, *command, **options):
+        """Starts a process that is killed after the test."""
+        return self.enterContext(running(*command, **options))
 
     wait_until = staticmethod(wait_until)

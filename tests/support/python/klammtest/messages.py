@@ -48,10 +48,13 @@ class Reader:
     def __init__(self, data):
         self.data, self.at = data, 0
 
+    def unpack(self, layout):
+        values = struct.unpack_from(layout, self.data, self.at)
+        self.at += struct.calcsize(layout)
+        return values
+
     def field(self, form):
-        (value,) = struct.unpack_from(">" + form, self.data, self.at)
-        self.at += struct.calcsize(">" + form)
-        return value
+        return self.unpack(">" + form)[0]
 
     def bytes(self, length):
         return self.field(f"{length}s")
@@ -71,6 +74,12 @@ class Codec:
         self.version, self.flexible = version, has(message.flexible, version)
         self.structs = {one.name: self.split(one.fields) for one in message.structs()}
         self.structs[None] = self.split(message.fields)
+        # A struct of only numbers is packed in one step, because benchmarks time requests with thousands of them.
+        self.flat = {
+            name: (">" + "".join(NUMBERS[one.type] for one in fields), {one.name: self.default(one) for one in fields})
+            for name, (fields, _, _) in self.structs.items()
+            if not self.flexible and all(one.type in NUMBERS and not one.array for one in fields)
+        }
 
     def split(self, fields):
         """Returns the version's regular fields, its tagged fields by tag, and the names in any version."""
@@ -90,6 +99,9 @@ class Codec:
     def encode(self, values, struct_name=None):
         regular, tagged, names = self.structs[struct_name]
         assert names.issuperset(values), f"unknown fields in {values}"
+        if struct_name in self.flat:
+            layout, defaults = self.flat[struct_name]
+            return struct.pack(layout, *map(values.get, defaults, defaults.values()))
         data = b"".join(self.encode_field(field, values.get(field.name, self.default(field))) for field in regular)
         given = {tag: self.encode_field(one, values[one.name]) for tag, one in tagged.items() if one.name in values}
         tags = b"".join(varint(tag) + varint(len(value)) + value for tag, value in sorted(given.items()))
@@ -117,6 +129,9 @@ class Codec:
         return self.encode_length("h" if field.type == "string" else "i", data) + (data or b"")
 
     def decode(self, reader, struct_name=None):
+        if struct_name in self.flat:
+            layout, defaults = self.flat[struct_name]
+            return dict(zip(defaults, reader.unpack(layout)))
         regular, tagged, _ = self.structs[struct_name]
         values = {field.name: self.decode_field(field, reader) for field in regular}
         for tag, data in reader.tagged_fields() if self.flexible else []:

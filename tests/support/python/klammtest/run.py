@@ -1,4 +1,5 @@
 """Finds and runs programs, waits for conditions, and reserves ports."""
+import contextlib
 import os
 import pathlib
 import socket
@@ -27,6 +28,37 @@ def klamm(name, *args, **options):
     return run(BIN / f"klamm-{name}", *args, **options)
 
 
+@contextlib.contextmanager
+def running(*command, **options):
+    """Yields the Popen of a program, and kills it afterwards."""
+    with subprocess.Popen([str(word) for word in command], **options) as process:
+        try:
+            yield process
+        finally:
+            process.kill()
+
+
+def stop_cleanly(process, name):
+    """Ends a process with SIGTERM, and closes its pipes. It must exit with 0."""
+    with process:
+        process.terminate()
+        try:
+            code = process.wait(60)
+        finally:
+            process.kill()
+    assert code == 0, f"{name} exited with {code}"
+
+
+def properties_text(settings):
+    """Returns a dict as the lines of a properties file. Omits the keys whose value is None."""
+    return "".join(f"{key}={value}\n" for key, value in settings.items() if value is not None)
+
+
+def repeated(option, *values):
+    """Returns the words that give an option once for each value."""
+    return [word for value in values for word in (option, value)]
+
+
 def skip(reason):
     """Exits with SKIPPED. In CI, fails instead."""
     print(f"SKIPPED: {reason}", file=sys.stderr)
@@ -40,6 +72,11 @@ def wait_until(condition, what, seconds=30, state=lambda: ""):
         if time.monotonic() > deadline:
             raise AssertionError(f"not within {seconds} s: {what}; {state()}")
         time.sleep(0.05)
+
+
+def wait_for_value(read, expected, seconds=30, state=lambda: ""):
+    """Polls `read` until it returns `expected`. A failure shows what it returns instead."""
+    wait_until(lambda: read() == expected, f"the value is {expected}", seconds, lambda: f"it is {read()}\n{state()}")
 
 
 def sandbox():

@@ -7,9 +7,9 @@ import tempfile
 
 from . import kafka, peers
 from .broker import MixedCluster
-from .harness import SystemTest
+from .harness import SystemTest, kcat
 from .kafka import KafkaCluster
-from .run import BIN, ROOT, run
+from .run import BIN, ROOT, wait_for_value
 from .wire import Wire
 
 SOURCES = ROOT / "tests" / "support" / "peers" / "transactions"
@@ -56,26 +56,8 @@ broker.session.timeout.ms=6000
 
 def read_topic(bootstrap, topic, isolation="read_committed", field="%s"):
     """Returns the values that kcat reads from all partitions, or another field in kcat's notation."""
-    return (
-        run(
-            "kcat",
-            "-b",
-            bootstrap,
-            "-C",
-            "-t",
-            topic,
-            "-e",
-            "-q",
-            "-f",
-            f"{field}\n",
-            "-X",
-            f"isolation.level={isolation}",
-            "-X",
-            "fetch.wait.max.ms=10",
-        )
-        .stdout.decode()
-        .splitlines()
-    )
+    settings = [f"isolation.level={isolation}", "fetch.wait.max.ms=10"]
+    return kcat(bootstrap, "-C", "-t", topic, "-e", "-q", "-f", f"{field}\n", settings=settings).decode().splitlines()
 
 
 class Peer:
@@ -127,19 +109,11 @@ class TransactionTest(SystemTest):
 
     def await_committed(self, topic, values):
         """Waits because a commit returns before its markers are written."""
-        self.wait_until(
-            lambda: read_topic(self.bootstrap, topic) == values,
-            f"{topic} holds {values}",
-            state=lambda: read_topic(self.bootstrap, topic),
-        )
+        wait_for_value(lambda: read_topic(self.bootstrap, topic), values)
 
     def await_offset(self, group, topic, offset):
         with Wire(self.bootstrap) as wire:
-            self.wait_until(
-                lambda: wire.committed(group, topic) == offset,
-                f"{group} has committed {offset}",
-                state=lambda: wire.committed(group, topic),
-            )
+            wait_for_value(lambda: wire.committed(group, topic), offset)
 
     def check_transactions(self, name, writer, reader):
         """Commits, aborts and fences transactions that span two topics and a group.
@@ -167,7 +141,7 @@ class TransactionTest(SystemTest):
         self.await_committed(name, ["a", "b"])
         self.await_offset(name, name, 1)
         writer.run("commit", "begin", f"send {name} fenced", f"offset {name} {name} 4")
-        run("kcat", "-b", self.bootstrap, "-P", "-t", name, "-m", 60, "-X", f"transactional.id={name}", data=b"end\n")
+        kcat(self.bootstrap, "-P", "-t", name, "-m", 60, "-X", f"transactional.id={name}", data=b"end\n")
         self.assertRegex(writer.request("commit"), "(?i)^error .*(fenced|epoch)")
         self.assertEqual(reader.run(f"read {name} end"), ["a", "b", "c", "end"])
         self.assertEqual(

@@ -1,6 +1,5 @@
 """Starts the web console, calls its API, and opens it in Chromium."""
 import contextlib
-import http.client
 import json
 import shutil
 import subprocess
@@ -8,7 +7,8 @@ import sys
 import urllib.parse
 
 from . import peers
-from .run import BIN, run, wait_until
+from .run import BIN, run, stop_cleanly, wait_until
+from .web import http_request
 
 
 class Console:
@@ -31,22 +31,13 @@ class Console:
         return self
 
     def __exit__(self, *_):
-        self.process.terminate()
-        try:
-            code = self.process.wait(60)
-        finally:
-            self.process.kill()
-            self.process.stdin.close()
-            self.process.stdout.close()
-        assert code == 0, f"the console exited with {code}"
+        stop_cleanly(self.process, "the console")
 
     def request(self, path, body=None, **headers):
         """Returns the status and the text. A body makes it a POST. A header that is None is left out."""
         headers = {"Authorization": f"Bearer {self.token}"} | headers
-        with contextlib.closing(http.client.HTTPConnection("127.0.0.1", self.port, timeout=60)) as connection:
-            connection.request("GET" if body is None else "POST", path, body, {k: v for k, v in headers.items() if v})
-            response = connection.getresponse()
-            return response.status, response.read().decode()
+        given = {name: value for name, value in headers.items() if value}
+        return http_request(f"127.0.0.1:{self.port}", "GET" if body is None else "POST", path, body, given)[:2]
 
     def call(self, path, body=None):
         status, text = self.request("/api/" + path, body)

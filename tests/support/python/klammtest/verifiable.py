@@ -10,8 +10,9 @@ import threading
 import time
 
 from . import kafka
+from .harness import group_rows
 from .invariants import Run
-from .run import BIN, PEERS, ROOT, klamm
+from .run import BIN, PEERS, ROOT
 
 MAKES = ["klamm", "java"]
 SOURCES = ROOT / "tests" / "support" / "peers"
@@ -166,10 +167,7 @@ def clients():
 
 def committed_offsets(bootstrap, group):
     """Returns the broker's committed offsets and end offsets, as two dicts keyed by partition number."""
-    described = klamm(
-        "consumer-groups", "--bootstrap-server", bootstrap, "--describe", "--group", group
-    ).stdout.decode()
-    rows = [line.split() for line in described.splitlines() if line.startswith(group + " ")]
+    rows = group_rows(bootstrap, group)
     return (
         {int(row[2]): int(row[3]) for row in rows if row[3] != "-"},
         {int(row[2]): int(row[4]) for row in rows if row[4] != "-"},
