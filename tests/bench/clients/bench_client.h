@@ -71,12 +71,7 @@ class Payload {
  public:
   explicit Payload(const std::string& path) {
     std::ifstream file(path, std::ios::binary);
-    const std::string content((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
-    for (std::size_t at = 0; at < content.size();) {
-      const std::size_t end = std::min(content.find('\n', at), content.size());
-      lines_.push_back(content.substr(at, end - at));
-      at = end + 1;
-    }
+    for (std::string line; std::getline(file, line);) lines_.push_back(line);
     if (lines_.empty()) throw std::runtime_error("no payload in " + path);
   }
   /// Picks one line ahead and prefetches it, as producer-perf-test does, so that no client stalls on cache misses.
@@ -150,10 +145,14 @@ class Delays {
   std::vector<std::int64_t> sent_;
 };
 
+using Modes = std::map<std::string, void (*)(const Arguments&)>;
+
 /// The body of main(). Returns the exit code.
-inline int runProgram(const char* name, int count, char** words, void (*run)(const Arguments&)) {
+inline int runProgram(const char* name, int count, char** words, const Modes& modes) {
   try {
-    run(Arguments(count, words));
+    const Arguments arguments(count, words);
+    if (!modes.contains(arguments.mode())) throw std::runtime_error("unknown mode " + arguments.mode());
+    modes.at(arguments.mode())(arguments);
     return 0;
   } catch (const std::exception& error) {
     std::fprintf(stderr, "%s: %s\n", name, error.what());

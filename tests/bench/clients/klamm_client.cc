@@ -258,32 +258,15 @@ void sendAndWait(const Arguments& arguments) {
               1000 * static_cast<double>(threads.size()) / rate);
 }
 
-void run(const Arguments& arguments) {
-  if (arguments.mode() == "produce")
-    produce(arguments);
-  else if (arguments.mode() == "consume")
-    consume(arguments);
-  else if (arguments.mode() == "strings")
-    strings(arguments);
-  else if (arguments.mode() == "latency")
-    latency(arguments);
-  else if (arguments.mode() == "end-to-end")
-    endToEnd(arguments);
-  else if (arguments.mode() == "transactions")
-    runTransactionLoads<Writer>(arguments);
-  else if (arguments.mode() == "groups")
-    groups(arguments);
-  else if (arguments.mode() == "send-and-wait")
-    sendAndWait(arguments);
-  else if (arguments.mode() == "fill")
-    fill(arguments);
-  else if (arguments.mode() == "process")
-    process(arguments);
-  else
-    throw std::runtime_error("unknown mode " + arguments.mode());
-}
+const Modes kModes = {{"produce", produce},     {"consume", consume},
+                      {"strings", strings},     {"latency", latency},
+                      {"end-to-end", endToEnd}, {"transactions", runTransactionLoads<Writer>},
+                      {"groups", groups},       {"send-and-wait", sendAndWait},
+                      {"fill", fill},           {"process", process}};
 
 }  // namespace
 }  // namespace klamm::bench
 
-int main(int count, char** words) { return klamm::bench::runProgram("klamm_client", count, words, klamm::bench::run); }
+int main(int count, char** words) {
+  return klamm::bench::runProgram("klamm_client", count, words, klamm::bench::kModes);
+}

@@ -248,28 +248,15 @@ class Writer {
   std::int64_t sent_ = 0;
 };
 
-void run(const Arguments& arguments) {
-  if (arguments.mode() == "version")
-    std::printf("%s\n", rdkafka::Library(arguments.text("library")).version());
-  else if (arguments.mode() == "produce")
-    produce(arguments);
-  else if (arguments.mode() == "consume")
-    consume(arguments);
-  else if (arguments.mode() == "strings")
-    strings(arguments);
-  else if (arguments.mode() == "latency")
-    latency(arguments);
-  else if (arguments.mode() == "end-to-end")
-    endToEnd(arguments);
-  else if (arguments.mode() == "transactions")
-    runTransactionLoads<Writer>(arguments);
-  else
-    throw std::runtime_error("unknown mode " + arguments.mode());
-}
+void version(const Arguments& arguments) { std::puts(rdkafka::Library(arguments.text("library")).version()); }
+
+const Modes kModes = {{"produce", produce}, {"consume", consume},     {"strings", strings},
+                      {"latency", latency}, {"end-to-end", endToEnd}, {"transactions", runTransactionLoads<Writer>},
+                      {"version", version}};
 
 }  // namespace
 }  // namespace klamm::bench
 
 int main(int count, char** words) {
-  return klamm::bench::runProgram("rdkafka_client", count, words, klamm::bench::run);
+  return klamm::bench::runProgram("rdkafka_client", count, words, klamm::bench::kModes);
 }
