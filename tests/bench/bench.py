@@ -1,18 +1,12 @@
 #!/usr/bin/env python3
 """Measures Klamm and its peers in one run, and writes the page, plots and figures in docs/bench.
 
-With CASE or --client, measures only those cells and keeps the others. Other commands: pairs, replication, transactions,
-cleaner, console, quorum, quotas, security and micro; each has its own --help.
+With CASE or --client, measures only those cells and keeps the others.
 """
-import argparse
 import collections
-import contextlib
 import functools
 import os
 import pathlib
-import re
-import signal
-import subprocess
 import sys
 import time
 
@@ -22,126 +16,39 @@ import cases
 import clients
 import machine
 import report
+from program import DOCS, Parser, describe_run, time_limit
 from results import Results
 from runner import Runner
 
-DOCS, QUICK_OUT = ROOT / "docs" / "bench", ROOT / "build" / "bench-quick"
-IDLE_WAIT = 30
+QUICK_OUT = ROOT / "build" / "bench-quick"
 SAMPLE_LIMIT = 120  # seconds, including the start of a broker, for a window of one second
 MAX_FAILURES = 2  # of one cell
 SLOW_STARTERS, SLOW_EVERY = (cases.JAVA, cases.KAFKA), 2  # a JVM takes part in every second round
 
 
-def positive(kind):
-    def parse(text):
-        number = kind(text)
-        if not number > 0:
-            raise ValueError
-        return number
-
-    parse.__name__ = f"positive {kind.__name__}"  # argparse says "invalid positive int value"
-    return parse
-
-
-def parser_with_rounds(prog, description, rounds, minutes):
-    """Returns a parser for the options that measure() needs."""
-    parser = argparse.ArgumentParser(prog, description=description)
-    add = parser.add_argument
-    add("--rounds", type=positive(int), default=rounds, help="maximum number of rounds (%(default)s)")
-    add("--minutes", type=positive(float), default=minutes, help="time limit for all rounds (%(default)s)")
-    add("--seconds", type=positive(float), default=1, help="measured time of one sample (%(default)s)")
-    add("--busy-ok", action="store_true", help="measure even if the machine is busy")
-    add("--bin", default=ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs")
-    return parser
+def add_round_options(parser, rounds, minutes):
+    """Adds the options that measure() needs, apart from --busy-ok and --bin."""
+    parser.add_number("--rounds", rounds, "maximum number of rounds")
+    parser.add_number("--minutes", minutes, "time limit for all rounds", float)
+    parser.add_number("--seconds", 1, "measured time of one sample", float)
 
 
 def arguments():
-    parser = parser_with_rounds("./dev bench", __doc__, rounds=5, minutes=14)
+    parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", "--old", example="'keys/*' latency --client Klamm")
+    add_round_options(parser, rounds=5, minutes=14)
+    parser.add_filter("--client", cases.CLIENTS)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")
     add("--list", action="store_true", help="print the cases that would run")
-    add("--client", action="append", choices=cases.CLIENTS, help="this client only; may be repeated")
-    add("--quick", action="store_true", help="check the harness with a few short cases; the figures are meaningless")
     add("--report", action="store_true", help="measure nothing: write the page and plots from results.json")
     add("--out", default=DOCS, type=pathlib.Path, help="folder of the results (default docs/bench)")
-    add("--old", type=pathlib.Path, metavar="FOLDER", help="also measure the start of an older build's klamm-broker")
-    options = parser.parse_args()
+    options = parser.start()
     if options.old and not (options.old / "klamm-broker").exists():
         parser.error(f"{options.old} has no program named klamm-broker")
     if options.quick:
         options.rounds, options.seconds, options.busy_ok = 1, 0.1, True
         options.out = QUICK_OUT if options.out == DOCS else options.out
     return options
-
-
-def commit():
-    def git(*words):
-        return subprocess.run(["git", "-C", ROOT, *words], capture_output=True, text=True, check=False).stdout.strip()
-
-    return (git("rev-parse", "--short=10", "HEAD") or "unknown") + (
-        " with changes" if git("status", "--porcelain", "--untracked-files=no", "--", ".", ":!docs/bench") else ""
-    )
-
-
-def conditions(idle):
-    """Returns the start of a sentence that says when and where a table was measured."""
-    run = machine.description()
-    return (
-        f"{time.strftime('%Y-%m-%d')}, commit {commit()}: {run['processors']} × {run['model']}, "
-        f"{idle:.0f} % idle before the run"
-    )
-
-
-def replace_section(page, heading, section):
-    """Replaces the text from `heading` to the next heading of a Markdown page."""
-    page.write_text(re.sub(f"(?ms)^{heading}.*?(?=^## )", lambda _: section, page.read_text()))
-
-
-def require_idle(busy_ok):
-    """Returns the idle CPU share.
-
-    Waits briefly for the machine to become idle, and refuses to measure on a busy one.
-    """
-    deadline = time.monotonic() + IDLE_WAIT
-    while True:
-        idle = machine.idle_percent()
-        if idle >= machine.IDLE_WANTED or busy_ok:
-            return round(idle, 1)
-        if time.monotonic() > deadline:
-            raise SystemExit(
-                f"bench: this machine is busy ({idle:.0f} % idle, {machine.IDLE_WANTED:.0f} % required): "
-                "stop other programs, or pass --busy-ok"
-            )
-
-
-ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
-
-
-def terminated(number, _frame):
-    """Stops all child processes. Ignores further signals, because timeout(1) sends two."""
-    for one in ENDING:
-        signal.signal(one, signal.SIG_IGN)
-    sys.exit(128 + number)
-
-
-def end_by_signals():
-    """Installs signal handlers, except for signals that are already ignored, as under nohup(1)."""
-    for one in ENDING:
-        if signal.getsignal(one) != signal.SIG_IGN:
-            signal.signal(one, terminated)
-
-
-@contextlib.contextmanager
-def time_limit(seconds):
-    def expire(*_):
-        raise RuntimeError(f"not finished after {seconds} s")
-
-    signal.signal(signal.SIGALRM, expire)
-    signal.alarm(seconds)
-    try:
-        yield
-    finally:
-        signal.alarm(0)
 
 
 class Rounds:
@@ -203,15 +110,7 @@ class Rounds:
 
 def measure(cells, found, results, options, make_runner=Runner):
     """Adds the samples to `results`, and returns the errors."""
-    results.begin(
-        {
-            "idle": require_idle(options.busy_ok),
-            "date": time.strftime("%Y-%m-%d"),
-            "commit": commit(),
-            **machine.description(),
-            "versions": {client.name: client.version() for client in found},
-        }
-    )
+    results.begin(describe_run(options.busy_ok) | {"versions": {client.name: client.version() for client in found}})
     rounds = Rounds(make_runner(options.bin, found, options.seconds), results, options)
     try:
         rounds.run(cells)
@@ -260,7 +159,6 @@ def main():
         report.write(results, options.out)
         return 0
     machine.enter()
-    end_by_signals()
     try:
         return exit_code(measure_available(selected, results, options))
     finally:

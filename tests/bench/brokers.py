@@ -2,6 +2,7 @@
 import concurrent.futures
 import contextlib
 import functools
+import itertools
 import pathlib
 import re
 import shutil
@@ -21,10 +22,22 @@ import machine
 
 DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
+NO_REBALANCE_DELAY = {"group.initial.rebalance.delay.ms": 0}
 
 
-def data_folder():
-    return pathlib.Path(tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk()))
+class Wrong(Exception):
+    """A client failed, or its count differs from the broker's."""
+
+
+def data_folder(disk=None):
+    return pathlib.Path(tempfile.mkdtemp(prefix="klamm-bench-", dir=disk or machine.data_disk()))
+
+
+@contextlib.contextmanager
+def one_broker(settings=None):
+    """Yields a running klamm-broker."""
+    with KlammBroker(*overrides(settings or {}), home=data_folder()) as broker:
+        yield broker.start()
 
 
 class TlsBroker(KlammBroker):
@@ -156,35 +169,49 @@ class Brokers:
                 stack.callback(self.release, name)
 
 
+def end_offsets(cluster, topic, partitions):
+    """Returns the high watermarks of the partitions that their leaders serve."""
+    offsets = []
+    for node in cluster.nodes:
+        with cluster.connect(node, 120) as wire:
+            offsets += [offset for error, offset in wire.list_offsets(topic, partitions) if not error]
+    return offsets
+
+
+def await_served(cluster, topic, partitions):
+    def is_served():
+        return len(end_offsets(cluster, topic, partitions)) == partitions
+
+    wait_until(is_served, f"all partitions of {topic} are served", 120, cluster.log_tails)
+
+
 class Topic:
-    """A topic with one replica, for one measurement. On exit, deletes the topic and waits until its files are gone.
+    """A new topic for one measurement. On exit, deletes the topic and waits until its files are gone.
 
     A cleanup error does not hide the original error.
     """
 
-    def __init__(self, broker, name, partitions):
-        self.broker, self.name, self.partitions = broker, name, partitions
+    names = (f"bench{number}" for number in itertools.count())
+
+    def __init__(self, broker, partitions, replicas=1):
+        self.broker, self.name, self.partitions, self.replicas = broker, next(self.names), partitions, replicas
 
     def __enter__(self):
         with self.broker.connect() as wire:
-            error = wire.create(self.name, self.partitions, [("file.delete.delay.ms", "100")], 30_000)
+            error = wire.create(self.name, self.partitions, [("file.delete.delay.ms", "100")], 30_000, self.replicas)
             check(error, f"CreateTopics {self.name}")
-        wait_until(lambda: len(self.end_offsets()) == self.partitions, f"all partitions of {self.name} are served", 30)
+        await_served(self.broker, self.name, self.partitions)
         return self
 
-    def end_offsets(self):
-        """Returns those of the partitions that a node serves."""
-        offsets = []
-        for node in self.broker.nodes:
-            with self.broker.connect(node) as wire:
-                offsets += [offset for error, offset in wire.list_offsets(self.name, self.partitions) if not error]
-        return offsets
-
     def records(self):
-        offsets = self.end_offsets()
+        offsets = end_offsets(self.broker, self.name, self.partitions)
         if len(offsets) != self.partitions:
             raise ProtocolError(f"only {len(offsets)} of the {self.partitions} partitions of {self.name} are served")
         return sum(offsets)
+
+    def expect(self, sent, details=""):
+        if (stored := self.records()) != sent:
+            raise Wrong(f"{sent} records sent, but {stored} in the topic{details}")
 
     def __exit__(self, kind, *_):
         if self.broker.closed:

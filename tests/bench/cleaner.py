@@ -3,14 +3,12 @@
 
 That page describes the method.
 """
-import argparse
 import contextlib
 import os
 import pathlib
 import random
 import subprocess
 import sys
-import tempfile
 import time
 
 from klammtest.broker import KlammCluster
@@ -19,12 +17,12 @@ from klammtest.run import wait_until
 from klammtest.transactional import read_topic
 from klammtest.wire import check, one_record_batch
 
-import bench
 import machine
 import payload
 import startup
-from replication import ms_since
-from report import number, table
+from brokers import data_folder
+from program import Page, Parser, SideBySide, progress
+from report import number
 
 SETTINGS = "log.cleaner.backoff.ms=100\nlog.cleaner.min.cleanable.ratio=0.01\n"
 KEY_SIZE, VALUE_SIZE = 10, 190
@@ -82,7 +80,7 @@ class Log:
                 sys.exit(f"bench: {self.topic} is not cleaned after {TIMEOUT} s\n{self.cluster.log_tails()}")
             sent = time.monotonic()
             self.append(wire)
-            longest = max(longest, ms_since(sent))
+            longest = max(longest, machine.ms_since(sent))
             time.sleep(PROBE_INTERVAL)
         return longest
 
@@ -131,12 +129,7 @@ def thread_cpu(cluster):
 
 def start(cluster, idle_seconds):
     """Starts the broker on an empty folder, and gives it one topic that is not compacted."""
-    if not cluster.formats_itself:
-        cluster.format()
-    begin = time.monotonic()
-    cluster.launch()
-    with startup.first_response(cluster) as wire:
-        responded = ms_since(begin)
+    with startup.first_response(cluster) as (wire, responded):
         cluster.await_ready(1)
         startup.first_acknowledged(wire)
     return {
@@ -148,9 +141,8 @@ def start(cluster, idle_seconds):
 
 def measure(kind, options):
     records = options.megabytes * 10**6 // (KEY_SIZE + VALUE_SIZE)
-    home = tempfile.mkdtemp(prefix="klamm-bench-", dir=options.data)
-    with kind(1, SETTINGS, home=home) as cluster:
-        print(f"bench: {kind.name}: writing {records:,} records", file=sys.stderr)
+    with kind(1, SETTINGS, home=data_folder(options.data)) as cluster:
+        progress(f"{kind.name}: writing {records:,} records")
         idle = start(cluster, options.quiet_seconds)
         logs = [Log(cluster, "measured")]
         logs[0].fill(records, options.keys)
@@ -159,55 +151,27 @@ def measure(kind, options):
             logs[0].fill(*(max(1, int(count * WARM_UP_SHARE)) for count in (records, options.keys)))
         cluster.stop(seconds=TIMEOUT)
         cluster.start()
-        print(f"bench: {kind.name}: cleaning", file=sys.stderr)
+        progress(f"{kind.name}: cleaning")
         *_, figures = [log.clean(options.quiet_seconds) for log in logs]
         logs[-1].verify()
-        return figures | idle
+        yield from (figures | idle).items()
 
 
 def cell(figure):
     return str(figure) if isinstance(figure, int) else number(figure)
 
 
-def results(ours, theirs):
-    rows = (
-        [name, cell(figure), cell(theirs[name]), f"{figure / theirs[name]:.2f}" if theirs[name] > 0 else ""]
-        for name, figure in ours.items()
-    )
-    return table(["one node", KlammCluster.name, KafkaCluster.name, "ratio"], rows)
-
-
-def conditions(options, idle):
-    return (
-        f"{bench.conditions(idle)}, data on {machine.file_system(options.data)}.\n"
-        f"{options.megabytes:,} MB with {options.keys:,} keys.\n"
-    )
-
-
-def parse_options():
-    parser = argparse.ArgumentParser(prog="./dev bench cleaner", description=__doc__)
-    parser.add_argument("--megabytes", type=bench.positive(int), default=2000, help="size of the log (%(default)s)")
-    parser.add_argument("--keys", type=bench.positive(int), default=10**6, help="number of keys (%(default)s)")
-    parser.add_argument(
-        "--quiet-seconds", type=bench.positive(float), default=3, help="length of each phase at rest (%(default)s)"
-    )
-    parser.add_argument("--data", default=machine.REAL_DISK, metavar="FOLDER", help="where the brokers store data")
-    parser.add_argument(
-        "--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged"
-    )
-    return parser.parse_args()
-
-
 def main():
-    options = parse_options()
-    bench.end_by_signals()
-    idle = bench.require_idle(options.busy_ok)
-    figures = [measure(kind, options) for kind in (KlammCluster, KafkaCluster)]
-    heading = "## Results\n\n"
-    section = f"{heading}{conditions(options, idle)}\n{results(*figures)}\n"
-    print(section)
-    if not options.busy_ok:
-        bench.replace_section(bench.DOCS / "cleaner.md", heading, section)
+    parser = Parser("cleaner", __doc__, "--busy-ok", example="--megabytes 100 --keys 50000 --busy-ok")
+    parser.add_number("--megabytes", 2000, "size of the log")
+    parser.add_number("--keys", 10**6, "number of keys")
+    parser.add_number("--quiet-seconds", 3, "length of each phase at rest", float)
+    parser.add_argument("--data", default=machine.REAL_DISK, metavar="FOLDER", help="where the brokers store data")
+    options = parser.start()
+    page, figures = Page("cleaner.md", options), SideBySide([KlammCluster, KafkaCluster], cell)
+    figures.fill(lambda kind: measure(kind, options))
+    size = f"{options.megabytes:,} MB with {options.keys:,} keys"
+    page.publish(figures.table("one node"), conditions=f", data on {machine.file_system(options.data)}.\n{size}")
 
 
 if __name__ == "__main__":

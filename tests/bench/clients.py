@@ -2,7 +2,6 @@
 import pathlib
 import re
 import shutil
-import subprocess
 
 from klammtest import kafka
 from klammtest.run import PEERS, ROOT, run
@@ -23,6 +22,13 @@ def java_program(name, libraries=()):
         run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", *paths, "-d", JAVA_CLASSES, source)
     # A broker's options, not a tool's quick-start options.
     return kafka.java(name, heap="512m", log="broker", class_path=[JAVA_CLASSES], overriding=libraries)
+
+
+def words(options, settings=None):
+    """Returns `--name value` for each option, and `--set key=value` for each setting."""
+    pairs = [(f"--{name.replace('_', '-')}", value) for name, value in options.items()]
+    pairs += [("--set", f"{key}={value}") for key, value in (settings or {}).items()]
+    return [str(word) for pair in pairs for word in pair]
 
 
 def idempotence(case):
@@ -81,7 +87,7 @@ class Java(Client):
         return next(kafka.LIBS.glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
 
     def command(self, mode):
-        return [*java_program("BenchClient"), mode]
+        return [*java_program("TransactionClient" if mode == "transactions" else "BenchClient"), mode]
 
 
 class Librdkafka(Client):
@@ -94,7 +100,7 @@ class Librdkafka(Client):
         self.absent = None if present else "bench-rdkafka or the confluent-kafka wheel is absent"
 
     def version(self):
-        return subprocess.check_output(self.command("version"), text=True).strip()
+        return run(*self.command("version")).stdout.decode().strip()
 
     def command(self, mode):
         return [self.program, mode, "--library", self.library]

@@ -1,23 +1,19 @@
 #!/usr/bin/env python3
 """Measures the quick commands against kcat, and the web console. A full run writes docs/bench/console.md."""
-import argparse
 import contextlib
 import json
-import pathlib
-import re
 import statistics
 import subprocess
 import sys
-import tempfile
 import time
 
-from klammtest.broker import KlammBroker
 from klammtest.run import BIN, run
 from klammtest.ui import Console, chromium
 
-import bench
 import machine
+from brokers import one_broker
 from goals import verdict
+from program import Page, Parser, in_turns
 from report import spread, table, times
 
 TOPIC, PARTITIONS = "orders", 6
@@ -37,8 +33,8 @@ KCAT_SETTINGS = ["fetch.wait.max.ms=1", "queued.min.messages=10000000", "queued.
 
 @contextlib.contextmanager
 def filled_broker(records):
-    with KlammBroker(home=tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk())) as broker:
-        with broker.start().connect() as wire:
+    with one_broker() as broker:
+        with broker.connect() as wire:
             wire.create_topics([TOPIC], PARTITIONS)
         for first in range(0, records, 1_000_000):
             lines = b"".join(LINE % (n % 100_000, n) for n in range(first, min(records, first + 1_000_000)))
@@ -46,8 +42,9 @@ def filled_broker(records):
         yield broker
 
 
-def seconds_of(command, lines):
-    """Times a whole process whose output goes to wc, which must count `lines`."""
+def seconds_of(job):
+    """Times the process of a (command, lines). Its output goes to wc, which must count that many lines."""
+    command, lines = job
     with subprocess.Popen(["wc", "-l"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as counter:
         begin = time.perf_counter()
         subprocess.run(["timeout", "300", *command], stdout=counter.stdin, check=True)
@@ -57,22 +54,19 @@ def seconds_of(command, lines):
     return seconds
 
 
-def in_turns(rounds, *runs):
-    """Returns the times of each (command, lines)."""
-    return zip(*([seconds_of(*one) for one in runs] for _ in range(rounds)))
-
-
 def tail_rows(quick):
     records, rounds = (50_000, 1) if quick else (10_000_000, 3)
     with filled_broker(records) as broker:
         tail = [BIN / "klamm", "tail", TOPIC, "-b", broker.bootstrap]
         kcat = ["kcat", "-Ceq", "-t", TOPIC, "-b", broker.bootstrap, *(f"-X{setting}" for setting in KCAT_SETTINGS)]
-        samples = in_turns(7 * rounds, ([*tail, "-n", "10"], 10), ([*kcat, "-o", "-10"], 10 * PARTITIONS))
+        jobs = ([*tail, "-n", "10"], 10), ([*kcat, "-o", "-10"], 10 * PARTITIONS)
+        samples = in_turns(7 * rounds, jobs, seconds_of)
         ours, theirs = ([1000 * seconds for seconds in one] for one in samples)
         goal = f"at most 50 ms: {verdict(statistics.median(ours) <= 50)}"
         yield [f"the last 10 of {records:,} records (ms)", spread(ours), spread(theirs), goal]
         for name, (options, flags) in OUTPUTS.items():
-            samples = in_turns(rounds, ([*tail, "--from-beginning", *options], records), ([*kcat, *flags], records))
+            jobs = ([*tail, "--from-beginning", *options], records), ([*kcat, *flags], records)
+            samples = in_turns(rounds, jobs, seconds_of)
             ours, theirs = ([records / seconds / 1e6 for seconds in one] for one in samples)
             ratio = statistics.median(ours) / statistics.median(theirs)
             goal = f"at least 3×: {times(ratio)}, {verdict(ratio >= 3)}"
@@ -110,8 +104,7 @@ def peak_megabytes(tab, console, rounds):
     for route in rounds * list(PAGES):
         open_page(tab, console, route)
         assert console.request("/metrics")[0] == 200
-    status = pathlib.Path(f"/proc/{console.process.pid}/status").read_text()
-    return int(re.search(r"VmHWM:\s*(\d+)", status)[1]) * 1024 / 1e6
+    return machine.memory(console.process.pid)
 
 
 def ui_rows(quick):
@@ -136,19 +129,12 @@ CASES = {"tail": tail_rows, "ui": ui_rows}  # each starts its own cluster, and y
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench console", description=__doc__)
-    parser.add_argument("--case", action="append", choices=CASES, help="measure only this case; may be repeated")
-    parser.add_argument("--quick", action="store_true", help="check the harness with few records; implies --busy-ok")
-    parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine")
-    options = parser.parse_args()
-    bench.end_by_signals()
-    conditions = bench.conditions(bench.require_idle(options.busy_ok or options.quick))
+    parser = Parser("console", __doc__, "--quick", "--busy-ok", example="--case tail")
+    parser.add_filter("--case", CASES)
+    options = parser.start()
+    page = Page("console.md", options)
     rows = [row for case in options.case or CASES for row in CASES[case](options.quick)]
-    heading = "## Results\n\n"
-    section = f"{heading}{conditions}.\n\n{table(['case', 'Klamm', 'kcat', 'goal'], rows)}\n"
-    print(section)
-    if not options.case and not options.quick:
-        bench.replace_section(bench.DOCS / "console.md", heading, section)
+    page.publish(table(["case", "Klamm", "kcat", "goal"], rows))
 
 
 if __name__ == "__main__":

@@ -26,19 +26,14 @@ def run(command, cluster):
     The program pauses when it has read its warm-up, so no request is in flight while we read the counters.
     """
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with machine.sharp_timers():
-        process = subprocess.Popen(list(map(str, command)), text=True, errors="replace", **pipes)
-    with process:
-        try:
-            lines, before = [], None
-            for line in process.stdout:
-                lines.append(line)
-                if line == "warm\n":
-                    before = cluster.produce_requests()
-                    process.stdin.close()
-        except BaseException:
-            process.kill()
-            raise
+    with machine.sharp_timers(), machine.running(command, text=True, errors="replace", **pipes) as process:
+        lines, before = [], None
+        for line in process.stdout:
+            lines.append(line)
+            if line == "warm\n":
+                before = cluster.produce_requests()
+                process.stdin.close()
+        process.wait()
     if process.returncode != 0 or before is None:
         raise RuntimeError(f"exit code {process.returncode}: {''.join(lines)[-900:]}")
     return json.loads(next(line for line in lines if line.startswith("{"))), cluster.produce_requests() - before

@@ -3,13 +3,11 @@
 
 Writes the table of docs/bench/groups.md, which describes the method. Takes about three minutes.
 """
-import argparse
 import collections
 import contextlib
 import resource
 import subprocess
 import sys
-import tempfile
 import threading
 import time
 
@@ -20,9 +18,11 @@ from klammtest.run import BIN, wait_until
 from klammtest.verifiable import ASSIGNOR_CLASSES, now_ms
 from klammtest.wire import check, one_record_batch
 
-import bench
 import clients
 import machine
+from brokers import data_folder
+from goals import verdict
+from program import Page, Parser, progress
 from report import number, table
 
 HEARTBEAT_MS = 500
@@ -48,14 +48,13 @@ class Members:
     """
 
     def __init__(self, cluster, topic, protocol):
-        settings = ["group.protocol=consumer"]
+        settings = {"group.protocol": "consumer"}
         if protocol != KIP_848:
-            strategy = f"partition.assignment.strategy=org.apache.kafka.clients.consumer.{ASSIGNOR_CLASSES[protocol]}"
-            settings = [strategy, f"heartbeat.interval.ms={HEARTBEAT_MS}"]
+            assignor = f"org.apache.kafka.clients.consumer.{ASSIGNOR_CLASSES[protocol]}"
+            settings = {"partition.assignment.strategy": assignor, "heartbeat.interval.ms": HEARTBEAT_MS}
         is_ours = isinstance(cluster, KlammCluster)
         command = [BIN / "bench-klamm"] if is_ours else clients.java_program("GroupClient")
-        command += ["groups", "--bootstrap", cluster.bootstrap, "--topic", topic]
-        command += [word for setting in settings for word in ("--set", setting)]
+        command += ["groups", *clients.words({"bootstrap": cluster.bootstrap, "topic": topic}, settings)]
         self.process = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True, bufsize=1)
         self.lock = threading.Lock()
         self.held = {}  # running member -> {partition: when it last delivered a record, or None}
@@ -254,46 +253,33 @@ def measure(kind, quick):
     """Yields (row, goal, figure)."""
     wide, busy, groups = (5, 3, 2) if quick else (100, 20, 100)
 
-    @contextlib.contextmanager
     def broker(settings):
-        settings += "offsets.topic.replication.factor=1\n"
-        with kind(1, settings, home=tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk())) as cluster:
-            yield cluster.start()
+        return kind(1, f"{settings}offsets.topic.replication.factor=1\n", home=data_folder())
 
     with broker(QUICK_HEARTBEATS) as cluster:
+        cluster.start()
         await_coordinator(cluster, [])
         yield from settling(cluster, wide)
         yield from rolling_restart(cluster, busy)
     with broker(PATIENT) as cluster:
+        cluster.start()
         yield from memory(cluster, groups, wide)
         yield from second_member(cluster, 10)
 
 
-def verdict(figure, goal):
-    return f"at most {goal}: {'met' if figure <= goal else '**missed**'}" if goal else ""
-
-
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench groups", description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="check the harness with small groups; implies --busy-ok")
-    parser.add_argument(
-        "--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged"
-    )
-    options = parser.parse_args()
-    bench.end_by_signals()
+    options = Parser("groups", __doc__, "--quick", "--busy-ok", example="--quick").start()
     resource.setrlimit(resource.RLIMIT_NOFILE, [resource.getrlimit(resource.RLIMIT_NOFILE)[1]] * 2)
-    idle = bench.require_idle(options.busy_ok or options.quick)
-    figures = collections.defaultdict(list)
+    page, figures = Page("groups.md", options), collections.defaultdict(list)
     for kind in (KlammCluster, SmallKafkaCluster):
         for row, goal, figure in measure(kind, options.quick):
-            print(f"bench: {time.strftime('%X')} {kind.name}: {row}: {number(figure)}", file=sys.stderr)
+            progress(f"{kind.name}: {row}: {number(figure)}")
             figures[row, goal].append(figure)
-    rows = ([row, *map(number, pair), verdict(pair[0], goal)] for (row, goal), pair in figures.items())
-    heading, titles = "## Results\n\n", ["one node", "Klamm", "Java and Apache Kafka", "goal"]
-    section = f"{heading}{bench.conditions(idle)}.\n\n{table(titles, rows)}\n"
-    print(section)
-    if not options.busy_ok and not options.quick:
-        bench.replace_section(bench.DOCS / "groups.md", heading, section)
+    rows = [
+        [row, number(ours), number(theirs), f"at most {goal}: {verdict(ours <= goal)}" if goal else ""]
+        for (row, goal), (ours, theirs) in figures.items()
+    ]
+    page.publish(table(["one node", "Klamm", "Java and Apache Kafka", "goal"], rows))
 
 
 if __name__ == "__main__":

@@ -2,6 +2,7 @@
 
 All sockets use the same congestion control, and no process pays for the first touch of a page.
 """
+import collections
 import contextlib
 import ctypes
 import functools
@@ -10,18 +11,21 @@ import os
 import pathlib
 import platform
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
 
+from klammtest.run import ROOT, run
+
 CONGESTION = "cubic"
 INSIDE = "KLAMM_BENCH_INSIDE"
 IDLE_WANTED = 90.0  # percent idle CPU required before a measurement
 TICKS = os.sysconf("SC_CLK_TCK")
 MEMORY_DISK, ROOM = pathlib.Path("/dev/shm"), 10 * 10**9
-REAL_DISK = pathlib.Path(__file__).resolve().parents[2] / "build"  # not the temporary directory, which may be in memory
+REAL_DISK = ROOT / "build"  # not the temporary directory, which may be in memory
 # Sets up a private loopback whose routes force cubic on every socket, and a RAM disk with huge pages if the kernel
 # supports them. Nothing outside the namespaces changes.
 ENTER = f"""ip link set lo up
@@ -35,9 +39,7 @@ exec "$@"
 
 def congestion_of_new_connections():
     """Returns the default congestion control for loopback connections."""
-    with socket.socket() as listener:
-        listener.bind(("127.0.0.1", 0))
-        listener.listen()
+    with socket.create_server(("127.0.0.1", 0)) as listener:
         with socket.create_connection(listener.getsockname()) as client:
             return client.getsockopt(socket.IPPROTO_TCP, 13, 16).split(b"\0")[0].decode()
 
@@ -57,10 +59,7 @@ def enter():
 def use_huge_pages(wanted):
     """Turns huge pages on or off for enter()'s RAM disk. With them, even the smallest file takes 2 MB."""
     if f"klamm-bench {MEMORY_DISK} " in pathlib.Path("/proc/mounts").read_text():
-        subprocess.run(
-            ["mount", "--options-mode", "ignore", "-o", f"remount,huge={'always' if wanted else 'never'}", MEMORY_DISK],
-            check=True,
-        )
+        run("mount", "--options-mode", "ignore", "-o", f"remount,huge={'always' if wanted else 'never'}", MEMORY_DISK)
 
 
 @functools.cache
@@ -96,7 +95,7 @@ class WarmMemory:
 
     def hold(self):
         """Reclaims freed memory. Call it as soon as possible."""
-        free = min(int(first_line("/proc/meminfo", "MemAvailable", "0 kB").split()[0]) * 1024, free_in_group())
+        free = min(bytes_in("/proc/meminfo", "MemAvailable"), free_in_group())
         wanted = min(self.most, (free + len(self.pieces) * self.PIECE) // 4) // self.PIECE
         self.pieces += [self.touched() for _ in range(wanted - len(self.pieces))]
 
@@ -161,11 +160,11 @@ def sharp_timers():
 
 def memory(pid, field="VmHWM"):
     """Returns a field of /proc/PID/status in MB (10^6 bytes), or 0 for a process that has just ended."""
-    with contextlib.suppress(OSError, ValueError):
-        for line in pathlib.Path(f"/proc/{pid}/status").read_text().splitlines():
-            if line.startswith(field + ":"):
-                return int(line.split()[1]) * 1024 / 1e6
-    return 0.0
+    return bytes_in(f"/proc/{pid}/status", field) / 1e6
+
+
+def ms_since(begin):
+    return (time.monotonic() - begin) * 1000
 
 
 def processor_times():
@@ -188,20 +187,20 @@ def first_line(path, prefix, otherwise="unknown"):
     return otherwise
 
 
+def bytes_in(path, field):
+    """Returns a field that /proc gives in kB, or 0 if it is absent."""
+    return int(first_line(path, f"{field}:", "0 kB").split()[0]) * 1024
+
+
 def file_system(folder):
-    return (
-        subprocess.run(["df", "--output=fstype", folder], capture_output=True, text=True, check=False)
-        .stdout.partition("\n")[2]
-        .strip()
-    )
+    return run("df", "--output=fstype", folder, check=False).stdout.decode().partition("\n")[2].strip()
 
 
 def description():
-    memory_kb = int(first_line("/proc/meminfo", "MemTotal").split()[0])
     return {
         "processors": os.cpu_count(),
         "model": first_line("/proc/cpuinfo", "model name"),
-        "memory_gb": round(memory_kb * 1024 / 1e9, 1),
+        "memory_gb": round(bytes_in("/proc/meminfo", "MemTotal") / 1e9, 1),
         "kernel": platform.release(),
         "system": first_line("/etc/os-release", "PRETTY_NAME"),
         "congestion_control": congestion_of_new_connections(),
@@ -209,15 +208,21 @@ def description():
     }
 
 
-class Finished:
-    """The exit code, output, CPU time (seconds) and peak memory (MB) of a finished process."""
-
-    def __init__(self, code, out, errors, cpu, peak, seconds):
-        self.code, self.out, self.errors = code, out, errors
-        self.cpu, self.peak, self.seconds = cpu, peak, seconds
+# The exit code, output, peak memory (MB) and elapsed time of a process.
+Finished = collections.namedtuple("Finished", "code out errors peak seconds")
 
 
-def run_measured(command, folder, seconds=110, environment=None, warm=None):
+@contextlib.contextmanager
+def running(command, stop=signal.SIGKILL, **options):
+    """Yields a new process. On exit, sends it the signal `stop` and waits for it."""
+    with subprocess.Popen([str(word) for word in command], **options) as process:
+        try:
+            yield process
+        finally:
+            process.send_signal(stop)
+
+
+def run_measured(command, folder, seconds=110, warm=None):
     """Runs a program to completion. The program and its data take their pages from `warm`, a WarmMemory.
 
     Peak memory is sampled while it runs, because the figure from wait4() includes this process.
@@ -227,16 +232,9 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
         warm.begin()
     with open(out_path, "wb") as out, open(errors_path, "wb") as errors:
         begin = time.monotonic()
-        process = subprocess.Popen(
-            [str(word) for word in command],
-            stdout=out,
-            stderr=errors,
-            stdin=subprocess.DEVNULL,
-            env={**os.environ, **(environment or {})},
-        )
-        peak, pid = 0.0, 0
-        try:
-            while pid == 0:
+        with running(command, stdout=out, stderr=errors, stdin=subprocess.DEVNULL) as process:
+            peak = 0.0
+            while process.poll() is None:
                 peak = max(peak, memory(process.pid))
                 if warm:
                     warm.feed(int(peak * 1e6))
@@ -246,18 +244,5 @@ def run_measured(command, folder, seconds=110, environment=None, warm=None):
                         f"{errors_path.read_text(errors='replace')[-500:]}"
                     )
                 time.sleep(0.01 if warm else 0.1)  # sampling every 10 ms would disturb 1% of the latencies
-                pid, status, usage = os.wait4(process.pid, os.WNOHANG)
-        finally:
-            if pid == 0:
-                process.kill()
-                process.wait()
-            else:
-                process.returncode = os.waitstatus_to_exitcode(status)
-    return Finished(
-        process.returncode,
-        out_path.read_text(errors="replace"),
-        errors_path.read_text(errors="replace"),
-        usage.ru_utime + usage.ru_stime,
-        peak,
-        time.monotonic() - begin,
-    )
+    texts = [path.read_text(errors="replace") for path in (out_path, errors_path)]
+    return Finished(process.returncode, *texts, peak, time.monotonic() - begin)

@@ -17,6 +17,7 @@ import goals
 import machine
 import report
 from brokers import ScrapedBroker
+from program import Parser
 from results import Results
 from runner import Runner
 
@@ -54,11 +55,12 @@ def rows(results, selected, fields):
 
 
 def main():
-    parser = bench.parser_with_rounds("./dev bench pairs", __doc__, rounds=11, minutes=3.5)
+    parser = Parser("pairs", __doc__, "--busy-ok", "--bin", example="/tmp/old/bin latency")
+    bench.add_round_options(parser, rounds=11, minutes=3.5)
     parser.add_argument("old", type=pathlib.Path, metavar="FOLDER", help="has the older build's klamm and bench-klamm")
     parser.add_argument("cases", nargs="*", metavar="CASE", help="default: those with goals, pinned and latency")
     parser.add_argument("--brokers", action="store_true", help="compare the brokers; FOLDER needs only klamm-broker")
-    options = parser.parse_args()
+    options = parser.start()
     builds = [clients.Klamm(options.bin if options.brokers else options.old, OLD), clients.Klamm(options.bin, NEW)]
     program, runner, fields = "bench-klamm", Runner, goals.COMPARED
     selected = cases.chosen(options.cases) or [*cases.ROWS, *cases.PINNED, *cases.LATENCY]
@@ -72,7 +74,6 @@ def main():
     if any(case.subjects[0] != cases.OURS for case in selected):
         parser.error("only the clients' cases can be compared")
     machine.enter()
-    bench.end_by_signals()
     results = Results()
     try:
         return bench.exit_code(bench.measure(dict.fromkeys(selected, [OLD, NEW]), builds, results, options, runner))

@@ -3,33 +3,25 @@
 
 A full run takes under four minutes. It writes the table of docs/bench/processing.md, which describes the method.
 """
-import argparse
 import contextlib
 import itertools
 import json
 import statistics
-import sys
-import tempfile
-import time
 import uuid
 
 from klammtest import peers
-from klammtest.broker import KlammBroker, overrides
 from klammtest.run import BIN, run
 
-import bench
 import clients
-import machine
+from brokers import NO_REBALANCE_DELAY, Topic, one_broker
+from goals import verdict
+from program import Page, Parser, progress
 from report import number, table
 
 KEYS = 10_000
 BUFFERED_BYTES = 64 << 20  # the default
 CONFLUENT_BUFFERS = [0, 1_000, 10_000]  # records; with 0 it adapts the size by itself
 CLIENTS = ["klamm", "confluent"]
-
-
-def words_of(options):
-    return [word for name, value in options.items() for word in (f"--{name.replace('_', '-')}", value)]
 
 
 class Runner:
@@ -39,22 +31,18 @@ class Runner:
     @contextlib.contextmanager
     def backlog(self, count, size=100, partitions=1):
         """Fills a new topic. Yields the options for a client that reads it."""
-        name = uuid.uuid4().hex
-        topic = {"bootstrap": self.broker.bootstrap, "topic": name, "count": count // 100 if self.quick else count}
-        with self.broker.connect() as wire:
-            wire.create_topics([name], partitions, [("file.delete.delay.ms", "0")])
-            run(BIN / "bench-klamm", "fill", *words_of(topic), "--size", size, "--keys", KEYS, timeout=600)
-            if wire.end_offsets(name, partitions) != topic["count"]:
-                sys.exit("bench: the broker did not store all records")
-            yield topic
-            wire.delete(name)
+        count = count // 100 if self.quick else count
+        with Topic(self.broker, partitions) as topic:
+            options = {"bootstrap": self.broker.bootstrap, "topic": topic.name, "count": count}
+            run(BIN / "bench-klamm", "fill", *clients.words(options), "--size", size, "--keys", KEYS, timeout=600)
+            topic.expect(count)
+            yield options
 
     def sample(self, command, **options):
         if self.quick:
             options |= {"warmup_millis": 100, "millis": 300}
-        settings = [f"group.id={uuid.uuid4()}", "auto.offset.reset=earliest", "enable.auto.commit=false"]
-        words = [*words_of(options), *(word for setting in settings for word in ("--set", setting))]
-        lines = run(*command, "process", *words).stdout.splitlines()
+        settings = {"group.id": uuid.uuid4(), "auto.offset.reset": "earliest", "enable.auto.commit": "false"}
+        lines = run(*command, "process", *clients.words(options, settings)).stdout.splitlines()
         return json.loads(next(line for line in lines if line.startswith(b"{")))  # Java logs here too
 
     def rates(self, **options):
@@ -63,17 +51,13 @@ class Runner:
         for buffer in CONFLUENT_BUFFERS[: 1 if self.quick else None]:
             if "klamm" in self.clients:
                 ours.append(self.sample([BIN / "bench-klamm"], **options, warmup_millis=500, millis=3000)["rate"])
-                note(f"Klamm: {number(ours[-1])} records/s")
+                progress(f"Klamm: {number(ours[-1])} records/s")
             if "confluent" in self.clients:
                 program = clients.java_program("ParallelClient", [peers.parallel_consumer()])
                 window = {"warmup_millis": 10_000, "millis": 3000, "threads": 1}
                 theirs.append(self.sample(program, **options, **window, buffered_records=buffer)["rate"])
-                note(f"Confluent, messageBufferSize {buffer}: {number(theirs[-1])} records/s")
+                progress(f"Confluent, messageBufferSize {buffer}: {number(theirs[-1])} records/s")
         return statistics.median(ours) if ours else None, max(theirs, default=None)
-
-
-def note(text):
-    print(f"bench: {time.strftime('%X')} {text}", file=sys.stderr)
 
 
 def row(title, ours, theirs, bound, goal):
@@ -81,7 +65,7 @@ def row(title, ours, theirs, bound, goal):
     if ours is None:
         return [title, *cells, ""]
     is_met = ours >= goal if bound == "at least" else ours <= goal
-    return [title, *cells, f"{bound} {number(goal)}: {'met' if is_met else '**missed**'}"]
+    return [title, *cells, f"{bound} {number(goal)}: {verdict(is_met)}"]
 
 
 def slow_handler(runner):
@@ -115,27 +99,18 @@ CASES = {"slow": slow_handler, "empty": empty_handler, "memory": memory}
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench processing", description=__doc__)
-    parser.add_argument("--case", action="append", choices=CASES, help="measure only this case; may be repeated")
-    parser.add_argument("--client", action="append", choices=CLIENTS, help="measure only this client")
-    parser.add_argument("--quick", action="store_true", help="check the harness with few records; implies --busy-ok")
-    parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine")
-    parser.epilog = "With any option, the page stays unchanged."
-    options = parser.parse_args()
-    bench.end_by_signals()
-    idle, rows = bench.require_idle(options.busy_ok or options.quick), []
-    home = tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk())
-    with KlammBroker(*overrides({"group.initial.rebalance.delay.ms": 0}), home=home) as broker:
-        runner = Runner(broker.start(), options.client or CLIENTS, options.quick)
+    parser = Parser("processing", __doc__, "--quick", "--busy-ok", example="--case empty --client klamm")
+    parser.add_filter("--case", CASES)
+    parser.add_filter("--client", CLIENTS)
+    options = parser.start()
+    page, rows = Page("processing.md", options), []
+    with one_broker(NO_REBALANCE_DELAY) as broker:
+        runner = Runner(broker, options.client or CLIENTS, options.quick)
         for case in options.case or CASES:
             for cells in CASES[case](runner):
-                note(" | ".join(filter(None, cells)))
+                progress(" | ".join(filter(None, cells)))
                 rows.append(cells)
-    heading = "## Results\n\n"
-    section = f"{heading}{bench.conditions(idle)}.\n\n{table(['case', 'Klamm', 'Confluent', 'goal'], rows)}\n"
-    print(section)
-    if not any(vars(options).values()):
-        bench.replace_section(bench.DOCS / "processing.md", heading, section)
+    page.publish(table(["case", "Klamm", "Confluent", "goal"], rows))
 
 
 if __name__ == "__main__":

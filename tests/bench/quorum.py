@@ -1,8 +1,6 @@
 #!/usr/bin/env python3
 """Measures three nodes of klamm-broker and of Apache Kafka: startup time, memory per node, and controller failover
 after kill -9.
-
-usage: quorum.py [ROUNDS]     (3 rounds; build/release/bin must hold klamm and klamm-broker)
 """
 import re
 import signal
@@ -16,7 +14,11 @@ from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import BIN, run
 
 import machine
+import startup
+from program import Parser, in_turns, positive, progress
+from report import table
 
+KINDS = KlammCluster, SmallKafkaCluster
 GIVE_UP = 60
 
 
@@ -37,36 +39,30 @@ def wait_for_leader(bootstrap, but=None):
 
 def measure(kind):
     with kind(nodes=3) as cluster:  # on a real disk, because startup includes syncing
-        if not kind.formats_itself:
-            cluster.format()
-        began = time.monotonic()
-        cluster.start()
-        ready = time.monotonic() - began
+        ready = startup.ready_ms(cluster)
         first = wait_for_leader(cluster.bootstrap)
         memory = statistics.mean(machine.memory(process.pid, "VmRSS") for process in cluster.processes.values())
         others = ",".join(cluster.address(node) for node in cluster.nodes if node != first)
         cluster.signal(first, signal.SIGKILL)
         killed = time.monotonic()
         wait_for_leader(others, but=first)
-        return ready * 1000, (time.monotonic() - killed) * 1000, memory
+        figures = ready, machine.ms_since(killed), memory
+    progress("{}: ready {}, next controller {}, {}".format(kind.name, *cells(*figures)))
+    return figures
+
+
+def cells(ready, failover, memory):
+    return f"{ready:.0f} ms", f"{failover:.0f} ms", f"{memory:.1f} MB"
 
 
 def main():
-    rounds = int(sys.argv[1]) if len(sys.argv) > 1 else 3
+    parser = Parser("quorum", __doc__, example="5")
+    parser.add_argument("rounds", nargs="?", type=positive(int), default=3, metavar="ROUNDS", help="(%(default)s)")
+    options = parser.start()
     kafka.jars()
-    found = {kind: [] for kind in (KlammCluster, SmallKafkaCluster)}
-    for number in range(rounds):
-        for kind, figures in found.items():
-            figures.append(measure(kind))
-            print(
-                f"round {number + 1} of {rounds}: {kind.name}: ready {figures[-1][0]:.0f} ms, "
-                f"next controller {figures[-1][1]:.0f} ms, {figures[-1][2]:.1f} MB",
-                file=sys.stderr,
-            )
-    print("| three nodes | ready | next controller after kill -9 | memory of a node |\n|---|---|---|---|")
-    for kind, figures in found.items():
-        ready, failover, memory = (statistics.median(column) for column in zip(*figures))
-        print(f"| {kind.name} | {ready:.0f} ms | {failover:.0f} ms | {memory:.1f} MB |")
+    samples = in_turns(options.rounds, KINDS, measure)
+    rows = ([kind.name, *cells(*map(statistics.median, zip(*rounds)))] for kind, rounds in zip(KINDS, samples))
+    print(table(["three nodes", "ready", "next controller after kill -9", "memory of a node"], rows), end="")
 
 
 if __name__ == "__main__":

@@ -4,8 +4,6 @@
 Each client first uses up its burst, which is ten seconds of its quota. Then its values are counted for --seconds. Fails
 if a rate is more than 10 % off. The machine need not be idle.
 """
-import argparse
-import contextlib
 import subprocess
 import sys
 import time
@@ -14,7 +12,8 @@ from klammtest.broker import KlammBroker
 from klammtest.run import BIN, wait_until
 from klammtest.wire import check
 
-import bench
+import machine
+from program import Parser
 from report import table
 
 TOPIC, RECORD_SIZE = "quotas", 1000
@@ -22,14 +21,9 @@ PRODUCER_RATE, CONSUMER_RATE = 5e6, 4e6  # the consumer must not run out of reco
 BURST_SECONDS, TOLERANCE = 10, 0.1
 
 
-@contextlib.contextmanager
 def running(broker, tool, *args, output=subprocess.DEVNULL):
     command = [BIN / "klamm", tool, "--bootstrap-server", broker.bootstrap, "--topic", TOPIC, *args]
-    with subprocess.Popen(command, stdout=output) as process:
-        try:
-            yield
-        finally:
-            process.kill()
+    return machine.running(command, stdout=output)
 
 
 def sustained_rate(total_bytes, quota, seconds):
@@ -55,15 +49,12 @@ def measure(broker, wire, seconds):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench quotas", description=__doc__)
-    parser.add_argument("--seconds", type=bench.positive(float), default=10, help="measured time (%(default)s)")
-    options = parser.parse_args()
-    bench.end_by_signals()
-    with KlammBroker() as broker:
-        broker.start()
-        with broker.connect() as wire:
-            wire.create_topics([TOPIC])
-            results = list(measure(broker, wire, options.seconds))
+    parser = Parser("quotas", __doc__, example="--seconds 30")
+    parser.add_number("--seconds", 10, "measured time", float)
+    options = parser.start()
+    with KlammBroker() as broker, broker.start().connect() as wire:
+        wire.create_topics([TOPIC])
+        results = list(measure(broker, wire, options.seconds))
     rows = ([key, f"{quota / 1e6:.2f}", f"{rate / 1e6:.2f}", f"{rate / quota:.3f}"] for key, quota, rate in results)
     print(table(["key", "quota (MB/s)", "measured (MB/s)", "ratio"], rows))
     if any(abs(rate / quota - 1) > TOLERANCE for _, quota, rate in results):

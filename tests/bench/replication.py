@@ -11,10 +11,8 @@ failover    The longest pause of a default producer, and of a default group memb
 partitions  Creates topics of 1,000 partitions while a client of each node sends ApiVersions every 2 ms. Then times
             a Metadata request for all topics, and a node's start after a clean stop.
 """
-import argparse
 import contextlib
 import multiprocessing
-import signal
 import statistics
 import struct
 import sys
@@ -29,73 +27,38 @@ from klammtest.verifiable import VerifiableClient, clients, now_ms
 from klammtest.wire import Wire
 
 import machine
+import startup
+from brokers import QUICK_DELETION, Topic, await_served
+from machine import ms_since
+from program import OutOfTime, Parser, SideBySide, progress, time_limit
 
-SETTINGS = (
-    "min.insync.replicas=2\nlog.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100\n"
-    "group.initial.rebalance.delay.ms=0\n"
-)
+SETTINGS = f"min.insync.replicas=2\n{QUICK_DELETION}\ngroup.initial.rebalance.delay.ms=0\n"
 RECORD_SIZES = (100, 1000)
 WARM_UP_SECONDS = 45  # to warm up Java's JIT compiler; klamm-broker gets one round
 PARTITIONS_PER_TOPIC = 1000
 
 
-def ms_since(begin):
-    return (time.monotonic() - begin) * 1000
+def cell(figure):
+    return f"{figure:,.0f}"
 
 
-def topics(cluster, *words):
-    klamm("topics", "--bootstrap-server", cluster.bootstrap, *words)
-
-
-def end_offsets(cluster, topic, partitions):
-    """Returns the high watermarks of the partitions that their leaders serve."""
-    results = []
-    for node in cluster.nodes:
-        with cluster.connect(node, 120) as wire:
-            results += wire.list_offsets(topic, partitions)
-    return [offset for error, offset in results if error == 0]
-
-
-def create(cluster, topic, partitions):
-    topics(cluster, "--create", "--topic", topic, "--partitions", partitions, "--replication-factor", 3)
-    wait_until(
-        lambda: len(end_offsets(cluster, topic, partitions)) == partitions, f"{topic} is served", 120, cluster.log_tails
-    )
+def create(cluster, topic, *options):
+    klamm("topics", "--bootstrap-server", cluster.bootstrap, "--create", "--topic", topic, *options)
 
 
 def produce(cluster, options, size, warm):
     """Returns records per second of broker CPU time, and records per second of wall time."""
-    topic, count = f"speed-{time.monotonic_ns()}", options.megabytes * 10**6 // size
-    create(cluster, topic, 6)
-    machine.use_huge_pages(True)
-    before = machine.cluster_cpu(cluster)
-    done = machine.run_measured(
-        [
-            BIN / "klamm",
-            "producer-perf-test",
-            "--bootstrap-server",
-            cluster.bootstrap,
-            "--topic",
-            topic,
-            "--num-records",
-            count,
-            "--record-size",
-            size,
-            "--throughput",
-            -1,
-            "--command-property",
-            "acks=all",
-            *options.producer,
-        ],
-        cluster.home,
-        warm=warm,
-    )
-    used = machine.cluster_cpu(cluster) - before
-    machine.use_huge_pages(False)
-    if (stored := sum(end_offsets(cluster, topic, 6))) != count:
-        raise AssertionError(f"{count} records were sent, {stored} are in the topic\n{done.errors}")
-    topics(cluster, "--delete", "--topic", topic)
-    wait_until(lambda: not any(cluster.home.glob(f"data*/{topic}*")), f"the files of {topic} are deleted")
+    count = options.megabytes * 10**6 // size
+    with Topic(cluster, 6, replicas=3) as topic:
+        command = [BIN / "klamm", "producer-perf-test", "--bootstrap-server", cluster.bootstrap, "--topic", topic.name]
+        command += ["--num-records", count, "--record-size", size, "--throughput", -1]
+        command += ["--command-property", "acks=all", *options.producer]
+        machine.use_huge_pages(True)
+        before = machine.cluster_cpu(cluster)
+        done = machine.run_measured(command, cluster.home, warm=warm)
+        used = machine.cluster_cpu(cluster) - before
+        machine.use_huge_pages(False)
+        topic.expect(count, f"\n{done.errors}")
     return count / used, count / done.seconds
 
 
@@ -108,7 +71,7 @@ def records(cluster, options):
             produce(cluster, options, size, warm)
     for size in RECORD_SIZES:
         per_cpu, per_second = zip(*(produce(cluster, options, size, warm) for _ in range(options.rounds)))
-        print(f"{cluster.name}: rounds of {size:,} bytes:", *(f"{figure:,.0f}" for figure in per_cpu), file=sys.stderr)
+        progress(f"{cluster.name}: rounds of {size:,} bytes: {' '.join(map(cell, per_cpu))}")
         yield f"records of {size:,} bytes per broker CPU second", statistics.median(per_cpu)
         yield f"records of {size:,} bytes per second", statistics.median(per_second)
 
@@ -122,59 +85,30 @@ def longest_pause(client, since):
     return max(later - earlier for earlier, later in zip(times, times[1:]) if later >= since)
 
 
+def await_progress(cluster, started):
+    def positions():
+        return [client.reached.get(0, 0) for client in started]
+
+    known = max(positions())
+    wait_until(lambda: min(positions()) > known + 100, "the clients continue", 60, cluster.log_tails)
+
+
 def kill_leader(cluster, leader, case):
     topic = f"failover-{time.monotonic_ns()}"
-    topics(
-        cluster,
-        "--create",
-        "--topic",
-        topic,
-        "--replica-assignment",
-        ":".join(str((leader + n - 1) % 3 + 1) for n in range(3)),
-    )
+    create(cluster, topic, "--replica-assignment", ":".join(str((leader + n - 1) % 3 + 1) for n in range(3)))
     defaults = cluster.home / "producer.properties"
     defaults.write_text("retries=2147483647\nenable.idempotence=true\n")  # the tool turns these defaults off
+    roles = {
+        "producer": ["--throughput", 200, "--command-config", defaults],
+        "consumer": ["--group-id", topic, "--verbose", "--enable-autocommit"],
+    }
     with clients() as started:
-
-        def await_progress():
-            known = max(client.reached.get(0, 0) for client in started) + 100
-            wait_until(
-                lambda: all(client.reached.get(0, 0) > known for client in started),
-                "the clients continue",
-                60,
-                cluster.log_tails,
-            )
-
-        started.append(
-            VerifiableClient(
-                "klamm",
-                "producer",
-                "producer",
-                cluster.bootstrap,
-                topic,
-                "--throughput",
-                200,
-                "--command-config",
-                defaults,
-            )
-        )
-        started.append(
-            VerifiableClient(
-                "klamm",
-                "consumer",
-                "consumer",
-                cluster.bootstrap,
-                topic,
-                "--group-id",
-                topic,
-                "--verbose",
-                "--enable-autocommit",
-            )
-        )
-        await_progress()
+        for role, arguments in roles.items():
+            started.append(VerifiableClient("klamm", role, role, cluster.bootstrap, topic, *arguments))
+        await_progress(cluster, started)
         killed = now_ms()
         cluster.kill(leader)
-        await_progress()
+        await_progress(cluster, started)
         figures = [(f"failover of {case}, {client.name} (ms)", longest_pause(client, killed)) for client in started]
     cluster.start(leader)
     cluster.await_in_sync()
@@ -221,7 +155,9 @@ def partitions(cluster, options):
     with probes(cluster) as longest:
         begin = time.monotonic()
         for first in range(0, options.partitions, PARTITIONS_PER_TOPIC):
-            create(cluster, f"wide-{first}", min(PARTITIONS_PER_TOPIC, options.partitions - first))
+            topic, count = f"wide-{first}", min(PARTITIONS_PER_TOPIC, options.partitions - first)
+            create(cluster, topic, "--partitions", count, "--replication-factor", 3)
+            await_served(cluster, topic, count)
         created = ms_since(begin)
         time.sleep(1)  # followers begin to fetch
     name = f"{options.partitions:,} partitions"
@@ -238,68 +174,31 @@ def partitions(cluster, options):
     yield f"{name}: a node loads them and is ready (ms)", ms_since(begin)
 
 
-def ready(cluster, _):
-    if not cluster.formats_itself:
-        cluster.format()
-    begin = time.monotonic()
-    cluster.start()
-    yield "ready (ms)", ms_since(begin)
-
-
 PARTS = {part.__name__: part for part in (records, failover, partitions)}
 
 
-class OutOfTime(Exception):
-    pass
-
-
-def out_of_time(*_):
-    raise OutOfTime
-
-
-def measure(kind, options, figures):
+def measure(kind, options):
     with kind(3, SETTINGS + "\n".join(options.broker)) as cluster:
-        for part in [ready, *(PARTS[name] for name in PARTS if name in (options.parts or PARTS))]:
-            for name, figure in part(cluster, options):
-                print(f"{kind.name}: {name}: {figure:,.0f}", file=sys.stderr)
-                figures.setdefault(name, []).append(figure)
-
-
-def print_table(figures, kinds):
-    header = ["three nodes", *(kind.name for kind in kinds), *(["ratio"] if len(kinds) == 2 else [])]
-    print(f"| {' | '.join(header)} |\n{'|---' * len(header)}|")
-    for name, row in figures.items():
-        cells = [name, *(f"{figure:,.0f}" for figure in row), *([f"{row[0] / row[1]:.2f}"] if len(row) == 2 else [])]
-        print(f"| {' | '.join(cells + ['-'] * (len(header) - len(cells)))} |")
+        yield "ready (ms)", startup.ready_ms(cluster)
+        for name, part in PARTS.items():
+            if name in (options.parts or PARTS):
+                yield from part(cluster, options)
 
 
 def parse_options():
-    parser = argparse.ArgumentParser(
-        prog="./dev bench replication", description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
-    )
-    parser.add_argument("parts", nargs="*", metavar="PART", help="default: all")
-    parser.add_argument("--ours", action="store_true", help="leave out Apache Kafka")
-    parser.add_argument("--rounds", type=int, default=3, help="rounds for each record size (%(default)s)")
-    parser.add_argument("--megabytes", type=int, default=200, help="size of a round (%(default)s)")
-    parser.add_argument(
-        "--warm-up", type=int, default=WARM_UP_SECONDS, metavar="SECONDS", help="for Apache Kafka (%(default)s)"
-    )
-    parser.add_argument("--partitions", type=int, default=10_000, help="(%(default)s)")
-    parser.add_argument(
-        "--producer", action="append", default=[], metavar="KEY=VALUE", help="a producer setting for the part 'records'"
-    )
-    parser.add_argument("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
-    parser.add_argument(
-        "--data", metavar="FOLDER", help="where the brokers store data (default: in memory, if there is room)"
-    )
-    parser.add_argument(
-        "--limit",
-        type=int,
-        default=235,
-        metavar="SECONDS",
-        help="stop after this time and print the results so far (%(default)s)",
-    )
-    options = parser.parse_args()
+    parser = Parser("replication", __doc__, example="records --ours --producer linger.ms=20")
+    parser.add_number("--rounds", 3, "rounds for each record size")
+    parser.add_number("--megabytes", 200, "size of a round")
+    parser.add_number("--partitions", 10_000, "for the part 'partitions'")
+    add = parser.add_argument
+    add("parts", nargs="*", metavar="PART", help="default: all")
+    add("--ours", action="store_true", help="leave out Apache Kafka")
+    add("--warm-up", type=int, default=WARM_UP_SECONDS, metavar="SECONDS", help="for Apache Kafka (%(default)s)")
+    add("--producer", action="append", default=[], metavar="KEY=VALUE", help="a setting for the producer of 'records'")
+    add("--broker", action="append", default=[], metavar="KEY=VALUE", help="a setting for all brokers")
+    add("--data", metavar="FOLDER", help="where the brokers store data (default: in memory, if there is room)")
+    add("--limit", type=int, default=235, metavar="SECONDS", help="then stop and print the results (%(default)s)")
+    options = parser.start()
     if set(options.parts) - set(PARTS):
         parser.error(f"the parts are {', '.join(PARTS)}")
     return options
@@ -316,16 +215,14 @@ def main():
         f"Data on {options.data or machine.disk_of_data()}; the machine was {machine.idle_percent():.0f} % idle.\n",
         flush=True,
     )
-    kinds, figures = [KlammCluster] if options.ours else [KlammCluster, KafkaCluster], {}
-    signal.signal(signal.SIGALRM, out_of_time)
-    signal.alarm(options.limit)
+    figures = SideBySide([KlammCluster] if options.ours else [KlammCluster, KafkaCluster], cell)
     try:
-        for kind in kinds:
-            measure(kind, options, figures)
+        with time_limit(options.limit):
+            figures.fill(lambda kind: measure(kind, options))
     except OutOfTime:
         sys.exit(f"stopped after {options.limit} s; raise --limit to measure the rest")
     finally:
-        print_table(figures, kinds)
+        print(figures.table("three nodes"), end="")
 
 
 if __name__ == "__main__":

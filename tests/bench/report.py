@@ -54,14 +54,14 @@ def times(ratio):
     return "" if ratio is None else f"{ratio:.2f}×"
 
 
-def with_unit(results, case, subject, field, unit=None):
+def with_unit(results, case, subject, field):
     figure = results.median(case, subject, field)
     if figure is None:
         return ""
     if field == "requests":
         return number(figure)
     if field != "rate":
-        return f"{number(figure)} {unit or UNITS[field.removesuffix('_per_mb').rsplit('_', 1)[1]]}"
+        return f"{number(figure)} {UNITS[field.removesuffix('_per_mb').rsplit('_', 1)[1]]}"
     return f"{number(figure * case.size / 1e6)} MB/s" if case.size >= 1000 else f"{number(figure / 1e6)} million/s"
 
 

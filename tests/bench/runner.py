@@ -1,7 +1,6 @@
 """Takes and verifies one sample of a case."""
 import contextlib
 import dataclasses
-import itertools
 import json
 import time
 
@@ -13,7 +12,8 @@ import everyday
 import machine
 import payload
 import startup
-from brokers import Brokers, Topic
+from brokers import Brokers, Topic, Wrong
+from clients import words
 
 MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
 PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a batch has few repeated lines
@@ -21,16 +21,6 @@ FEW_PARTITIONS = 16  # more partitions are too slow to create for each sample, a
 STRINGS_RECORDS, STRINGS_KEYS = 1_000_000, 100_000  # more records would take too long to compress
 STRINGS_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
 LATENCY_FIELDS = ("p50_us", "p99_us")
-
-
-class Wrong(Exception):
-    """A client failed, or its count differs from the broker's."""
-
-
-def words(options, settings):
-    pairs = [(f"--{name}", value) for name, value in options.items()]
-    pairs += [("--set", f"{key}={value}") for key, value in settings.items()]
-    return [word for pair in pairs for word in pair]
 
 
 def check_stored(result, stored):
@@ -61,7 +51,7 @@ class Runner:
         self.bin, self.clients, self.seconds = bin_folder, {client.name: client for client in found}, seconds
         self.max_bytes = int(MAX_BYTES * min(1, seconds))
         self.brokers, self.warm = Brokers(bin_folder), machine.WarmMemory(self.max_bytes * 5 // 4)
-        self.names, self.shared, self.stack = (f"bench{n}" for n in itertools.count()), None, contextlib.ExitStack()
+        self.shared, self.stack = None, contextlib.ExitStack()
 
     def sample(self, case, subject):
         if case == cases.START:
@@ -72,13 +62,13 @@ class Runner:
         broker, client = self.broker(case.broker), self.clients[subject]
         machine.use_huge_pages(case.partitions <= FEW_PARTITIONS and not case.rate)
         if case.is_everyday:
-            with Topic(broker, next(self.names), case.partitions) as topic:
+            with Topic(broker, case.partitions) as topic:
                 return self.everyday(case, client, topic)
         if case.mode in ("consume", "strings"):
             return self.consume(case, client, self.shared_topic(case, broker))
         if case.partitions > FEW_PARTITIONS:
             return self.produce(case, client, self.shared_topic(case, broker))
-        with Topic(broker, next(self.names), case.partitions) as topic:
+        with Topic(broker, case.partitions) as topic:
             return (self.latency if case.is_latency else self.produce)(case, client, topic)
 
     def end_case(self):
@@ -104,13 +94,13 @@ class Runner:
             ours = clients.Klamm(self.bin)
             loads = [(cases.PARTITIONS[1], ours), (dataclasses.replace(cases.LARGE, pinned=True), ours)]
             for case, client in [(cases.PARTITIONS[1], self.clients.get(cases.LIBRDKAFKA, ours)), *loads]:
-                with Topic(broker, next(self.names), case.partitions) as topic:
+                with Topic(broker, case.partitions) as topic:
                     self.run(case, client, topic, self.window(case, 1, 3))
         return broker
 
     def shared_topic(self, case, broker):
         if self.shared is None:
-            self.shared = self.stack.enter_context(Topic(broker, next(self.names), case.partitions))
+            self.shared = self.stack.enter_context(Topic(broker, case.partitions))
             if case.mode == "consume":
                 filling = dataclasses.replace(case, mode="produce", pinned=True, round_trip=0)
                 self.run(filling, clients.Klamm(self.bin), self.shared, self.window(case, 0, 100))
@@ -129,8 +119,7 @@ class Runner:
         options |= {"size": case.size, "count": self.count(case), "keys": STRINGS_KEYS}
         settings = STRINGS_PRODUCER | {"compression.type": case.codec}
         run(*clients.Klamm(self.bin).command("fill"), *words(options, settings))
-        if topic.records() != options["count"]:
-            raise Wrong(f"{options['count']} records sent, but {topic.records()} in the topic")
+        topic.expect(options["count"])
 
     def window(self, case, warm_up, length=1):
         millis, count = 1000 * self.seconds, self.count(case)
@@ -151,7 +140,7 @@ class Runner:
         if case.broker == cases.WITH_TLS:
             options["bootstrap"], settings = broker.tls_bootstrap, settings | client.tls(broker.authority)
         if case.mode == "strings":
-            options["group"] = next(self.names)
+            options["group"] = next(Topic.names)
         return [*client.command(case.mode), *words(options, settings)]
 
     def run(self, case, client, topic, options):

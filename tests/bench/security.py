@@ -5,10 +5,9 @@ A round sends --records records of 100 bytes to each broker, and reads them back
 and client together. Small batches make a request's cost as large a share as possible. With --old, it also compares the
 start of a plain broker with that of an older build.
 """
-import argparse
 import contextlib
-import pathlib
 import resource
+import signal
 import statistics
 import subprocess
 import tempfile
@@ -18,8 +17,8 @@ from klammtest.broker import KlammCluster
 from klammtest.run import BIN, klamm, reserve_ports, run
 from klammtest.wire import check
 
-import bench
 import machine
+from program import Parser, in_turns
 from report import table
 
 TOPIC, ACLS = "records", 10_000
@@ -97,35 +96,25 @@ def record_rows(rounds, records):
     with contextlib.ExitStack() as stack:
         certificates = stack.enter_context(tempfile.TemporaryDirectory())
         run(BIN / "klamm-test-certificates", certificates)
-        brokers = {name: start(stack, certificates, *setup) for name, setup in SETUPS.items()}
-        samples = {name: [] for name in SETUPS}
-        for number in range(rounds):
-            print(f"bench: round {number + 1} of {rounds}", flush=True)
-            for name in list(SETUPS)[:: 1 if number % 2 else -1]:
-                samples[name].append(one_round(*brokers[name], records))
+        brokers = [start(stack, certificates, *setup) for setup in SETUPS.values()]
+        samples = in_turns(rounds, brokers, lambda broker: one_round(*broker, records), alternate=True)
     for column, direction in enumerate(("produce", "consume")):
-        figures = {name: [pair[column] for pair in pairs] for name, pairs in samples.items()}
+        figures = {name: [pair[column] for pair in pairs] for name, pairs in zip(SETUPS, samples)}
         yield from (compared(f"{direction}: {name}", "ns", figures[name], figures["TLS"]) for name in SETUPS)
 
 
 def start_milliseconds(folder):
-    began = time.perf_counter()
-    with subprocess.Popen(
-        [folder / "klamm-broker", "--port=0"], stdout=subprocess.PIPE, stderr=subprocess.DEVNULL
-    ) as node:
+    command, begin = [folder / "klamm-broker", "--port=0"], time.monotonic()
+    with machine.running(command, signal.SIGTERM, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
         node.stdout.readline()
-        took = time.perf_counter() - began
-        node.terminate()
-    return took * 1000
+        return machine.ms_since(begin)
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench security", description=__doc__)
+    parser = Parser("security", __doc__, "--old", example="--rounds 5 --old /tmp/old/bin")
     parser.add_argument("--rounds", type=int, choices=range(2, 100), default=15, metavar="N", help="(%(default)s)")
-    parser.add_argument("--records", type=bench.positive(int), default=2_000_000, help="per round (%(default)s)")
-    parser.add_argument("--old", type=pathlib.Path, metavar="FOLDER", help="has an older build's klamm-broker")
-    options = parser.parse_args()
-    bench.end_by_signals()
+    parser.add_number("--records", 2_000_000, "per round")
+    options = parser.start()
     rows = list(record_rows(options.rounds, options.records))
     if options.old:
         old, new = zip(*((start_milliseconds(options.old), start_milliseconds(BIN)) for _ in range(200)))

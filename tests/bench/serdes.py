@@ -1,11 +1,11 @@
 #!/usr/bin/env python3
 """Measures Avro against Apache's Java and C libraries, and the registry. A full run writes docs/bench/serdes.md."""
-import argparse
 import collections
 import contextlib
 import json
 import pathlib
 import re
+import signal
 import statistics
 import subprocess
 import tempfile
@@ -13,12 +13,12 @@ import time
 import urllib.request
 
 from klammtest import peers
-from klammtest.broker import KlammBroker
 from klammtest.run import BIN, run
 
-import bench
 import machine
+from brokers import DIRECT, one_broker
 from goals import verdict
+from program import Page, Parser
 from report import spread, table, times
 
 SOURCES = pathlib.Path(__file__).with_name("serdes_peers")
@@ -29,7 +29,6 @@ FIELDS = [{"name": name, "type": type} for name, type in TYPES.items()]
 NEW_FIELDS = [{"name": "currency", "type": "string", "default": "EUR"}, *FIELDS[6:], *FIELDS[:5]]
 OPERATIONS = {"encode": "encode", "decode": "decode", "evolved": "decode, evolved reader"}
 JAVA = ["Java, generic", "Java, generated class", "Java, generated class with custom coders"]
-HTTP = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 
 
 def record(name, fields, **more):
@@ -38,7 +37,7 @@ def record(name, fields, **more):
 
 def request(url, body=None):
     data = body and json.dumps(body).encode()
-    with HTTP.open(urllib.request.Request(url, data, {"Content-Type": "application/json"}), timeout=60) as response:
+    with DIRECT.open(urllib.request.Request(url, data, {"Content-Type": "application/json"}), timeout=60) as response:
         return json.load(response)
 
 
@@ -46,19 +45,12 @@ def request(url, body=None):
 def registry(broker, subjects=0):
     """Yields the URL, the process id, and the milliseconds until the registry has listed its subjects."""
     command = [BIN / "klamm", "registry", "--bootstrap-server", broker.bootstrap, "--port", "0"]
-    start = time.perf_counter()
-    with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as process:
-        try:
-            line = process.stdout.readline()
-            url = re.search(r"http://[\w.]+:\d+", line)
-            assert url and len(request(f"{url[0]}/subjects")) == subjects, line
-            yield url[0], process.pid, (time.perf_counter() - start) * 1000
-        finally:
-            process.terminate()
-
-
-def new_broker():
-    return KlammBroker(home=tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.data_disk())).start()
+    begin = time.monotonic()
+    with machine.running(command, signal.SIGTERM, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        line = process.stdout.readline().decode()
+        url = re.search(r"http://[\w.]+:\d+", line)
+        assert url and len(request(f"{url[0]}/subjects")) == subjects, line
+        yield url[0], process.pid, machine.ms_since(begin)
 
 
 def build_peers(folder, schemas):
@@ -90,7 +82,7 @@ def codec_figures(folder, url, seconds):
 
 
 def codec_tables(quick):
-    with tempfile.TemporaryDirectory() as folder, new_broker() as broker, registry(broker) as (url, _, _):
+    with tempfile.TemporaryDirectory() as folder, one_broker() as broker, registry(broker) as (url, _, _):
         figures = codec_figures(pathlib.Path(folder), url, 0.001 if quick else 0.08)
     rows = [[name, *(f"{row[key]:.0f}" if key in row else "" for key in OPERATIONS)] for name, row in figures.items()]
     yield table(["CPU time per record (ns)", *OPERATIONS.values()], rows)
@@ -113,38 +105,25 @@ def registry_rows(quick):
     rounds, count = (1, 10) if quick else (5, 1000)
     first = []
     for _ in range(rounds):
-        with new_broker() as broker:
+        with one_broker() as broker:
             first.append(start_registry(broker, 0))
-    with new_broker() as broker:
+    with one_broker() as broker:
         with registry(broker) as (url, _, _):
             for i in range(count):
                 request(f"{url}/subjects/t{i}-value/versions", {"schema": record(f"Order{i}", FIELDS)})
         again = [start_registry(broker, count) for _ in range(rounds)]
     for title, samples in (("first start", first), (f"restart with {count:,} schemas", again)):
-        ready, memory = zip(*samples)
-        yield [
-            title,
-            spread(ready),
-            verdict(statistics.median(ready) <= 100),
-            spread(memory),
-            verdict(statistics.median(memory) <= 20),
-        ]
+        cells = [title]
+        for figures, goal in zip(zip(*samples), (100, 20)):  # milliseconds and megabytes
+            cells += [spread(figures), verdict(statistics.median(figures) <= goal)]
+        yield cells
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench serdes", description=__doc__)
-    parser.add_argument("--quick", action="store_true", help="check the harness with short runs; implies --busy-ok")
-    parser.add_argument("--busy-ok", action="store_true", help="measure on a busy machine")
-    options = parser.parse_args()
-    bench.end_by_signals()
-    conditions = bench.conditions(bench.require_idle(options.busy_ok or options.quick))
+    options = Parser("serdes", __doc__, "--quick", "--busy-ok", example="--quick").start()
+    page = Page("serdes.md", options)
     titles = ["`klamm registry`", "first response (ms)", "goal: 100 ms", "idle memory (MB)", "goal: 20 MB"]
-    tables = [*codec_tables(options.quick), table(titles, registry_rows(options.quick))]
-    heading = "## Results\n\n"
-    section = f"{heading}{conditions}.\n\n" + "\n".join(tables) + "\n"
-    print(section)
-    if not options.quick:
-        bench.replace_section(bench.DOCS / "serdes.md", heading, section)
+    page.publish(*codec_tables(options.quick), table(titles, registry_rows(options.quick)))
 
 
 if __name__ == "__main__":

@@ -1,7 +1,6 @@
 """The broker's cases: its start, its memory at rest, and the cost of a write beside idle partitions."""
 import contextlib
 import statistics
-import tempfile
 import time
 
 from klammtest.broker import KlammCluster
@@ -19,7 +18,7 @@ TOPIC = "first"
 IDLE_TOPICS, IDLE_PARTITIONS = 400, 4
 
 
-def first_response(broker):
+def connect(broker):
     """Retries until the broker responds."""
     deadline = time.monotonic() + GIVE_UP
     while time.monotonic() < deadline:
@@ -32,6 +31,31 @@ def first_response(broker):
                 wire.socket.close()
         time.sleep(RETRY_EVERY)
     raise TimeoutError(f"{broker.name} does not respond after {GIVE_UP} s")
+
+
+def prepare(cluster):
+    """Formats the folders if the nodes do not, so that a start is timed without that."""
+    if not cluster.formats_itself:
+        cluster.format()
+
+
+def ready_ms(cluster):
+    """Starts a new cluster. Returns the milliseconds until all nodes serve clients."""
+    prepare(cluster)
+    begin = time.monotonic()
+    cluster.start()
+    return machine.ms_since(begin)
+
+
+@contextlib.contextmanager
+def first_response(broker, before_launch=lambda: None):
+    """Starts a new broker. Yields a connection, and the milliseconds until its first response."""
+    prepare(broker)
+    before_launch()
+    begin = time.monotonic()
+    broker.launch()
+    with connect(broker) as wire:
+        yield wire, machine.ms_since(begin)
 
 
 def first_acknowledged(wire):
@@ -52,16 +76,10 @@ def idle_memory(broker, seconds):
 
 def start_once(name, bin_folder, before_launch, seconds):
     """Starts a broker on an empty folder. The folder is on a real disk, because a start includes syncing."""
-    with create_broker(name, bin_folder, tempfile.mkdtemp(prefix="klamm-bench-", dir=machine.REAL_DISK)) as broker:
-        if not broker.formats_itself:
-            broker.format()
-        before_launch()
-        begin = time.perf_counter()
-        broker.launch()
-        with first_response(broker) as wire:
-            responded = time.perf_counter()
+    with create_broker(name, bin_folder, data_folder(machine.REAL_DISK)) as broker:
+        with first_response(broker, before_launch) as (wire, milliseconds):
             first_acknowledged(wire)
-        return (responded - begin) * 1000, idle_memory(broker, seconds)
+        return milliseconds, idle_memory(broker, seconds)
 
 
 def start(name, bin_folder, warm, seconds):

@@ -16,6 +16,7 @@ import clients
 import everyday
 import goals
 import payload
+import program
 import report
 import runner
 from cases import FRANZ, JAVA, LIBRDKAFKA, OURS
@@ -98,6 +99,16 @@ class Figures(WithResults):
             self.results.add(case, OURS, {"rate": 1})
         for words in ("busy", "from 2 runs", "cells are missing"):
             self.assertIn(words, report.page(self.results, []))
+
+    def test_only_a_full_run_replaces_its_section_of_a_page(self):
+        path = self.folder / "page.md"
+        for words, expected in ((["--quick"], "old"), (["--busy-ok"], "old"), (["--case=a"], "old"), ([], "new")):
+            path.write_text("# Title\n\n## Results\n\nold\n\n## Method\n")
+            parser = program.Parser("name", "", "--quick", "--busy-ok", example="")
+            parser.add_filter("--case", ["a"])
+            with mock.patch.object(program, "describe_run", return_value=RUN), mock.patch.object(sys, "stdout"):
+                program.Page(path, parser.parse_args(words)).publish("new\n")
+            self.assertRegex(path.read_text(), f"^# Title\n\n## Results\n\n(2026.*\n\n)?{expected}\n\n## Method\n$")
 
     def test_lost_and_surplus_records_are_detected(self):
         runner.check_stored({"done": 5, "sent": 5}, 5)

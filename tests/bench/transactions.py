@@ -4,24 +4,24 @@ docs/bench/transactions.md.
 
 That page describes the method.
 """
-import argparse
 import collections
 import contextlib
 import itertools
 import json
-import pathlib
 import select
 import statistics
 import subprocess
 import sys
 import time
 
-import bench
+from klammtest.run import wait_until
+
 import cases
 import clients
 import machine
 import payload
 from brokers import Brokers, Topic
+from program import Page, Parser, progress
 from report import spread, table
 
 Load = collections.namedtuple("Load", "ending records")
@@ -33,20 +33,12 @@ STREAM, FLUSHED, LARGE, SMALL = LOADS = [
 ]
 WORK = cases.Case("transactions", "", "produce", pinned=True, acks="all")
 TURNS = 150  # the length of a run divided by the length of a turn
-
-
-def command_of(client, bootstrap, payload_file):
-    pairs = [f"{key}={value}" for key, value in client.settings(WORK).items()]
-    if client.name == "Java":
-        return [*clients.java_program("TransactionClient"), payload_file, f"bootstrap.servers={bootstrap}", *pairs]
-    return [
-        *client.command("transactions"),
-        "--bootstrap",
-        bootstrap,
-        "--payload",
-        payload_file,
-        *(word for pair in pairs for word in ("--set", pair)),
-    ]
+COMMIT_COLUMNS = {
+    "rate": "commits/s",
+    "call_p50_us": "commit p50 (µs)",
+    "call_p99_us": "commit p99 (µs)",
+    "broker_us": "broker CPU per transaction (µs)",
+}
 
 
 class Driver:
@@ -55,22 +47,20 @@ class Driver:
     It reads lines of TOPIC ENDING RECORDS MILLIS and responds to each with two lines of JSON.
     """
 
-    topics = (f"transactions-{number}" for number in itertools.count())
-
     def __init__(self, client, broker, payload_file, stack):
         self.name, self.broker = client.name, broker
-        command = command_of(client, broker.bootstrap, payload_file)
+        words = clients.words({"bootstrap": broker.bootstrap, "payload": payload_file}, client.settings(WORK))
+        command = [*client.command("transactions"), *words]
         self.process = stack.enter_context(
-            subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
+            machine.running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
         )
-        stack.callback(self.process.kill)
 
     def read(self, seconds):
         line = select.select([self.process.stdout], [], [], seconds)[0] and self.process.stdout.readline()
         return json.loads(line) if line else sys.exit(f"bench: {self.name} did not finish its turn")
 
     def turn(self, load, seconds):
-        with Topic(self.broker, next(self.topics), 1) as topic:
+        with Topic(self.broker, 1) as topic:
             before = machine.cluster_cpu(self.broker)
             self.process.stdin.write(
                 f"{topic.name} {load.ending} {load.records} {max(1, round(seconds * 1000))}\n".encode()
@@ -82,20 +72,11 @@ class Driver:
                 "cpu_ns": sample["cpu"] / records * 1e9,
                 "broker_us": (machine.cluster_cpu(self.broker) - before) / sample["groups"] * 1e6,
             }
-            self.await_end_offset(
-                topic, (sample["groups"] + 1) * (load.records + (load.ending == "commit"))
-            )  # the first group is not measured
+            groups = sample["groups"] + 1  # the first group is not measured
+            expected = groups * (load.records + (load.ending == "commit"))
+            what = f"{self.name} has written {expected} records and markers"
+            wait_until(lambda: topic.records() == expected, what, state=lambda: f"the topic has {topic.records()}")
         return sample
-
-    def await_end_offset(self, topic, expected):
-        deadline = time.monotonic() + 30
-        while topic.records() != expected:
-            if time.monotonic() > deadline:
-                sys.exit(
-                    f"bench: {self.name} should have written {expected} records and markers, "
-                    f"but the topic has {topic.records()}"
-                )
-            time.sleep(0.01)
 
 
 def measure(drivers, seconds):
@@ -109,7 +90,7 @@ def measure(drivers, seconds):
         begin = time.monotonic()
         for driver, load in cells if number % 2 else reversed(cells):
             samples[driver.name][load].append(driver.turn(load, turn))
-        print(f"bench: finished round {number}", file=sys.stderr)
+        progress(f"finished round {number}")
         if 2 * time.monotonic() - begin > deadline:
             return samples
 
@@ -123,90 +104,42 @@ def extra_cpu(samples, baseline):
     return f"{100 * (statistics.median(ratios) - 1):+.0f} %" if ratios else ""
 
 
-def tables(samples):
-    cpu = table(
-        [
-            "client CPU per record (ns)",
-            "transactions",
-            "flushed",
-            "streaming",
-            "transactions over flushed",
-            "over streaming",
-        ],
-        (
-            [
-                client,
-                *(figures(of[load], "cpu_ns") for load in (LARGE, FLUSHED, STREAM)),
-                extra_cpu(of[LARGE], of[FLUSHED]),
-                extra_cpu(of[LARGE], of[STREAM]),
-            ]
-            for client, of in samples.items()
-        ),
-    )
-    commits = table(
-        [
-            "records per transaction",
-            "client",
-            "commits/s",
-            "commit p50 (µs)",
-            "commit p99 (µs)",
-            "broker CPU per transaction (µs)",
-        ],
-        (
-            [
-                f"{load.records:,}",
-                client,
-                *(figures(of[load], field) for field in ("rate", "call_p50_us", "call_p99_us", "broker_us")),
-            ]
-            for load in (SMALL, LARGE)
-            for client, of in samples.items()
-        ),
-    )
-    return f"{cpu}\n{commits}"
+def cpu_table(samples):
+    titles, rows = ["transactions", "flushed", "streaming", "transactions over flushed", "over streaming"], []
+    for client, of in samples.items():
+        costs = [figures(of[load], "cpu_ns") for load in (LARGE, FLUSHED, STREAM)]
+        rows.append([client, *costs, extra_cpu(of[LARGE], of[FLUSHED]), extra_cpu(of[LARGE], of[STREAM])])
+    return table(["client CPU per record (ns)", *titles], rows)
 
 
-def conditions(found, idle, rounds, turn):
-    run = machine.description()
-    return (
-        f"{time.strftime('%Y-%m-%d')}, commit {bench.commit()}: {run['processors']} × {run['model']}, "
-        f"{idle:.0f} % idle before the run, "
-        f"data on {run['disk']}.\n{', '.join(f'{client.name} {client.version()}' for client in found)}. "
-        f"{rounds} rounds of {turn:.2f} s.\n"
-    )
+def commit_table(samples):
+    rows = [
+        [f"{load.records:,}", client, *(figures(of[load], field) for field in COMMIT_COLUMNS)]
+        for load in (SMALL, LARGE)
+        for client, of in samples.items()
+    ]
+    return table(["records per transaction", "client", *COMMIT_COLUMNS.values()], rows)
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="./dev bench transactions", description=__doc__)
-    parser.add_argument(
-        "--seconds", type=bench.positive(float), default=60, help="length of the whole run (%(default)s)"
-    )
+    parser = Parser("transactions", __doc__, "--busy-ok", "--bin", example="--kafka --seconds 200")
+    parser.add_number("--seconds", 60, "length of the whole run", float)
     parser.add_argument("--kafka", action="store_true", help="measure on Apache Kafka instead of klamm-broker")
-    parser.add_argument(
-        "--busy-ok", action="store_true", help="measure on a busy machine, and leave the page unchanged"
-    )
-    parser.add_argument(
-        "--bin", default=bench.ROOT / "build" / "release" / "bin", type=pathlib.Path, help="folder of our programs"
-    )
-    options = parser.parse_args()
+    options = parser.start()
     machine.enter()
-    bench.end_by_signals()
     found = [clients.Klamm(options.bin), clients.Librdkafka(options.bin), clients.Java()]
     for client in found:
         if client.absent:
             sys.exit(f"bench: {client.absent}")
-    idle = bench.require_idle(options.busy_ok)
+    page = Page("transactions.md", options)
     with contextlib.closing(Brokers(options.bin)) as brokers, contextlib.ExitStack() as stack:
         broker, payload_file = brokers.get(cases.KAFKA if options.kafka else cases.BROKER), brokers.folder / "payload"
         payload.write(payload_file, 100, 4000)
         samples = measure([Driver(client, broker, payload_file, stack) for client in found], options.seconds)
-    heading = f"## On {broker.name}\n\n"
-    section = (
-        f"{heading}{conditions(found, idle, len(samples[cases.OURS][LARGE]), options.seconds / TURNS)}\n"
-        f"{tables(samples)}\n"
-    )
-    print(section)
-    if not options.busy_ok:
-        bench.replace_section(bench.DOCS / "transactions.md", heading, section)
+    versions = ", ".join(f"{client.name} {client.version()}" for client in found)
+    rounds = f"{len(samples[cases.OURS][LARGE])} rounds of {options.seconds / TURNS:.2f} s"
+    conditions = f", data on {machine.disk_of_data()}.\n{versions}. {rounds}"
+    page.publish(cpu_table(samples), commit_table(samples), conditions=conditions, heading=f"On {broker.name}")
 
 
 if __name__ == "__main__":

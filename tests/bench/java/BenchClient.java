@@ -51,7 +51,7 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (List.of("consume", "strings", "process").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            (List.of("consume", "strings", "process", "groups").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));
@@ -113,7 +113,7 @@ public final class BenchClient {
 
     private static byte[] key(long n) { return ByteBuffer.allocate(8).putLong(Long.reverseBytes(n)).array(); }
 
-    private static List<byte[]> payload() throws Exception {
+    static List<byte[]> payload() throws Exception {
         List<byte[]> lines = new ArrayList<>();
         for (String line : Files.readAllLines(Path.of(VALUES.get("payload")))) lines.add(line.getBytes());
         return lines;

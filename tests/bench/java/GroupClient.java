@@ -47,18 +47,8 @@ public final class GroupClient extends Thread implements ConsumerRebalanceListen
     }
 
     public static void main(String[] args) throws Exception {
-        Map<String, String> options = new HashMap<>();
-        Properties settings = new Properties();
-        for (int at = 1; at + 1 < args.length; at += 2) {
-            String[] pair = args[at + 1].split("=", 2);
-            if (args[at].equals("--set")) settings.put(pair[0], pair[1]);
-            else options.put(args[at], args[at + 1]);
-        }
-        settings.put("bootstrap.servers", options.get("--bootstrap"));
-        Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
-            failure.printStackTrace();
-            Runtime.getRuntime().halt(1);
-        });
+        Thread.setDefaultUncaughtExceptionHandler((thread, error) -> BenchClient.abandon(error));
+        BenchClient.read(args);
         Map<String, GroupClient> members = new HashMap<>();
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in));
         for (String line; (line = input.readLine()) != null;) {
@@ -66,8 +56,8 @@ public final class GroupClient extends Thread implements ConsumerRebalanceListen
             if (words[0].equals("stop")) {
                 members.remove(words[1]).consumer.wakeup();
             } else {
-                settings.put("group.id", words[2]);
-                members.put(words[1], new GroupClient(words[1], settings, options.get("--topic")));
+                BenchClient.CONSUMER.put("group.id", words[2]);
+                members.put(words[1], new GroupClient(words[1], BenchClient.CONSUMER, BenchClient.VALUES.get("topic")));
                 members.get(words[1]).start();
             }
         }

@@ -1,5 +1,3 @@
-import java.nio.file.Files;
-import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Properties;
@@ -9,7 +7,7 @@ import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.serialization.ByteArraySerializer;
 
-/** Java's producer in the loop of clients/transaction_load.h. Arguments: PAYLOAD_FILE KEY=VALUE... */
+/** Java's producer in the loop of clients/transaction_load.h. */
 public final class TransactionClient {
     private record Load(String topic, String ending, int records, long millis) {
         boolean transactional() { return ending.equals("commit"); }
@@ -53,11 +51,12 @@ public final class TransactionClient {
     }
 
     public static void main(String[] arguments) throws Exception {
-        payload = Files.readAllLines(Path.of(arguments[0])).stream().map(String::getBytes).toArray(byte[][]::new);
+        BenchClient.read(arguments);
+        payload = BenchClient.payload().toArray(byte[][]::new);
         for (Scanner input = new Scanner(System.in); input.hasNext();) {
             Load load = new Load(input.next(), input.next(), input.nextInt(), input.nextLong());
             Properties settings = new Properties();
-            for (int at = 1; at < arguments.length; at++) settings.put(arguments[at].split("=")[0], arguments[at].split("=")[1]);
+            settings.putAll(BenchClient.PRODUCER);
             if (load.transactional()) settings.put("transactional.id", load.topic);
             System.out.println(measure(settings, load));
         }
