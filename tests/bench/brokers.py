@@ -9,18 +9,17 @@ import shutil
 import tempfile
 import threading
 import time
-import urllib.request
 
 from klammtest.broker import KlammBroker, KlammCluster, overrides
 from klammtest.cluster import ClusterError
 from klammtest.kafka import SmallKafkaCluster
 from klammtest.run import reserve_ports, run, wait_until
+from klammtest.web import read_url
 from klammtest.wire import ProtocolError, check
 
 import cases
 import machine
 
-DIRECT = urllib.request.build_opener(urllib.request.ProxyHandler({}))
 QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100"
 NO_REBALANCE_DELAY = {"group.initial.rebalance.delay.ms": 0}
 
@@ -69,7 +68,7 @@ class DelayingBroker(KlammBroker):
         self.url = line.split()[1].decode()
 
     def inject(self, command):
-        DIRECT.open(self.url, command.encode(), 30).close()
+        read_url(self.url, command)
 
     @contextlib.contextmanager
     def round_trip(self, millis):
@@ -98,7 +97,7 @@ class CountingCluster(KlammCluster):
         self.urls[node] = metrics_url(self.processes[node])
 
     def produce_requests(self):
-        pages = "".join(DIRECT.open(url, timeout=30).read().decode() for url in self.urls.values())
+        pages = "".join(map(read_url, self.urls.values()))
         return sum(map(float, re.findall(r'(?m)^klamm_broker_requests_total{.*api="Produce".*} (\S+)$', pages)))
 
 
@@ -116,7 +115,7 @@ class ScrapedBroker(KlammBroker):
 
     def scrape(self, url):
         while not self.ending.wait(1):
-            DIRECT.open(url, timeout=30).read()
+            read_url(url)
 
     def close(self):
         self.ending.set()

@@ -4,7 +4,7 @@ import re
 import shutil
 
 from klammtest import kafka
-from klammtest.run import PEERS, ROOT, run
+from klammtest.run import PEERS, ROOT, repeated, run
 
 import cases
 
@@ -26,9 +26,8 @@ def java_program(name, libraries=()):
 
 def words(options, settings=None):
     """Returns `--name value` for each option, and `--set key=value` for each setting."""
-    pairs = [(f"--{name.replace('_', '-')}", value) for name, value in options.items()]
-    pairs += [("--set", f"{key}={value}") for key, value in (settings or {}).items()]
-    return [str(word) for pair in pairs for word in pair]
+    named = [word for name, value in options.items() for word in (f"--{name.replace('_', '-')}", str(value))]
+    return named + repeated("--set", *(f"{key}={value}" for key, value in (settings or {}).items()))
 
 
 def idempotence(case):

@@ -1,12 +1,12 @@
 #!/usr/bin/env python3
 """Measures the quick commands against kcat, and the web console. A full run writes docs/bench/console.md."""
 import contextlib
-import json
 import statistics
 import subprocess
 import sys
 import time
 
+from klammtest.broker import cluster_tool
 from klammtest.run import BIN, run
 from klammtest.ui import Console, chromium
 
@@ -73,14 +73,6 @@ def tail_rows(quick):
             yield [f"streaming, {name} (million records/s)", spread(ours), spread(theirs), goal]
 
 
-@contextlib.contextmanager
-def three_nodes():
-    """Yields the addresses of a cluster whose topics get three replicas."""
-    command = [BIN / "klamm", "cluster", "start", "--json", "--stop-on-eof"]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as tool:
-        yield json.loads(tool.stdout.readline())["bootstrap"]
-
-
 def fill_wide(bootstrap, topics, partitions):
     """Gives every partition five records and a committed offset."""
     for topic in (f"t{number}" for number in range(topics)):
@@ -110,7 +102,8 @@ def peak_megabytes(tab, console, rounds):
 def ui_rows(quick):
     for topics, partitions in [(2, 3)] if quick else [(1000, 10), (1, 10_000)]:
         shape = f"{topics:,} × {partitions:,} partitions"
-        with three_nodes() as bootstrap, chromium() as browser:
+        with cluster_tool(stderr=subprocess.DEVNULL) as cluster, chromium() as browser:
+            bootstrap = cluster["bootstrap"]  # three nodes, whose topics get three replicas
             fill_wide(bootstrap, topics, partitions)
             tab = browser.new_page()
             for route in PAGES:

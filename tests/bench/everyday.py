@@ -2,6 +2,8 @@
 import json
 import subprocess
 
+from klammtest.run import running
+
 import machine
 
 WARM_UP_RATE = 10_000  # records per second; at 100, a JIT compiler would need many minutes
@@ -26,7 +28,7 @@ def run(command, cluster):
     The program pauses when it has read its warm-up, so no request is in flight while we read the counters.
     """
     pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "stderr": subprocess.STDOUT}
-    with machine.sharp_timers(), machine.running(command, text=True, errors="replace", **pipes) as process:
+    with machine.sharp_timers(), running(*command, text=True, errors="replace", **pipes) as process:
         lines, before = [], None
         for line in process.stdout:
             lines.append(line)

@@ -11,14 +11,13 @@ import os
 import pathlib
 import platform
 import shutil
-import signal
 import socket
 import subprocess
 import sys
 import tempfile
 import time
 
-from klammtest.run import ROOT, run
+from klammtest.run import ROOT, run, running
 
 CONGESTION = "cubic"
 INSIDE = "KLAMM_BENCH_INSIDE"
@@ -212,16 +211,6 @@ def description():
 Finished = collections.namedtuple("Finished", "code out errors peak seconds")
 
 
-@contextlib.contextmanager
-def running(command, stop=signal.SIGKILL, **options):
-    """Yields a new process. On exit, sends it the signal `stop` and waits for it."""
-    with subprocess.Popen([str(word) for word in command], **options) as process:
-        try:
-            yield process
-        finally:
-            process.send_signal(stop)
-
-
 def run_measured(command, folder, seconds=110, warm=None):
     """Runs a program to completion. The program and its data take their pages from `warm`, a WarmMemory.
 
@@ -232,7 +221,7 @@ def run_measured(command, folder, seconds=110, warm=None):
         warm.begin()
     with open(out_path, "wb") as out, open(errors_path, "wb") as errors:
         begin = time.monotonic()
-        with running(command, stdout=out, stderr=errors, stdin=subprocess.DEVNULL) as process:
+        with running(*command, stdout=out, stderr=errors, stdin=subprocess.DEVNULL) as process:
             peak = 0.0
             while process.poll() is None:
                 peak = max(peak, memory(process.pid))

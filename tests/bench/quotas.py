@@ -9,10 +9,9 @@ import sys
 import time
 
 from klammtest.broker import KlammBroker
-from klammtest.run import BIN, wait_until
+from klammtest.run import BIN, running, wait_until
 from klammtest.wire import check
 
-import machine
 from program import Parser
 from report import table
 
@@ -21,9 +20,9 @@ PRODUCER_RATE, CONSUMER_RATE = 5e6, 4e6  # the consumer must not run out of reco
 BURST_SECONDS, TOLERANCE = 10, 0.1
 
 
-def running(broker, tool, *args, output=subprocess.DEVNULL):
+def running_tool(broker, tool, *args, output=subprocess.DEVNULL):
     command = [BIN / "klamm", tool, "--bootstrap-server", broker.bootstrap, "--topic", TOPIC, *args]
-    return machine.running(command, stdout=output)
+    return running(*command, stdout=output)
 
 
 def sustained_rate(total_bytes, quota, seconds):
@@ -37,13 +36,13 @@ def measure(broker, wire, seconds):
     """Yields (key, quota, measured rate)."""
     check(wire.set_quota("user", None, "producer_byte_rate", PRODUCER_RATE), "AlterClientQuotas")
     load = ("--num-records", "1000000000", "--throughput", "-1", "--record-size", str(RECORD_SIZE))
-    with running(broker, "producer-perf-test", *load):
+    with running_tool(broker, "producer-perf-test", *load):
         rate = sustained_rate(lambda: wire.end_offsets(TOPIC, 1) * RECORD_SIZE, PRODUCER_RATE, seconds)
     yield "producer_byte_rate", PRODUCER_RATE, rate
 
     check(wire.set_quota("user", None, "consumer_byte_rate", CONSUMER_RATE), "AlterClientQuotas")
     values = broker.home / "values"
-    with values.open("wb") as output, running(broker, "console-consumer", "--from-beginning", output=output):
+    with values.open("wb") as output, running_tool(broker, "console-consumer", "--from-beginning", output=output):
         rate = sustained_rate(lambda: values.stat().st_size, CONSUMER_RATE, seconds)
     yield "consumer_byte_rate", CONSUMER_RATE, rate
 

@@ -7,14 +7,13 @@ start of a plain broker with that of an older build.
 """
 import contextlib
 import resource
-import signal
 import statistics
 import subprocess
 import tempfile
 import time
 
 from klammtest.broker import KlammCluster
-from klammtest.run import BIN, klamm, reserve_ports, run
+from klammtest.run import BIN, klamm, reserve_ports, run, running, stop_cleanly
 from klammtest.wire import check
 
 import machine
@@ -104,10 +103,12 @@ def record_rows(rounds, records):
 
 
 def start_milliseconds(folder):
-    command, begin = [folder / "klamm-broker", "--port=0"], time.monotonic()
-    with machine.running(command, signal.SIGTERM, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
+    begin = time.monotonic()
+    with running(folder / "klamm-broker", "--port=0", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL) as node:
         node.stdout.readline()
-        return machine.ms_since(begin)
+        took = machine.ms_since(begin)
+        stop_cleanly(node, "klamm-broker")
+    return took
 
 
 def main():

@@ -5,18 +5,17 @@ import contextlib
 import json
 import pathlib
 import re
-import signal
 import statistics
 import subprocess
 import tempfile
 import time
-import urllib.request
 
 from klammtest import peers
-from klammtest.run import BIN, run
+from klammtest.run import BIN, run, running, stop_cleanly
+from klammtest.web import read_url
 
 import machine
-from brokers import DIRECT, one_broker
+from brokers import one_broker
 from goals import verdict
 from program import Page, Parser
 from report import spread, table, times
@@ -36,9 +35,7 @@ def record(name, fields, **more):
 
 
 def request(url, body=None):
-    data = body and json.dumps(body).encode()
-    with DIRECT.open(urllib.request.Request(url, data, {"Content-Type": "application/json"}), timeout=60) as response:
-        return json.load(response)
+    return json.loads(read_url(url, body and json.dumps(body), **{"Content-Type": "application/json"}))
 
 
 @contextlib.contextmanager
@@ -46,11 +43,12 @@ def registry(broker, subjects=0):
     """Yields the URL, the process id, and the milliseconds until the registry has listed its subjects."""
     command = [BIN / "klamm", "registry", "--bootstrap-server", broker.bootstrap, "--port", "0"]
     begin = time.monotonic()
-    with machine.running(command, signal.SIGTERM, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+    with running(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
         line = process.stdout.readline().decode()
         url = re.search(r"http://[\w.]+:\d+", line)
         assert url and len(request(f"{url[0]}/subjects")) == subjects, line
         yield url[0], process.pid, machine.ms_since(begin)
+        stop_cleanly(process, "the registry")
 
 
 def build_peers(folder, schemas):

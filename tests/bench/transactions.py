@@ -14,7 +14,7 @@ import subprocess
 import sys
 import time
 
-from klammtest.run import wait_until
+from klammtest.run import running, wait_for_value
 
 import cases
 import clients
@@ -50,10 +50,8 @@ class Driver:
     def __init__(self, client, broker, payload_file, stack):
         self.name, self.broker = client.name, broker
         words = clients.words({"bootstrap": broker.bootstrap, "payload": payload_file}, client.settings(WORK))
-        command = [*client.command("transactions"), *words]
-        self.process = stack.enter_context(
-            machine.running(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0)
-        )
+        pipes = {"stdin": subprocess.PIPE, "stdout": subprocess.PIPE, "bufsize": 0}
+        self.process = stack.enter_context(running(*client.command("transactions"), *words, **pipes))
 
     def read(self, seconds):
         line = select.select([self.process.stdout], [], [], seconds)[0] and self.process.stdout.readline()
@@ -74,8 +72,7 @@ class Driver:
             }
             groups = sample["groups"] + 1  # the first group is not measured
             expected = groups * (load.records + (load.ending == "commit"))
-            what = f"{self.name} has written {expected} records and markers"
-            wait_until(lambda: topic.records() == expected, what, state=lambda: f"the topic has {topic.records()}")
+            wait_for_value(topic.records, expected, state=lambda: f"(the records and markers of {self.name})")
         return sample
 
 

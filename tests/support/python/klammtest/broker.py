@@ -84,10 +84,10 @@ class MixedCluster(KlammCluster, KafkaCluster):
 
 
 @contextlib.contextmanager
-def cluster_tool(*options):
+def cluster_tool(*options, stderr=None):
     """Runs `klamm cluster start`, and yields the JSON that it prints."""
     command = [BIN / "klamm", "cluster", "start", "--json", "--stop-on-eof", *map(str, options)]
-    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE) as process:
+    with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=stderr) as process:
         yield json.loads(process.stdout.readline())
 
 
