@@ -48,8 +48,7 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
     return step;
   }
   ClassicGroup* group = find(groupId);
-  const bool isNewGroup = group == nullptr;
-  if (isNewGroup) {
+  if (group == nullptr) {
     protocol::JoinGroupResponse rejected;
     rejected.memberId = request.memberId;
     // Only a new member may create a group. If the request has a member id, its group no longer exists.
@@ -105,9 +104,7 @@ Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protoco
   } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
     step.reply(std::move(respond), consumers_.sync(*modern, request, now));
   } else {
-    protocol::SyncGroupResponse response;
-    response.errorCode = ErrorCode::UnknownMemberId;
-    step.reply(std::move(respond), std::move(response));
+    step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId});
   }
   return step;
 }

@@ -81,13 +81,13 @@ ErrorCode ClassicGroup::validateMember(const std::string& memberId,
 
 void ClassicGroup::addToCounts(const ClassicMember& member) {
   awaitingJoin_ += member.isAwaitingJoin() ? 1 : 0;
-  protocolBytes_ += member.protocolBytes();
+  protocolBytes_ += member.terms().protocolBytes();
   for (const std::string_view name : namesOf(member.terms().protocols)) ++support_[std::string(name)];
 }
 
 void ClassicGroup::removeFromCounts(const ClassicMember& member) {
   awaitingJoin_ -= member.isAwaitingJoin() ? 1 : 0;
-  protocolBytes_ -= member.protocolBytes();
+  protocolBytes_ -= member.terms().protocolBytes();
   for (const std::string_view name : namesOf(member.terms().protocols)) {
     const auto it = support_.find(std::string(name));
     if (--it->second == 0) support_.erase(it);

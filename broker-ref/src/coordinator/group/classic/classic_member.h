@@ -35,6 +35,12 @@ struct MemberTerms {
   Millis rebalanceTimeout{0};
   Millis sessionTimeout{0};
   std::vector<MemberProtocol> protocols = {};
+
+  [[nodiscard]] std::size_t protocolBytes() const noexcept {
+    std::size_t sum = 0;
+    for (const MemberProtocol& protocol : protocols) sum += protocol.name.size() + protocol.metadata.size();
+    return sum;
+  }
 };
 
 [[nodiscard]] MemberTerms termsOf(const protocol::JoinGroupRequest& request);
@@ -67,11 +73,6 @@ class ClassicMember {
     for (const MemberProtocol& protocol : terms_.protocols)
       if (protocol.name == protocolName) return protocol.metadata;
     return {};
-  }
-  [[nodiscard]] std::size_t protocolBytes() const noexcept {
-    std::size_t sum = 0;
-    for (const MemberProtocol& protocol : terms_.protocols) sum += protocol.name.size() + protocol.metadata.size();
-    return sum;
   }
 
  private:

@@ -18,11 +18,7 @@ TimerKey sessionTimer(const ClassicGroup& group, const std::string& memberId) {
   return {.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = memberId};
 }
 
-protocol::SyncGroupResponse syncError(ErrorCode error) {
-  protocol::SyncGroupResponse response;
-  response.errorCode = error;
-  return response;
-}
+protocol::SyncGroupResponse syncError(ErrorCode error) { return {.errorCode = error}; }
 
 protocol::SyncGroupResponse syncedResponse(const ClassicGroup& group, Buffer assignment) {
   protocol::SyncGroupResponse response;
@@ -33,7 +29,6 @@ protocol::SyncGroupResponse syncedResponse(const ClassicGroup& group, Buffer ass
 }
 
 ErrorCode validateSync(const ClassicGroup& group, const protocol::SyncGroupRequest& request) {
-  if (group.isIn(GroupState::Dead)) return ErrorCode::CoordinatorNotAvailable;
   if (const ErrorCode error = group.validateMember(request.memberId, request.groupInstanceId); error != ErrorCode::None)
     return error;
   if (request.generationId != group.generation()) return ErrorCode::IllegalGeneration;
@@ -216,7 +211,6 @@ void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Mom
 // --- heartbeats ------------------------------------------------------------------------------------------------------
 
 ErrorCode ClassicProtocol::heartbeat(ClassicGroup& group, const protocol::HeartbeatRequest& request, Moment now) {
-  if (group.isIn(GroupState::Dead)) return ErrorCode::CoordinatorNotAvailable;
   if (const ErrorCode error = group.validateMember(request.memberId, request.groupInstanceId); error != ErrorCode::None)
     return error;
   if (request.generationId != group.generation()) return ErrorCode::IllegalGeneration;
@@ -227,7 +221,6 @@ ErrorCode ClassicProtocol::heartbeat(ClassicGroup& group, const protocol::Heartb
 
 ErrorCode ClassicProtocol::validateCommit(const ClassicGroup& group, const protocol::OffsetCommitRequest& request,
                                           bool isTransactional) const {
-  if (group.isIn(GroupState::Dead)) return ErrorCode::CoordinatorNotAvailable;
   // A negative generation means an administrator or a consumer with manual assignment.
   if (request.generationIdOrMemberEpoch < 0 && group.isIn(GroupState::Empty)) return ErrorCode::None;
   const bool claimsMembership =
@@ -254,9 +247,7 @@ void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& membe
   timers_.cancel(sessionTimer(group, memberId));
   if (const auto it = group.members().find(memberId); it != group.members().end()) {
     // Omit the member id, so that a client that is still alive joins as a new member.
-    protocol::JoinGroupResponse removed;
-    removed.errorCode = ErrorCode::UnknownMemberId;
-    step.reply(group.exchangeJoin(it->second, nullptr), std::move(removed));
+    step.reply(group.exchangeJoin(it->second, nullptr), {.errorCode = ErrorCode::UnknownMemberId});
     step.reply(std::move(it->second.awaitingSync), syncError(ErrorCode::UnknownMemberId));
   }
   group.remove(memberId);
@@ -284,10 +275,6 @@ ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGr
 protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
                                                     Moment now, Step& step) {
   protocol::LeaveGroupResponse response;
-  if (group.isIn(GroupState::Dead)) {
-    response.errorCode = ErrorCode::CoordinatorNotAvailable;
-    return response;
-  }
   bool anyLeft = false;
   for (const auto& identity : request.members) {
     protocol::LeaveGroupResponse::MemberResponse claimed;
@@ -359,10 +346,7 @@ void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, Step& step) {
 
 void ClassicProtocol::abandon(ClassicGroup& group, ErrorCode error, Step& step) {
   for (auto& [id, member] : group.members()) {
-    protocol::JoinGroupResponse gone;
-    gone.errorCode = error;
-    gone.memberId = id;
-    step.reply(group.exchangeJoin(member, nullptr), std::move(gone));
+    step.reply(group.exchangeJoin(member, nullptr), {.errorCode = error, .memberId = id});
     step.reply(std::move(member.awaitingSync), syncError(error));
     member.awaitingSync = nullptr;
     timers_.cancel(sessionTimer(group, id));

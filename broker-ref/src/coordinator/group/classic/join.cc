@@ -6,12 +6,6 @@
 namespace klamm::broker::coordinator {
 namespace {
 
-std::size_t termsSize(const MemberTerms& terms) {
-  std::size_t sum = 0;
-  for (const MemberProtocol& protocol : terms.protocols) sum += protocol.name.size() + protocol.metadata.size();
-  return sum;
-}
-
 /// Returns text such as "member m joins (<the client's reason>)".
 std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t maxBytes, const std::string& memberId,
                        std::string_view what) {
@@ -31,18 +25,15 @@ MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
 }
 
 void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
-  protocol::JoinGroupResponse response;
-  response.errorCode = error;
-  response.memberId = std::move(memberId);
-  step.reply(std::move(respond), std::move(response));
+  step.reply(std::move(respond), {.errorCode = error, .memberId = std::move(memberId)});
 }
 
 bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call) const {
   const std::string& memberId = call.request.memberId;
   const auto it = group.members().find(memberId);
   const bool isMember = it != group.members().end();
-  const std::size_t others = group.protocolBytes() - (isMember ? it->second.protocolBytes() : 0);
-  if (others + termsSize(call.terms) > config_.maxGroupBytes) return false;
+  const std::size_t others = group.protocolBytes() - (isMember ? it->second.terms().protocolBytes() : 0);
+  if (others + call.terms.protocolBytes() > config_.maxGroupBytes) return false;
 
   const auto limit = static_cast<std::size_t>(config_.maxSize);
   switch (group.state()) {
@@ -80,7 +71,6 @@ void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protoco
 }
 
 void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
-  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, "");
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
     return call.reject(ErrorCode::InconsistentGroupProtocol, "");
   }
@@ -99,7 +89,6 @@ void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
 
 void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
   const std::string memberId = call.request.memberId;
-  if (group.isIn(GroupState::Dead)) return call.reject(ErrorCode::CoordinatorNotAvailable, memberId);
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
     return call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
   }
@@ -154,10 +143,8 @@ void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId
 
 void ClassicProtocol::updateMember(ClassicGroup& group, ClassicMember& member, JoinCall& call) {
   // Fail any earlier JoinGroup from this member that is parked on another connection.
-  protocol::JoinGroupResponse superseded;
-  superseded.errorCode = ErrorCode::RebalanceInProgress;
-  superseded.memberId = member.memberId;
-  call.step.reply(group.exchangeJoin(member, std::move(call.respond)), std::move(superseded));
+  call.step.reply(group.exchangeJoin(member, std::move(call.respond)),
+                  {.errorCode = ErrorCode::RebalanceInProgress, .memberId = member.memberId});
   (void)group.setTerms(member, std::move(call.terms));
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, member.memberId, "rejoins"), call.now,
                           call.step);
@@ -168,13 +155,9 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   const std::optional<std::string> oldLeader = group.leaderId();
   ClassicMember& member = group.member(oldMemberId);
   // Two processes share the instance id. Fence the older one's parked requests.
-  protocol::JoinGroupResponse fencedJoin;
-  fencedJoin.errorCode = ErrorCode::FencedInstanceId;
-  fencedJoin.memberId = oldMemberId;
-  call.step.reply(group.exchangeJoin(member, nullptr), std::move(fencedJoin));
-  protocol::SyncGroupResponse fencedSync;
-  fencedSync.errorCode = ErrorCode::FencedInstanceId;
-  call.step.reply(std::move(member.awaitingSync), std::move(fencedSync));
+  call.step.reply(group.exchangeJoin(member, nullptr),
+                  {.errorCode = ErrorCode::FencedInstanceId, .memberId = oldMemberId});
+  call.step.reply(std::move(member.awaitingSync), {.errorCode = ErrorCode::FencedInstanceId});
 
   timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = oldMemberId});
   group.replaceStatic(oldMemberId, newMemberId);

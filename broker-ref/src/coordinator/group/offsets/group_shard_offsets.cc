@@ -180,7 +180,7 @@ Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchReq
 ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
   if (findConsumerGroup(groupId) != nullptr) return ErrorCode::None;
   const ClassicGroup* group = find(groupId);
-  if (group == nullptr || group->isIn(GroupState::Dead)) return ErrorCode::GroupIdNotFound;
+  if (group == nullptr) return ErrorCode::GroupIdNotFound;
   // We cannot tell what members of a non-consumer group are reading.
   return group->isIn(GroupState::Empty) || group->usesConsumerProtocol() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
@@ -220,7 +220,7 @@ ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
   if (const ConsumerGroup* group = findConsumerGroup(groupId))
     return group->members().empty() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
   const ClassicGroup* group = find(groupId);
-  if (group == nullptr || group->isIn(GroupState::Dead)) return ErrorCode::GroupIdNotFound;
+  if (group == nullptr) return ErrorCode::GroupIdNotFound;
   return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
