@@ -319,6 +319,9 @@ Result<std::int64_t> Segment::readNextOffset() {
   }));
   // Data appended after a partial batch would be unreachable.
   if (end != size_) return fail(ErrorCode::CorruptMessage, fmt::format("at position {}: incomplete batch", end));
+  // No checksum covers the base offset. Appending from a lower one would reuse the offsets of earlier segments.
+  if (next <= baseOffset_)
+    return fail(ErrorCode::CorruptMessage, fmt::format("the last batch of segment {} has a lower offset", baseOffset_));
   return next;
 }
 

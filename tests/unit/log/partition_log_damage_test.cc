@@ -69,6 +69,22 @@ TEST(Damage, RecordsAppendedAfterADamagedLastBatchAreReadable) {
   }
 }
 
+/// No checksum covers a batch's base offset.
+TEST(Damage, ALastBatchWithAnOffsetBelowItsSegmentIsTruncated) {
+  MemoryDisk disk;
+  {
+    const LogUnderTest log(disk);
+    ASSERT_FALSE(log.append(batchOf({.records = 16})).error);
+    ASSERT_TRUE(log->roll(0));
+    ASSERT_FALSE(log.append(batchOf({.records = 5})).error);
+    ASSERT_TRUE(log->close());
+  }
+  disk.bytes(inDirectory(segmentFileName(16, ".log")))[7] = {};  // offset 16 becomes 0
+  const LogUnderTest again(disk, {}, true, 21);
+  EXPECT_EQ(again.append(batchOf({.records = 5})).baseOffset, 16) << "the intact records should keep their offsets";
+  EXPECT_EQ(again.records().size(), 21U);
+}
+
 TEST(Damage, ATornWriteIsTruncatedEvenWithoutAPowerLoss) {
   MemoryDisk disk;
   const LogUnderTest log(disk);
