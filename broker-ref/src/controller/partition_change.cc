@@ -4,6 +4,7 @@
 #include <optional>
 #include <utility>
 
+#include "base/check.h"
 #include "controller/effective_config.h"
 #include "image/features.h"
 #include "protocol/records/partition_change_record.h"
@@ -153,6 +154,7 @@ Status PartitionChange::finish(RecordList& records) {
   if (isReassignmentComplete()) endReassignment(std::exchange(next_.removingReplicas, {}));
   updateElr();
   elect();
+  KLAMM_CHECK(next_.leader == kNoLeader || contains(next_.isr, next_.leader));
   if (next_.isr.size() >= std::min(rules_.minInSync, next_.replicas.size())) next_.eligibleLeaderReplicas.clear();
   if (next_.leader != kNoLeader)
     next_.lastKnownElr.clear();

@@ -56,6 +56,10 @@ void PartitionLog::checkOffsets() const noexcept {
   const std::int64_t lastStable = lastStableOffset();
   KLAMM_CHECK(0 <= logStartOffset_ && logStartOffset_ <= lastStable);
   KLAMM_CHECK(lastStable <= highWatermark_ && highWatermark_ <= logEndOffset_);
+  KLAMM_CHECK(syncedEndOffset() <= logEndOffset_);  // or later records would count as durable
+  KLAMM_CHECK(epochs_->latest().value_or(EpochEntry()).startOffset <= logEndOffset_);
+  if (broken_) return;  // starting over may have failed half way
+  KLAMM_CHECK(firstSegmentOffset() <= logStartOffset_ && segments_.rbegin()->first <= logEndOffset_);
 }
 
 // --- writing ---------------------------------------------------------------------------------------------------------
@@ -75,6 +79,8 @@ AppendResult PartitionLog::appendBatches(std::vector<StampedBatch>& batches, std
   const std::int64_t last = batches.back().header.lastOffset();
   if (auto rolled = rollIfNeeded(bytes, result.maxTimestamp, last, nowMillis); !rolled) return reject(rolled.error());
 
+  KLAMM_CHECK(batches.front().header.baseOffset >= logEndOffset_);
+  KLAMM_CHECK(last - active().baseOffset() <= INT32_MAX);  // the limit of the indexes
   if (config_.preallocate) active().reserve(static_cast<std::uint64_t>(config_.segmentBytes));
   pieces_.clear();
   places_.clear();
@@ -341,6 +347,7 @@ bool PartitionLog::hasSegmentsBelow(std::int64_t offset) const noexcept {
 
 Status PartitionLog::dropSegmentsBelow(std::int64_t offset) {
   while (!swap_ && hasSegmentsBelow(std::min(offset, pinnedFrom_))) KLAMM_TRY(dropSegment(segments_.begin()->first));
+  checkOffsets();
   return {};
 }
 

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "log/partition_log.h"
 #include "log/retention.h"
 
@@ -88,6 +89,13 @@ Status PartitionLog::beginSwap(CleanedGroup group) {
     if (!exists) return fail(ErrorCode::KafkaStorageError, path + " was removed");
     cleaned.push_back(segment->baseOffset());
   }
+  // The cleaned segments take the place of consecutive ones, whose records are committed and whose transactions have
+  // ended.
+  const auto hasBase = [](const auto& segment, std::int64_t base) { return segment.first == base; };
+  KLAMM_CHECK(std::equal(segments_.lower_bound(cleaned.front()), segments_.lower_bound(group.endOffset),
+                         group.replaced.begin(), group.replaced.end(), hasBase));
+  KLAMM_CHECK(cleaned.back() < group.endOffset && segments_.contains(group.endOffset));
+  KLAMM_CHECK(group.endOffset <= lastStableOffset());
   // A snapshot may list an open transaction whose marker is cleaned away. Replaying from it would never end that one.
   for (const std::int64_t offset : std::vector(producers_->snapshotOffsets()))
     if (offset < group.endOffset) KLAMM_TRY(producers_->removeSnapshot(offset));

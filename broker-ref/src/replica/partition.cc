@@ -113,8 +113,15 @@ bool Partition::updateHighWatermark() {
   if (assignment_.isr.size() < minInSyncReplicas()) return false;
   const std::int64_t lowest = inSync_.replicatedEnd(storedEnd());
   if (lowest <= log_.highWatermark()) return false;
+  // Any member of the ISR may become the leader, and so may one that the controller is about to add.
+  for (const std::int32_t broker : assignment_.isr)
+    KLAMM_CHECK(!isFollower(broker) || inSync_.fetchOffsetOf(broker) >= lowest);
+  if (const auto& proposal = inSync_.proposal())
+    for (const InSyncReplicas::Member& member : *proposal)
+      KLAMM_CHECK(member.broker == localBroker_ || inSync_.fetchOffsetOf(member.broker) >= lowest);
+  const std::int64_t stable = log_.lastStableOffset();
   const std::int64_t now = log_.setHighWatermark(lowest);
-  KLAMM_CHECK(now == lowest);
+  KLAMM_CHECK(now == lowest && log_.lastStableOffset() >= stable);
   // Iterate over a copy, because a listener may append, remove itself or add another listener.
   const auto listeners = listeners_;
   for (const auto& listener : listeners) listener->onHighWatermarkUpdated(topicPartition(), now);

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/check.h"
 #include "protocol/field_versions.h"
 #include "work/topic_cursor.h"
 
@@ -210,6 +211,7 @@ void ReplicaFetcher::apply(const Key& key, const protocol::FetchResponse::Partit
   Following& following = found->second;
   Partition* partition = find(key, following);
   if (partition == nullptr) return;
+  KLAMM_CHECK(!partition->isLeader());  // following may truncate, which lowers the high watermark
   const std::int64_t committed = partition->highWatermark();
   const std::int64_t start = partition->logStartOffset();
   if (partition->isInSync(options_.brokerId) || isBlank(partition->log())) following.mayMissDeletions = false;

@@ -51,6 +51,16 @@ TEST_F(ConsumerGroups, APartitionMovesOnlyAfterItsOwnerConfirms) {
   EXPECT_EQ(writer_.appends, appends);
 }
 
+/// An unclean election can leave a compacted log without the records that would have resolved these contradictions.
+TEST_F(ConsumerGroups, AGroupThatIsLoadedWithContradictoryRecordsIsServed) {
+  settle({&a_, &b_});
+  CurrentAssignment current = consumers().member("a")->current;
+  b_.epoch = current.epoch = 100;
+  runtime_->run([&](GroupShard&, Moment) { return Step{.records = {ConsumerRecord::of("g", "b", current)}}; });
+  restart();
+  EXPECT_EQ(beat(b_), ErrorCode::None);
+}
+
 TEST_F(ConsumerGroups, LostHeartbeatResponse) {
   secondMemberJoins();
   beat(a_);

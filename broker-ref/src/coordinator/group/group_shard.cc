@@ -67,6 +67,7 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
     };
   }
   protocol_.join(*group, info, std::move(request), std::move(respond), now, step);
+  protocol_.checkInvariants(*group);
   return step;
 }
 
@@ -129,6 +130,7 @@ Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<proto
   protocol::LeaveGroupResponse response;
   if (ClassicGroup* group = find(request.groupId)) {
     response = protocol_.leave(*group, request, now, step);
+    protocol_.checkInvariants(*group);
   } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
     response = consumers_.leave(*modern, request, now, step);
   } else {
@@ -154,6 +156,7 @@ std::optional<Step> GroupShard::onTimer(Moment now) {
     forgetTopics(now, step);
   } else if (ClassicGroup* group = find(timer->groupId)) {
     protocol_.onTimer(*group, *timer, now, step);
+    protocol_.checkInvariants(*group);
   } else if (const ConsumerGroup* modern = findConsumerGroup(timer->groupId)) {
     consumers_.onTimer(*modern, *timer, now, step);
   }

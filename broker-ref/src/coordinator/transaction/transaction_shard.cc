@@ -41,6 +41,27 @@ constexpr std::size_t kBytesToEnd = 32;
   return sent.id >= 0 && (sent.id == current.producer.id || isRotated) && sent.epoch == current.previousEpoch;
 }
 
+/// Checks only what changes, because `from` may be any record that another broker wrote.
+void checkTransition(const Transaction& from, const Transaction& to) {
+  const ProducerIdentity& before = from.producer;
+  const ProducerIdentity& after = to.producer;
+  // Markers carry the producer id, so it changes only between transactions.
+  const bool mayRotate = to.isComplete()
+                             ? from.nextProducerId >= 0
+                             : to.state == State::Empty && (before.id < 0 || before.epoch >= kLastProducerEpoch);
+  KLAMM_CHECK((after.id == before.id && after.epoch >= before.epoch) || (mayRotate && after.epoch == 0));
+  if (to.state == State::Ongoing) {
+    KLAMM_CHECK(after == before && after.epoch <= kLastProducerEpoch);
+    KLAMM_CHECK(to.partitions.size() >= from.partitions.size());
+  } else if (to.isPrepared()) {
+    KLAMM_CHECK(to.partitions.size() == from.partitions.size());  // each of them gets a marker
+    KLAMM_CHECK(!to.isV2 ||
+                after.epoch == epochAfter(before.epoch));  // this fences the writes that are still in flight
+  } else if (to.isComplete()) {
+    KLAMM_CHECK(to.partitions.empty() && to.nextProducerId < 0);
+  }
+}
+
 }  // namespace
 
 TransactionConfig TransactionConfig::from(const config::BrokerConfig& config) {
@@ -202,11 +223,8 @@ TransactionShard::Step TransactionShard::onMarkersWritten(const std::string& id,
 }
 
 void TransactionShard::store(const std::string& id, Transaction next, State state, Moment now, Step& step) {
-  const Transaction* current = find(id);
-  KLAMM_CHECK(current == nullptr || current->producer.id != next.producer.id ||
-              current->producer.epoch <= next.producer.epoch);
-  KLAMM_CHECK(state != State::Ongoing || next.producer.epoch <= kLastProducerEpoch);
   kTransactionStates.move(next.state, state);
+  if (const Transaction* current = find(id)) checkTransition(*current, next);
   next.updateMillis = now.wallMillis;
   if (state == State::Empty || state == State::Ongoing) next.isTakenOver = false;
   schedule(id, next, now);

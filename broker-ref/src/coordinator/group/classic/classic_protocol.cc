@@ -4,6 +4,8 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 namespace {
 
@@ -75,6 +77,18 @@ std::string ClassicProtocol::shown(const std::string& text) const { return print
 void ClassicProtocol::scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout,
                                       Moment now) {
   timers_.schedule(sessionTimer(group, memberId), now.at + timeout);
+}
+
+void ClassicProtocol::checkInvariants(const ClassicGroup& group) const {
+  KLAMM_CHECK(group.awaitingJoinCount() <= group.members().size());
+  if (group.isIn(GroupState::PreparingRebalance)) {
+    KLAMM_CHECK(timers_.isScheduled(joinTimer(group)));  // or one silent member could hold up the others forever
+    return;
+  }
+  KLAMM_CHECK(group.awaitingJoinCount() == 0);  // nothing would answer them
+  KLAMM_CHECK(group.isIn(GroupState::Empty) == group.members().empty());
+  // A Stable group may come from a record, which can name any leader.
+  if (group.isIn(GroupState::CompletingRebalance)) KLAMM_CHECK(group.leaderId() && group.hasMember(*group.leaderId()));
 }
 
 // --- joining ---------------------------------------------------------------------------------------------------------

@@ -54,6 +54,8 @@ class ClassicProtocol {
   void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
   /// Fails all parked requests with `error` because the group is leaving this coordinator.
   void abandon(ClassicGroup& group, ErrorCode error, Step& step);
+  /// Checks that the group's state agrees with its members and timers. Call it after an event that may change them.
+  void checkInvariants(const ClassicGroup& group) const;
 
  private:
   /// The state of one JoinGroup while it is handled.

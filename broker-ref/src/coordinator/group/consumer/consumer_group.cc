@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 namespace {
 
@@ -43,6 +45,18 @@ Assignment ConsumerMember::owned() const {
 
 void ConsumerGroup::apply(const ConsumerRecord& record) {
   std::visit([this, &record](const auto& part) { this->set(record.name, part); }, record.value);
+}
+
+void ConsumerGroup::onLoaded() {
+  const auto isAhead = [this](const auto& one) { return one.second.current.epoch > target_.epoch; };
+  wasLoadedIntact_ =
+      std::ranges::none_of(members_, isAhead) && target_.epoch <= epoch_.epoch && ownerships_ == owners_.size();
+}
+
+void ConsumerGroup::checkInvariants(const ConsumerMember& member) const {
+  if (!wasLoadedIntact_) return;
+  KLAMM_CHECK(member.current.epoch <= target_.epoch && target_.epoch <= epoch_.epoch);
+  KLAMM_CHECK(ownerships_ == owners_.size());
 }
 
 void ConsumerGroup::set(const std::string&, const std::optional<GroupEpoch>& epoch) {
@@ -116,6 +130,7 @@ void ConsumerGroup::count(ConsumerMember& member, int change) {
 void ConsumerGroup::count(const CurrentAssignment& current, int change) {
   for (const auto& [partition, epoch] : current.assigned) addCount(owners_, partition, change);
   for (const auto& [partition, epoch] : current.revoking) addCount(owners_, partition, change);
+  ownerships_ += static_cast<std::size_t>(change) * (current.assigned.size() + current.revoking.size());
 }
 
 void ConsumerGroup::count(const TopicNames& topics, int change) {

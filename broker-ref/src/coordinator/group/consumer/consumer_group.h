@@ -57,6 +57,11 @@ class ConsumerGroup {
 
   /// Accepts records in any order, because compaction keeps only the latest of each key.
   void apply(const ConsumerRecord& record);
+  /// Call it after loading. Turns off checkInvariants() if the loaded records already violate them. That happens if a
+  /// record is unreadable, or if an unclean election leaves only the start of a compacted log.
+  void onLoaded();
+  /// Checks the order of the epochs, and that no partition has two owners. Does not visit the other members.
+  void checkInvariants(const ConsumerMember& member) const;
   /// Appends the tombstones of one member, in the order that Kafka requires when it loads them.
   void collectTombstones(const std::string& memberId, std::vector<CoordinatorRecord>& out) const;
   /// Appends the tombstones of the whole group.
@@ -127,8 +132,10 @@ class ConsumerGroup {
   std::map<std::string, int> patterns_;
   std::map<std::string, int> votes_;
   std::map<std::string, int> classicProtocols_;
+  std::size_t ownerships_ = 0;  ///< the sum of the counts in owners_
   std::size_t classicMembers_ = 0;
   std::size_t subscribedNames_ = 0;
+  bool wasLoadedIntact_ = true;
   mutable AssignmentAttempt attempt_;
   /// Caches the hash of topics_ for the image with this offset.
   mutable std::optional<std::int64_t> hashedOffset_;

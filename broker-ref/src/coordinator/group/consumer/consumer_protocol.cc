@@ -4,7 +4,6 @@
 
 #include <fmt/ranges.h>
 
-#include "base/check.h"
 #include "base/text.h"
 
 namespace klamm::broker::coordinator {
@@ -226,7 +225,7 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerGroup& group = *find(request.groupId);
   const ConsumerMember& member = *group.member(request.memberId);
-  KLAMM_CHECK(member.current.epoch <= group.epoch().epoch);
+  group.checkInvariants(member);
   resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, step);
   const Millis interval = setting(request.groupId, "consumer.heartbeat.interval.ms", config_.heartbeatInterval);
   ConsumerGroupHeartbeatResponse response{.memberId = member.id,
@@ -411,7 +410,8 @@ void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer
   };
 }
 
-void ConsumerProtocol::onLoaded(const ConsumerGroup& group, Moment now) {
+void ConsumerProtocol::onLoaded(ConsumerGroup& group, Moment now) {
+  group.onLoaded();
   patternsValidFrom_ = image_->offset();  // topics may have been created since the patterns were stored
   for (const auto& [id, member] : group.members()) {
     keepSession(group, member, now);

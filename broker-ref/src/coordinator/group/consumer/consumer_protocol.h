@@ -79,7 +79,7 @@ class ConsumerProtocol {
 
   void onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, Step& step);
   /// Starts the members' timers after loading.
-  void onLoaded(const ConsumerGroup& group, Moment now);
+  void onLoaded(ConsumerGroup& group, Moment now);
   void cancelTimers(const std::string& groupId, const std::string& memberId);
   /// Ends a classic group that replay() is about to remove. If it is being converted, its parked requests fail in the
   /// conversion's next step.

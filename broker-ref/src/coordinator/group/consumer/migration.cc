@@ -314,7 +314,9 @@ protocol::JoinGroupResponse ConsumerProtocol::finishJoin(const Update& update, c
     response.protocolName = converted->protocolName();
     return response;
   }
-  const ConsumerMember& member = *find(update.groupId)->member(update.memberId);
+  const ConsumerGroup& group = *find(update.groupId);
+  const ConsumerMember& member = *group.member(update.memberId);
+  group.checkInvariants(member);
   response.generationId = member.current.epoch;
   timers_.cancel({TimerKey::Kind::Rebalance, update.groupId, member.id});
   timers_.schedule({TimerKey::Kind::Sync, update.groupId, member.id}, now.at + member.metadata.rebalanceTimeout);
