@@ -6,8 +6,8 @@ set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${c
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
 file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.cc)
-add_library(klamm_sim_clients STATIC core/connection.cc core/fiber.cc core/memory.cc core/network.cc core/world.cc ${sources}
-  clients/subprocess.cc clients/twice.cc)
+add_library(klamm_sim_clients STATIC core/connection.cc core/fiber.cc core/memory.cc core/link.cc core/world.cc ${sources}
+  core/subprocess.cc clients/twice.cc)
 klamm_harness_settings(klamm_sim_clients)
 target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_runner)
 

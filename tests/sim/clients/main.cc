@@ -8,12 +8,12 @@
 #include <string>
 #include <vector>
 
-#include "sim/clients/subprocess.h"
 #include "sim/clients/twice.h"
 #include "sim/clients/workload/context.h"
 #include "sim/clients/workload/describe.h"
 #include "sim/clients/workload/shrink.h"
 #include "sim/core/runner.h"
+#include "sim/core/subprocess.h"
 
 namespace {
 

@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "sim/clients/fake_broker/cluster.h"
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 #include "sim/core/world.h"
 
 namespace klamm::sim {

@@ -12,7 +12,7 @@
 #include "base/random.h"
 #include "net/transport.h"
 #include "protocol/api_table.h"
-#include "sim/core/processes.h"
+#include "sim/core/scheduler.h"
 
 namespace klamm::cluster_sim {
 

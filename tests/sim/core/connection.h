@@ -5,7 +5,7 @@
 #include <memory>
 #include <string>
 
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 
 namespace klamm::sim {
 

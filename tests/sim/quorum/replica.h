@@ -8,7 +8,7 @@
 
 #include "base/random.h"
 #include "raft/raft_driver.h"
-#include "sim/core/processes.h"
+#include "sim/core/scheduler.h"
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/seeded_executor.h"
 

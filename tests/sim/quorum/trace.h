@@ -5,7 +5,7 @@
 
 #include <string>
 
-#include "sim/core/processes.h"
+#include "sim/core/scheduler.h"
 #include "sim/quorum/run.h"
 
 namespace klamm::quorum_sim {

@@ -10,7 +10,7 @@
 #include "sim/clients/fake_broker/broker.h"
 #include "sim/clients/fake_broker/groups.h"
 #include "sim/clients/fake_broker/image.h"
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 #include "sim/core/world.h"
 
 namespace klamm::sim {

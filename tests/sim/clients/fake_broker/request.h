@@ -6,7 +6,7 @@
 #include <utility>
 
 #include "protocol/frame.h"
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 
 namespace klamm::sim {
 

@@ -1,4 +1,4 @@
-#include "sim/clients/subprocess.h"
+#include "sim/core/subprocess.h"
 
 #include <fmt/format.h>
 #include <sys/wait.h>

@@ -1,4 +1,4 @@
-#include "sim/core/network.h"
+#include "sim/core/link.h"
 
 #include <utility>
 
