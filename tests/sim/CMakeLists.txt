@@ -100,7 +100,7 @@ klamm_harness_settings(klamm_sim_records)
 target_link_libraries(klamm_sim_records PUBLIC klamm_node)
 
 # Whole nodes that replicate partitions, and known schedules for them.
-add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/network.cc cluster/partition_history.cc cluster/invariants.cc)
+add_library(klamm_sim_nodes STATIC cluster/cluster.cc core/network.cc cluster/partition_history.cc cluster/invariants.cc)
 klamm_harness_settings(klamm_sim_nodes)
 target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_records klamm_sim_quorum)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)

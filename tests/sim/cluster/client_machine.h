@@ -6,8 +6,8 @@
 #include <memory>
 
 #include "base/simulation.h"
-#include "sim/cluster/network.h"
 #include "sim/core/fiber.h"
+#include "sim/core/network.h"
 
 namespace klamm::cluster_sim {
 

@@ -10,7 +10,7 @@
 
 #include "node/node.h"
 #include "replica/replica_manager.h"
-#include "sim/cluster/network.h"
+#include "sim/core/network.h"
 #include "sim/quorum/trace.h"
 #include "sim/records/record.h"
 

@@ -1,4 +1,4 @@
-#include "sim/cluster/network.h"
+#include "sim/core/network.h"
 
 #include <deque>
 #include <string>
