@@ -1,55 +1,44 @@
 #pragma once
-// A transport without sockets: the test is the broker at the other end.
+// A transport without sockets: the test is the broker or the client at the other end.
 
 #include <gtest/gtest.h>
 
+#include <deque>
 #include <memory>
-#include <new>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
 
-#include "net/transport.h"
 #include "protocol/frame.h"
+#include "support/fakes/memory_connection.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::test {
 
-/// Concatenates the slices. File ranges are not supported.
-inline Buffer joined(const Parts& parts) {
-  std::vector<std::byte> bytes;
-  for (const Part& part : parts.list()) {
-    const BytesView view = std::get<Buffer>(part).view();
-    bytes.insert(bytes.end(), view.begin(), view.end());
-  }
-  return Buffer::adopt(std::move(bytes));
-}
-
-/// A connection whose other end is the test. Threading: the test's thread.
-class FakeConnection final : public net::Connection {
+/// A client's connection whose other end is the test. Threading: the test's thread.
+class FakeConnection final : public MemoryConnection {
  public:
-  FakeConnection(VirtualLoop& loop, net::Endpoint to, TimePoint deadline,
-                 std::shared_ptr<net::ConnectionHandler> handler)
-      : to(std::move(to)), deadline(deadline), loop_(loop), handler_(std::move(handler)), lastActive_(loop.now()) {}
+  FakeConnection(VirtualLoop& loop, const net::Endpoint& to, TimePoint deadline)
+      : MemoryConnection(loop, to, loop.now()), to(to), deadline(deadline), virtualLoop_(loop) {}
 
   // Actions for the test.
   void open() {
-    handler_->onOpen(*this);
-    loop_.runPosted();
+    handler->onOpen(*this);
+    virtualLoop_.runPosted();
   }
   void drop(Error reason) {
-    closed_ = true;
-    finish(std::move(reason));
-    loop_.runPosted();
+    close(std::move(reason));
+    virtualLoop_.runPosted();
   }
   void begin(BytesView front) {
-    handler_->onFrameBegun(*this, front);
-    loop_.runPosted();
+    handler->onFrameBegun(*this, front);
+    virtualLoop_.runPosted();
   }
   void receive(const Buffer& frame) {
     lastActive_ = loop_.now();
-    if (!closed_) handler_->onFrame(*this, frame);
-    loop_.runPosted();
+    if (!isClosed()) handler->onFrame(*this, frame);
+    virtualLoop_.runPosted();
   }
   /// Removes and returns the oldest sent request.
   [[nodiscard]] protocol::RequestFrame takeRequest() {
@@ -74,45 +63,54 @@ class FakeConnection final : public net::Connection {
     receive(joined(*parts).slice(4));
   }
   [[nodiscard]] std::size_t unread() const { return sent_.size(); }
-  [[nodiscard]] const Error& closeReason() const { return reason_; }
-  [[nodiscard]] std::size_t maxFrame() const { return maxFrame_; }
 
   const net::Endpoint to;
   const TimePoint deadline;
 
-  Status send(Parts frame) override {
-    if (closed_) return fail(ErrorCode::NetworkException, "closed");
+ private:
+  void carry(Parts frame) override {
     lastActive_ = loop_.now();
     sent_.push_back(joined(frame).slice(4));
-    return {};
   }
-  void close(Error reason) override {
-    if (std::exchange(closed_, true)) return;
-    reason_ = reason;
-    loop_.post([this, reason = std::make_shared<Error>(std::move(reason))] { finish(*reason); });
+
+  VirtualLoop& virtualLoop_;
+  std::vector<Buffer> sent_;
+};
+
+/// A broker's connection whose other end is the test. Threading: the test's thread.
+class AcceptedConnection final : public MemoryConnection {
+ public:
+  AcceptedConnection(VirtualLoop& loop, std::string ip) : MemoryConnection(loop, {std::move(ip), 50000}, loop.now()) {}
+
+  void resumeReading() override {
+    MemoryConnection::resumeReading();
+    post([this, self = shared_from_this()] { deliver(); });
   }
-  void closeWhenSent(Error reason, TimePoint) override { close(std::move(reason)); }
-  void pauseReading() override {}
-  void resumeReading() override {}
-  void setMaxFrame(std::size_t bytes) override { maxFrame_ = bytes; }
-  [[nodiscard]] std::size_t queuedBytes() const override { return 0; }
-  [[nodiscard]] bool isClosed() const override { return closed_; }
-  [[nodiscard]] TimePoint lastActive() const override { return lastActive_; }
-  [[nodiscard]] const net::Endpoint& remote() const override { return to; }
-  [[nodiscard]] const net::Endpoint& local() const override { return to; }
+  [[nodiscard]] bool hasPeerEnded() const override { return peerEnded; }
+  [[nodiscard]] const net::Endpoint& local() const override { return local_; }
+
+  /// Delivers a frame from the client, without its length prefix.
+  void receive(Buffer frame) {
+    lastActive_ = loop_.now();
+    inbox_.push_back(std::move(frame));
+    deliver();
+  }
+
+  std::vector<Parts> sent;
+  bool peerEnded = false;
 
  private:
-  void finish(Error reason) {
-    if (const auto handler = std::move(handler_)) handler->onClosed(*this, reason);
+  void carry(Parts frame) override { sent.push_back(std::move(frame)); }
+  void deliver() {
+    while (!isPaused() && !isClosed() && !inbox_.empty()) {
+      Buffer frame = std::move(inbox_.front());
+      inbox_.pop_front();
+      handler->onFrame(*this, std::move(frame));
+    }
   }
 
-  VirtualLoop& loop_;
-  std::shared_ptr<net::ConnectionHandler> handler_;
-  std::vector<Buffer> sent_;
-  Error reason_;
-  TimePoint lastActive_;
-  std::size_t maxFrame_ = 0;
-  bool closed_ = false;
+  std::deque<Buffer> inbox_;
+  const net::Endpoint local_{"127.0.0.1", 9092};
 };
 
 /// Threading: the test's thread.
@@ -124,21 +122,44 @@ class FakeTransport final : public net::Transport {
                                            TimePoint deadline,
                                            std::shared_ptr<net::ConnectionHandler> handler) override {
     lastOptions = options;
-    connections.push_back(std::make_shared<FakeConnection>(loop_, to, deadline, std::move(handler)));
+    connections.push_back(std::make_shared<FakeConnection>(loop_, to, deadline));
+    last().handler = std::move(handler);
     return connections.back();
   }
-  Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint&, const net::ListenOptions&,
-                                                net::AcceptHandler) override {
-    return fail(ErrorCode::IoFailed, "this transport does not listen");
+  Result<std::unique_ptr<net::Listener>> listen(const net::Endpoint& at, const net::ListenOptions&,
+                                                net::AcceptHandler accept) override {
+    if (taken.contains(at.host + ":" + std::to_string(at.port)))
+      return fail(ErrorCode::IoFailed, "cannot listen on " + at.toString() + ": Address already in use");
+    accept_ = std::move(accept);
+    bound.push_back(net::Endpoint{at.host, at.port == 0 ? nextPort_++ : at.port});
+    return std::make_unique<FakeListener>(bound.back());
   }
   /// Returns the newest connection attempt.
   [[nodiscard]] FakeConnection& last() { return *connections.back(); }
+  /// Connects a client to the most recently bound listener. Returns null if it is refused.
+  std::shared_ptr<AcceptedConnection> connectFrom(const std::string& ip) {
+    if (!accept_) return nullptr;
+    auto connection = std::make_shared<AcceptedConnection>(loop_, ip);
+    connection->handler = accept_(connection);
+    if (connection->handler == nullptr) return nullptr;
+    connection->handler->onOpen(*connection);
+    return connection;
+  }
 
   std::vector<std::shared_ptr<FakeConnection>> connections;  ///< every attempt, in order
   net::ConnectionOptions lastOptions;                        ///< options of the newest attempt
+  std::set<std::string> taken;                               ///< addresses that are in use, as HOST:PORT
+  std::vector<net::Endpoint> bound;
 
  private:
+  struct FakeListener final : net::Listener {
+    explicit FakeListener(net::Endpoint at) : address(std::move(at)) {}
+    [[nodiscard]] const net::Endpoint& local() const override { return address; }
+    net::Endpoint address;
+  };
   VirtualLoop& loop_;
+  net::AcceptHandler accept_;
+  std::uint16_t nextPort_ = 40000;
 };
 
 }  // namespace klamm::test

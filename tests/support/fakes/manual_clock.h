@@ -5,18 +5,28 @@
 
 namespace klamm::test {
 
-/// Starts at one minute of monotonic time and at 2023-11-14 22:13:20 UTC. Threading: one thread.
+/// Starts at 2023-11-14 22:13:20 UTC, and by default at one minute of monotonic time. Threading: one thread.
 class ManualClock final : public Clock {
  public:
-  [[nodiscard]] TimePoint now() const noexcept override { return now_; }
+  static constexpr TimePoint kStart{std::chrono::minutes(1)};
+  ManualClock() = default;
+  explicit ManualClock(TimePoint start) : start_(start) {}
+
+  [[nodiscard]] TimePoint now() const noexcept override { return now_ += tick; }
+  [[nodiscard]] TimePoint coarseNow() const noexcept override { return now_ - coarseLag; }
   [[nodiscard]] std::int64_t wallMillis() const noexcept override {
-    return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(now_ - kStart).count();
+    return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(now_ - start_).count();
   }
+  /// Like now(), without the tick.
+  [[nodiscard]] TimePoint peek() const noexcept { return now_; }
   void advance(Duration by) noexcept { now_ += by; }
 
+  Duration tick = {};  ///< passes with each now(); it stands for the work between two reads
+  Duration coarseLag = {};
+
  private:
-  static constexpr TimePoint kStart{std::chrono::minutes(1)};
-  TimePoint now_ = kStart;
+  TimePoint start_ = kStart;
+  mutable TimePoint now_ = start_;
 };
 
 }  // namespace klamm::test

@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "net/loop.h"
+#include "support/fakes/manual_clock.h"
 
 namespace klamm::test {
 
@@ -18,7 +19,7 @@ namespace klamm::test {
 ///     loop.advance(Millis(50));    // runs each due timer at its own time, and the tasks that it posts
 ///
 /// Threading: the test's thread.
-class VirtualLoop final : public net::Loop {
+class VirtualLoop : public net::Loop {
  public:
   enum Timing : std::uint8_t {
     Exact,      ///< time starts at zero, and timers run at exactly their time
@@ -26,9 +27,7 @@ class VirtualLoop final : public net::Loop {
   };
 
   VirtualLoop() = default;
-  explicit VirtualLoop(Timing timing) : timing_(timing) {
-    if (timing == Realistic) virtual_.time = virtual_.start = TimePoint(std::chrono::minutes(1));
-  }
+  explicit VirtualLoop(Timing timing) : timing_(timing) {}
   /// Uses `clock` instead of virtual time. Drive such a loop with runOne() and runTimer().
   explicit VirtualLoop(const Clock& clock) : clock_(&clock) {}
 
@@ -60,8 +59,8 @@ class VirtualLoop final : public net::Loop {
   }
   /// Runs the earliest timer if it is due at `time`. Returns false otherwise.
   bool runTimer(TimePoint time) {
-    if (!hasTimerDue(time)) return false;
-    takeTimer()();
+    if (timers_.empty() || nextTimer() > time) return false;
+    timers_.extract(timers_.begin()).mapped()();
     return true;
   }
   void runPosted() {
@@ -71,60 +70,49 @@ class VirtualLoop final : public net::Loop {
   /// Imitates one iteration of a busy loop: one posted task, then the due timers. Returns false if nothing was posted.
   bool runRound() {
     const bool ran = runOne();
-    runTimers(virtual_.time);
+    runTimers(virtual_.peek());
     return ran;
   }
   /// Advances time, running each timer when it is due.
   void advance(Duration by) {
-    const TimePoint until = virtual_.time + by;
+    const TimePoint until = virtual_.peek() + by;
     runPosted();
-    while (hasTimerDue(until)) {
-      moveTo(timers_.begin()->first.first);
-      net::Task task = takeTimer();
-      task();
+    while (!timers_.empty() && nextTimer() <= until) {
+      moveTo(nextTimer());
+      runTimer(until);
       runPosted();
     }
     moveTo(until);
   }
   /// Advances time in one step, as if the loop had stalled. Then runs the due timers and the posted tasks.
   void jump(Duration by) {
-    runTimers(virtual_.time += by);
+    virtual_.advance(by);
+    runTimers(virtual_.peek());
     runPosted();
   }
 
   [[nodiscard]] std::size_t timers() const noexcept { return timers_.size(); }
+  [[nodiscard]] TimePoint nextTimer() const {
+    return timers_.empty() ? TimePoint::max() : timers_.begin()->first.first;
+  }
   /// Advances time by `tick` on each clock read, to simulate the work between reads.
   void setTick(Duration tick) noexcept { virtual_.tick = tick; }
   /// Pretends that later calls come from another thread.
   void playAnotherThread(bool elsewhere) noexcept { elsewhere_ = elsewhere; }
 
  private:
-  struct VirtualClock final : Clock {
-    [[nodiscard]] TimePoint now() const noexcept override { return time += tick; }
-    [[nodiscard]] std::int64_t wallMillis() const noexcept override {
-      return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(time - start).count();
-    }
-    TimePoint start = {};
-    mutable TimePoint time = {};
-    Duration tick = {};
-  };
-
-  [[nodiscard]] bool hasTimerDue(TimePoint time) const {
-    return !timers_.empty() && timers_.begin()->first.first <= time;
-  }
-  [[nodiscard]] net::Task takeTimer() { return std::move(timers_.extract(timers_.begin()).mapped()); }
   void runTimers(TimePoint time) {
     while (runTimer(time)) {
     }
   }
   void moveTo(TimePoint to) {
-    if (to <= virtual_.time) return;
-    const Duration step = to - virtual_.time;
-    virtual_.time += timing_ == Realistic ? Duration(std::chrono::ceil<Millis>(step)) : step;
+    if (to <= virtual_.peek()) return;
+    const Duration step = to - virtual_.peek();
+    virtual_.advance(timing_ == Realistic ? Duration(std::chrono::ceil<Millis>(step)) : step);
   }
 
   Timing timing_ = Exact;
-  VirtualClock virtual_;
+  ManualClock virtual_{timing_ == Realistic ? ManualClock::kStart : TimePoint()};
   const Clock* clock_ = &virtual_;
   std::deque<net::Task> posted_;
   std::map<std::pair<TimePoint, net::TimerId>, net::Task> timers_;

@@ -317,23 +317,6 @@ struct FakeBroker {
   bool expired_ = false;
 };
 
-/// A manual clock that can advance on each read, so that blocking calls time out. Threading: one thread.
-class FixtureClock final : public Clock {
- public:
-  [[nodiscard]] TimePoint now() const noexcept override {
-    clock_.advance(perLook);
-    return clock_.now();
-  }
-  [[nodiscard]] TimePoint coarseNow() const noexcept override { return clock_.now() - coarseLag; }
-  [[nodiscard]] std::int64_t wallMillis() const noexcept override { return clock_.wallMillis(); }
-  void advance(Duration by) noexcept { clock_.advance(by); }
-  Duration perLook{0};
-  Duration coarseLag{0};
-
- private:
-  mutable test::ManualClock clock_;
-};
-
 /// One consumer with all its dependencies. Threading: the test's thread.
 struct ConsumerFixture {
   explicit ConsumerFixture(ConsumerSettings base = {}, bool group = true) {
@@ -430,7 +413,7 @@ struct ConsumerFixture {
     return error;
   }
 
-  FixtureClock clock;
+  test::ManualClock clock;
   std::unique_ptr<Random> random = seededRandom(3);
   test::MockNetworkClient network;
   FakeMetadata metadata;

@@ -60,7 +60,7 @@ TEST(HeldResets, AResetEndsAWaitingPoll) {
   ConsumerFixture fixture;
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   ASSERT_FALSE(fixture.backend->holdForTransactions(true));
-  fixture.clock.perLook = 1s;
+  fixture.clock.tick = 1s;
   const TimePoint begun = fixture.clock.now();
   detail::FetchedRecords out;
   EXPECT_FALSE(fixture.backend->poll(100s, out));

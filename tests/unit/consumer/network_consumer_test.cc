@@ -388,7 +388,7 @@ TEST(NetworkConsumer, CloseAndItsListenerIgnoreAPendingWakeup) {
   (void)fixture.poll();
   listener->inRevoked = [&] {
     fixture.broker.silent = true;  // makes the commit wait
-    fixture.clock.perLook = 1ms;
+    fixture.clock.tick = 1ms;
     EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
     fixture.broker.silent = false;
   };

@@ -60,7 +60,7 @@ TEST(NetworkConsumer, WakeupInterruptsCallThatIsAlreadyBlocked) {
 TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
   ConsumerFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
-  fixture.clock.perLook = 60ms;
+  fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 2;
   ASSERT_FALSE(fixture.backend->listTopics(1min, topics));
   EXPECT_EQ(topics.count("t"), 1U);
@@ -70,7 +70,7 @@ TEST(NetworkConsumer, ListTopicsRetriesWhenResponseIsLost) {
 TEST(NetworkConsumer, ListTopicsFailsAtDeadlineIfEveryResponseIsLost) {
   ConsumerFixture fixture(earliest(), false);
   std::map<std::string, std::vector<PartitionInfo>> topics;
-  fixture.clock.perLook = 60ms;
+  fixture.clock.tick = 60ms;
   fixture.broker.allTopicsLost = 1000;
   const Error error = fixture.backend->listTopics(500ms, topics);
   EXPECT_TRUE(error.code() == ErrorCode::NetworkException || error.code() == ErrorCode::RequestTimedOut)

@@ -131,7 +131,7 @@ TEST(AutoCommit, CloseCommitsAgainBecauseAnotherClientMayHaveChangedTheOffsets) 
   ASSERT_EQ(fixture.poll().size(), 10U);
   ASSERT_FALSE(fixture.backend->commitSync(std::nullopt, std::nullopt));
   fixture.broker.committed.clear();
-  fixture.clock.perLook = 1ms;  // advances the clock so that close() can time out
+  fixture.clock.tick = 1ms;  // advances the clock so that close() can time out
   ASSERT_FALSE(fixture.backend->close(50ms));
   EXPECT_EQ(fixture.broker.committed[kT0].offset, 10);
 }

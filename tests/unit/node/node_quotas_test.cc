@@ -5,7 +5,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/frame.h"
 #include "server/server.h"
-#include "support/fakes/fake_listener.h"
+#include "support/fakes/fake_transport.h"
 #include "support/fixtures/log_fixture.h"
 #include "unit/node/request_fixture.h"
 
@@ -44,7 +44,7 @@ class NodeQuotas : public NodeRequests {
   typename Request::Response call(const Connection& connection, const Request& request,
                                   std::int16_t version = kVersion) {
     send(connection, request, version);
-    const Buffer frame = withoutSize(std::exchange(connection->sent_, {}).at(0));
+    const Buffer frame = withoutSize(std::exchange(connection->sent, {}).at(0));
     const Buffer body = protocol::parseResponse(frame, Request::kApiKey, version).value().body;
     return protocol::decode<typename Request::Response>(body, version).value();
   }
@@ -80,7 +80,7 @@ class NodeQuotas : public NodeRequests {
       std::vector<double> rates(std::size(connections));
       for (const TimePoint end = loop_.now() + time; loop_.now() < end; loop_.advance(2ms)) {
         for (std::size_t i = 0; i < rates.size(); ++i)
-          if (!connections[i]->paused_)
+          if (!connections[i]->isPaused())
             rates[i] += static_cast<double>(transfer(connections[i])) / static_cast<double>(time.count());
       }
       return rates;
@@ -93,7 +93,7 @@ class NodeQuotas : public NodeRequests {
 
   std::string clientId_ = "app";
   BrokerContext* context_ = &node_->context();
-  klamm::test::AcceptingTransport transport_{loop_};
+  klamm::test::FakeTransport transport_{loop_};
   server::Server server_{transport_,
                          handlers::handlerTable(),
                          context_,
@@ -127,9 +127,9 @@ TEST_F(NodeQuotas, SmallFetchQuota) {
   const auto second = call(consumer, fetchOf(first.sessionId, 1));
   EXPECT_EQ(bytesOf(second) / 3000, 1U) << "a batch that exceeds the cap is still returned";
   loop_.advance(Millis(second.throttleTimeMs - 1));
-  EXPECT_TRUE(consumer->paused_);
+  EXPECT_TRUE(consumer->isPaused());
   loop_.advance(1ms);
-  EXPECT_FALSE(consumer->paused_);
+  EXPECT_FALSE(consumer->isPaused());
 
   std::int32_t epoch = 2;
   while (epoch < 10 && bytesOf(call(connect(), fetchOf(first.sessionId, epoch++))) > 0) {
@@ -156,9 +156,9 @@ TEST_F(NodeQuotas, ARequestQuotaSparesBrokersAndProducersWithoutAcks) {
   EXPECT_EQ(call(connect(), request, 2).throttleTimeMs, 0);
   const Connection client = connect();
   send(client, produceOf(10, 0));
-  EXPECT_FALSE(client->paused_);
+  EXPECT_FALSE(client->isPaused());
   EXPECT_EQ(call(client, request, 2).throttleTimeMs, 1000);
-  EXPECT_TRUE(client->paused_);
+  EXPECT_TRUE(client->isPaused());
   clientId_ = "node-2";
   EXPECT_EQ(call(connect(), request, 2).throttleTimeMs, 0);
 }
@@ -173,10 +173,10 @@ TEST_F(NodeQuotas, AConnectionBeyondTheRateIsHeldAndClosedUnlessItIsABrokers) {
   clientId_ = "node-2";
   (void)call(connect(), request, 2);
   loop_.advance(999ms);
-  EXPECT_FALSE(refused->closed_);
+  EXPECT_FALSE(refused->isClosed());
   loop_.advance(1ms);
-  EXPECT_TRUE(refused->closed_);
-  EXPECT_TRUE(refused->sent_.empty());
+  EXPECT_TRUE(refused->isClosed());
+  EXPECT_TRUE(refused->sent.empty());
 }
 
 TEST_F(NodeQuotas, AMutationQuotaRefillsAndSparesInternalTopics) {

@@ -7,7 +7,7 @@
 #include "protocol/18_api_versions.h"
 #include "protocol/frame.h"
 #include "server/api_versions.h"
-#include "support/fakes/fake_listener.h"
+#include "support/fakes/fake_transport.h"
 
 namespace klamm::broker::server {
 namespace {
@@ -84,7 +84,7 @@ class ServerTest : public testing::Test {
     connection->receive(apiVersionsFrom(clientId));
     loop_.runPosted();
     kept_.push_back(connection);
-    return !connection->closed_ && connection->sent_.size() == 1;
+    return !connection->isClosed() && connection->sent.size() == 1;
   }
   static std::int32_t correlationOf(const Parts& sent) {
     return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.list().front()).data() + 4);
@@ -97,7 +97,7 @@ class ServerTest : public testing::Test {
   }
 
   test::VirtualLoop loop_{test::VirtualLoop::Realistic};
-  test::AcceptingTransport transport_{loop_};
+  test::FakeTransport transport_{loop_};
   Server::Options options_;
   std::vector<std::string> lines_;
   Log all_{[this](LogLevel, std::string_view line) { lines_.emplace_back(line); }};
@@ -112,23 +112,23 @@ class ServerTest : public testing::Test {
 TEST_F(ServerTest, ALoginMustEndInTimeHoweverBusyItsConnectionIs) {
   options_.listeners.front().protocol = SecurityProtocol::SaslPlaintext;
   const auto connection = client();
-  for (int second = 0; second < 36 && !connection->closed_; ++second) {
+  for (int second = 0; second < 36 && !connection->isClosed(); ++second) {
     connection->receive(frame(ApiKey::ApiVersions, 99, second));  // the one request that may be repeated
     loop_.advance(std::chrono::seconds(1));
   }
-  EXPECT_TRUE(connection->closed_);
-  EXPECT_GE(connection->sent_.size(), 30U);
+  EXPECT_TRUE(connection->isClosed());
+  EXPECT_GE(connection->sent.size(), 30U);
 }
 
 TEST_F(ServerTest, ServesTheRequestsOfAConnectionOneByOneInOrder) {
   const auto connection = client();
   for (int i = 1; i <= 3; ++i) connection->receive(heartbeat(i));
   EXPECT_EQ(served, 1) << "the second request should wait for the first response";
-  EXPECT_TRUE(connection->paused_);
+  EXPECT_TRUE(connection->isPaused());
   for (int i = 1; i <= 3; ++i) respond();
-  ASSERT_EQ(connection->sent_.size(), 3U);
-  for (int i = 0; i < 3; ++i) EXPECT_EQ(correlationOf(connection->sent_[static_cast<std::size_t>(i)]), i + 1);
-  EXPECT_FALSE(connection->paused_);
+  ASSERT_EQ(connection->sent.size(), 3U);
+  for (int i = 0; i < 3; ++i) EXPECT_EQ(correlationOf(connection->sent[static_cast<std::size_t>(i)]), i + 1);
+  EXPECT_FALSE(connection->isPaused());
 }
 
 TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder) {
@@ -143,15 +143,15 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   }
   parked.at(2).respond(protocol::HeartbeatResponse{}, 0);
   loop_.runPosted();
-  EXPECT_TRUE(connection->sent_.empty());
+  EXPECT_TRUE(connection->sent.empty());
   respond();
   EXPECT_EQ(served, 3);
   parked.front().skipResponse();
   loop_.runPosted();
   std::vector<std::int32_t> order;
-  for (const Parts& sent : connection->sent_) order.push_back(correlationOf(sent));
+  for (const Parts& sent : connection->sent) order.push_back(correlationOf(sent));
   EXPECT_EQ(order, (std::vector{1, 3, 4}));
-  EXPECT_FALSE(connection->paused_);
+  EXPECT_FALSE(connection->isPaused());
 }
 
 TEST_F(ServerTest, AThrottledProduceStopsTheOverlapButNotTheResponses) {
@@ -165,7 +165,7 @@ TEST_F(ServerTest, AThrottledProduceStopsTheOverlapButNotTheResponses) {
   parked.at(0).throttle(Millis(100));
   respond();
   respond();
-  EXPECT_EQ(connection->sent_.size(), 2U);
+  EXPECT_EQ(connection->sent.size(), 2U);
   loop_.advance(Millis(499));
   EXPECT_EQ(served, 2);
   loop_.advance(Millis(1));
@@ -176,12 +176,12 @@ TEST_F(ServerTest, AHalfClosedConnectionStaysOpenUntilItsProduceCompletes) {
   const auto connection = client();
   connection->receive(frame(ApiKey::Produce, 3, 1));
   parked.back().admitNextProduce();
-  connection->handler_->onPeerEnded(*connection);
-  EXPECT_TRUE(connection->paused_);
+  connection->handler->onPeerEnded(*connection);
+  EXPECT_TRUE(connection->isPaused());
   respond();
-  EXPECT_EQ(connection->sent_.size(), 1U);
-  connection->handler_->onPeerEnded(*connection);
-  EXPECT_FALSE(connection->paused_);
+  EXPECT_EQ(connection->sent.size(), 1U);
+  connection->handler->onPeerEnded(*connection);
+  EXPECT_FALSE(connection->isPaused());
 }
 
 TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
@@ -200,15 +200,15 @@ TEST_F(ServerTest, AtMostSixteenProduceRequestsOverlap) {
 TEST_F(ServerTest, DoesNotPauseReadingForImmediateResponses) {
   const auto connection = client();
   for (int i = 1; i <= 3; ++i) connection->receive(frame(ApiKey::ApiVersions, 0, i));
-  EXPECT_EQ(connection->sent_.size(), 3U);
-  EXPECT_FALSE(connection->paused_);
+  EXPECT_EQ(connection->sent.size(), 3U);
+  EXPECT_FALSE(connection->isPaused());
 }
 
 TEST_F(ServerTest, ClosesAConnectionWhoseRequestWasDropped) {
   const auto connection = client();
   connection->receive(heartbeat(1));
   parked.clear();
-  EXPECT_TRUE(connection->closed_);
+  EXPECT_TRUE(connection->isClosed());
 }
 
 TEST_F(ServerTest, DropsAResponseToAClosedConnection) {
@@ -218,7 +218,7 @@ TEST_F(ServerTest, DropsAResponseToAClosedConnection) {
   loop_.runPosted();
   EXPECT_EQ(server().connectionCount(), 0U);
   respond();
-  EXPECT_TRUE(connection->sent_.empty());
+  EXPECT_TRUE(connection->sent.empty());
 }
 
 TEST_F(ServerTest, ToleratesAResponseAfterTheServerIsDestroyed) {
@@ -226,7 +226,7 @@ TEST_F(ServerTest, ToleratesAResponseAfterTheServerIsDestroyed) {
   connection->receive(heartbeat(1));
   server_.reset();
   loop_.runPosted();
-  EXPECT_TRUE(connection->closed_);
+  EXPECT_TRUE(connection->isClosed());
   respond();
 }
 
@@ -239,8 +239,8 @@ TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
     const auto connection = client();
     connection->receive(bad);
     loop_.runPosted();
-    EXPECT_TRUE(connection->closed_);
-    EXPECT_TRUE(connection->sent_.empty());
+    EXPECT_TRUE(connection->isClosed());
+    EXPECT_TRUE(connection->sent.empty());
     ASSERT_EQ(lines_.size(), 1U);
     EXPECT_NE(lines_[0].find("closed connection from 10.0.0.1 on listener PLAINTEXT: "), std::string::npos)
         << lines_[0];
@@ -252,18 +252,18 @@ TEST_F(ServerTest, ClosesAndLogsOnceOnUnknownUnsupportedOrTruncatedRequests) {
 TEST_F(ServerTest, AnUnsupportedApiVersionsRequestGetsAVersion0ResponseWithTheSupportedRange) {
   const auto connection = client();
   connection->receive(frame(ApiKey::ApiVersions, 99, 7));
-  ASSERT_EQ(connection->sent_.size(), 1U);
-  EXPECT_EQ(correlationOf(connection->sent_[0]), 7);
-  const Buffer bytes = std::get<Buffer>(connection->sent_[0].list().front());
+  ASSERT_EQ(connection->sent.size(), 1U);
+  EXPECT_EQ(correlationOf(connection->sent[0]), 7);
+  const Buffer bytes = std::get<Buffer>(connection->sent[0].list().front());
   const auto response = protocol::decode<protocol::ApiVersionsResponse>(bytes.slice(8), 0);
   ASSERT_TRUE(response);
   EXPECT_EQ(response->errorCode, ErrorCode::UnsupportedVersion);
   ASSERT_EQ(response->apiKeys.size(), 1U);
   EXPECT_EQ(response->apiKeys[0].apiKey, 18);
   EXPECT_EQ(response->apiKeys[0].maxVersion, 5);
-  EXPECT_FALSE(connection->closed_);
+  EXPECT_FALSE(connection->isClosed());
   connection->receive(frame(ApiKey::ApiVersions, 0, 8));
-  EXPECT_EQ(connection->sent_.size(), 2U) << "the connection should stay open";
+  EXPECT_EQ(connection->sent.size(), 2U) << "the connection should stay open";
 }
 
 TEST_F(ServerTest, ClosesIdleConnectionsUnlessARequestIsPending) {
@@ -272,10 +272,10 @@ TEST_F(ServerTest, ClosesIdleConnectionsUnlessARequestIsPending) {
   const auto waiting = client();
   waiting->receive(heartbeat(1));
   loop_.jump(std::chrono::seconds(30));
-  EXPECT_FALSE(idle->closed_);
+  EXPECT_FALSE(idle->isClosed());
   loop_.jump(std::chrono::seconds(45));
-  EXPECT_TRUE(idle->closed_);
-  EXPECT_FALSE(waiting->closed_);
+  EXPECT_TRUE(idle->isClosed());
+  EXPECT_FALSE(waiting->isClosed());
   EXPECT_EQ(server().connectionCount(), 1U);
 }
 
@@ -286,23 +286,23 @@ TEST_F(ServerTest, NotifiesAPendingRequestWhenItsClientHalfCloses) {
   parked.front().whenClientEnds([&ended] { ++ended; });
   loop_.jump(std::chrono::seconds(10));
   EXPECT_EQ(ended, 0) << "the client is still connected";
-  connection->peerEnded_ = true;
+  connection->peerEnded = true;
   loop_.jump(std::chrono::seconds(10));
   EXPECT_EQ(ended, 1);
-  EXPECT_FALSE(connection->closed_) << "the client may only have stopped sending";
+  EXPECT_FALSE(connection->isClosed()) << "the client may only have stopped sending";
   respond();
-  EXPECT_EQ(connection->sent_.size(), 1U);
+  EXPECT_EQ(connection->sent.size(), 1U);
 }
 
 TEST_F(ServerTest, ClosesAHalfClosedConnectionAtTheIdleTimeoutDespiteAPendingRequest) {
   options_.limits.idle = std::chrono::seconds(60);
   const auto connection = client();
   connection->receive(heartbeat(1));
-  connection->peerEnded_ = true;
+  connection->peerEnded = true;
   for (int i = 0; i < 5; ++i) loop_.jump(std::chrono::seconds(10));
-  EXPECT_FALSE(connection->closed_);
+  EXPECT_FALSE(connection->isClosed());
   for (int i = 0; i < 2; ++i) loop_.jump(std::chrono::seconds(10));
-  EXPECT_TRUE(connection->closed_);
+  EXPECT_TRUE(connection->isClosed());
 }
 
 TEST_F(ServerTest, NotifiesAPendingRequestWhenItsConnectionIsReset) {
@@ -325,7 +325,7 @@ TEST_F(ServerTest, RestartsTheIdleTimerAfterAPeriodWithoutConnections) {
   for (int round = 0; round < 2; ++round) {
     const auto idle = client();
     loop_.jump(std::chrono::seconds(75));
-    EXPECT_TRUE(idle->closed_) << "round " << round;
+    EXPECT_TRUE(idle->isClosed()) << "round " << round;
     loop_.jump(std::chrono::seconds(75));
     EXPECT_EQ(loop_.timers(), 0U);
   }
@@ -360,7 +360,7 @@ TEST_F(ServerTest, ClientsCannotLockBrokersOutOfASharedListener) {
   EXPECT_TRUE(isServed("app"));
   std::vector<std::shared_ptr<test::AcceptedConnection>> silent;
   for (int i = 0; i < 100; ++i) silent.push_back(client("10.0.0.2"));
-  EXPECT_TRUE(silent.front()->closed_) << "the number of unidentified connections should be bounded";
+  EXPECT_TRUE(silent.front()->isClosed()) << "the number of unidentified connections should be bounded";
   for (const char* id : {"", "app", "node-", "node-app", "node-2-app", "broker-2", "7"})
     EXPECT_FALSE(isServed(id)) << id;
   EXPECT_NE(lines_.back().find("max.connections=1"), std::string::npos);
@@ -426,14 +426,14 @@ TEST_F(ServerTest, RefusesConnectionsUntilItStarts) {
 
 TEST_F(ServerTest, ChoosesOnePortForAllAddressesOfAListener) {
   options_.listeners[0].hosts = {"127.0.0.1", "::1"};
-  transport_.taken_["::1:40000"] = true;
+  transport_.taken.insert("::1:40000");
   ASSERT_EQ(server().boundAddress("PLAINTEXT")->port, 40001);
-  EXPECT_EQ(transport_.bound_.back(), (net::Endpoint{"::1", 40001}));
+  EXPECT_EQ(transport_.bound.back(), (net::Endpoint{"::1", 40001}));
 }
 
 TEST_F(ServerTest, ReportsWhichPortIsInUse) {
   options_.listeners[0].port = 9092;
-  transport_.taken_["127.0.0.1:9092"] = true;
+  transport_.taken.insert("127.0.0.1:9092");
   Server server(transport_, HandlerTable{kEntries}, context_, options_, log_);
   const Status bound = server.bind();
   ASSERT_FALSE(bound);
@@ -454,7 +454,7 @@ TEST_F(ServerTest, ClosesEverythingWhenItStops) {
   const auto connection = client();
   server().close(loop_.now());
   loop_.runPosted();
-  EXPECT_TRUE(connection->closed_);
+  EXPECT_TRUE(connection->isClosed());
   EXPECT_TRUE(server().isDrained());
   EXPECT_TRUE(lines_.empty()) << "stopping should not log anything";
 }
