@@ -1,15 +1,19 @@
 # The seed runner of all simulations.
-add_library(klamm_sim_runner STATIC core/command_line.cc core/runner.cc core/workers.cc)
+add_library(klamm_sim_runner STATIC core/command_line.cc core/runner.cc core/subprocess.cc core/workers.cc)
 klamm_harness_settings(klamm_sim_runner)
 target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol klamm_dep::cli11)
 set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
+# The network and the threads. Their scheduler and trace are headers.
+add_library(klamm_sim_core STATIC core/connection.cc core/fiber.cc core/link.cc core/network.cc core/threads.cc core/world.cc)
+klamm_harness_settings(klamm_sim_core)
+target_link_libraries(klamm_sim_core PUBLIC klamm_net klamm_protocol)
+
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
 file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.cc)
-add_library(klamm_sim_clients STATIC core/connection.cc core/fiber.cc core/memory.cc core/link.cc core/world.cc ${sources}
-  core/subprocess.cc clients/twice.cc)
+add_library(klamm_sim_clients STATIC core/memory.cc ${sources})
 klamm_harness_settings(klamm_sim_clients)
-target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_runner)
+target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_core klamm_sim_runner)
 
 add_executable(klamm-sim-clients clients/main.cc)
 klamm_harness_settings(klamm-sim-clients)
@@ -89,26 +93,21 @@ klamm_harness_settings(klamm_sim_quorum)
 target_link_libraries(klamm_sim_quorum PUBLIC klamm_raft klamm_faulty_disk)
 target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
 
-# A separate library, so that unit_raft does not need the runner.
-add_library(klamm_sim_command STATIC quorum/command.cc)
-klamm_harness_settings(klamm_sim_command)
-target_link_libraries(klamm_sim_command PRIVATE klamm_protocol klamm_sim_runner)
-
 # What retention and compaction may do to a log, for the disk and cluster simulations.
 add_library(klamm_sim_records STATIC records/log_history.cc records/record.cc records/table_writer.cc)
 klamm_harness_settings(klamm_sim_records)
 target_link_libraries(klamm_sim_records PUBLIC klamm_node)
 
 # Whole nodes that replicate partitions, and known schedules for them.
-add_library(klamm_sim_nodes STATIC cluster/cluster.cc core/network.cc cluster/partition_history.cc cluster/invariants.cc)
+add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/partition_history.cc cluster/invariants.cc)
 klamm_harness_settings(klamm_sim_nodes)
-target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_records klamm_sim_quorum)
+target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_records klamm_sim_core klamm_faulty_disk)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
 klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
-add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/client_machine.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
-  cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/fiber.cc core/memory.cc)
+add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
+  cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc)
 klamm_harness_settings(klamm_sim_cluster)
 target_link_libraries(klamm_sim_cluster PUBLIC klamm_sim_nodes klamm_producer klamm_consumer)
 
@@ -119,8 +118,8 @@ function(klamm_broker_simulation name seeds few)
   set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/${name}/mutants)
   add_executable(${program} ${name}/main.cc)
   klamm_harness_settings(${program})
-  target_link_libraries(${program} PRIVATE klamm_sim_command klamm_sim_${name})
-  klamm_mutants(${program}-mutants ${mutants} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_command klamm_sim_${name})
+  target_link_libraries(${program} PRIVATE klamm_sim_runner klamm_sim_${name})
+  klamm_mutants(${program}-mutants ${mutants} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_runner klamm_sim_${name})
 
   klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)
   klamm_test(sim.${name} TIER full TARGETS ${program} ${long} COMMAND ${program} --runs ${seeds})

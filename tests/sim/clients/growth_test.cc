@@ -40,10 +40,8 @@ class GrownBatches : public ::testing::Test {
     return records;
   }
 
-  StackPool stacks_;
-  World world_{1, stacks_};
-  Network network_{world_};
-  Cluster cluster_{world_, network_, {.brokers = 1}};
+  World world_{1};
+  Cluster cluster_{world_, {.brokers = 1}};
   int failed_ = 0;
 };
 

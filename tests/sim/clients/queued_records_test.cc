@@ -11,7 +11,6 @@
 #include <vector>
 
 #include "sim/clients/fake_broker/cluster.h"
-#include "sim/core/link.h"
 #include "sim/core/world.h"
 
 namespace klamm::sim {
@@ -73,10 +72,8 @@ class QueuedRecords : public ::testing::Test {
   }
 
   static constexpr std::int64_t kPending = -2;
-  StackPool stacks_;
-  World world_{1, stacks_};
-  Network network_{world_};
-  Cluster cluster_{world_, network_, {.brokers = 1}};
+  World world_{1};
+  Cluster cluster_{world_, {.brokers = 1}};
   std::map<std::string, std::vector<std::int64_t>> offsets_;
   std::vector<ErrorCode> errors_;
 };

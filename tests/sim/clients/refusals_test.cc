@@ -177,10 +177,8 @@ class PassingRefusal : public ::testing::TestWithParam<Row> {
     }
   }
 
-  StackPool stacks_;
-  World world_{1, stacks_};
-  Network network_{world_};
-  Cluster cluster_{world_, network_, {.brokers = 2}};
+  World world_{1};
+  Cluster cluster_{world_, {.brokers = 2}};
   std::optional<TimePoint> begunAt_;
   Error firstError_;
   TimePoint firstErrorAt_;

@@ -15,7 +15,6 @@
 #include <vector>
 
 #include "sim/clients/fake_broker/cluster.h"
-#include "sim/core/link.h"
 #include "sim/core/world.h"
 
 namespace klamm::sim {
@@ -30,7 +29,7 @@ using Settings = std::map<std::string, std::string>;
 /// One simulated cluster. Threading: use only on the simulation's thread.
 class ClientCases : public ::testing::Test {
  protected:
-  void start(Cluster::Settings settings = {}) { cluster_.emplace(world_, network_, settings); }
+  void start(Cluster::Settings settings = {}) { cluster_.emplace(world_, settings); }
   /// Runs an application to completion.
   void play(std::function<void()> app) {
     world_.start("application", std::move(app));
@@ -67,9 +66,7 @@ class ClientCases : public ::testing::Test {
     return sum;
   }
 
-  StackPool stacks_;
-  World world_{1, stacks_};
-  Network network_{world_};
+  World world_{1};
   std::optional<Cluster> cluster_;
 };
 

@@ -29,7 +29,7 @@ class Applications::Member final : public RebalanceListener {
         if (cluster_.onceIn(2)) commit();
         if (cluster_.onceIn(3) || owner_.isFinishing_) checkCommitted();
       } catch (const KafkaException& failure) {
-        cluster_.logEvent("{}: {}", name_, failure.what());
+        cluster_.trace.logEvent("{}: {}", name_, failure.what());
       }
     }
     consumer_.close(1s);

@@ -1,53 +1,51 @@
 #pragma once
-// Runs the client library on the event queue and the network of a simulated cluster.
+// Runs the client library on the scheduler and the network of a simulated cluster.
 
-#include <deque>
-#include <functional>
 #include <memory>
 
-#include "base/simulation.h"
-#include "sim/core/fiber.h"
 #include "sim/core/network.h"
+#include "sim/core/threads.h"
 
 namespace klamm::cluster_sim {
 
-/// Each event runs one thread until it blocks. Races between the threads of a client are left
-/// to the client simulation. Threading: one thread.
-class ClientMachine final : public Simulation, public net::SimulatedNetwork {
+/// Races between the threads of a client are left to the client simulation. Threading: one thread.
+class ClientMachine final : public sim::Threads, public net::SimulatedNetwork {
  public:
-  ClientMachine(quorum_sim::Events& events, Network& network, Random& random);
+  ClientMachine(sim::Scheduler& scheduler, sim::Network& network, Random& random)
+      : Threads(scheduler), network_(network), random_(random) {
+    SimulatedNetwork::install(this);
+  }
   /// All threads must have ended.
-  ~ClientMachine() override;
+  ~ClientMachine() override { SimulatedNetwork::install(nullptr); }
 
-  [[nodiscard]] const Clock& clock() const noexcept override { return events_.clock(); }
   [[nodiscard]] Random& random() noexcept override { return random_; }
-  ThreadId start(std::function<void()> run) override;
-  void join(ThreadId id) override;
-  bool wait(const void* place, TimePoint deadline) noexcept override;
-  void wake(const void* place) noexcept override;
-  void mayYield() noexcept override {}
-
-  [[nodiscard]] std::unique_ptr<net::Loop> makeLoop() override;
-  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(net::Loop& loop) override;
-
-  void sleep(Duration time) { (void)wait(nullptr, events_.now() + time); }
-  [[nodiscard]] bool hasThreads() const;
+  [[nodiscard]] std::unique_ptr<net::Loop> makeLoop() override { return std::make_unique<ClientLoop>(*this); }
+  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(net::Loop& loop) override {
+    return network_.makeTransport(sim::Network::kClients, loop, static_cast<ClientLoop&>(loop).process);
+  }
 
  private:
-  class ClientLoop;
-  struct Thread {
-    std::unique_ptr<sim::Fiber> fiber;  ///< null once the thread has ended
-    const void* place = nullptr;        ///< the object that the thread is waiting on
-    std::uint64_t nextTurn = 0;         ///< id of the event that resumes the thread
-  };
-  void resumeAt(TimePoint when, Thread& thread);
+  /// The tasks of an I/O thread never wait, so they run as plain events while the thread sleeps in run().
+  class ClientLoop final : public sim::ProcessLoop {
+   public:
+    explicit ClientLoop(ClientMachine& machine) : ProcessLoop(machine.scheduler_), machine_(machine) {}
+    void run() override {
+      while (process->isAlive) (void)machine_.wait(this, TimePoint::max());
+      machine_.network_.endProcess(*process);
+    }
+    void stop() override {
+      process->isAlive = false;
+      machine_.wake(this);
+    }
+    bool post(net::Task task) override { return process->isAlive && ProcessLoop::post(std::move(task)); }
+    [[nodiscard]] bool runsHere() const noexcept override { return machine_.running() == 0; }
 
-  quorum_sim::Events& events_;
-  Network& network_;
+   private:
+    ClientMachine& machine_;
+  };
+
+  sim::Network& network_;
   Random& random_;
-  sim::StackPool stacks_;
-  std::deque<Thread> threads_;
-  Thread* running_ = nullptr;
 };
 
 }  // namespace klamm::cluster_sim

@@ -14,10 +14,10 @@ using broker::server::Server;
 
 struct Cluster::Running {
   Running(Cluster& cluster, std::int32_t id)
-      : loop(cluster.events, process),
+      : loop(cluster.scheduler),
         worker(loop, *cluster.random),
         cleaner(loop, *cluster.random),
-        transport(cluster.network.makeTransport(id, loop, process)) {}
+        transport(cluster.network.makeTransport(id, loop, loop.process)) {}
 
   /// Binds one listener, and returns it as the node advertises it.
   broker::image::BrokerEndpoint listen(std::unique_ptr<Server>& server, const std::string& name, int port,
@@ -29,8 +29,7 @@ struct Cluster::Running {
     return {name, "host", static_cast<std::uint16_t>(port)};
   }
 
-  std::shared_ptr<quorum_sim::Process> process = std::make_shared<quorum_sim::Process>();
-  quorum_sim::ProcessLoop loop;
+  sim::ProcessLoop loop;
   disk_sim::SeededExecutor worker;
   disk_sim::SeededExecutor cleaner;
   std::unique_ptr<net::Transport> transport;
@@ -84,10 +83,7 @@ struct Cluster::Machine {
 };
 
 Cluster::Cluster(Options options)
-    : random(seededRandom(options.seed)),
-      trace(events, options.keptEvents),
-      network(events, *random),
-      options_(std::move(options)) {
+    : random(seededRandom(options.seed)), scheduler(std::move(options.listener)), options_(std::move(options)) {
   for (std::int32_t id = 1; id <= twin(); ++id)
     machines_.push_back(std::make_unique<Machine>(id, configOf(id), random->next()));
   for (std::int32_t id = 1; id <= size(); ++id) start(id);
@@ -116,14 +112,15 @@ BrokerConfig Cluster::configOf(std::int32_t id) const {
 void Cluster::start(std::int32_t id) {
   Machine& host = machine(id);
   if (host.running) return;
-  trace.logEvent(fmt::format("node {} starts", id));
+  trace.logEvent("node {} starts", id);
   host.running = std::make_unique<Running>(*this, host.nodeId);
   host.starts = ++starts_;
   Running& run = *host.running;
-  run.process->afterEvent = [this, &host] { noteEvent(host); };
+  run.loop.process->afterEvent = [this, &host] { noteEvent(host); };
   broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
-  if (trace.isKept())
-    options.log = Log([this, &host](LogLevel, std::string_view line) { logEvent("node {}: {}", host.place, line); });
+  if (trace.hasListener())
+    options.log =
+        Log([this, &host](LogLevel, std::string_view line) { trace.logEvent("node {}: {}", host.place, line); });
   if (host.nodeId <= options_.brokers)
     options.endpoints = {
         run.listen(run.brokerServer, "PLAINTEXT", host.port, broker::handlers::handlerTable(), run.context)};
@@ -138,8 +135,7 @@ void Cluster::start(std::int32_t id) {
   options.caughtUp = [&run] { (void)run.brokerServer->start(); };
   auto started = broker::Node::start(std::move(options));
   if (!started) {
-    trace.logEvent(started.error().context());
-    trace.reportViolation("a node does not start");
+    trace.reportViolation("a node does not start", started.error().context());
     return end(host);
   }
   run.node = *std::move(started);
@@ -161,13 +157,12 @@ void Cluster::onFailed(Machine& host, const Error& error) {
 void Cluster::end(Machine& host) {
   if (!host.running) return;
   Running& run = *host.running;
-  run.process->isAlive = false;
+  run.loop.process->isAlive = false;
   host.disk.endProcessAfter(0);
   run.brokerServer.reset();
   run.controllerServer.reset();
   run.node.reset();
-  network.endProcess(*run.process);
-  events.dropDead();
+  network.endProcess(*run.loop.process);
   const bool isDirectoryReplaced = run.isDirectoryReplaced;
   host.running.reset();
   host.disk.restartProcess();
@@ -182,7 +177,7 @@ void Cluster::noteEvent(Machine& host) {
 }
 
 void Cluster::kill(std::int32_t id, bool losesPower) {
-  trace.logEvent(fmt::format("node {} {}", id, losesPower ? "loses power" : "is killed"));
+  trace.logEvent("node {} {}", id, losesPower ? "loses power" : "is killed");
   end(machine(id));
   if (!losesPower) return;
   machine(id).disk.losePower();
@@ -194,7 +189,7 @@ void Cluster::stop(std::int32_t id) { stop(machine(id)); }
 void Cluster::stop(Machine& host) {
   Running* run = host.running.get();
   if (run == nullptr || std::exchange(run->isStopping, true)) return;
-  trace.logEvent(fmt::format("node {} stops", host.place));
+  trace.logEvent("node {} stops", host.place);
   const auto close = [this, &host, run] {
     run->node->close();
     run->cleaner.finish();
@@ -207,13 +202,13 @@ void Cluster::stop(Machine& host) {
 
 void Cluster::freeze(std::int32_t id, Duration time) {
   if (!machine(id).running) return;
-  trace.logEvent(fmt::format("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count()));
-  TimePoint& until = machine(id).running->process->frozenUntil;
-  until = std::max(until, events.now() + time);
+  trace.logEvent("node {} is frozen for {} ms", id, std::chrono::duration_cast<Millis>(time).count());
+  TimePoint& until = machine(id).running->loop.process->frozenUntil;
+  until = std::max(until, scheduler.now() + time);
 }
 
 void Cluster::copyToTwin(std::int32_t id) {
-  logEvent("the directories of node {} are copied to machine {}", id, twin());
+  trace.logEvent("the directories of node {} are copied to machine {}", id, twin());
   Machine& copy = machine(twin());
   end(copy);
   copy.nodeId = id;
@@ -226,21 +221,21 @@ void Cluster::copyToTwin(std::int32_t id) {
 }
 
 void Cluster::swapWithTwin(std::int32_t id) {
-  logEvent("machines {} and {} swap their names", id, twin());
+  trace.logEvent("machines {} and {} swap their names", id, twin());
   std::swap(machine(id).place, machine(twin()).place);
   std::swap(machines_.at(static_cast<std::size_t>(id - 1)), machines_.back());
 }
 
 void Cluster::swapAddresses(std::int32_t one, std::int32_t other) {
-  logEvent("nodes {} and {} swap their addresses", one, other);
+  trace.logEvent("nodes {} and {} swap their addresses", one, other);
   std::swap(machine(one).port, machine(other).port);
 }
 
 void Cluster::toggleDirectory(std::int32_t id, bool keepsPartitions) {
   Machine& host = machine(id);
   const bool isRemoved = host.config.text("log.dirs") != "/data";
-  logEvent("node {} {} its second directory{}", id, isRemoved ? "loses" : "gains",
-           isRemoved && keepsPartitions ? ", but not the partitions" : "");
+  trace.logEvent("node {} {} its second directory{}", id, isRemoved ? "loses" : "gains",
+                 isRemoved && keepsPartitions ? ", but not the partitions" : "");
   host.config.set("log.dirs", isRemoved ? "/data" : "/data,/more");
   for (const auto& entry : host.disk.list("/more").value_or(std::vector<broker::log::DirectoryEntry>())) {
     const std::string target = "/data/" + entry.name;
@@ -262,15 +257,15 @@ void Cluster::fence(std::int32_t id) {
 
 void Cluster::slowDisk(std::int32_t id, Duration time) {
   if (!machine(id).running) return;
-  logEvent("the disk of node {} is slow", id);
-  machine(id).running->worker.slowUntil(events.now() + time);
-  machine(id).running->cleaner.slowUntil(events.now() + time);
+  trace.logEvent("the disk of node {} is slow", id);
+  machine(id).running->worker.slowUntil(scheduler.now() + time);
+  machine(id).running->cleaner.slowUntil(scheduler.now() + time);
 }
 
 void Cluster::failDirectory(std::int32_t id, bool isReplaced) {
   Running* run = machine(id).running.get();
   if (!options_.hasSecondDirectory || run == nullptr || std::exchange(run->hasFailingDirectory, true)) return;
-  logEvent("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
+  trace.logEvent("a log directory of node {} begins to fail{}", id, isReplaced ? " and will be replaced" : "");
   run->isDirectoryReplaced = isReplaced;
   machine(id).disk.failCall(test::DiskCall::Write, "/more", 0);
 }
@@ -286,7 +281,7 @@ broker::Node* Cluster::node(std::int32_t id) { return machine(id).running ? mach
 broker::log::Disk& Cluster::disk(std::int32_t id) { return machine(id).disk; }
 
 bool Cluster::serves(std::int32_t id) {
-  return node(id) != nullptr && node(id)->isLive() && machine(id).running->process->frozenUntil < events.now();
+  return node(id) != nullptr && node(id)->isLive() && machine(id).running->loop.process->frozenUntil < scheduler.now();
 }
 
 broker::Partition* Cluster::replica(std::int32_t id, const TopicPartition& partition) {
@@ -302,20 +297,16 @@ std::int32_t Cluster::controller() {
   return latest.leaderId;
 }
 
-void Cluster::pass(Duration time) {
-  if (!events.runUntil(events.now() + time)) trace.reportViolation("the nodes never rest");
-}
-
 bool Cluster::await(const std::function<bool()>& holds, Duration limit) {
-  for (const TimePoint until = events.now() + limit; !holds(); pass(Millis(10)))
-    if (events.now() >= until || !trace.isGood()) return false;
+  for (const TimePoint until = scheduler.now() + limit; !holds(); pass(Millis(10)))
+    if (scheduler.now() >= until || !trace.isGood()) return false;
   return true;
 }
 
 void Cluster::produce(std::int32_t id, const TopicPartition& partition, const std::string& value,
                       broker::AppendCallback done) {
   record::BatchBuilder batch;
-  (void)batch.append(events.clock().wallMillis(), std::nullopt, asBytes(value));
+  (void)batch.append(scheduler.clock().wallMillis(), std::nullopt, asBytes(value));
   node(id)->context().replicas.append(partition, batch.close({}).value(), {}, std::move(done));
 }
 

@@ -11,7 +11,7 @@
 #include "node/node.h"
 #include "replica/replica_manager.h"
 #include "sim/core/network.h"
-#include "sim/quorum/trace.h"
+#include "sim/core/trace.h"
 #include "sim/records/record.h"
 
 namespace klamm::cluster_sim {
@@ -19,6 +19,7 @@ namespace klamm::cluster_sim {
 inline const TopicPartition kOffsets{"__consumer_offsets", 0};
 inline const TopicPartition kTransactionLog{"__transaction_state", 0};
 
+using sim::Network;
 using sim::Record;
 
 /// Nodes 1 to `brokers` are brokers. The voters are either the next three nodes or the first three brokers.
@@ -34,7 +35,7 @@ class Cluster {
     bool hasSeparateControllers = false;
     bool hasSecondDirectory = false;
     broker::config::BrokerConfig::Entries config = {};
-    std::size_t keptEvents = 0;
+    sim::Trace::Listener listener = {};
   };
   /// Starts all nodes; they become live as time passes.
   explicit Cluster(Options options);
@@ -90,18 +91,13 @@ class Cluster {
   [[nodiscard]] T anyOf(const std::vector<T>& all) {
     return all.at(random->below(all.size()));
   }
-  template <class... Args>
-  void logEvent(fmt::format_string<Args...> format, Args&&... args) {
-    if (trace.isKept()) trace.logEvent(fmt::format(format, std::forward<Args>(args)...));
-  }
   /// Reports a violation and its details.
   template <class... Args>
   void reportViolation(const char* invariant, fmt::format_string<Args...> format, Args&&... args) {
-    logEvent(format, std::forward<Args>(args)...);
-    trace.reportViolation(invariant);
+    trace.reportViolation(invariant, fmt::format(format, std::forward<Args>(args)...));
   }
 
-  void pass(Duration time);
+  void pass(Duration time) { scheduler.pass(time); }
   /// Lets time pass until the condition holds. Returns false if it does not within the limit.
   [[nodiscard]] bool await(const std::function<bool()>& holds, Duration limit = std::chrono::seconds(60));
 
@@ -111,9 +107,9 @@ class Cluster {
   [[nodiscard]] static std::vector<Record> read(broker::Partition& replica, std::int64_t from);
 
   std::unique_ptr<Random> random;
-  quorum_sim::Events events;
-  quorum_sim::Trace trace;
-  Network network;
+  sim::Scheduler scheduler;
+  sim::Trace& trace = scheduler.trace();
+  Network network{scheduler, *random};
   std::function<void(std::int32_t id)> afterEvent;  ///< called after each event of a node
 
  private:

@@ -21,7 +21,7 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   }
   void put(std::string_view key, std::optional<BytesView> value, bool isTransactional = false) {
     record::BatchBuilder builder;
-    (void)builder.append(cluster.events.clock().wallMillis(), asBytes(key), value);
+    (void)builder.append(cluster.scheduler.clock().wallMillis(), asBytes(key), value);
     if (!isTransactional) return append({builder.close({}).value()});
     const std::uint64_t guard = replica(1).log().producers().beginVerification(kProducer, {1});
     append(
@@ -35,7 +35,7 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   }
   /// Revokes the record, and keeps the cleaner busy for long enough to remove all traces of it.
   void revoke() {
-    auto marker = sim::TableWriter::endTransaction(kProducer, false, cluster.events.clock().wallMillis());
+    auto marker = sim::TableWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
     GetParam() ? append(marker) : put("key", std::nullopt);
     // The cleaner keeps a producer's last batch and its marker, unless the producer has a newer epoch.
     marker.batch = broker::log::TransactionMarker{kProducer, 1, true, 0}.toBatch(0);
@@ -71,7 +71,7 @@ TEST_P(OfflineReplicaMissesTombstone, TheOthersKeepItUntilTheReplicaIsBack) {
   for (int i = 0; i < 20; ++i) put("other", asBytes("filler"));
   for (const std::int32_t id : {1, 2, 3}) EXPECT_FALSE(hasRevocation(id)) << id;
   expectRevokedOnLeader3();
-  EXPECT_EQ(cluster.trace.report.startOvers, 0U);
+  EXPECT_EQ(cluster.trace.report[sim::Count::StartOvers], 0U);
 }
 
 TEST_P(OfflineReplicaMissesTombstone, AReplicaThatMissedOnlyUpdatesKeepsItsLogAlsoAfterTheLeaderCrashed) {
@@ -87,7 +87,7 @@ TEST_P(OfflineReplicaMissesTombstone, AReplicaThatMissedOnlyUpdatesKeepsItsLogAl
   reassign(Ids{1, 3});
   cluster.start(3);
   expectRevokedOnLeader3();
-  EXPECT_EQ(cluster.trace.report.startOvers, 0U);
+  EXPECT_EQ(cluster.trace.report[sim::Count::StartOvers], 0U);
 }
 
 TEST_P(OfflineReplicaMissesTombstone, ALeaderThatHasOnlyCopiedTheGapMakesTheReplicaStartOver) {
@@ -103,7 +103,7 @@ TEST_P(OfflineReplicaMissesTombstone, ALeaderThatHasOnlyCopiedTheGapMakesTheRepl
   reassign(Ids{2, 3});
   cluster.start(3);
   expectRevokedOnLeader3();
-  EXPECT_EQ(cluster.trace.report.startOvers, 1U);
+  EXPECT_EQ(cluster.trace.report[sim::Count::StartOvers], 1U);
 }
 
 TEST_P(OfflineReplicaMissesTombstone, AReplicaThatWasUnassignedMeanwhileStartsOver) {

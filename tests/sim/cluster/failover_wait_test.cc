@@ -14,7 +14,7 @@ class DeadLeader : public Schedule {
     EXPECT_EQ(leader(), 1);
     cluster.kill(1);
     cluster.pass(2ms);
-    start_ = cluster.events.now();
+    start_ = cluster.scheduler.now();
   }
   std::int32_t leader() {
     protocol::MetadataRequest request;
@@ -22,7 +22,7 @@ class DeadLeader : public Schedule {
     return client.call(request).value().topics.at(0).partitions.at(0).leaderId;
   }
   /// Returns the time since the last call, or since the death.
-  Duration lap() { return cluster.events.now() - std::exchange(start_, cluster.events.now()); }
+  Duration lap() { return cluster.scheduler.now() - std::exchange(start_, cluster.scheduler.now()); }
 
   RawClient client{cluster, 3};
 

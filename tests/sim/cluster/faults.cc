@@ -60,7 +60,7 @@ void Faults::step() {
 }
 
 void Faults::heal() {
-  cluster_.logEvent("the network heals");
+  cluster_.trace.logEvent("the network heals");
   cluster_.network.setLongestDelay(1ms);
   cluster_.network.heal();
 }
@@ -71,7 +71,7 @@ void Faults::end() {
     if (cluster_.hasFailingDirectory(id)) cluster_.kill(id);
     cluster_.start(id);
   }
-  cluster_.pass(std::max<Duration>(thawsAt_ - cluster_.events.now(), 0s) + 1100ms);  // clean stops end meanwhile
+  cluster_.pass(std::max<Duration>(thawsAt_ - cluster_.scheduler.now(), 0s) + 1100ms);  // clean stops end meanwhile
   for (std::int32_t id = 1; id <= cluster_.size(); ++id) cluster_.start(id);
 }
 
@@ -120,7 +120,7 @@ void Faults::stopAny() {
 
 void Faults::freezeAny() {
   const Millis time(cluster_.below(3000));
-  thawsAt_ = std::max(thawsAt_, cluster_.events.now() + time);
+  thawsAt_ = std::max(thawsAt_, cluster_.scheduler.now() + time);
   cluster_.freeze(anyNode(), time);
 }
 
@@ -134,14 +134,14 @@ void Faults::failDirectory() {
 void Faults::cutLink() {
   const std::int32_t from = anyMachine();
   const std::int32_t to = anyMachine();
-  cluster_.logEvent("the link from {} to {} is cut", from, to);
+  cluster_.trace.logEvent("the link from {} to {} is cut", from, to);
   cluster_.network.cut(from, to);
 }
 
 void Faults::cutOff() {
   const std::int32_t id = anyNode();
   const bool keepsClients = cluster_.onceIn(2);
-  cluster_.logEvent("node {} is cut off{}", id, keepsClients ? ", but not from the clients" : "");
+  cluster_.trace.logEvent("node {} is cut off{}", id, keepsClients ? ", but not from the clients" : "");
   if (!keepsClients) return cluster_.network.isolate(id);
   for (std::int32_t other = 1; other <= cluster_.size(); ++other) {
     cluster_.network.cut(id, other);
@@ -151,12 +151,12 @@ void Faults::cutOff() {
 
 void Faults::resetConnections() {
   const std::int32_t id = anyMachine();
-  cluster_.logEvent("the connections of {} are reset", id);
+  cluster_.trace.logEvent("the connections of {} are reset", id);
   cluster_.network.reset(id);
 }
 
 void Faults::slowNetwork() {
-  cluster_.logEvent("the network is slow");
+  cluster_.trace.logEvent("the network is slow");
   cluster_.network.setLongestDelay(Millis(1 + cluster_.below(200)));
 }
 
@@ -170,7 +170,7 @@ void Faults::holdMessages() {
       {"metadata Fetch", [](const Message& one) { return one.api == ApiKey::Fetch && one.isOnControllerPort; }},
       {"replica Fetch", isReplicaFetch},
   });
-  cluster_.logEvent("{} {} from and to node {} are held", kind.first, isResponse ? "responses" : "requests", id);
+  cluster_.trace.logEvent("{} {} from and to node {} are held", kind.first, isResponse ? "responses" : "requests", id);
   cluster_.network.hold([id, isResponse, matches = kind.second](const Message& one) {
     return one.isResponse == isResponse && (one.from == id || one.to == id) && matches(one);
   });
@@ -194,7 +194,7 @@ void Faults::outdateProposal() {
   std::vector<std::int32_t> followers = stateOf(partition).replicas;
   if (std::erase(followers, leader) == 0 || followers.empty()) return;
   heal();
-  cluster_.logEvent("AlterPartition requests are held");
+  cluster_.trace.logEvent("AlterPartition requests are held");
   cluster_.network.hold(isProposal);
   const std::int32_t joining = cluster_.anyOf(followers);
   crash(joining, false);
@@ -206,12 +206,12 @@ void Faults::outdateProposal() {
   if (!cluster_.await(proposes, 1s)) return;
   pause(300);
   const std::int32_t victim = cluster_.anyOf(followers);
-  cluster_.logEvent("node {} gets no records", victim);
+  cluster_.trace.logEvent("node {} gets no records", victim);
   cluster_.network.hold([victim](const Message& one) { return isProposal(one) || bringsRecordsTo(victim, one); });
   crash(victim, true);
   cluster_.start(victim);
   (void)cluster_.await([&] { return cluster_.serves(victim); }, 1s);
-  cluster_.logEvent("AlterPartition requests pass");
+  cluster_.trace.logEvent("AlterPartition requests pass");
   cluster_.network.hold([victim](const Message& one) { return bringsRecordsTo(victim, one); });
 }
 
@@ -222,7 +222,7 @@ void Faults::churnLeaders() {
     const broker::image::PartitionImage state = stateOf(partition);
     if (state.leader < 0) return;
     const std::int32_t informed = cluster_.anyOf(state.replicas);
-    cluster_.logEvent("only node {} may fetch, and only from node {}", informed, state.leader);
+    cluster_.trace.logEvent("only node {} may fetch, and only from node {}", informed, state.leader);
     cluster_.network.hold([informed, leader = state.leader](const Message& one) {
       return isReplicaFetch(one) && one.isResponse && (one.from != leader || one.to != informed);
     });
@@ -240,8 +240,8 @@ void Faults::holdTransactionMessages() {
                                            ApiKey::TxnOffsetCommit, ApiKey::EndTxn, ApiKey::WriteTxnMarkers});
   const bool isResponse = cluster_.onceIn(2);
   // Let retries on new connections through, so that the held messages arrive after them.
-  const TimePoint until = cluster_.events.now() + Millis(cluster_.below(1000));
-  cluster_.logEvent("{} {} are held", protocol::apiInfo(api).name, isResponse ? "responses" : "requests");
+  const TimePoint until = cluster_.scheduler.now() + Millis(cluster_.below(1000));
+  cluster_.trace.logEvent("{} {} are held", protocol::apiInfo(api).name, isResponse ? "responses" : "requests");
   cluster_.network.hold(
       [=](const Message& one) { return one.api == api && one.isResponse == isResponse && one.sent < until; });
   pause(2000);
@@ -252,7 +252,7 @@ void Faults::moveCoordinator() {
   if (old < 0) return;
   const bool holdsMarkers = cluster_.onceIn(2);
   heal();
-  cluster_.logEvent("the {} of coordinator {} are held", holdsMarkers ? "markers" : "records", old);
+  cluster_.trace.logEvent("the {} of coordinator {} are held", holdsMarkers ? "markers" : "records", old);
   cluster_.network.hold([=](const Message& one) {
     if (one.from != old) return false;
     return holdsMarkers ? one.api == ApiKey::WriteTxnMarkers && !one.isResponse : isReplicaFetch(one) && one.isResponse;
@@ -269,7 +269,7 @@ void Faults::outrunReplica() {
   const std::int32_t id = cluster_.anyOf(replicas);
   const auto assign = [this](std::vector<std::int32_t> target) {
     if (cluster_.controller() == 0) return;
-    cluster_.logEvent("{} is moved to {}", kTable.toString(), target);
+    cluster_.trace.logEvent("{} is moved to {}", kTable.toString(), target);
     broker::BrokerContext& node = cluster_.node(cluster_.controller())->controllerContext();
     node.loop.post([&node, target] {
       node.controller.alterPartitionReassignments({1000, true, {{kTable.topic, {{0, target}}}}}, [](const auto&) {});
@@ -277,7 +277,7 @@ void Faults::outrunReplica() {
   };
   heal();
   if (cluster_.onceIn(2)) {
-    cluster_.logEvent("node {} gets no records", id);
+    cluster_.trace.logEvent("node {} gets no records", id);
     cluster_.network.hold([id](const Message& one) { return bringsRecordsTo(id, one); });
     pause(5000);
     return heal();
@@ -333,7 +333,7 @@ void Faults::replaceFrozen() {
   const std::int32_t id = brokerToCopy();
   if (id == 0 || !mayFail(id, false)) return;
   const Millis time(1000 + cluster_.below(1000));
-  thawsAt_ = std::max(thawsAt_, cluster_.events.now() + time);
+  thawsAt_ = std::max(thawsAt_, cluster_.scheduler.now() + time);
   cluster_.freeze(id, time);
   cluster_.copyToTwin(id);
   cluster_.swapWithTwin(id);

@@ -1,8 +1,10 @@
 // klamm-sim-cluster: clusters of whole nodes under simulation, for a range of seeds.
 
 #include "sim/cluster/run.h"
-#include "sim/quorum/command.h"
+#include "sim/core/runner.h"
 
 int main(int argc, char** argv) {
-  return klamm::quorum_sim::runCommand(argc, argv, "sim-cluster", klamm::cluster_sim::run);
+  klamm::sim::Runner runner{.name = "sim-cluster", .maxFailures = 3, .run = klamm::cluster_sim::run};
+  runner.parse(argc, argv, "Simulates brokers. Each seed picks the nodes and a fault schedule.", {});
+  return runner.execute();
 }

@@ -9,7 +9,7 @@ namespace klamm::cluster_sim {
 namespace coordinator = broker::coordinator;
 
 void Ownership::take(const std::string& client, const std::string& memberId, std::int32_t partition) {
-  cluster_.logEvent("{} takes partition {} as {}", client, partition, memberId);
+  cluster_.trace.logEvent("{} takes partition {} as {}", client, partition, memberId);
   for (const auto& [other, otherId] : holders_[partition]) {
     if (other == client || (isInGroup(otherId) && isInGroup(memberId)))
       cluster_.reportViolation("a partition has two owners", "{} still holds partition {}", other, partition);
@@ -18,7 +18,7 @@ void Ownership::take(const std::string& client, const std::string& memberId, std
 }
 
 void Ownership::release(const std::string& client, std::int32_t partition) {
-  cluster_.logEvent("{} releases partition {}", client, partition);
+  cluster_.trace.logEvent("{} releases partition {}", client, partition);
   holders_[partition].erase(client);
 }
 

@@ -35,10 +35,10 @@ void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
   isCompacted_ |= log.config().compact && log.isSwapping();
   if (state == copy.state || log.failure()) return;
   name_ = log.name();
-  cluster_.logEvent("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
-                    state.start, state.highWatermark, state.end);
+  cluster_.trace.logEvent("{} on node {}: epoch {}, start {}, high watermark {}, end {}", name_, id, state.leaderEpoch,
+                          state.start, state.highWatermark, state.end);
   copy.highestStart = std::max(copy.highestStart, state.start);
-  deletedBelow_ = committed_.firstRetained(deletedBelow_, log.config(), cluster_.events.clock().wallMillis());
+  deletedBelow_ = committed_.firstRetained(deletedBelow_, log.config(), cluster_.scheduler.clock().wallMillis());
   if (log.config().compact) countCleaning(copy.state, state);
   read(copy, state, replica);
   if (copy.hasGaps()) checkGaps(id, copy);
@@ -54,8 +54,8 @@ void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
 
 void PartitionHistory::countCleaning(const State& before, const State& state) {
   if (state.starts != before.starts) return;
-  if (state.cleanedUpTo > before.cleanedUpTo) ++cluster_.trace.report.cleaningPasses;
-  if (state.bytes == 0 && state.end < before.end) ++cluster_.trace.report.startOvers;
+  if (state.cleanedUpTo > before.cleanedUpTo) ++cluster_.trace.report[sim::Count::CleaningPasses];
+  if (state.bytes == 0 && state.end < before.end) ++cluster_.trace.report[sim::Count::StartOvers];
 }
 
 void PartitionHistory::report(std::int32_t id, const std::optional<sim::LogHistory::Violation>& violation) {
@@ -66,7 +66,7 @@ void PartitionHistory::report(std::int32_t id, const std::optional<sim::LogHisto
 void PartitionHistory::checkGaps(std::int32_t id, const Copy& copy) {
   const std::size_t before = committed_.removedTombstones();
   report(id, committed_.checkGaps({copy.records, copy.state.start, copy.state.end}, isCompacted_));
-  cluster_.trace.report.removedTombstones += committed_.removedTombstones() - before;
+  cluster_.trace.report[sim::Count::RemovedTombstones] += committed_.removedTombstones() - before;
 }
 
 void PartitionHistory::read(Copy& copy, const State& state, broker::Partition& replica) {
@@ -107,7 +107,7 @@ void PartitionHistory::commit(std::int32_t id, Copy& copy) {
                                       copy.matched);
     committed_.append(*sim::findRecord(copy.records, end()));
     leaderEpoch_ = std::max(leaderEpoch_, copy.state.leaderEpoch);
-    ++cluster_.trace.report.committed;
+    ++cluster_.trace.report[sim::Count::CommittedRecords];
   }
 }
 
@@ -116,8 +116,8 @@ void PartitionHistory::checkEligibleLeaders() {
   if (topic == nullptr || !cluster_.trace.isGood()) return;
   const broker::image::PartitionImage& now = topic->partitions.at(static_cast<std::size_t>(partition_));
   if (std::exchange(partitionEpoch_, now.partitionEpoch) != now.partitionEpoch)
-    cluster_.logEvent("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}", name_, now.leader, now.leaderEpoch,
-                      now.replicas, now.isr, now.eligibleLeaderReplicas);
+    cluster_.trace.logEvent("{}: leader {} in epoch {}, replicas {}, ISR {}, ELR {}", name_, now.leader,
+                            now.leaderEpoch, now.replicas, now.isr, now.eligibleLeaderReplicas);
   for (const auto* eligible : {&now.isr, &now.eligibleLeaderReplicas}) {
     for (const std::int32_t id : *eligible) {
       // A starting broker that finds a damaged replica gives up its eligibility before it becomes live.

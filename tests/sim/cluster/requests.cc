@@ -42,7 +42,7 @@ void Requests::start() {
     BrokerContext& broker = cluster_.node(id)->context();
     broker.loop.post([this, &broker] { sendSome(broker); });
   }
-  next_ = cluster_.events.add(cluster_.events.now() + Millis(cluster_.below(400)), [this] { start(); });
+  next_ = cluster_.scheduler.schedule(cluster_.scheduler.now() + Millis(cluster_.below(400)), [this] { start(); });
 }
 
 void Requests::sendSome(BrokerContext& broker) {
@@ -91,13 +91,13 @@ void Requests::reassign(BrokerContext& broker) {
   std::vector<std::int32_t> target;
   for (std::int32_t id = 1; id <= cluster_.brokers(); ++id) target.insert(target.begin() + cluster_.below(id), id);
   target.resize(cluster_.onceIn(3) ? 2 : 3);
-  cluster_.logEvent("node {} is asked to move {}-{} to {}", broker.nodeId, topic->name, index, target);
+  cluster_.trace.logEvent("node {} is asked to move {}-{} to {}", broker.nodeId, topic->name, index, target);
   broker.controller.alterPartitionReassignments({1000, true, {{topic->name, {{index, target}}}}}, [](const auto&) {});
   if (cluster_.onceIn(4)) throttle(broker, topic->name, cluster_.onceIn(2) ? "leader" : "follower");
   if (!cancels_ || cluster_.onceIn(2)) return;
   const Millis delay(cluster_.below(cluster_.onceIn(2) ? 50 : 1000));
   broker.loop.schedule(broker.loop.now() + delay, [this, &broker, topic, index] {
-    cluster_.logEvent("node {} is asked to cancel the move of {}-{}", broker.nodeId, topic->name, index);
+    cluster_.trace.logEvent("node {} is asked to cancel the move of {}-{}", broker.nodeId, topic->name, index);
     broker.controller.alterPartitionReassignments({1000, true, {{topic->name, {{index, std::nullopt}}}}},
                                                   [](const auto&) {});
   });

@@ -21,7 +21,7 @@ class Requests {
                           Configs configs = {});
   /// Sends requests at random times until stop().
   void start();
-  void stop() { cluster_.events.cancel(next_); }
+  void stop() { cluster_.scheduler.cancel(next_); }
 
  private:
   void sendSome(broker::BrokerContext& broker);

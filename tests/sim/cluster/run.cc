@@ -24,7 +24,7 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
   return seed >= kOnlyCleaningFrom || (seed % 7 == 0 && seed < kOnlyTransactionsFrom);
 }
 
-[[nodiscard]] Cluster::Options optionsFor(std::uint64_t seed, std::size_t events) {
+[[nodiscard]] Cluster::Options optionsFor(std::uint64_t seed, sim::Trace::Listener listener) {
   const auto random = seededRandom(~seed);
   const auto oneOf = [&](const char* one, const char* other) { return random->below(2) == 0 ? one : other; };
   Cluster::Options options{
@@ -48,7 +48,7 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
                  {"log.roll.ms", oneOf("2000", "3600000")},
                  {"metadata.log.max.record.bytes.between.snapshots", oneOf("800", "5000")},
                  {"metadata.max.retention.bytes", "1"}},
-      .keptEvents = events};
+      .listener = std::move(listener)};
   if (cleans(seed))
     for (auto& entry : sim::busyCleanerConfig(*random)) options.config.push_back(std::move(entry));
   return options;
@@ -57,7 +57,7 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
 /// Threading: one thread.
 class Run {
  public:
-  Run(std::uint64_t seed, std::size_t events) : cluster_(optionsFor(seed, events)) {
+  Run(std::uint64_t seed, sim::Trace::Listener listener) : cluster_(optionsFor(seed, std::move(listener))) {
     if (seed % 10 == 4 || (seed >= kOnlyTransactionsFrom && seed < kOnlyCleaningFrom)) {
       copyTime_ = kLongerCopy;
       workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
@@ -72,7 +72,7 @@ class Run {
     faults_.includeCompaction();
   }
 
-  quorum_sim::Report run() {
+  sim::Report run() {
     if (start()) injectFaults();
     if (trace_.isGood()) recover();
     return std::move(trace_.report);
@@ -102,8 +102,8 @@ class Run {
     workload_->start();
     requests_.start();
     if (table_) table_->start();
-    const TimePoint until = cluster_.events.now() + kFaultDuration;
-    while (cluster_.events.now() < until && trace_.isGood()) {
+    const TimePoint until = cluster_.scheduler.now() + kFaultDuration;
+    while (cluster_.scheduler.now() < until && trace_.isGood()) {
       faults_.step();
       if (cluster_.onceIn(8)) invariants_.checkImages();
     }
@@ -121,13 +121,13 @@ class Run {
     invariants_.checkImages();
     for (const auto& topic : cluster_.image()->topics())
       for (const auto& partition : topic->partitions)
-        trace_.report.elections += static_cast<std::uint64_t>(partition.leaderEpoch);
+        trace_.report[sim::Count::Elections] += static_cast<std::uint64_t>(partition.leaderEpoch);
   }
 
   Cluster cluster_;
-  quorum_sim::Trace& trace_ = cluster_.trace;
+  sim::Trace& trace_ = cluster_.trace;
   Invariants invariants_{cluster_};
-  ClientMachine machine_{cluster_.events, cluster_.network, *cluster_.random};
+  ClientMachine machine_{cluster_.scheduler, cluster_.network, *cluster_.random};
   std::unique_ptr<Workload> workload_;
   std::optional<Table> table_;
   Duration copyTime_ = {};
@@ -139,9 +139,9 @@ class Run {
 
 }  // namespace
 
-quorum_sim::Report run(std::uint64_t seed, std::size_t events) {
-  auto run = std::make_unique<Run>(seed, events);
-  quorum_sim::Report report = run->run();
+sim::Report run(std::uint64_t seed, sim::Trace::Listener listener) {
+  auto run = std::make_unique<Run>(seed, std::move(listener));
+  sim::Report report = run->run();
   if (!run->canBeDestroyed()) static_cast<void>(run.release());
   return report;
 }

@@ -1,11 +1,12 @@
 #pragma once
 // Runs one seed: a cluster and its clients under faults.
 
-#include "sim/quorum/run.h"
+#include <cstdint>
+
+#include "sim/core/trace.h"
 
 namespace klamm::cluster_sim {
 
-/// Keeps the last `events` events as text.
-[[nodiscard]] quorum_sim::Report run(std::uint64_t seed, std::size_t events);
+[[nodiscard]] sim::Report run(std::uint64_t seed, sim::Trace::Listener listener);
 
 }  // namespace klamm::cluster_sim

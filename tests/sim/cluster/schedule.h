@@ -4,6 +4,8 @@
 #include <fmt/ranges.h>
 #include <gmock/gmock.h>
 
+#include <deque>
+
 #include "controller/quorum_controller.h"
 #include "replication/peer_client.h"
 #include "sim/cluster/invariants.h"
@@ -31,9 +33,7 @@ class RawClient {
   }
   ~RawClient() {
     peer_.close();
-    process_->isAlive = false;
-    cluster_.network.endProcess(*process_);
-    cluster_.events.dropDead();
+    cluster_.network.endProcess(*loop_.process);
   }
   /// Lets time pass until the response arrives.
   template <class Request>
@@ -48,9 +48,8 @@ class RawClient {
  private:
   Cluster& cluster_;
   std::int32_t id_;
-  std::shared_ptr<quorum_sim::Process> process_ = std::make_shared<quorum_sim::Process>();
-  quorum_sim::ProcessLoop loop_{cluster_.events, process_};
-  std::unique_ptr<net::Transport> transport_ = cluster_.network.makeTransport(Network::kClients, loop_, process_);
+  sim::ProcessLoop loop_{cluster_.scheduler};
+  std::unique_ptr<net::Transport> transport_ = cluster_.network.makeTransport(Network::kClients, loop_, loop_.process);
   broker::PeerClient peer_{{transport_.get(), cluster_.random.get()}};
 };
 
@@ -65,12 +64,12 @@ class Schedule : public testing::Test {
       : cluster({.hasSeparateControllers = hasSeparateControllers,
                  .hasSecondDirectory = hasSecondDirectory,
                  .config = withShortTimeouts(std::move(settings)),
-                 .keptEvents = 60}) {
+                 .listener = sim::keepLatest(events)}) {
     settle();
   }
   ~Schedule() override {
     EXPECT_EQ(cluster.trace.report.violation, "");
-    if (HasFailure()) fmt::print("{}\n", fmt::join(cluster.trace.report.events, "\n"));
+    if (HasFailure()) fmt::print("{}\n", fmt::join(events, "\n"));
   }
 
   static Settings withShortTimeouts(Settings settings) {
@@ -154,6 +153,7 @@ class Schedule : public testing::Test {
     return *error;
   }
 
+  std::deque<std::string> events;  ///< the latest ones
   std::vector<std::string> acknowledged;
   Cluster cluster;
   Invariants invariants{cluster};

@@ -94,11 +94,11 @@ TEST_F(Schedule, ATopicThatWasRecreatedInABrokersAbsenceNeverGoesOffline) {
   creation.topics.push_back({"orders", -1, -1, {{0, {1, 3}}, {1, {2, 3}}}, {}});
   controller().controller.createTopics(creation, [](const auto&) {});
   cluster.pass(1s);
-  cluster.trace.report.events.clear();
+  events.clear();
   cluster.start(3);
   settle();
-  EXPECT_THAT(cluster.trace.report.events, testing::Not(testing::Contains(testing::HasSubstr("is offline"))));
-  EXPECT_THAT(cluster.trace.report.events, testing::Contains(testing::HasSubstr("belongs to topic id")));
+  EXPECT_THAT(events, testing::Not(testing::Contains(testing::HasSubstr("is offline"))));
+  EXPECT_THAT(events, testing::Contains(testing::HasSubstr("belongs to topic id")));
   EXPECT_THAT(logOf(3), ElementsAre());
 }
 

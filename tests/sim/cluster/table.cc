@@ -19,7 +19,7 @@ void Table::create() {
 
 void Table::start() {
   write([this](PartitionLog& log, std::int64_t now) { return writer_.next(log, *cluster_.random, now); });
-  next_ = cluster_.events.add(cluster_.events.now() + Millis(cluster_.below(150)), [this] { start(); });
+  next_ = cluster_.scheduler.schedule(cluster_.scheduler.now() + Millis(cluster_.below(150)), [this] { start(); });
 }
 
 void Table::write(const std::function<sim::TableWriter::Write(PartitionLog&, std::int64_t)>& make) {

@@ -18,7 +18,7 @@ class Table {
   void create();
   /// Writes at random times until stop().
   void start();
-  void stop() { cluster_.events.cancel(next_); }
+  void stop() { cluster_.scheduler.cancel(next_); }
   /// Checks that every replica removes the tombstones written so far, and that all transactions can end. The cluster
   /// must have settled.
   void finish();

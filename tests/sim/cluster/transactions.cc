@@ -67,7 +67,7 @@ class Transactions::Writer {
       call();
       return {};
     } catch (const KafkaException& failure) {
-      cluster_.logEvent("{}: {}", name_, failure.what());
+      cluster_.trace.logEvent("{}: {}", name_, failure.what());
       const ErrorCode code = failure.error().code();
       if (code != ErrorCode::TransactionAbortable && code != ErrorCode::ProducerFenced)
         cluster_.trace.reportViolation(fmt::format("a transactional producer fails with {}", errorName(code)));
@@ -84,7 +84,7 @@ class Transactions::Writer {
     if (cluster_.onceIn(4)) config.set("request.timeout.ms", "400").set("delivery.timeout.ms", "800");
     producer_ = std::make_unique<TextProducer>(config);
     repeat([this] { producer_->initTransactions(); });
-    cluster_.logEvent("{}: a new producer is ready", name_);
+    cluster_.trace.logEvent("{}: a new producer is ready", name_);
   }
 
   void transact() {
@@ -98,7 +98,7 @@ class Transactions::Writer {
     if (cluster_.onceIn(2)) sendOffset();
     if (cluster_.onceIn(15)) owner_.machine_.sleep(1200ms);  // may time out
     if (cluster_.onceIn(owner_.isFinishing_ ? 4 : 10)) {
-      cluster_.logEvent("{}: leaves transaction {} to a zombie", name_, number_);
+      cluster_.trace.logEvent("{}: leaves transaction {} to a zombie", name_, number_);
       zombie_ = std::move(producer_);
       zombieNumber_ = number_;
       return;
@@ -109,27 +109,27 @@ class Transactions::Writer {
   void send(TextProducer& producer, std::int64_t number) {
     TextProducer::Record record{.topic = kTopic, .value = ledger_.addRecord(number)};
     record.partition = cluster_.below(kPartitions);
-    cluster_.logEvent("{}: sends {} to partition {}", name_, *record.value, *record.partition);
+    cluster_.trace.logEvent("{}: sends {} to partition {}", name_, *record.value, *record.partition);
     producer.send(record, [](const RecordMetadata&, const Error&) {});
   }
 
   void sendOffset() {
-    cluster_.logEvent("{}: sends offset {}", name_, number_);
+    cluster_.trace.logEvent("{}: sends offset {}", name_, number_);
     ledger_.addOffset(number_);
     const OffsetMap offsets{{{kTopic, index_}, {.offset = number_}}};
     repeat([&] { producer_->sendOffsetsToTransaction(offsets, {.groupId = kGroup}); });
   }
 
   void commit() {
-    cluster_.logEvent("{}: commits {}", name_, number_);
+    cluster_.trace.logEvent("{}: commits {}", name_, number_);
     ledger_.setOutcome(number_, Outcome::Unknown);
     repeat([this] { producer_->commitTransaction(); });
     ledger_.setOutcome(number_, Outcome::Committed);
-    cluster_.logEvent("{}: has committed {}", name_, number_);
+    cluster_.trace.logEvent("{}: has committed {}", name_, number_);
   }
 
   void abort() {
-    cluster_.logEvent("{}: aborts {}", name_, number_);
+    cluster_.trace.logEvent("{}: aborts {}", name_, number_);
     ledger_.setOutcome(number_, Outcome::Uncommitted);
     repeat([this] { producer_->abortTransaction(); });
   }
@@ -205,11 +205,11 @@ class Transactions::Reader {
   }
 
   void readRest() {
-    const TimePoint deadline = cluster_.events.now() + kEndsWithin;
+    const TimePoint deadline = cluster_.scheduler.now() + kEndsWithin;
     for (const TopicPartition& partition : {TopicPartition{kTopic, 0}, TopicPartition{kTopic, 1}, kOffsets}) {
       const PartitionHistory& history = owner_.invariants_.history(partition);
       while (history.hasOpenTransaction() || (partition != kOffsets && consumer_.position(partition) < history.end())) {
-        if (history.hasOpenTransaction() && cluster_.events.now() > deadline)
+        if (history.hasOpenTransaction() && cluster_.scheduler.now() > deadline)
           return cluster_.reportViolation("a transaction hangs", "in {}", partition.toString());
         poll();
       }
@@ -227,7 +227,7 @@ void Transactions::start() {
   using broker::image::kTransactionVersion;
   constexpr std::int8_t kSafeDowngrade = 2;
   const auto version = cluster_.anyOf<std::int16_t>({0, 1, 2, 2});
-  cluster_.logEvent("transaction.version is {}", version);
+  cluster_.trace.logEvent("transaction.version is {}", version);
   broker::BrokerContext& node = cluster_.node(1)->context();
   node.controller.updateFeatures({3000, {{std::string(kTransactionVersion), version, false, kSafeDowngrade}}},
                                  [](const auto&) {});

@@ -41,9 +41,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   }
   ~TransactionSchedule() override {
     clients_.clear();
-    process_->isAlive = false;
-    cluster.network.endProcess(*process_);
-    cluster.events.dropDead();
+    cluster.network.endProcess(*loop_.process);
   }
   static bool isV2() { return GetParam() == 2; }
 
@@ -82,7 +80,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   }
   std::function<ErrorCode()> startWrite() {
     record::BatchBuilder batch;
-    (void)batch.append(cluster.events.clock().wallMillis(), std::nullopt, asBytes("value"));
+    (void)batch.append(cluster.scheduler.clock().wallMillis(), std::nullopt, asBytes("value"));
     const Buffer bytes =
         batch.close({.producerId = producer, .producerEpoch = epoch, .baseSequence = sequence_, .transactional = true})
             .value();
@@ -146,9 +144,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
 
  private:
   std::int32_t sequence_ = 0;
-  std::shared_ptr<quorum_sim::Process> process_ = std::make_shared<quorum_sim::Process>();
-  quorum_sim::ProcessLoop loop_{cluster.events, process_};
-  std::unique_ptr<net::Transport> transport_ = cluster.network.makeTransport(Network::kClients, loop_, process_);
+  sim::ProcessLoop loop_{cluster.scheduler};
+  std::unique_ptr<net::Transport> transport_ = cluster.network.makeTransport(Network::kClients, loop_, loop_.process);
   std::list<broker::PeerClient> clients_;
 };
 
@@ -375,7 +372,7 @@ TEST_P(CleanedCoordinator, LoadWhileCleaning) {
   coordination::ReplicaPartitionWriter writer(kOffsets.topic, cluster.node(groupCoordinator)->context().replicas);
   coordination::GroupConfig config;
   config.loadChunkBytes = 1;
-  coordination::ShardRuntime<coordination::GroupShard> loader(0, writer, config, cluster.events.clock(),
+  coordination::ShardRuntime<coordination::GroupShard> loader(0, writer, config, cluster.scheduler.clock(),
                                                               *cluster.random, Log());
   loader.elect();
   ASSERT_TRUE(loader.load());

@@ -14,8 +14,8 @@ void Workload::startThread(std::function<void()> run) {
 
 Config Workload::configOf(const std::string& name) {
   LogSink sink;
-  if (cluster_.trace.isKept())
-    sink = [this, name](LogLevel, std::string_view line) { cluster_.logEvent("{}: {}", name, line); };
+  if (cluster_.trace.hasListener())
+    sink = [this, name](LogLevel, std::string_view line) { cluster_.trace.logEvent("{}: {}", name, line); };
   Config config;
   config.setLogger(std::move(sink));
   config.set("bootstrap.servers", "host:12,host:22,host:32").set("client.id", name);

@@ -15,10 +15,12 @@
 #include <cstdint>
 #include <new>
 #include <utility>
+#include <vector>
 
 namespace klamm::sim {
 namespace {
 
+constexpr std::size_t kStackSize = std::size_t{512} * 1024;
 constexpr std::size_t kGuard = 4096;
 
 /// Notifies AddressSanitizer of stack switches. Threading: one thread.
@@ -34,38 +36,37 @@ struct Switch {
 #endif
 };
 
-}  // namespace
+/// The stacks of fibers that have ended. They are reused, because mapping one is slow.
+std::vector<void*> freeStacks;
 
-StackPool::~StackPool() {
-  for (void* stack : free_) ::munmap(stack, kSize);
-}
-
-void* StackPool::take() {
-  if (!free_.empty()) {
-    void* stack = free_.back();
-    free_.pop_back();
+/// Returns a stack with a guard page below it.
+void* takeStack() {
+  if (!freeStacks.empty()) {
+    void* stack = freeStacks.back();
+    freeStacks.pop_back();
     return stack;
   }
-  void* stack = ::mmap(nullptr, kSize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
+  void* stack = ::mmap(nullptr, kStackSize, PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_STACK, -1, 0);
   if (stack == MAP_FAILED) throw std::bad_alloc();
   ::mprotect(stack, kGuard, PROT_NONE);
   return stack;
 }
 
-Fiber::Fiber(StackPool& stacks, std::function<void()> run)
-    : stacks_(stacks), stack_(stacks.take()), run_(std::move(run)) {
+}  // namespace
+
+Fiber::Fiber(std::function<void()> run) : stack_(takeStack()), run_(std::move(run)) {
   ::getcontext(&start_);
   // The library blocks all signals for the threads that it starts. Here that would block them for the whole process.
   ::sigemptyset(&start_.uc_sigmask);
   start_.uc_stack.ss_sp = stack_;
-  start_.uc_stack.ss_size = StackPool::kSize;
+  start_.uc_stack.ss_size = kStackSize;
   start_.uc_link = nullptr;
   const auto self = reinterpret_cast<std::uintptr_t>(this);  // makecontext passes ints
   ::makecontext(&start_, reinterpret_cast<void (*)()>(&Fiber::enter), 2, static_cast<unsigned int>(self >> 32),
                 static_cast<unsigned int>(self));
 }
 
-Fiber::~Fiber() { stacks_.giveBack(stack_); }
+Fiber::~Fiber() { freeStacks.push_back(stack_); }
 
 void Fiber::enter(unsigned int high, unsigned int low) {
   auto* self = reinterpret_cast<Fiber*>((static_cast<std::uintptr_t>(high) << 32) | low);
@@ -89,7 +90,7 @@ void Fiber::begin() {
 void Fiber::resume() {
   swapExceptions();
   if (_setjmp(caller_) == 0) {
-    Switch::leave(&callerFrames_, stack_, StackPool::kSize);
+    Switch::leave(&callerFrames_, stack_, kStackSize);
     if (begun_) _longjmp(here_, 1);
     begin();
   }

@@ -6,30 +6,13 @@
 #include <csetjmp>
 #include <cstddef>
 #include <functional>
-#include <memory>
-#include <vector>
 
 namespace klamm::sim {
-
-/// Reusable fiber stacks, each with a guard page below it. Threading: one thread.
-class StackPool {
- public:
-  static constexpr std::size_t kSize = std::size_t{512} * 1024;
-  StackPool() = default;
-  ~StackPool();
-  StackPool(const StackPool&) = delete;
-  StackPool& operator=(const StackPool&) = delete;
-  [[nodiscard]] void* take();
-  void giveBack(void* stack) { free_.push_back(stack); }
-
- private:
-  std::vector<void*> free_;
-};
 
 /// Threading: one thread calls resume(), and the fiber calls suspend().
 class Fiber {
  public:
-  Fiber(StackPool& stacks, std::function<void()> run);
+  explicit Fiber(std::function<void()> run);
   ~Fiber();
   Fiber(const Fiber&) = delete;
   Fiber& operator=(const Fiber&) = delete;
@@ -51,7 +34,6 @@ class Fiber {
   /// Enters the fiber for the first time. Later switches use _longjmp, which avoids swapcontext's system calls.
   void begin();
 
-  StackPool& stacks_;
   void* stack_;
   std::function<void()> run_;
   ucontext_t start_ = {};

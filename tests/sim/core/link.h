@@ -1,16 +1,16 @@
 #pragma once
-// Connections with delay, cuts and resets, between the real client and scripted servers.
+// The path from a real client to a scripted server, with delays, cuts and resets.
 
 #include <cstdint>
 #include <functional>
-#include <map>
 #include <memory>
 #include <string>
 #include <vector>
 
 #include "base/buffer.h"
+#include "base/random.h"
 #include "net/transport.h"
-#include "sim/core/world.h"
+#include "sim/core/scheduler.h"
 
 namespace klamm::sim {
 
@@ -36,7 +36,8 @@ class Server {
 /// The network path to one server, and its faults. Threading: only the simulation's thread.
 class Link {
  public:
-  Link(World& world, std::string name, Server& server) : world_(world), name_(std::move(name)), server_(server) {}
+  Link(Scheduler& scheduler, Random& random, std::string name, Server& server)
+      : scheduler_(scheduler), random_(random), name_(std::move(name)), server_(server) {}
 
   static constexpr std::chrono::microseconds kMin{50};
   static constexpr std::chrono::microseconds kMax{500};
@@ -60,16 +61,16 @@ class Link {
   /// Silently drops all current connections, as after a power loss.
   void forgetAll();
 
-  void logEvent(const std::string& what) { world_.trace().logEvent("{} {}", name_, what); }
+  void logEvent(const std::string& what) { scheduler_.trace().logEvent("{} {}", name_, what); }
 
  private:
-  friend class SimConnection;
-  friend class SimTransport;
+  friend class LinkConnection;
   [[nodiscard]] Duration delay();
   /// Runs `arrive` once the link can deliver it.
   void pass(TimePoint when, std::function<void()> arrive);
 
-  World& world_;
+  Scheduler& scheduler_;
+  Random& random_;
   const std::string name_;
   Server& server_;
   Duration minimum_ = kMin;
@@ -80,26 +81,7 @@ class Link {
   bool refuses_ = false;
   ErrorCode handshakeError_ = ErrorCode::None;
   std::vector<std::function<void()>> held_;
-  std::vector<std::weak_ptr<class SimConnection>> connections_;
-};
-
-/// Threading: only the simulation's thread.
-class Network final : public net::SimulatedNetwork {
- public:
-  explicit Network(World& world) : world_(world) { install(this); }
-  ~Network() override { install(nullptr); }
-  Network(const Network&) = delete;
-  Network& operator=(const Network&) = delete;
-
-  Link& add(const net::Endpoint& at, Server& server);
-  [[nodiscard]] Link* find(const net::Endpoint& at);
-
-  [[nodiscard]] std::unique_ptr<net::Loop> makeLoop() override;
-  [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(net::Loop& loop) override;
-
- private:
-  World& world_;
-  std::map<std::string, std::unique_ptr<Link>> links_;
+  std::vector<std::weak_ptr<class LinkConnection>> connections_;
 };
 
 }  // namespace klamm::sim

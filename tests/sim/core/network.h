@@ -1,21 +1,26 @@
 #pragma once
-// Connections between simulated nodes, with delays, cuts and resets.
+// The network of a simulation: its addresses, transports and connections.
 
 #include <cstdint>
 #include <functional>
 #include <map>
 #include <memory>
 #include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
 #include "base/random.h"
 #include "net/transport.h"
 #include "protocol/api_table.h"
+#include "sim/core/link.h"
 #include "sim/core/scheduler.h"
 
-namespace klamm::cluster_sim {
+namespace klamm::sim {
 
+/// An address leads to a scripted server or to a node that listens there. A scripted server's Link has the faults of
+/// its connections. The faults of this class apply to the connections to nodes.
+///
 /// A port belongs to the node that last listened on it, and at first to node `port / 10`. Threading: one thread.
 class Network {
  public:
@@ -33,12 +38,14 @@ class Network {
   [[nodiscard]] static constexpr int brokerPort(std::int32_t node) { return node * 10 + 2; }
   [[nodiscard]] static constexpr int controllerPort(std::int32_t node) { return node * 10 + 3; }
 
-  Network(quorum_sim::Events& events, Random& random) : events_(events), random_(random) {}
+  Network(Scheduler& scheduler, Random& random) : scheduler_(scheduler), random_(random) {}
 
   [[nodiscard]] std::unique_ptr<net::Transport> makeTransport(std::int32_t node, net::Loop& loop,
-                                                              std::shared_ptr<quorum_sim::Process> process);
-  /// Closes the connections of a process that has ended.
-  void endProcess(const quorum_sim::Process& process);
+                                                              std::shared_ptr<Process> process);
+  /// Makes a scripted server reachable.
+  Link& addServer(const net::Endpoint& at, Server& server);
+  /// Ends a process, with its connections and events.
+  void endProcess(Process& process);
   /// Resets the connections of a machine. Messages on their way to it are lost.
   void reset(std::int32_t node);
 
@@ -54,14 +61,16 @@ class Network {
   class NodeTransport;
   struct Port {
     net::AcceptHandler accept;
-    std::shared_ptr<quorum_sim::Process> process;
+    net::Loop* loop = nullptr;
+    std::shared_ptr<Process> process;
   };
   [[nodiscard]] bool isCut(std::int32_t from, std::int32_t to) const;
   [[nodiscard]] TimePoint arrival();
   void establish(const std::shared_ptr<End>& client, TimePoint deadline);
 
-  quorum_sim::Events& events_;
+  Scheduler& scheduler_;
   Random& random_;
+  std::map<std::string, Link> links_;  ///< by address
   std::map<std::uint16_t, Port> ports_;
   std::map<std::uint16_t, std::int32_t> owners_;
   std::vector<std::shared_ptr<End>> ends_;
@@ -70,4 +79,4 @@ class Network {
   Duration longestDelay_ = Millis(1);
 };
 
-}  // namespace klamm::cluster_sim
+}  // namespace klamm::sim

@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "sim/core/command_line.h"
+#include "sim/core/subprocess.h"
 #include "sim/core/workers.h"
 
 namespace klamm::sim {
@@ -18,10 +19,10 @@ struct Runner {
   SeedRange seeds = {};
   std::uint64_t maxFailures = 1;
   std::chrono::seconds timeLimit = Search().atMost;
-  RunSeed run = {};
-  /// Formats the simulation's own counters for the progress line.
-  std::function<std::string(const Totals&)> describeTotals = {};
-  /// Prints what led to a violation. Called for the first seed that violates each invariant. May be null.
+  std::uint64_t events = 60;  ///< how many to show for a failure
+  bool runsTwice = false;
+  Simulate run = {};
+  /// Prints what led to a violation, for the first seed that violates each invariant. If null, prints the last events.
   std::function<void(std::uint64_t seed, const std::string& violation)> explain = {};
 
   struct Summary {
@@ -29,14 +30,17 @@ struct Runner {
     int exitStatus = 0;
   };
 
-  /// Parses --runs, --seed, --jobs, --failures and the simulation's own options. Exits after --help or an error.
+  /// Parses the common options and the simulation's own. Exits after --help or an error.
   void parse(int argc, char** argv, const std::string& description, std::vector<CommandOption> options);
   /// Runs the seeds in subprocesses, so a crash is reported like any other failure.
   [[nodiscard]] Summary runSeeds() const;
-  /// Implements --twice. `differenceOf` runs a seed twice and returns the first difference, or an empty string. Returns
-  /// the exit status.
-  [[nodiscard]] int checkDeterminism(const std::function<std::string(std::uint64_t seed)>& differenceOf) const;
+  /// Implements --twice, also in subprocesses. Passes on each seed's fingerprint, and returns the exit status.
+  [[nodiscard]] int checkDeterminism(const std::function<void(std::uint64_t seed, std::uint64_t)>& onRun = {}) const;
+  /// Does what the command line asks for, and returns the exit status.
+  [[nodiscard]] int execute() const { return runsTwice ? checkDeterminism() : runSeeds().exitStatus; }
   [[nodiscard]] std::string repeatCommand(std::uint64_t seed) const;
 };
+
+void printEvents(const Outcome& outcome);
 
 }  // namespace klamm::sim

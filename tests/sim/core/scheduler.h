@@ -1,5 +1,5 @@
 #pragma once
-// Processes that end, freeze and start again, on one queue of events in virtual time.
+// The one queue of events in virtual time, and the processes that run on it. They can end and freeze.
 
 #include <algorithm>
 #include <functional>
@@ -10,8 +10,10 @@
 #include <vector>
 
 #include "net/loop.h"
+#include "sim/core/trace.h"
+#include "support/fakes/manual_clock.h"
 
-namespace klamm::quorum_sim {
+namespace klamm::sim {
 
 /// One incarnation of a process. Its pending events end with it. Threading: one thread.
 struct Process {
@@ -20,88 +22,114 @@ struct Process {
   std::function<void()> afterEvent = {};
 };
 
-/// All pending events, ordered by time and then by creation. Threading: one thread.
-class Events {
+/// Runs events in the order of their times, and then of their creation. Threading: one thread.
+class Scheduler {
  public:
-  /// An event without an owner runs regardless of what happens to the processes.
-  std::uint64_t add(TimePoint when, net::Task task, std::shared_ptr<Process> owner = nullptr) {
-    when = times_[++last_] = std::max(when, clock_.time);
-    events_.emplace(std::pair(when, last_), Event{std::move(task), std::move(owner)});
+  /// The clock begins at `origin`, and has run for `uptime` when the run starts.
+  explicit Scheduler(Trace::Listener listener = {}, TimePoint origin = {}, Duration uptime = std::chrono::hours(1))
+      : clock_(clockAt(origin, uptime)), trace_(clock_, std::move(listener)) {}
+
+  /// Adds an event, which must not block. Without an owner, it runs regardless of what happens to the processes.
+  void at(TimePoint when, net::Task task, std::shared_ptr<Process> owner = nullptr) {
+    const Memory::Safe safe;
+    events_.emplace(std::pair(when, ++last_), Event{std::move(task), std::move(owner)});
+  }
+  void in(Duration time, net::Task task, std::shared_ptr<Process> owner = nullptr) {
+    at(now() + time, std::move(task), std::move(owner));
+  }
+  /// Adds an event that can be cancelled. A time in the past means now.
+  net::TimerId schedule(TimePoint when, net::Task task, std::shared_ptr<Process> owner = nullptr) {
+    when = std::max(when, now());
+    at(when, std::move(task), std::move(owner));
+    timers_.emplace(last_, when);
     return last_;
   }
-  void cancel(std::uint64_t id) {
-    if (const auto time = times_.extract(id)) events_.erase({time.mapped(), id});
+  void cancel(net::TimerId id) {
+    if (const auto timer = timers_.extract(id)) events_.erase({timer.mapped(), id});
   }
-  /// Destroys the events of processes that have ended, while the objects that they refer to still exist.
-  void dropDead() {
-    std::vector<Event> dead;
+  /// Ends the process and destroys its events. Call it while the objects that they refer to still exist.
+  void endProcess(Process& process) {
+    process.isAlive = false;
+    std::vector<net::Task> dead;
     for (auto& [when, event] : events_)
-      if (event.owner != nullptr && !event.owner->isAlive) dead.push_back({std::move(event.task)});
+      if (event.owner != nullptr && !event.owner->isAlive) dead.push_back(std::move(event.task));
   }
-  /// Advances time to `until`. Returns false if endless events keep time from advancing.
-  [[nodiscard]] bool runUntil(TimePoint until) {
+  /// Runs the events of the next `time`. It is a violation if endless events keep time from advancing.
+  void pass(Duration time) {
     constexpr int kMaxEvents = 200'000;
-    int count = 0;
-    while (!events_.empty() && events_.begin()->first.first <= until) {
-      if (++count > kMaxEvents) return false;
-      auto node = events_.extract(events_.begin());
-      times_.erase(node.key().second);
-      clock_.time = std::max(clock_.time, node.key().first);
-      const std::shared_ptr<Process>& owner = node.mapped().owner;
-      if (owner != nullptr && !owner->isAlive) continue;
-      if (owner != nullptr && owner->frozenUntil > clock_.time) {
-        node.key().first = times_[node.key().second] = owner->frozenUntil;
-        events_.insert(std::move(node));
-        continue;
-      }
-      node.mapped().task();
-      if (owner != nullptr && owner->isAlive && owner->afterEvent) owner->afterEvent();
+    const TimePoint until = now() + time;
+    for (int count = 1; nextEvent() <= until; ++count) {
+      if (count > kMaxEvents) return trace_.reportViolation("the nodes never rest");
+      runNextEvent();
     }
-    clock_.time = std::max(clock_.time, until);
-    return true;
+    advanceTo(until);
   }
   [[nodiscard]] const Clock& clock() const noexcept { return clock_; }
-  [[nodiscard]] TimePoint now() const noexcept { return clock_.time; }
+  [[nodiscard]] TimePoint now() const noexcept { return clock_.peek(); }
+  [[nodiscard]] Trace& trace() noexcept { return trace_; }
+
+ protected:
+  [[nodiscard]] TimePoint nextEvent() const noexcept {
+    return events_.empty() ? TimePoint::max() : events_.begin()->first.first;
+  }
+  void runNextEvent() {
+    auto node = events_.extract(events_.begin());
+    auto& [when, id] = node.key();
+    auto& [task, owner] = node.mapped();
+    const bool isTimer = timers_.erase(id) != 0;
+    advanceTo(when);
+    if (owner != nullptr && !owner->isAlive) return;
+    if (owner != nullptr && owner->frozenUntil > now()) {
+      when = owner->frozenUntil;
+      if (isTimer) timers_.emplace(id, when);
+      events_.insert(std::move(node));
+      return;
+    }
+    task();
+    if (owner != nullptr && owner->isAlive && owner->afterEvent) owner->afterEvent();
+  }
+  void advanceTo(TimePoint time) noexcept { clock_.advance(std::max(time, now()) - now()); }
+
+  test::ManualClock clock_;
 
  private:
   struct Event {
     net::Task task;
-    std::shared_ptr<Process> owner = {};
+    std::shared_ptr<Process> owner;
   };
-  struct VirtualClock final : Clock {
-    [[nodiscard]] TimePoint now() const noexcept override { return time; }
-    [[nodiscard]] std::int64_t wallMillis() const noexcept override {
-      return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(time.time_since_epoch()).count();
-    }
-    TimePoint time = TimePoint(std::chrono::hours(1));
-  };
-  VirtualClock clock_;
-  std::unordered_map<std::uint64_t, TimePoint> times_;  ///< by id
-  std::map<std::pair<TimePoint, std::uint64_t>, Event> events_;
-  std::uint64_t last_ = 0;
+  static test::ManualClock clockAt(TimePoint origin, Duration uptime) {
+    test::ManualClock clock(origin);
+    clock.advance(uptime);
+    return clock;
+  }
+
+  Trace trace_;
+  std::unordered_map<net::TimerId, TimePoint> timers_;
+  std::map<std::pair<TimePoint, net::TimerId>, Event> events_;
+  net::TimerId last_ = 0;
 };
 
-/// The loop of one process. Threading: one thread.
+/// The loop of a new process. Its tasks and timers are events. Threading: one thread.
 class ProcessLoop : public net::Loop {
  public:
-  ProcessLoop(Events& events, std::shared_ptr<Process> process) : events_(events), process_(std::move(process)) {}
+  explicit ProcessLoop(Scheduler& scheduler) : scheduler_(scheduler) {}
   void run() override {}
   void stop() override {}
   bool post(net::Task task) override {
-    events_.add(events_.now(), std::move(task), process_);
+    scheduler_.at(scheduler_.now(), std::move(task), process);
     return true;
   }
   net::TimerId schedule(TimePoint when, net::Task task) override {
-    return events_.add(when, std::move(task), process_);
+    return scheduler_.schedule(when, std::move(task), process);
   }
-  void cancel(net::TimerId timer) override { events_.cancel(timer); }
+  void cancel(net::TimerId timer) override { scheduler_.cancel(timer); }
   [[nodiscard]] bool runsHere() const noexcept override { return true; }
-  [[nodiscard]] const Clock& clock() const noexcept override { return events_.clock(); }
-  [[nodiscard]] const std::shared_ptr<Process>& process() const noexcept { return process_; }
+  [[nodiscard]] const Clock& clock() const noexcept override { return scheduler_.clock(); }
 
- private:
-  Events& events_;
-  std::shared_ptr<Process> process_;
+  const std::shared_ptr<Process> process = std::make_shared<Process>();
+
+ protected:
+  Scheduler& scheduler_;
 };
 
-}  // namespace klamm::quorum_sim
+}  // namespace klamm::sim

@@ -1,54 +1,80 @@
 #include "sim/core/subprocess.h"
 
 #include <fmt/format.h>
+#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
+#ifdef __linux__
+#include <sys/prctl.h>
+#endif
 
-#include <chrono>
+#include <csignal>
 #include <cstdio>
+#include <cstdlib>
+#include <cstring>
 #include <system_error>
-
-#include "sim/clients/workload/run.h"
 
 namespace klamm::sim {
 namespace {
 
 constexpr char kEvent = ' ';
 constexpr char kViolation = '!';
-constexpr std::uint64_t kTwiceOnceIn = 100;
 
-void runAndReport(const Plan& plan, bool printsEvents, std::FILE* out) {
-  const auto write = [out](char kind, const std::string& text) { fmt::print(out, "{}{}\n", kind, text); };
+void runAndReport(const std::function<Report(Trace::Listener)>& run, bool printsEvents, std::FILE* out) {
+  const auto write = [out](char kind, const std::string& text) {
+    fmt::print(out, "{}{}\n", kind, text);
+    std::fflush(out);  // the next step may crash
+  };
   Trace::Listener listener;
-  if (printsEvents)
-    listener = [write, out](Duration at, const std::string& line) {
-      write(kEvent, fmt::format("{:8.3f} s  {}", std::chrono::duration<double>(at).count(), line));
-      std::fflush(out);  // the next step may crash
-    };
-  StackPool stacks;
-  const Report report = run(plan, stacks, listener);
-  if (!report.isGood()) write(kViolation, report.violation);
-  std::fflush(out);
+  if (printsEvents) listener = [write](Duration at, const std::string& event) { write(kEvent, eventLine(at, event)); };
+  limitTime();
+  write(kViolation, run(listener).violation);
 }
 
 }  // namespace
 
-Outcome runInSubprocess(const Plan& plan, std::size_t events) {
+pid_t forkProcess(const std::function<void()>& work) {
+  const pid_t process = ::fork();
+  if (process < 0) throw std::system_error(errno, std::generic_category(), "fork");
+  if (process != 0) return process;
+#ifdef __linux__
+  ::prctl(PR_SET_PDEATHSIG, SIGKILL);
+#endif
+  [&]() noexcept { work(); }();  // an exception must not reach the parent's callers
+  ::_exit(0);
+}
+
+void limitTime() {
+  const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = 30, .tv_usec = 0}};
+  ::setitimer(ITIMER_PROF, &limit, nullptr);
+  ::alarm(600);
+}
+
+std::string violationOfStatus(int status) {
+  if (!WIFSIGNALED(status)) return fmt::format("the process ends: status {}", WEXITSTATUS(status));
+  if (WTERMSIG(status) == SIGPROF) return "a thread does not give way";
+  if (WTERMSIG(status) == SIGALRM) return "the process hangs";
+  return fmt::format("the process ends: {}", ::strsignal(WTERMSIG(status)));
+}
+
+void* mapShared(std::size_t bytes) {
+  void* memory = ::mmap(nullptr, bytes, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+  if (memory == MAP_FAILED) throw std::system_error(errno, std::generic_category(), "mmap");
+  return memory;
+}
+
+Outcome runInSubprocess(const std::function<Report(Trace::Listener)>& run, std::size_t events) {
   int pipe[2];
   if (::pipe(pipe) != 0) throw std::system_error(errno, std::generic_category(), "pipe");
-  const pid_t process = ::fork();
-  if (process == 0) {
-    limitTime();
-    runAndReport(plan, events != 0, ::fdopen(pipe[1], "w"));
-    ::_exit(0);
-  }
+  const pid_t process = forkProcess([&] { runAndReport(run, events != 0, ::fdopen(pipe[1], "w")); });
   ::close(pipe[1]);
   Outcome outcome;
   std::FILE* in = ::fdopen(pipe[0], "r");
   char* line = nullptr;
   std::size_t room = 0;
   for (ssize_t length = 0; (length = ::getline(&line, &room, in)) > 0;) {
-    const std::string text(line + 1, static_cast<std::size_t>(length) - 1 - (line[length - 1] == '\n' ? 1 : 0));
+    std::string text(line + 1, line + length);
+    if (text.ends_with('\n')) text.pop_back();
     if (line[0] == kViolation) {
       outcome.violation = text;
     } else {
@@ -60,21 +86,8 @@ Outcome runInSubprocess(const Plan& plan, std::size_t events) {
   std::fclose(in);
   int status = 0;
   ::waitpid(process, &status, 0);
-  if (WIFSIGNALED(status)) outcome.violation = violationOfSignal(WTERMSIG(status));
+  if (status != 0) outcome.violation = violationOfStatus(status);
   return outcome;
-}
-
-std::string runClients(std::uint64_t seed, Totals& totals) {
-  static StackPool stacks;
-  const Plan plan = planOf(seed);
-  const Report report = run(plan, stacks);
-  totals.requests += report.requests;
-  totals.records += report.records;
-  totals.tooLarge += report.tooLarge;
-  totals.storedTooLarge += report.storedTooLarge;
-  if (report.isGood() && seed % kTwiceOnceIn == 0 && run(plan, stacks).fingerprint != report.fingerprint)
-    return "two runs of one seed differ";
-  return report.violation;
 }
 
 }  // namespace klamm::sim

@@ -1,21 +1,15 @@
 #include "sim/core/workers.h"
 
-#include <fmt/format.h>
 #include <poll.h>
-#include <sys/mman.h>
-#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#ifdef __linux__
-#include <sys/prctl.h>
-#endif
 
+#include <algorithm>
 #include <csignal>
-#include <cstring>
-#include <memory>
-#include <new>
 #include <system_error>
 #include <vector>
+
+#include "sim/core/subprocess.h"
 
 namespace klamm::sim {
 namespace {
@@ -27,6 +21,7 @@ constexpr int kLookEveryMillis = 50;
 /// State shared by all processes.
 struct Board {
   Totals totals;
+  std::atomic<std::uint64_t> next = 0;                     ///< the next seed to run
   std::atomic<std::uint64_t> current[kMaxProcesses] = {};  ///< seed of each process; 0: none
 };
 
@@ -36,18 +31,19 @@ struct Failure {
   char violation[200];
 };
 
-void work(Board& board, const RunSeed& run, std::size_t self, std::uint64_t end, int pipe) {
+void work(Board& board, const Simulate& run, std::size_t self, std::uint64_t end, int pipe) {
   for (;;) {
-    const std::uint64_t seed = board.totals.next++;
+    const std::uint64_t seed = board.next++;
     if (seed >= end) return;
     board.current[self] = seed;
     limitTime();
-    const std::string violation = run(seed, board.totals);
+    const Report report = run(seed, {});
     board.current[self] = 0;
     ++board.totals.runs;
-    if (violation.empty()) continue;
+    for (std::size_t i = 0; i < kCounts; ++i) board.totals.counts[i] += report.counts[i];
+    if (report.isGood()) continue;
     Failure failure{.seed = seed, .violation = {}};
-    violation.copy(failure.violation, sizeof(failure.violation) - 1);
+    report.violation.copy(failure.violation, sizeof(failure.violation) - 1);
     if (::write(pipe, &failure, sizeof(failure)) != sizeof(failure)) return;
   }
 }
@@ -56,10 +52,8 @@ void work(Board& board, const RunSeed& run, std::size_t self, std::uint64_t end,
 class Workers {
  public:
   explicit Workers(const Search& search) : search_(search), end_(search.first + search.seeds) {
-    void* memory = ::mmap(nullptr, sizeof(Board), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-    if (memory == MAP_FAILED || ::pipe(pipe_) != 0) throw std::system_error(errno, std::generic_category(), "search");
-    board_ = ::new (memory) Board;
-    board_->totals.next = search.first;
+    if (::pipe(pipe_) != 0) throw std::system_error(errno, std::generic_category(), "pipe");
+    board_->next = search.first;
     processes_.resize(std::min<std::size_t>(search.processes, kMaxProcesses));
     for (std::size_t i = 0; i < processes_.size(); ++i) start(i);
   }
@@ -68,7 +62,6 @@ class Workers {
       if (process != 0) ::kill(process, SIGKILL), ::waitpid(process, nullptr, 0);
     }
     ::close(pipe_[0]), ::close(pipe_[1]);
-    ::munmap(board_, sizeof(Board));
   }
   Workers(const Workers&) = delete;
   Workers& operator=(const Workers&) = delete;
@@ -80,7 +73,7 @@ class Workers {
       readFailures(kLookEveryMillis);
       reap();
       const auto now = std::chrono::steady_clock::now();
-      if (now - begun > search_.atMost) board_->totals.next = end_;
+      if (now - begun > search_.atMost) board_->next = end_;
       if (now - lastReport < kProgressInterval) continue;
       lastReport = now;
       if (search_.onProgress) search_.onProgress(board_->totals);
@@ -92,14 +85,7 @@ class Workers {
 
  private:
   void start(std::size_t at) {
-    processes_[at] = ::fork();
-    if (processes_[at] == 0) {
-#ifdef __linux__
-      ::prctl(PR_SET_PDEATHSIG, SIGKILL);
-#endif
-      work(*board_, search_.run, at, end_, pipe_[1]);
-      ::_exit(0);
-    }
+    processes_[at] = forkProcess([&] { work(*board_, search_.run, at, end_, pipe_[1]); });
     ++alive_;
   }
   void readFailures(int millis) {
@@ -120,14 +106,14 @@ class Workers {
       const std::uint64_t seed = board_->current[i].exchange(0);
       if (seed == 0) continue;
       ++board_->totals.runs;
-      goesOn_ = goesOn_ && search_.onFailure(seed, violationOfSignal(WTERMSIG(status)));
+      goesOn_ = goesOn_ && search_.onFailure(seed, violationOfStatus(status));
       if (goesOn_) start(i);
     }
   }
 
   const Search& search_;
   const std::uint64_t end_;
-  Board* board_ = nullptr;
+  Shared<Board> board_;
   int pipe_[2] = {};
   std::vector<pid_t> processes_;
   std::size_t alive_ = 0;
@@ -136,25 +122,6 @@ class Workers {
 
 }  // namespace
 
-void limitTime(int seconds) {
-  const itimerval limit{.it_interval = {}, .it_value = {.tv_sec = seconds, .tv_usec = 0}};
-  ::setitimer(ITIMER_PROF, &limit, nullptr);
-}
-
-std::string violationOfSignal(int signal) {
-  if (signal == SIGPROF) return "a thread does not give way";
-  return fmt::format("the process ends: {}", ::strsignal(signal));
-}
-
 std::uint64_t search(const Search& search) { return Workers(search).run(); }
-
-std::string runSeedInSubprocess(std::uint64_t seed, const RunSeed& run) {
-  std::string broken;
-  search({.run = run, .first = seed, .seeds = 1, .onFailure = [&](std::uint64_t, const std::string& violation) {
-            broken = violation;
-            return false;
-          }});
-  return broken;
-}
 
 }  // namespace klamm::sim

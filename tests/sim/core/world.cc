@@ -1,7 +1,10 @@
 #include "sim/core/world.h"
 
 #include <algorithm>
+#include <new>
 #include <utility>
+
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::sim {
 namespace {
@@ -12,60 +15,59 @@ constexpr std::uint64_t kMaxTurns = 100'000;
 /// More turns than any run needs in total.
 constexpr std::uint64_t kMaxTotalTurns = 5'000'000;
 
-/// The longest time before the library retries a contended lock.
-constexpr Millis kLockRetry{1};
+/// Runs on a thread of the World and waits there for tasks and timers. Threading: simulated threads only.
+class ThreadLoop final : public test::VirtualLoop {
+ public:
+  explicit ThreadLoop(World& world) : VirtualLoop(world.clock()), world_(world) {}
+
+  void run() override {
+    runner_ = world_.running();
+    for (int tasks = 0; !stopped_;) {
+      if (!runOne() && !runTimer(world_.now()))
+        (void)world_.wait(this, nextTimer());
+      else if (++tasks % kTasksInARow == 0)
+        world_.giveWay();
+    }
+    runPosted();
+    runner_ = 0;
+  }
+  void stop() override {
+    stopped_ = true;
+    world_.wake(this);
+  }
+  bool post(net::Task task) override {
+    if (stopped_) return false;
+    if (Memory::fails()) throw std::bad_alloc();  // the real loop allocates for each task
+    VirtualLoop::post(std::move(task));
+    world_.wake(this);
+    return true;
+  }
+  [[nodiscard]] bool runsHere() const noexcept override { return runner_ != 0 && runner_ == world_.running(); }
+
+ private:
+  /// Yield after this many tasks, because the client's queue may never be empty.
+  static constexpr int kTasksInARow = 100;
+  World& world_;
+  World::ThreadId runner_ = 0;
+  bool stopped_ = false;
+};
 
 }  // namespace
 
-World::World(std::uint64_t seed, StackPool& stacks, Trace::Listener listener)
-    : trace_(clock_, std::move(listener)),
-      stacks_(stacks),
+World::World(std::uint64_t seed, Trace::Listener listener)
+    : Scheduler(std::move(listener), kStart, Duration::zero()),
+      Threads(static_cast<Scheduler&>(*this)),
       libraryRandom_(seededRandom(seed)),
       scenarioRandom_(seededRandom(seed ^ 0x9E3779B97F4A7C15ULL)),
-      schedule_(seededRandom(seed ^ 0xD1B54A32D192ED03ULL)) {
-  Simulation::install(this);
+      turnRandom_(seededRandom(seed ^ 0xD1B54A32D192ED03ULL)) {
+  clock_.tick = std::chrono::nanoseconds(100);
+  SimulatedNetwork::install(this);
 }
 
-World::~World() {
-  // An unfinished thread belongs to a failed run. The objects on its stack are leaked.
-  Simulation::install(nullptr);
-}
+std::unique_ptr<net::Loop> World::makeLoop() { return std::make_unique<ThreadLoop>(*this); }
 
-// ---- threads --------------------------------------------------------------------------------------------------------
-
-World::ThreadId World::start(std::string name, std::function<void()> run) {
-  auto thread = std::make_unique<SimThread>();
-  thread->id = ++lastThread_;
-  thread->name = std::move(name);
-  thread->fiber = std::make_unique<Fiber>(stacks_, std::move(run));
-  ready_.push_back(thread.get());
-  threads_.push_back(std::move(thread));
-  return lastThread_;
-}
-
-void World::join(ThreadId id) {
-  const auto lives = [&] {
-    return std::any_of(threads_.begin(), threads_.end(), [&](const auto& one) { return one->id == id; });
-  };
-  while (lives()) (void)wait(&threads_, TimePoint::max());
-}
-
-bool World::wait(const void* place, TimePoint deadline) noexcept {
-  const Memory::Safe safe;  // a planned failure must not hit another thread
-  SimThread& self = *running_;
-  self.place = place;
-  self.deadline = deadline;
-  self.waits = true;
-  self.waitsForLock = place != nullptr && deadline <= now() + kLockRetry;
-  self.fiber->suspend();
-  return self.woken;
-}
-
-void World::wake(const void* place) noexcept {
-  const Memory::Safe safe;
-  for (const auto& thread : threads_) {
-    if (thread->waits && thread->place == place) ready(*thread, true);
-  }
+std::unique_ptr<net::Transport> World::makeTransport(net::Loop& loop) {
+  return network_.makeTransport(Network::kClients, loop, nullptr);
 }
 
 bool World::isAtRest() const noexcept {
@@ -74,7 +76,7 @@ bool World::isAtRest() const noexcept {
 }
 
 void World::mayYield() noexcept {
-  if (yieldOnceIn_ != 0 && running_ != nullptr && schedule_->below(yieldOnceIn_) == 0) giveWay();
+  if (yieldOnceIn_ != 0 && running_ != nullptr && turnRandom_->below(yieldOnceIn_) == 0) giveWay();
 }
 
 void World::giveWay() noexcept {
@@ -83,62 +85,43 @@ void World::giveWay() noexcept {
   running_->fiber->suspend();
 }
 
-void World::ready(SimThread& thread, bool woken) {
-  thread.waits = false;
-  thread.woken = woken;
-  ready_.push_back(&thread);
-}
-
-void World::runOne() {
-  const auto chosen = yieldOnceIn_ == 0 ? 0 : static_cast<std::ptrdiff_t>(schedule_->below(ready_.size()));
-  running_ = ready_[static_cast<std::size_t>(chosen)];
-  ready_.erase(ready_.begin() + chosen);
-  trace_.mix(running_->id);
-  running_->fiber->resume();
-  SimThread* ran = std::exchange(running_, nullptr);
-  if (!ran->fiber->hasEnded()) return;
-  std::erase_if(threads_, [ran](const auto& one) { return one.get() == ran; });
-  wake(&threads_);
-}
-
-// ---- time -----------------------------------------------------------------------------------------------------------
-
-void World::at(TimePoint when, std::function<void()> run) {
-  const Memory::Safe safe;
-  events_.push({when, ++lastEvent_, std::move(run)});
-}
-
-void World::runDueEvents() {
-  while (!events_.empty() && events_.top().when <= clock_.time && !stopped_) {
-    const auto run = std::move(const_cast<Event&>(events_.top()).run);  // the queue order does not depend on `run`
-    events_.pop();
-    run();
-  }
+void World::planTurn(Thread& thread) {
+  if (!thread.waits) ready_.push_back(&thread);
 }
 
 void World::wakeLate() {
   for (const auto& thread : threads_) {
-    if (thread->waits && thread->deadline <= clock_.time) ready(*thread, false);
+    if (!thread->waits || thread->deadline > now()) continue;
+    thread->waits = false;
+    planTurn(*thread);
   }
 }
 
+void World::runOne() {
+  const auto chosen = yieldOnceIn_ == 0 ? 0 : static_cast<std::ptrdiff_t>(turnRandom_->below(ready_.size()));
+  Thread& thread = *ready_[static_cast<std::size_t>(chosen)];
+  ready_.erase(ready_.begin() + chosen);
+  trace().mix(thread.id);
+  resume(thread);
+}
+
 bool World::jump() {
-  TimePoint next = events_.empty() ? TimePoint::max() : events_.top().when;
+  TimePoint next = nextEvent();
   for (const auto& thread : threads_) {
     if (thread->waits) next = std::min(next, thread->deadline);
   }
   if (next == TimePoint::max()) return false;
-  clock_.time = std::max(clock_.time, next);
+  advanceTo(next);
   turns_ = 0;
   return true;
 }
 
 World::End World::run(Duration atMost) {
-  const TimePoint limit = clock_.time + atMost;
-  while (!threads_.empty() && !stopped_) {
+  const TimePoint limit = now() + atMost;
+  while (hasThreads() && trace().isGood()) {
     if (++turns_ > kMaxTurns || ++allTurns_ > kMaxTotalTurns) return End::TooBusy;
-    if (clock_.time > limit) return End::TooLate;
-    runDueEvents();
+    if (now() > limit) return End::TooLate;
+    while (nextEvent() <= now() && trace().isGood()) runNextEvent();
     wakeLate();
     if (!ready_.empty())
       runOne();
@@ -146,12 +129,6 @@ World::End World::run(Duration atMost) {
       return End::Stuck;
   }
   return End::AllDone;
-}
-
-std::string World::whoWaits() const {
-  std::string names;
-  for (const auto& thread : threads_) names += (names.empty() ? "" : ", ") + thread->name;
-  return names;
 }
 
 }  // namespace klamm::sim

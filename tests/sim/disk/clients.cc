@@ -22,7 +22,7 @@ void Clients::createTopic(Random& random) {
   const std::string name = fmt::format("t{}", random.below(4));
   const auto partitions = 1 + static_cast<std::int32_t>(random.below(3));
   if (expected.topics.contains(name) || expected.requested.contains(name)) return;
-  context_.logEvent(fmt::format("topic {} with {} partitions is created", name, partitions));
+  context_.trace.logEvent("topic {} with {} partitions is created", name, partitions);
   protocol::CreateTopicsRequest request;
   auto& topic = request.topics.emplace_back();
   topic.name = name;
@@ -46,14 +46,14 @@ void Clients::createTopic(Random& random) {
   if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));  // the next event may be a kill
   const bool isComplete = context_.broker.await([&] { return !expected.requested.contains(name); }, kTimeout);
   if (!isComplete && !context_.isSilent())
-    context_.reportViolation("every request gets a response", "CreateTopics of " + name);
+    context_.trace.reportViolation("every request gets a response", "CreateTopics of " + name);
 }
 
 void Clients::deleteTopic(Random& random) {
   const Target target = choose(random);
   if (target.partition == nullptr) return;
   const std::string& name = target.topic;
-  context_.logEvent(fmt::format("topic {} is deleted", name));
+  context_.trace.logEvent("topic {} is deleted", name);
   protocol::DeleteTopicsRequest request;
   request.topicNames.push_back(name);
   request.timeoutMs = 30'000;
@@ -73,7 +73,7 @@ void Clients::deleteTopic(Random& random) {
   if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));
   const bool isComplete = context_.broker.await([&] { return *hasResponse; }, kTimeout);
   if (!isComplete && !context_.isSilent())
-    context_.reportViolation("every request gets a response", "DeleteTopics of " + name);
+    context_.trace.reportViolation("every request gets a response", "DeleteTopics of " + name);
 }
 
 Clients::Target Clients::choose(Random& random) {
@@ -118,7 +118,7 @@ bool Clients::produceOne(const Target& target, Random& random, bool idempotent) 
     return false;
   }
   if (result.duplicate || result.offset != partition.log.end()) {
-    context_.reportViolation(
+    context_.trace.reportViolation(
         "records get the next offsets",
         fmt::format("batch {} gets offset {} of {}{}; due was {}", batch.number, result.offset,
                     target.name().toString(), result.duplicate ? ", as a duplicate" : "", partition.log.end()));
@@ -139,9 +139,8 @@ void Clients::produce(Random& random) {
   const bool idempotent = random.below(3) == 0;
   std::uint64_t stored = 0;
   while (stored < batches && produceOne(target, random, idempotent)) ++stored;
-  context_.logEvent(fmt::format("{}{} batches are appended to {}, which ends at {} now", stored,
-                                idempotent ? " idempotent" : "", target.name().toString(),
-                                target.partition->log.end()));
+  context_.trace.logEvent("{}{} batches are appended to {}, which ends at {} now", stored,
+                          idempotent ? " idempotent" : "", target.name().toString(), target.partition->log.end());
 }
 
 void Clients::retry(Random& random) {
@@ -152,15 +151,15 @@ void Clients::retry(Random& random) {
   const std::size_t back = 1 + random.below(std::min(kKnownAgain, stored.size()));
   const auto& [offset, batch] = stored[stored.size() - back];
   if (offset < target.partition->log.start()) return;  // the broker may forget deleted batches
-  context_.logEvent(fmt::format("the batch at offset {} of {} is sent again", offset, target.name().toString()));
+  context_.trace.logEvent("the batch at offset {} of {} is sent again", offset, target.name().toString());
   const auto result = context_.broker.append(target.name(), batch.encode());
   if (context_.isSilent()) return;
   if (result.error && context_.mayReject())
     return context_.rejected("Produce to " + target.name().toString(), result.error);
   if (result.error || !result.duplicate || result.offset != offset) {
-    context_.reportViolation("a batch that is sent twice is stored once",
-                             fmt::format("that of offset {} in {} gets offset {}: {}", offset, target.name().toString(),
-                                         result.offset, result.error.message()));
+    context_.trace.reportViolation("a batch that is sent twice is stored once",
+                                   fmt::format("that of offset {} in {} gets offset {}: {}", offset,
+                                               target.name().toString(), result.offset, result.error.message()));
   }
 }
 
@@ -170,7 +169,7 @@ void Clients::deleteRecords(Random& random) {
   ExpectedLog& log = target.partition->log;
   const std::int64_t offset =
       log.start() + static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(log.end() - log.start() + 1)));
-  context_.logEvent(fmt::format("records below {} of {} are deleted", offset, target.name().toString()));
+  context_.trace.logEvent("records below {} of {} are deleted", offset, target.name().toString());
   const auto start = context_.broker.context().replicas.deleteRecords(target.name(), offset);
   if (start && !context_.isSilent()) return log.deletedBefore(offset);
   log.markDeletionUncertain(offset);
@@ -196,7 +195,7 @@ void Clients::commitOffset(Random& random) {
   const std::string group = kGroups[random.below(std::size(kGroups))];
   if (target.partition == nullptr) return;
   const std::int64_t offset = ++lastOffset_;
-  context_.logEvent(fmt::format("group {} commits offset {} of {}", group, offset, target.name().toString()));
+  context_.trace.logEvent("group {} commits offset {} of {}", group, offset, target.name().toString());
   const Uuid topicId = context_.expected.topics.at(target.topic).id;
   const ExpectedOffsets::Key key{group, topicId, target.index};
   if (!hasOffsetsTopic()) return context_.rejected("__consumer_offsets", Error(ErrorCode::CoordinatorNotAvailable));
@@ -255,8 +254,8 @@ void Clients::compareOffsets(const std::string& group) {
     for (const auto& partition : topic.partitions) {
       const ExpectedOffsets::Key key{group, context_.expected.topics.at(topic.name).id, partition.partitionIndex};
       if (const auto mismatch = context_.expected.offsets.compare(key, partition.committedOffset))
-        context_.reportViolation("committed offsets are kept",
-                                 fmt::format("group {} {} of topic {}", group, *mismatch, topic.name));
+        context_.trace.reportViolation("committed offsets are kept",
+                                       fmt::format("group {} {} of topic {}", group, *mismatch, topic.name));
     }
   }
 }
@@ -270,7 +269,7 @@ void Clients::compareLog(const Target& target, Random& random) {
   if (!read) return context_.rejected("reading " + name, read.error());
   ExpectedLog& log = target.partition->log;
   if (const auto mismatch = log.compare(*read))
-    return context_.reportViolation("what was acknowledged is there, and nothing else", name + " " + *mismatch);
+    return context_.trace.reportViolation("what was acknowledged is there, and nothing else", name + " " + *mismatch);
   if (log.batches().empty()) return;
   const auto any = std::next(log.batches().begin(), static_cast<std::ptrdiff_t>(random.below(log.batches().size())));
   const std::int64_t timestamp = any->second.timestamp + static_cast<std::int64_t>(random.below(3)) - 1;
@@ -278,9 +277,9 @@ void Clients::compareLog(const Target& target, Random& random) {
                                                                    broker::IsolationLevel::ReadUncommitted, {});
   if (!found) return context_.rejected("ListOffsets of " + name, found.error());
   if (found->offset != log.offsetFor(timestamp)) {
-    context_.reportViolation("records are found by their time",
-                             fmt::format("the first of {} that is not older than {} is at offset {}, not at {}", name,
-                                         timestamp, log.offsetFor(timestamp), found->offset));
+    context_.trace.reportViolation("records are found by their time",
+                                   fmt::format("the first of {} that is not older than {} is at offset {}, not at {}",
+                                               name, timestamp, log.offsetFor(timestamp), found->offset));
   }
 }
 

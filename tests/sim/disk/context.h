@@ -2,7 +2,6 @@
 // The shared state of a run: the disk, the broker, its expected state, and a log of the events so far.
 
 #include <string>
-#include <utility>
 
 #include "sim/disk/expected_broker.h"
 #include "sim/disk/history_run.h"
@@ -13,36 +12,26 @@ namespace klamm::disk_sim {
 
 /// Threading: one thread.
 struct Context {
-  Context(const History& history, const RunOptions& given, const SimulatedBroker::Options& how)
-      : options(given), disk(history.seed, given.mutation.diskFault), broker(disk, how) {}
+  Context(const History& history, const Mutation& bug, const SimulatedBroker::Options& how)
+      : mutation(bug), disk(history.seed, bug.diskFault), broker(disk, how) {}
 
-  const RunOptions& options;
+  const Mutation mutation;
   test::FaultyDisk disk;
   SimulatedBroker broker;
   ExpectedBroker expected = {};
-  RunReport report = {};
+  sim::Trace& trace = broker.trace();
 
   int permanentAtStart = 0;  ///< failures of the disk before the broker was started
   bool diskIsShort = false;  ///< out of space or file descriptors
   Millis shortUntil{0};      ///< deadline for the broker to recover from the shortage
 
-  void logEvent(std::string event) {
-    if (options.onEvent) options.onEvent(event);
-    report.trace.push_back(std::move(event));
-  }
-  /// Reports a violation. Only the first one is kept.
-  void reportViolation(std::string invariant, std::string details) {
-    if (!report.violation.empty()) return;
-    logEvent("VIOLATION: " + invariant + ": " + details);
-    report.violation = std::move(invariant);
-  }
   /// Reports a failed request as a bug, unless the disk is the cause.
   void rejected(const std::string& what, const Error& error) {
     if (isSilent()) return;
-    logEvent("  " + what + ": " + error.message());
-    if (!mayReject()) reportViolation("requests fail only while the disk does", what + ": " + error.message());
+    trace.logEvent("  {}: {}", what, error.message());
+    if (!mayReject()) trace.reportViolation("requests fail only while the disk does", what + ": " + error.message());
   }
-  [[nodiscard]] bool isOver() const noexcept { return !report.violation.empty(); }
+  [[nodiscard]] bool isOver() const noexcept { return !trace.isGood(); }
 
   /// Returns true if the disk has failed in a way that takes a log directory offline until the next start.
   [[nodiscard]] bool hasPermanentFailure() const noexcept { return disk.permanentFailures() > permanentAtStart; }

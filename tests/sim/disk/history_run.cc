@@ -19,8 +19,8 @@ namespace {
 
 constexpr Millis kRecovers{3'000};  ///< time to recover from a full disk; partitions retry every second
 
-SimulatedBroker::Options brokerOptions(const History& history, const RunOptions& options) {
-  SimulatedBroker::Options how{.seed = history.seed, .log = options.log};
+SimulatedBroker::Options brokerOptions(const History& history, sim::Trace::Listener listener) {
+  SimulatedBroker::Options how{.seed = history.seed, .listener = std::move(listener)};
   for (int i = 0; i < history.directories; ++i) how.directories.push_back(fmt::format("/data/d{}", i));
   if (history.namesMetadataDirectory) how.metadataDirectory = how.directories.front();
   if (history.cleans) how.config = sim::busyCleanerConfig(*seededRandom(~history.seed));
@@ -30,10 +30,12 @@ SimulatedBroker::Options brokerOptions(const History& history, const RunOptions&
 /// Threading: one thread.
 class Run {
  public:
-  Run(const History& history, const RunOptions& options)
-      : history_(history), context_(history, options, brokerOptions(history, options)), clients_(context_) {}
+  Run(const History& history, const Mutation& mutation, sim::Trace::Listener listener)
+      : history_(history),
+        context_(history, mutation, brokerOptions(history, std::move(listener))),
+        clients_(context_) {}
 
-  RunReport run();
+  sim::Report run();
 
  private:
   enum class End : std::uint8_t { Stop, Kill, LosePower };
@@ -115,7 +117,7 @@ void Run::compareAll(Random& random) {
 
 void Run::wait(Random& random) {
   const Millis time(random.below(3) == 0 ? 1'000 + random.below(20'000) : random.below(300));
-  context_.logEvent(fmt::format("{} ms pass", time.count()));
+  context_.trace.logEvent("{} ms pass", time.count());
   context_.broker.pass(time);
 }
 
@@ -126,7 +128,7 @@ void Run::injectFault(const Event& event, Random& random) {
   const std::string directory = directories[random.below(directories.size())];
   const int after = static_cast<int>(random.below(random.below(2) == 0 ? 3 : 40));
   const auto fail = [&](test::DiskCall call, const char* name) {
-    context_.logEvent(fmt::format("after {} others a call that {} will fail in {}", after, name, directory));
+    context_.trace.logEvent("after {} others a call that {} will fail in {}", after, name, directory);
     context_.disk.failCall(call, directory, after);
   };
   switch (event.act) {
@@ -140,20 +142,20 @@ void Run::injectFault(const Event& event, Random& random) {
       return fail(test::DiskCall::Name, "makes, renames or removes a file");
     case Act::SpoilSector:
       if (context_.disk.spoilSector(directory))
-        context_.logEvent("a sector in " + directory + " cannot be read any more");
+        context_.trace.logEvent("a sector in {} cannot be read any more", directory);
       return;
     case Act::FillUp: {
       const std::uint64_t left = random.below(2) == 0 ? random.below(3'000) : 0;
-      context_.logEvent(fmt::format("the disk has {} bytes left", left));
+      context_.trace.logEvent("the disk has {} bytes left", left);
       context_.diskIsShort = true;
       return context_.disk.fillUp(left);
     }
     case Act::OpenTooMany:
-      context_.logEvent("too many files are open");
+      context_.trace.logEvent("too many files are open");
       context_.diskIsShort = true;
       return context_.disk.refuseToOpen(true);
     case Act::WriteBack:
-      context_.logEvent("the system writes some changes to the disk");
+      context_.trace.logEvent("the system writes some changes to the disk");
       return context_.disk.writeBack();
     default:
       return heal();
@@ -161,7 +163,7 @@ void Run::injectFault(const Event& event, Random& random) {
 }
 
 void Run::heal() {
-  context_.logEvent("the disk is well again");
+  context_.trace.logEvent("the disk is well again");
   context_.disk.heal();
   if (std::exchange(context_.diskIsShort, false)) context_.shortUntil = context_.broker.now() + kRecovers;
 }
@@ -169,8 +171,8 @@ void Run::heal() {
 void Run::endDuringCall(End end, Random& random) {
   if (context_.isSilent()) return;
   const int calls = 1 + static_cast<int>(random.below(random.below(2) == 0 ? 8 : 60));
-  context_.logEvent(fmt::format("{} at the {}. change of the disk from now on",
-                                end == End::Kill ? "the broker will be killed" : "the power will fail", calls));
+  context_.trace.logEvent("{} at the {}. change of the disk from now on",
+                          end == End::Kill ? "the broker will be killed" : "the power will fail", calls);
   endDuringCall_ = end;
   context_.disk.endProcessAfter(calls);
 }
@@ -211,12 +213,12 @@ std::map<std::string, std::int64_t> Run::recoveryPoints() const {
 
 void Run::restartMachine() {
   context_.disk.losePower();
-  if (!context_.options.mutation.hidesLossOfPower) ++boot_;
+  if (!context_.mutation.hidesLossOfPower) ++boot_;
 }
 
 void Run::losePower() {
   restartMachine();
-  context_.logEvent("the power fails");
+  context_.trace.logEvent("the power fails");
   auto points = recoveryPoints();
   context_.expected.powerLost(points);
   table_.powerLost(points[TopicPartition{sim::TableWriter::kTopic, 0}.toString()]);
@@ -231,12 +233,12 @@ bool Run::endBroker(End end) {
   if (context_.isSilent()) end = endDuringCall_;
   if (context_.broker.isRunning()) noteDirectories();
   if (end == End::Stop) {
-    context_.logEvent("the broker is stopped");
+    context_.trace.logEvent("the broker is stopped");
     const Status stopped = context_.broker.stop();
     if (!context_.isSilent()) {
-      if (!stopped) context_.logEvent("  " + stopped.error().message());
+      if (!stopped) context_.trace.logEvent("  {}", stopped.error().message());
       if (!stopped && !context_.mayReject())
-        context_.reportViolation("a broker stops without an error", stopped.error().message());
+        context_.trace.reportViolation("a broker stops without an error", stopped.error().message());
       if (!context_.disk.hasLostPages()) return stopped && !context_.hasPermanentFailure();
       end = End::LosePower;
     } else {
@@ -248,7 +250,7 @@ bool Run::endBroker(End end) {
     losePower();
   } else {
     context_.disk.restartProcess();
-    context_.logEvent("the broker is killed");
+    context_.trace.logEvent("the broker is killed");
     noteProcessEnded();
   }
   return false;
@@ -257,7 +259,7 @@ bool Run::endBroker(End end) {
 void Run::restart(End end, Random& random) {
   const bool isStored = endBroker(end);
   if (isStored && random.below(3) == 0) {
-    context_.logEvent("the machine is switched off and on");
+    context_.trace.logEvent("the machine is switched off and on");
     restartMachine();
   } else if (end == End::Stop && !isStored) {
     noteProcessEnded();
@@ -268,10 +270,10 @@ void Run::restart(End end, Random& random) {
 void Run::start(Random& random) {
   while (!context_.isOver()) {
     const std::vector<std::string> before = context_.broker.directories();
-    if (before.size() > 1 && random.below(5) == 0 && context_.report.starts > 0) {
+    if (before.size() > 1 && random.below(5) == 0 && context_.trace.report[sim::Count::Starts] > 0) {
       std::vector<std::string> order = before;
       std::rotate(order.begin(), order.begin() + 1, order.end());
-      context_.logEvent(fmt::format("log.dirs is {} now", fmt::join(order, ",")));
+      context_.trace.logEvent("log.dirs is {} now", fmt::join(order, ","));
       context_.broker.setDirectories(order);
     }
     context_.permanentAtStart = context_.disk.permanentFailures();
@@ -279,7 +281,7 @@ void Run::start(Random& random) {
     context_.shortUntil = {};
     countSwapFiles();
     const Status started = context_.broker.start(boot_);
-    ++context_.report.starts;
+    ++context_.trace.report[sim::Count::Starts];
     if (context_.isSilent()) {
       context_.broker.setDirectories(before);
       (void)endBroker(endDuringCall_);
@@ -289,12 +291,12 @@ void Run::start(Random& random) {
       startFailed(started.error(), before);
       continue;
     }
-    context_.logEvent("the broker is started");
+    context_.trace.logEvent("the broker is started");
     break;
   }
   if (context_.isOver()) return;
   if (const auto mismatch = context_.expected.compareTopics(*context_.broker.context().image))
-    return context_.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
+    return context_.trace.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
   for (const auto& topic : context_.broker.context().image->topics()) context_.broker.makeSegmentsTiny(topic->name);
   compareAll(random);
 }
@@ -303,18 +305,18 @@ void Run::countSwapFiles() {
   for (const std::string& directory : context_.broker.directories())
     for (const std::string& partition : context_.disk.names(directory))
       for (const std::string& name : context_.disk.names(directory + "/" + partition))
-        if (name.ends_with(".log.swap")) ++context_.report.interruptedSwaps;
+        if (name.ends_with(".log.swap")) ++context_.trace.report[sim::Count::InterruptedSwaps];
 }
 
 void Run::startFailed(const Error& error, const std::vector<std::string>& before) {
-  ++context_.report.failedStarts;
-  context_.logEvent("the start fails: " + error.message());
+  ++context_.trace.report[sim::Count::FailedStarts];
+  context_.trace.logEvent("the start fails: {}", error.message());
   const bool hasFailed = context_.hasPermanentFailure() || context_.disk.transientFailures() > transientAtStart_;
   const bool hasMoved = before.front() != context_.broker.directories().front();
   context_.broker.setDirectories(before);
-  if (error.context().empty()) return context_.reportViolation("a start that fails says why", error.message());
+  if (error.context().empty()) return context_.trace.reportViolation("a start that fails says why", error.message());
   if (!hasFailed && !hasMoved)
-    return context_.reportViolation("a start fails only while the disk does", error.message());
+    return context_.trace.reportViolation("a start fails only while the disk does", error.message());
   if (!hasFailed) return;  // the metadata log is now in another directory
   heal();
   if (!context_.disk.hasLostPages()) return;
@@ -330,7 +332,7 @@ void Run::compareLeftovers() {
       const bool mayBeStray =
           boot_ > 1 || context_.disk.permanentFailures() > 0 || context_.disk.transientFailures() > 0;
       if (name.ends_with("-delete") || (name.ends_with("-stray") && !mayBeStray))
-        context_.reportViolation("deleted partitions leave nothing", directory + "/" + name);
+        context_.trace.reportViolation("deleted partitions leave nothing", directory + "/" + name);
     }
   }
 }
@@ -348,9 +350,9 @@ void Run::compareRecoveryPoints() {
         active = std::max(active, broker::log::offsetOfFileName(file, ".log").value_or(0));
       const auto point = points.find(name);
       if (point == points.end() || point->second < active)
-        context_.reportViolation("full segments are soon safe from a loss of power",
-                                 fmt::format("{} has a new segment from offset {} on, but the recovery point {}", name,
-                                             active, point == points.end() ? -1 : point->second));
+        context_.trace.reportViolation("full segments are soon safe from a loss of power",
+                                       fmt::format("{} has a new segment from offset {} on, but the recovery point {}",
+                                                   name, active, point == points.end() ? -1 : point->second));
     }
   }
 }
@@ -368,7 +370,7 @@ void Run::finish() {
   if (!context_.isOver()) restart(End::Stop, *random);
 }
 
-RunReport Run::run() {
+sim::Report Run::run() {
   const std::unique_ptr<Random> random = seededRandom(history_.seed);
   start(*random);
   for (const Event& event : history_.events) {
@@ -378,32 +380,37 @@ RunReport Run::run() {
     if (context_.isSilent()) {
       restart(endDuringCall_, *random);
     } else if (const auto& failure = context_.broker.failure()) {
-      context_.logEvent("the broker asks to be stopped: " + failure->message());
+      context_.trace.logEvent("the broker asks to be stopped: {}", failure->message());
       if (!context_.hasPermanentFailure())
-        context_.reportViolation("a broker goes on while its disk does", failure->message());
+        context_.trace.reportViolation("a broker goes on while its disk does", failure->message());
       restart(End::Stop, *random);
     }
   }
   if (!context_.isOver()) finish();
-  context_.report.failures = context_.disk.permanentFailures() + context_.disk.transientFailures();
-  return std::move(context_.report);
+  context_.trace.report[sim::Count::FailedDiskCalls] =
+      static_cast<std::uint64_t>(context_.disk.permanentFailures() + context_.disk.transientFailures());
+  return std::move(context_.trace.report);
 }
 
 }  // namespace
 
-RunReport run(const History& history, const RunOptions& options) { return Run(history, options).run(); }
+sim::Report run(const History& history, const Mutation& mutation, sim::Trace::Listener listener) {
+  return Run(history, mutation, std::move(listener)).run();
+}
 
-History shrink(History history, const RunOptions& options) {
-  const std::string violation = run(history, options).violation;
-  const auto stillFails = [&](const History& shorter) { return run(shorter, options).violation == violation; };
-  bool hasChanged = !violation.empty();
+sim::Outcome runInSubprocess(const History& history, const Mutation& mutation, std::size_t events) {
+  return sim::runInSubprocess(std::bind_front(run, history, mutation), events);
+}
+
+History shrink(History history, const std::function<bool(const History&)>& fails) {
+  bool hasChanged = true;
   while (std::exchange(hasChanged, false)) {
     for (std::size_t length = std::max<std::size_t>(1, history.events.size() / 2);; length /= 2) {
       for (std::size_t from = 0; from + length <= history.events.size();) {
         History shorter = history;
         const auto first = shorter.events.begin() + static_cast<std::ptrdiff_t>(from);
         shorter.events.erase(first, first + static_cast<std::ptrdiff_t>(length));
-        if (stillFails(shorter)) {
+        if (fails(shorter)) {
           history = std::move(shorter);
           hasChanged = true;
         } else {

@@ -1,13 +1,9 @@
 #pragma once
 // Runs a history on a broker and compares the result with the expected state.
 
-#include <cstdint>
 #include <functional>
-#include <optional>
-#include <string>
-#include <vector>
 
-#include "base/logging.h"
+#include "sim/core/subprocess.h"
 #include "sim/disk/history.h"
 #include "support/fakes/faulty_disk.h"
 
@@ -19,12 +15,6 @@ struct Mutation {
   bool hidesLossOfPower = false;  ///< the broker sees the same boot id after a power loss
 };
 
-struct RunOptions {
-  Mutation mutation = {};
-  Log log = {};                                          ///< receives the broker's log lines
-  std::function<void(const std::string&)> onEvent = {};  ///< receives a description of each event
-};
-
 /// What must hold:
 ///
 /// - All acknowledged data survives a process exit. A power loss preserves everything below the on-disk recovery point,
@@ -32,22 +22,14 @@ struct RunOptions {
 /// - Nothing appears that was never sent, that was lost before, or that belonged to a deleted topic of the same name.
 /// - Startup fails only during a disk fault. It reports why and changes nothing, so the next start finds all data.
 /// - Requests fail only during a disk fault. The broker recovers from a full disk without a restart.
-///
-/// Threading: value type.
-struct RunReport {
-  std::string violation = {};           ///< the violated invariant, or empty
-  std::vector<std::string> trace = {};  ///< what happened, one line per event
-  int starts = 0;
-  int failedStarts = 0;
-  int failures = 0;  ///< number of failed disk calls
-  std::uint64_t removedTombstones = 0;
-  std::uint64_t interruptedSwaps = 0;
-  [[nodiscard]] bool isGood() const noexcept { return violation.empty(); }
-};
+[[nodiscard]] sim::Report run(const History& history, const Mutation& mutation = {},
+                              sim::Trace::Listener listener = {});
 
-[[nodiscard]] RunReport run(const History& history, const RunOptions& options = {});
+/// Like run(), but a crash or a hang is a violation too. Keeps the last `events` events.
+[[nodiscard]] sim::Outcome runInSubprocess(const History& history, const Mutation& mutation = {},
+                                           std::size_t events = 0);
 
-/// Returns the shortest history found that still violates the same invariant.
-[[nodiscard]] History shrink(History history, const RunOptions& options = {});
+/// Returns the shortest history found for which `fails` is still true.
+[[nodiscard]] History shrink(History history, const std::function<bool(const History&)>& fails);
 
 }  // namespace klamm::disk_sim

@@ -6,7 +6,6 @@
 #include <string>
 
 #include "sim/core/runner.h"
-#include "sim/disk/crash_handler.h"
 #include "sim/disk/history_run.h"
 #include "sim/disk/mutants.h"
 
@@ -15,43 +14,21 @@ namespace {
 
 using sim::printLine;
 
-/// One history takes milliseconds, but shrinking a failure runs hundreds of them.
-constexpr std::chrono::seconds kRunTimeout{60};
-constexpr std::chrono::seconds kSearchTimeout{600};
-
-std::string runSeed(std::uint64_t seed, const RunOptions& options, sim::Totals& totals) {
-  armCrashHandler(seed, kRunTimeout);
-  const RunReport report = run(historyOf(seed), options);
-  totals.starts += static_cast<std::uint64_t>(report.starts);
-  totals.failedStarts += static_cast<std::uint64_t>(report.failedStarts);
-  totals.failedCalls += static_cast<std::uint64_t>(report.failures);
-  totals.removedTombstones += report.removedTombstones;
-  totals.interruptedSwaps += report.interruptedSwaps;
-  return report.violation;
-}
-
-std::string describeTotals(const sim::Totals& totals) {
-  return fmt::format(
-      "{} starts ({} failed with the disk), {} failed disk calls, {} tombstones removed, {} swaps interrupted",
-      totals.starts.load(), totals.failedStarts.load(), totals.failedCalls.load(), totals.removedTombstones.load(),
-      totals.interruptedSwaps.load());
-}
+/// Limits shrinking, because a history that hangs takes long.
+constexpr std::chrono::seconds kShrinksFor{60};
 
 /// Prints the shortest history that violates the same invariant, with the broker's log lines.
-void explain(std::uint64_t seed, const std::string&) {
-  const History history = historyOf(seed);
-  armCrashHandler(seed, kRunTimeout);
-  (void)run(history);  // if the broker hangs, give up after the shorter timeout
-  armCrashHandler(seed, kSearchTimeout);
-  const Log log([](LogLevel, std::string_view line) { printLine(fmt::format("      broker: {}", line)); });
-  (void)run(shrink(history), {.log = log, .onEvent = [](const std::string& event) { printLine("    " + event); }});
-  armCrashHandler(seed, {});
+void explain(std::uint64_t seed, const std::string& violation, std::size_t events) {
+  const auto end = std::chrono::steady_clock::now() + kShrinksFor;
+  const History shortest = shrink(historyOf(seed), [&](const History& shorter) {
+    return std::chrono::steady_clock::now() < end && runInSubprocess(shorter).violation == violation;
+  });
+  sim::printEvents(runInSubprocess(shortest, {}, events));
 }
 
 int findAllMutants(const sim::SeedRange& seeds) {
   bool all = true;
   for (const Mutant& mutant : mutants()) {
-    armCrashHandler(seeds.first, kSearchTimeout);
     const auto found = findMutant(mutant, seeds.first, seeds.runs);
     printLine(fmt::format(
         "{:<26} {:<58} {}", mutant.name, mutant.description,
@@ -65,20 +42,25 @@ int findAllMutants(const sim::SeedRange& seeds) {
 int runCommand(int argc, char** argv) {
   bool isVerbose = false;
   bool findsMutants = false;
-  sim::Runner runner{
-      .name = "sim-disk", .seeds = {.runs = 10'000}, .describeTotals = describeTotals, .explain = explain};
+  sim::Runner runner{.name = "sim-disk", .seeds = {.runs = 10'000}, .events = 10'000};
+  runner.explain = [&](std::uint64_t seed, const std::string& violation) { explain(seed, violation, runner.events); };
   runner.parse(argc, argv, "Simulates a broker on a disk that fails. Each seed picks a history of requests and faults.",
-               {{.name = "--verbose", .value = &isVerbose, .help = "print each step of each history", .isSerial = true},
+               {{.name = "--verbose",
+                 .value = &isVerbose,
+                 .help = "print each step of each history",
+                 .isSerial = true,
+                 .excludes = {"--twice"}},
                 {.name = "--mutants",
                  .value = &findsMutants,
                  .help = "show which history finds each mutant",
                  .isSerial = true,
-                 .excludes = {"--failures", "--verbose"}}});
+                 .excludes = {"--failures", "--events", "--twice", "--verbose"}}});
   if (findsMutants) return findAllMutants(runner.seeds);
-  RunOptions options;
-  if (isVerbose) options.onEvent = printLine;
-  runner.run = [&](std::uint64_t seed, sim::Totals& totals) { return runSeed(seed, options, totals); };
-  return runner.runSeeds().exitStatus;
+  runner.run = [&](std::uint64_t seed, const sim::Trace::Listener& listener) {
+    const auto print = [](Duration at, const std::string& event) { printLine(sim::eventLine(at, event)); };
+    return run(historyOf(seed), {}, isVerbose ? print : listener);
+  };
+  return runner.execute();
 }
 
 }  // namespace

@@ -53,9 +53,10 @@ std::span<const Mutant> mutants() {
 
 std::optional<Finding> findMutant(const Mutant& mutant, std::uint64_t seed, std::uint64_t maximum) {
   for (std::uint64_t i = 0; i < maximum; ++i) {
-    const RunReport report = run(historyOf(seed + i), {.mutation = mutant.mutation});
+    const History history = historyOf(seed + i);
+    const std::string violation = runInSubprocess(history, mutant.mutation).violation;
     // A real broker bug would fail with any mutant, so also run without it.
-    if (!report.isGood() && run(historyOf(seed + i)).isGood()) return Finding{seed + i, report.violation};
+    if (!violation.empty() && runInSubprocess(history).violation.empty()) return Finding{seed + i, violation};
   }
   return std::nullopt;
 }

@@ -9,10 +9,27 @@ namespace klamm::disk_sim {
 
 using broker::config::BrokerConfig;
 
+/// Runs posted tasks before the timers that are due.
+class SimulatedBroker::BrokerLoop final : public sim::ProcessLoop {
+ public:
+  using ProcessLoop::ProcessLoop;
+  bool post(net::Task task) override {
+    scheduler_.at(TimePoint::min(), std::move(task), process);
+    return true;
+  }
+};
+
 SimulatedBroker::SimulatedBroker(test::FaultyDisk& disk, const Options& options)
     : disk_(disk), options_(options), random_(seededRandom(options.seed)) {}
 
-SimulatedBroker::~SimulatedBroker() { kill(); }
+SimulatedBroker::~SimulatedBroker() {
+  kill();
+  dropTasks();
+}
+
+void SimulatedBroker::dropTasks() {
+  if (loop_ != nullptr) scheduler_.endProcess(*loop_->process);
+}
 
 Status SimulatedBroker::start(int boot) {
   BrokerConfig::Entries entries{{"node.id", "1"},
@@ -28,17 +45,20 @@ Status SimulatedBroker::start(int boot) {
   entries.insert(entries.end(), options_.config.begin(), options_.config.end());
   KLAMM_TRY_ASSIGN(config_, BrokerConfig::make(entries));
   failure_.reset();
-  loop_ = std::make_unique<test::VirtualLoop>();
-  loop_->advance(elapsed_);
+  dropTasks();
+  loop_ = std::make_unique<BrokerLoop>(scheduler_);
   worker_ = std::make_unique<SeededExecutor>(*loop_, *random_);
   cleaner_ = std::make_unique<SeededExecutor>(*loop_, *random_);
+  Log log;
+  if (trace().hasListener())
+    log = Log([this](LogLevel, std::string_view line) { trace().logEvent("  broker: {}", line); });
   auto node = broker::Node::start({.config = *config_,
                                    .disk = disk_,
                                    .worker = *worker_,
                                    .loop = *loop_,
                                    .random = *random_,
                                    .cleanerAt = [this](std::size_t) -> broker::Executor& { return *cleaner_; },
-                                   .log = options_.log,
+                                   .log = log,
                                    .bootId = fmt::format("boot {}", boot),
                                    .failed = [this](const Error& error) { failure_ = error; }});
   if (!node) return fail(node.error());
@@ -61,8 +81,8 @@ void SimulatedBroker::kill() {
 }
 
 void SimulatedBroker::pass(Millis time) {
-  elapsed_ += time;
-  if (node_ != nullptr) loop_->advance(time);  // a stopped broker's leftover tasks must not run
+  if (node_ == nullptr) dropTasks();
+  scheduler_.pass(time);
 }
 
 SimulatedBroker::Appended SimulatedBroker::append(const TopicPartition& partition, const Buffer& batch,

@@ -11,10 +11,10 @@
 #include "config/broker_config.h"
 #include "node/node.h"
 #include "replica/replica_manager.h"
+#include "sim/core/scheduler.h"
 #include "sim/disk/expected_log.h"
 #include "support/fakes/faulty_disk.h"
 #include "support/fakes/seeded_executor.h"
-#include "support/fakes/virtual_loop.h"
 
 namespace klamm::disk_sim {
 
@@ -24,9 +24,9 @@ class SimulatedBroker {
  public:
   struct Options {
     std::uint64_t seed = 0;
-    std::vector<std::string> directories = {};  ///< log.dirs
-    std::string metadataDirectory = {};         ///< empty: not set
-    Log log = {};
+    std::vector<std::string> directories = {};          ///< log.dirs
+    std::string metadataDirectory = {};                 ///< empty: not set
+    sim::Trace::Listener listener = {};                 ///< also receives the broker's log lines
     broker::config::BrokerConfig::Entries config = {};  ///< further settings
   };
   SimulatedBroker(test::FaultyDisk& disk, const Options& options);
@@ -47,13 +47,16 @@ class SimulatedBroker {
   /// Returns why the broker asked to be stopped.
   [[nodiscard]] const std::optional<Error>& failure() const noexcept { return failure_; }
 
+  [[nodiscard]] sim::Trace& trace() noexcept { return scheduler_.trace(); }
   void pass(Millis time);
-  [[nodiscard]] Millis now() const noexcept { return elapsed_; }
-  [[nodiscard]] std::int64_t wallMillis() const { return loop_->clock().wallMillis(); }
+  [[nodiscard]] Millis now() const noexcept {
+    return std::chrono::duration_cast<Millis>(scheduler_.now().time_since_epoch());
+  }
+  [[nodiscard]] std::int64_t wallMillis() const { return scheduler_.clock().wallMillis(); }
   /// Lets time pass until `isDone()`, the process has ended, or the time is up. Returns true if the condition was met.
   template <class Condition>
   bool await(const Condition& isDone, Millis limit) {
-    for (const Millis end = elapsed_ + limit; !isDone() && elapsed_ < end && !disk_.hasProcessEnded();) pass(Millis(5));
+    for (const Millis end = now() + limit; !isDone() && now() < end && !disk_.hasProcessEnded();) pass(Millis(5));
     return isDone();
   }
 
@@ -70,13 +73,17 @@ class SimulatedBroker {
   void makeSegmentsTiny(const std::string& topic);
 
  private:
+  class BrokerLoop;
+  /// A stopped broker's leftover tasks must not run.
+  void dropTasks();
+
   test::FaultyDisk& disk_;
   Options options_;
   std::unique_ptr<Random> random_;
-  Millis elapsed_{0};
+  sim::Scheduler scheduler_{options_.listener, TimePoint(), Duration::zero()};
   std::optional<Error> failure_;
   std::optional<broker::config::BrokerConfig> config_;
-  std::unique_ptr<test::VirtualLoop> loop_;
+  std::unique_ptr<BrokerLoop> loop_;
   std::unique_ptr<SeededExecutor> worker_;
   std::unique_ptr<SeededExecutor> cleaner_;
   std::unique_ptr<broker::Node> node_;

@@ -23,7 +23,7 @@ broker::log::PartitionLog* Table::findLog() {
 void Table::create(Random& random) {
   constexpr const char* kPolicies[] = {"compact", "compact", "compact", "compact,delete", "delete"};
   const char* policy = kPolicies[random.below(std::size(kPolicies))];
-  context_.logEvent(fmt::format("topic {} is created with cleanup.policy={}", kTable.topic, policy));
+  context_.trace.logEvent("topic {} is created with cleanup.policy={}", kTable.topic, policy);
   protocol::CreateTopicsRequest request;
   request.topics.push_back({kTable.topic, 1, 1, {}, {{"cleanup.policy", policy}, {"retention.ms", "1500"}}});
   request.timeoutMs = 30'000;
@@ -38,7 +38,7 @@ void Table::write(Random& random) {
   compare();
   for (std::uint64_t left = 1 + random.below(25); left > 0 && isCertain_ && writeOne(random); --left)
     context_.broker.pass(Millis(random.below(60)));
-  context_.logEvent(fmt::format("{} is written up to offset {}", kTable.toString(), history_.end()));
+  context_.trace.logEvent("{} is written up to offset {}", kTable.toString(), history_.end());
 }
 
 bool Table::writeOne(Random& random) {
@@ -103,7 +103,7 @@ std::optional<Violation> Table::check(const std::vector<Record>& records, broker
     if (record.offset >= section.start && record != history_.at(record.offset))
       return Violation{"a log has only records that were sent", record.offset};
   if (const auto violation = history_.checkGaps(section, log.config().compact)) return violation;
-  context_.report.removedTombstones = history_.removedTombstones();
+  context_.trace.report[sim::Count::RemovedTombstones] = history_.removedTombstones();
   return history_.checkCleaned(section, log);
 }
 
@@ -117,7 +117,8 @@ void Table::compare() {
   const auto records = sim::readRecords(*log, log->logStartOffset());
   if (!records) return context_.rejected("reading " + kTable.toString(), records.error());
   if (const auto violation = check(*records, *log))
-    context_.reportViolation(violation->invariant, fmt::format("offset {} of {}", violation->offset, log->name()));
+    context_.trace.reportViolation(violation->invariant,
+                                   fmt::format("offset {} of {}", violation->offset, log->name()));
 }
 
 void Table::expectIdle() {
@@ -125,12 +126,13 @@ void Table::expectIdle() {
   if (log == nullptr) return;
   // With a small map, a long log needs many passes.
   if (!context_.broker.await([&] { return !log->dirtySection(context_.broker.wallMillis()).isDue; }, Millis(300'000)))
-    context_.reportViolation("the cleaner catches up", fmt::format("dirty from offset {}", log->firstDirtyOffset()));
+    context_.trace.reportViolation("the cleaner catches up",
+                                   fmt::format("dirty from offset {}", log->firstDirtyOffset()));
   if (log->config().deletes && log->logStartOffset() < log->logEndOffset())
-    context_.reportViolation("old records expire", fmt::format("the log starts at {}", log->logStartOffset()));
+    context_.trace.reportViolation("old records expire", fmt::format("the log starts at {}", log->logStartOffset()));
   for (const std::string& name : context_.disk.names(log->directory()))
     if (name.ends_with(".cleaned") || name.ends_with(".swap"))
-      context_.reportViolation("the cleaner leaves no files", name);
+      context_.trace.reportViolation("the cleaner leaves no files", name);
 }
 
 }  // namespace klamm::disk_sim

@@ -68,14 +68,14 @@ void Invariants::voted(Replica& node, std::int32_t candidate, std::int32_t epoch
 }
 
 void Invariants::leaderChanged(Replica& node, const Leadership& now) {
-  trace_.logEvent(fmt::format("node {}: epoch {}, leader {}", node.id(), now.epoch, now.leaderId));
+  trace_.logEvent("node {}: epoch {}, leader {}", node.id(), now.epoch, now.leaderId);
   // Callers waiting on this node's appends learn that they may be lost.
   if (now.leaderId != node.id()) of(node).waiting.clear();
   if (now.leaderId == -1) return;
   if (now.leaderId == node.id()) of(node).fetchedFrom.reset();  // it has appended its first record
   const auto [place, isNew] = leaders_.emplace(now.epoch, now.leaderId);
   if (place->second != now.leaderId) return trace_.reportViolation("two leaders in one epoch");
-  if (isNew) ++trace_.report.elections;
+  if (isNew) ++trace_.report[sim::Count::Elections];
   if (now.leaderId == node.id() && now.epoch == leaders_.rbegin()->first) elected(node);
 }
 
@@ -153,7 +153,7 @@ Status Invariants::committed(Replica& node, std::int64_t end) {
   if (end > committedEnd_) {
     committed_.insert(known(found), found.end());
     committedFrom_ = std::exchange(committedEnd_, end);
-    trace_.report.committed = committed_.size();
+    trace_.report[sim::Count::CommittedRecords] = committed_.size();
   }
   here.applied = end;
   // The leader that made a change acknowledges it once it has committed it.
@@ -165,14 +165,14 @@ Status Invariants::committed(Replica& node, std::int64_t end) {
 }
 
 void Invariants::gaveUp(Replica& node, const Error& why) {
-  trace_.logEvent(fmt::format("node {} gives up: {}", node.id(), why.context()));
+  trace_.logEvent("node {} gives up: {}", node.id(), why.context());
   if (!node.hasDiskFailed()) trace_.reportViolation("a node failed without a disk fault");
 }
 
 void Invariants::recovered(const std::vector<Replica*>& nodes, const std::string& last) {
   for (const Replica* node : nodes) {
     if (node->isUp() && of(*node).applied == committedEnd_) continue;
-    trace_.logEvent(fmt::format("node {} has {} of {} offsets", node->id(), of(*node).applied, committedEnd_));
+    trace_.logEvent("node {} has {} of {} offsets", node->id(), of(*node).applied, committedEnd_);
     return trace_.reportViolation("a node is behind after the faults");
   }
   for (const auto& [offset, value] : acknowledged_) {

@@ -8,8 +8,8 @@
 #include <utility>
 #include <vector>
 
+#include "sim/core/trace.h"
 #include "sim/quorum/replica.h"
-#include "sim/quorum/trace.h"
 
 namespace klamm::quorum_sim {
 
@@ -20,7 +20,7 @@ using broker::raft::VoteRequest;
 /// Observes all messages and actions of the nodes. Threading: one thread.
 class Invariants {
  public:
-  explicit Invariants(Trace& trace) : trace_(trace) {}
+  explicit Invariants(sim::Trace& trace) : trace_(trace) {}
 
   /// Called before and after a process starts.
   void starts(Replica& node);
@@ -69,7 +69,7 @@ class Invariants {
   [[nodiscard]] Result<Entries> read(Replica& node, std::int64_t from, std::int64_t to) const;
   [[nodiscard]] Status loadSnapshot(Replica& node);
 
-  Trace& trace_;
+  sim::Trace& trace_;
   std::map<std::int32_t, Node> nodes_;
   std::map<std::int32_t, std::int32_t> leaders_;                           ///< by epoch
   std::map<std::pair<std::int32_t, std::int32_t>, std::int32_t> ballots_;  ///< by epoch and voter

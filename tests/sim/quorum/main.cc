@@ -1,7 +1,10 @@
 // klamm-sim-quorum: the metadata quorum under simulation, for a range of seeds.
 
-#include "sim/quorum/command.h"
+#include "sim/core/runner.h"
+#include "sim/quorum/run.h"
 
 int main(int argc, char** argv) {
-  return klamm::quorum_sim::runCommand(argc, argv, "sim-quorum", klamm::quorum_sim::run);
+  klamm::sim::Runner runner{.name = "sim-quorum", .maxFailures = 3, .run = klamm::quorum_sim::run};
+  runner.parse(argc, argv, "Simulates brokers. Each seed picks the nodes and a fault schedule.", {});
+  return runner.execute();
 }

@@ -14,9 +14,9 @@ void Replica::format(std::vector<Voter> voters) {
 }
 
 bool Replica::start() {
-  process_ = std::make_shared<Process>();
   failuresBefore_ = disk_.permanentFailures();
-  auto running = std::make_unique<Running>(*options_.events, process_, *options_.random);
+  auto running = std::make_unique<Running>(*options_.scheduler, *options_.random);
+  process_ = running->loop.process;
   MetadataLog::Options how;
   how.disk = &disk_;
   how.directory = directory_;

@@ -24,7 +24,7 @@ class Replica {
     std::int32_t id = 0;
     std::vector<Voter> voters = {};  ///< the static voters
     std::size_t bootstrapServers = 0;
-    Events* events = nullptr;
+    sim::Scheduler* scheduler = nullptr;
     Random* random = nullptr;
     QuorumNetwork* network = nullptr;
     broker::raft::RaftDriver::Listener listener = {};
@@ -46,17 +46,17 @@ class Replica {
   void kill(bool losesPower);
   /// Simulates SIGSTOP, then SIGCONT after `time`.
   void freeze(Duration time) {
-    if (process_) process_->frozenUntil = options_.events->now() + time;
+    if (process_) process_->frozenUntil = options_.scheduler->now() + time;
   }
 
   /// For the next `time`, each disk access may take up to half a second.
   void slowDisk(Duration time) {
-    if (running_) running_->worker.slowUntil(options_.events->now() + time);
+    if (running_) running_->worker.slowUntil(options_.scheduler->now() + time);
   }
 
   [[nodiscard]] std::int32_t id() const noexcept { return options_.id; }
   [[nodiscard]] bool isUp() const noexcept { return running_ != nullptr; }
-  [[nodiscard]] const std::shared_ptr<Process>& process() const noexcept { return process_; }
+  [[nodiscard]] const std::shared_ptr<sim::Process>& process() const noexcept { return process_; }
   [[nodiscard]] broker::raft::RaftDriver& driver() noexcept { return *running_->driver; }
   [[nodiscard]] broker::raft::MetadataLog& log() noexcept { return *running_->log; }
   [[nodiscard]] test::FaultyDisk& disk() noexcept { return disk_; }
@@ -66,13 +66,12 @@ class Replica {
   }
   /// Returns the current contents of the quorum-state file.
   [[nodiscard]] broker::raft::ElectionState storedState() const;
-  [[nodiscard]] TimePoint now() const noexcept { return options_.events->now(); }
+  [[nodiscard]] TimePoint now() const noexcept { return options_.scheduler->now(); }
 
  private:
   struct Running {
-    Running(Events& events, const std::shared_ptr<Process>& process, Random& random)
-        : loop(events, process), worker(loop, random) {}
-    ProcessLoop loop;
+    Running(sim::Scheduler& scheduler, Random& random) : loop(scheduler), worker(loop, random) {}
+    sim::ProcessLoop loop;
     disk_sim::SeededExecutor worker;
     std::unique_ptr<broker::raft::MetadataLog> log;
     std::unique_ptr<broker::raft::RaftDriver> driver;
@@ -81,7 +80,7 @@ class Replica {
   Options options_;
   test::FaultyDisk disk_;
   std::string directory_;
-  std::shared_ptr<Process> process_;
+  std::shared_ptr<sim::Process> process_;
   std::unique_ptr<Running> running_;
   bool hasLostPower_ = true;
   int failuresBefore_ = 0;

@@ -11,7 +11,7 @@
 #include "sim/quorum/describe.h"
 #include "sim/quorum/invariants.h"
 #include "sim/quorum/replica.h"
-#include "sim/quorum/trace.h"
+#include "support/fakes/memory_connection.h"
 
 namespace klamm::quorum_sim {
 namespace {
@@ -47,7 +47,8 @@ constexpr std::size_t kFaultKinds = 11;
 /// Threading: one thread.
 class Quorum {
  public:
-  Quorum(std::uint64_t seed, std::size_t events) : random_(seededRandom(seed)), trace_(events_, events) {
+  Quorum(std::uint64_t seed, sim::Trace::Listener listener)
+      : random_(seededRandom(seed)), scheduler_(std::move(listener)) {
     const std::int32_t voters = std::array{1, 2, 3, 3, 3, 3, 5, 5}[random_->below(8)];
     const auto observers = static_cast<std::int32_t>(random_->below(3));
     isDynamic_ = random_->below(2) == 0;
@@ -59,7 +60,7 @@ class Quorum {
     }
     isHasty_ = random_->below(4) == 0;
     sendsSingly_ = random_->below(2) == 0;
-    trace_.logEvent(fmt::format("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers));
+    trace_.logEvent("{} {} voters, {} observers", voters, isDynamic_ ? "dynamic" : "static", observers);
   }
   ~Quorum() {
     for (const auto& node : nodes_) node->replica->kill(false);
@@ -67,16 +68,15 @@ class Quorum {
   Quorum(const Quorum&) = delete;
   Quorum& operator=(const Quorum&) = delete;
 
-  Report run() {
-    for (std::size_t i = 0; i < nodes_.size(); ++i)
-      events_.add(events_.now() + Millis(random_->below(100)), [this, i] { start(i); });
-    const TimePoint calm = events_.now() + kFaultDuration;
-    while (events_.now() < calm && trace_.isGood()) {
-      pass(Millis(random_->below(isHasty_ ? 100 : 400)));
+  sim::Report run() {
+    for (std::size_t i = 0; i < nodes_.size(); ++i) scheduler_.in(Millis(random_->below(100)), [this, i] { start(i); });
+    const TimePoint calm = scheduler_.now() + kFaultDuration;
+    while (scheduler_.now() < calm && trace_.isGood()) {
+      scheduler_.pass(Millis(random_->below(isHasty_ ? 100 : 400)));
       reapEnded();
       random_->below(3) == 0 ? injectFault() : append();
       changeVoters();
-      invariants_.checkLeaders(replicas_, events_.now());
+      invariants_.checkLeaders(replicas_, scheduler_.now());
     }
     if (trace_.isGood()) recover();
     return std::move(trace_.report);
@@ -95,7 +95,7 @@ class Quorum {
   /// A request in flight. It gets one response or times out.
   struct Call {
     QuorumNetwork::Done done = {};
-    std::shared_ptr<Process> sender = {};
+    std::shared_ptr<sim::Process> sender = {};
     std::int32_t from = 0;
     std::int32_t to = 0;
   };
@@ -116,7 +116,7 @@ class Quorum {
     Node* self = node.get();
     node->quorum = this;
     options.id = id;
-    options.events = &events_;
+    options.scheduler = &scheduler_;
     options.random = random_.get();
     options.network = self;
     options.listener = {.committed =
@@ -130,48 +130,44 @@ class Quorum {
                         .leaderChanged =
                             [this, self](const Leadership& now) {
                               invariants_.leaderChanged(*self->replica, now);
-                              if (now.leaderId == self->replica->id())
-                                events_.add(events_.now(), [this] { changeVoters(); });
+                              if (now.leaderId == self->replica->id()) scheduler_.in({}, [this] { changeVoters(); });
                               step(*self);
                             },
                         .failed = [this, self](const Error& error) { failed(*self, error); }};
-    options.log = Log([this, id](LogLevel, std::string_view line) { logEvent(fmt::format("node {}: {}", id, line)); });
+    if (trace_.hasListener())
+      options.log = Log([this, id](LogLevel, std::string_view line) { trace_.logEvent("node {}: {}", id, line); });
     node->replica = std::make_unique<Replica>(options);
     replicas_.push_back(node->replica.get());
     nodes_.push_back(std::move(node));
   }
 
-  void pass(Duration time) {
-    if (!events_.runUntil(events_.now() + time)) trace_.reportViolation("the nodes never rest");
-  }
   void failed(Node& node, const Error& error) {
     if (node.replica->disk().hasProcessEnded()) return;
     invariants_.gaveUp(*node.replica, error);
-    events_.add(events_.now(), [this, &node] { kill(node, true); });
+    scheduler_.in({}, [this, &node] { kill(node, true); });
   }
 
   // --- faults --------------------------------------------------------------------------------------------------------
   Node& any() { return *nodes_[random_->below(nodes_.size())]; }
-  void logEvent(const std::string& event) { trace_.logEvent(event); }
 
   void start(std::size_t i) {
     Replica& replica = *nodes_[i]->replica;
     if (replica.isUp()) return;
     invariants_.starts(replica);
-    logEvent(fmt::format("node {} starts", replica.id()));
+    trace_.logEvent("node {} starts", replica.id());
     if (replica.start()) return invariants_.started(replica);
-    events_.add(events_.now() + std::chrono::seconds(1), [this, i] { start(i); });
+    scheduler_.in(std::chrono::seconds(1), [this, i] { start(i); });
   }
   void kill(Node& node, bool losesPower) {
     node.losesPowerSoon = node.isEnding = false;
     if (!node.replica->isUp()) return;
-    logEvent(fmt::format("node {} {}", node.replica->id(), losesPower ? "loses power" : "is killed"));
+    trace_.logEvent("node {} {}", node.replica->id(), losesPower ? "loses power" : "is killed");
     if (node.replica->hasDiskFailed()) invariants_.mayEndAnywhere(*node.replica);
     node.replica->disk().heal();
     node.replica->kill(losesPower);
     const auto i = static_cast<std::size_t>(node.replica->id() - 1);
     const Millis away(random_->below(3) == 0 ? random_->below(5000) : random_->below(100));
-    events_.add(events_.now() + away, [this, i] { start(i); });
+    scheduler_.in(away, [this, i] { start(i); });
   }
   /// Cleans up processes that were killed between two disk accesses. Often the power fails soon afterwards.
   void reapEnded() {
@@ -185,7 +181,7 @@ class Quorum {
   void step(Node& node) {
     if (!node.losesPowerSoon || random_->below(4) != 0) return;
     node.losesPowerSoon = false;
-    events_.add(events_.now(), [this, &node] { kill(node, true); });
+    scheduler_.in({}, [this, &node] { kill(node, true); });
   }
   void injectFault() {
     if (faults_.empty()) return;
@@ -209,7 +205,7 @@ class Quorum {
         return;
       case Fault::Freeze: {
         const Millis time(random_->below(2) == 0 ? random_->below(5000) : random_->below(300));
-        logEvent(fmt::format("node {} is frozen for {} ms", id, time.count()));
+        trace_.logEvent("node {} is frozen for {} ms", id, time.count());
         return node.replica->freeze(time);
       }
       case Fault::CutLink:  // one direction
@@ -218,26 +214,26 @@ class Quorum {
         return cut(id, 0);
       case Fault::FailDisk:
         if (random_->below(4) != 0 || !node.replica->isUp()) return;
-        logEvent(fmt::format("the disk of node {} will fail", id));
+        trace_.logEvent("the disk of node {} will fail", id);
         return node.replica->disk().failCall(test::DiskCall::Sync, "/data", static_cast<int>(random_->below(5)));
       case Fault::SlowDisk:
-        logEvent(fmt::format("the disk of node {} is slow", id));
+        trace_.logEvent("the disk of node {} is slow", id);
         return node.replica->slowDisk(Millis(random_->below(3000)));
       case Fault::SlowNetwork:
-        slowUntil_ = events_.now() + Millis(random_->below(3000));
+        slowUntil_ = scheduler_.now() + Millis(random_->below(3000));
         return;
     }
   }
   void cut(std::int32_t from, std::int32_t to) {
     const Millis time(random_->below(6000));
-    logEvent(
-        fmt::format("link from {} to {} is cut for {} ms", from, to == 0 ? "all" : std::to_string(to), time.count()));
-    cuts_[{from, to}] = events_.now() + time;
+    trace_.logEvent("link from {} to {} is cut for {} ms", from, to == 0 ? "all" : std::to_string(to), time.count());
+    cuts_[{from, to}] = scheduler_.now() + time;
   }
   void append() {
     for (const auto& node : nodes_) {
       Replica& replica = *node->replica;
-      if (!replica.isUp() || !replica.driver().isActive() || replica.process()->frozenUntil > events_.now()) continue;
+      if (!replica.isUp() || !replica.driver().isActive() || replica.process()->frozenUntil > scheduler_.now())
+        continue;
       std::vector<std::string> values;
       std::vector<Buffer> buffers;
       for (std::uint64_t i = 0; i <= random_->below(3); ++i) {
@@ -247,12 +243,12 @@ class Quorum {
       const auto last = replica.driver().append(buffers);
       if (!last) continue;
       const std::int64_t first = *last - static_cast<std::int64_t>(values.size()) + 1;
-      logEvent(fmt::format("node {} appends offsets {} to {}", replica.id(), first, *last));
+      trace_.logEvent("node {} appends offsets {} to {}", replica.id(), first, *last);
       invariants_.appended(replica, first, values);
     }
   }
   void takeSnapshot(Replica& replica, std::int64_t end) {
-    logEvent(fmt::format("node {} begins a snapshot up to {}", replica.id(), end));
+    trace_.logEvent("node {} begins a snapshot up to {}", replica.id(), end);
     replica.log().takeSnapshot(
         end, [digest = invariants_.digestBelow(end)] { return std::vector{Buffer::copyOf(asBytes(digest))}; });
   }
@@ -260,14 +256,15 @@ class Quorum {
   void changeVoters() {
     if (!isDynamic_ || isCalm_ || random_->below(4) != 0) return;
     for (Replica* leader : replicas_) {
-      if (!leader->isUp() || !leader->driver().isActive() || leader->process()->frozenUntil > events_.now()) continue;
+      if (!leader->isUp() || !leader->driver().isActive() || leader->process()->frozenUntil > scheduler_.now())
+        continue;
       const auto& core = leader->driver().core();
       for (std::uint64_t changes = 1 + random_->below(2); changes > 0; --changes) {
         const Voter voter = any().replica->asVoter();
         const bool removes = core.voterSet().contains(voter.key());
-        const auto next = removes ? core.withVoterRemoved(voter.key()) : core.withVoterAdded(voter, events_.now());
+        const auto next = removes ? core.withVoterRemoved(voter.key()) : core.withVoterAdded(voter, scheduler_.now());
         if (!next) continue;
-        logEvent(fmt::format("node {} {} voter {}", leader->id(), removes ? "removes" : "adds", voter.id));
+        trace_.logEvent("node {} {} voter {}", leader->id(), removes ? "removes" : "adds", voter.id);
         (void)leader->driver().append(*next);
       }
     }
@@ -277,25 +274,24 @@ class Quorum {
   [[nodiscard]] bool isCut(std::int32_t from, std::int32_t to) const {
     for (const auto& link : {std::pair(from, to), std::pair(from, 0), std::pair(to, 0)}) {
       const auto cut = cuts_.find(link);
-      if (cut != cuts_.end() && cut->second > events_.now()) return true;
+      if (cut != cuts_.end() && cut->second > scheduler_.now()) return true;
     }
     return false;
   }
   [[nodiscard]] Duration delay() {
-    if (events_.now() < slowUntil_) return Millis(random_->below(800));
+    if (scheduler_.now() < slowUntil_) return Millis(random_->below(800));
     return std::chrono::microseconds(random_->below(10) == 0 ? random_->below(50'000) : 100 + random_->below(2000));
   }
   void carry(Node& from, std::int32_t to, const Request& request, QuorumNetwork::Done done) {
     invariants_.sends(*from.replica, request);
     step(from);
     const auto call = std::make_shared<Call>(Call{std::move(done), from.replica->process(), from.replica->id(), to});
-    events_.add(
-        events_.now() + kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->sender);
+    scheduler_.in(kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->sender);
     if (isCut(call->from, to)) return;
-    events_.add(events_.now() + delay(), [this, call, request = std::make_shared<Request>(request)] {
+    scheduler_.in(delay(), [this, call, request = std::make_shared<Request>(request)] {
       Node& node = *nodes_[static_cast<std::size_t>(call->to - 1)];
       if (!node.replica->isUp()) return finishLater(call, QuorumNetwork::Silence{.isRefused = true});
-      events_.add(events_.now(), [this, call, request] { serve(call, *request); }, node.replica->process());
+      scheduler_.in({}, [this, call, request] { serve(call, *request); }, node.replica->process());
     });
   }
   void serve(const std::shared_ptr<Call>& call, const Request& request) {
@@ -305,7 +301,7 @@ class Quorum {
       step(node);
       if (!isCut(call->to, call->from)) finishLater(call, std::move(response));
     };
-    if (trace_.isKept()) logEvent(fmt::format("  {} to {}: {}", call->from, call->to, describe(request)));
+    if (trace_.hasListener()) trace_.logEvent("  {} to {}: {}", call->from, call->to, describe(request));
     auto& driver = node.replica->driver();
     if (const auto* vote = std::get_if<VoteRequest>(&request)) {
       driver.serve(*vote, [this, respond, &node, vote = *vote](const VoteResponse& response) {
@@ -319,20 +315,14 @@ class Quorum {
       driver.serve(*piece, kSnapshotBytes, respond);
     if (const auto* fetch = std::get_if<FetchRequest>(&request)) {
       driver.serve(*fetch, sendsSingly_ ? 1 : kFetchBytes, Millis(500), [respond](FetchResponse response) {
-        response.records = joined(response.records);
+        response.records = test::joined(response.records);
         respond(std::move(response));
       });
     }
   }
-  /// Joins the parts into one buffer, as a connection would deliver them.
-  static Parts joined(const Parts& parts) {
-    std::string bytes;
-    for (const Part& part : parts.list()) bytes += asText(std::get<Buffer>(part).view());
-    return Buffer::copyOf(asBytes(bytes));
-  }
   void finishLater(const std::shared_ptr<Call>& call, QuorumNetwork::Outcome response) {
-    events_.add(
-        events_.now() + delay(),
+    scheduler_.in(
+        delay(),
         [this, call, response = std::make_shared<QuorumNetwork::Outcome>(std::move(response))] {
           finish(call, std::move(*response));
         },
@@ -341,14 +331,14 @@ class Quorum {
   void finish(const std::shared_ptr<Call>& call, QuorumNetwork::Outcome response) {
     const auto done = std::exchange(call->done, nullptr);
     if (!done) return;
-    if (trace_.isKept()) logEvent(fmt::format("  {} to {}: {}", call->to, call->from, describe(response)));
+    if (trace_.hasListener()) trace_.logEvent("  {} to {}: {}", call->to, call->from, describe(response));
     invariants_.receives(*nodes_[static_cast<std::size_t>(call->from - 1)]->replica, response);
     done(std::move(response));
   }
 
   // --- afterwards ----------------------------------------------------------------------------------------------------
   void recover() {
-    logEvent("all faults end");
+    trace_.logEvent("all faults end");
     isCalm_ = true;
     cuts_.clear();
     slowUntil_ = {};
@@ -360,18 +350,18 @@ class Quorum {
       nodes_[i]->replica->slowDisk({});
       start(i);
     }
-    pass(kRecovery);
+    scheduler_.pass(kRecovery);
     if (!trace_.isGood()) return;
     const std::uint64_t before = lastValue_;
     append();
-    pass(std::chrono::seconds(2));
+    scheduler_.pass(std::chrono::seconds(2));
     if (lastValue_ == before) return trace_.reportViolation("nobody leads after the faults");
     invariants_.recovered(replicas_, fmt::format("value {}", lastValue_));
   }
 
   std::unique_ptr<Random> random_;
-  Events events_;
-  Trace trace_;
+  sim::Scheduler scheduler_;
+  sim::Trace& trace_ = scheduler_.trace();
   Invariants invariants_{trace_};
   std::vector<std::unique_ptr<Node>> nodes_;
   std::vector<Replica*> replicas_;
@@ -388,6 +378,6 @@ class Quorum {
 
 }  // namespace
 
-Report run(std::uint64_t seed, std::size_t events) { return Quorum(seed, events).run(); }
+sim::Report run(std::uint64_t seed, sim::Trace::Listener listener) { return Quorum(seed, std::move(listener)).run(); }
 
 }  // namespace klamm::quorum_sim

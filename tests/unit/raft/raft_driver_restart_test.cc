@@ -11,16 +11,17 @@ using namespace std::chrono_literals;
 class RestartedReplica : public testing::TestWithParam<std::uint64_t> {
  protected:
   std::unique_ptr<Random> random = seededRandom(GetParam());
-  quorum_sim::Events events;
+  sim::Scheduler scheduler;
   quorum_sim::Replica replica{
-      {.id = 1, .voters = {{.id = 1}, {.id = 2}, {.id = 3}}, .events = &events, .random = random.get()}};
+      {.id = 1, .voters = {{.id = 1}, {.id = 2}, {.id = 3}}, .scheduler = &scheduler, .random = random.get()}};
 };
 
 TEST_P(RestartedReplica, ARecoveredVoteSurvivesALaterPowerLoss) {
   ASSERT_TRUE(replica.start());
   replica.disk().endProcessAfter(static_cast<int>(random->below(8)));
   replica.driver().serve(VoteRequest{.epoch = 5, .candidate = {.id = 2}}, [](const VoteResponse&) {});
-  ASSERT_TRUE(events.runUntil(events.now() + 200ms));
+  scheduler.pass(200ms);
+  ASSERT_TRUE(scheduler.trace().isGood());
   replica.kill(false);
   ASSERT_TRUE(replica.start());
   const ElectionState found = replica.storedState();

@@ -5,8 +5,7 @@
 
 namespace klamm::sim {
 
-Cluster::Cluster(World& world, Network& network, Settings settings)
-    : world_(world), settings_(settings), groups_(world) {
+Cluster::Cluster(World& world, Settings settings) : world_(world), settings_(settings), groups_(world) {
   auto first = std::make_shared<Image>();
   for (int id = 1; id <= settings_.brokers; ++id) first->alive.insert(id);
   first->controller = 1;
@@ -17,7 +16,7 @@ Cluster::Cluster(World& world, Network& network, Settings settings)
     brokers_.push_back(std::make_unique<Broker>(*this, id));
     addresses_.push_back(std::make_unique<Address>("broker-" + std::to_string(id), *brokers_.back()));
     advertised_[id] = addresses_.back()->host;
-    brokers_.back()->attach(network.add({hostOf(id), kPort}, *addresses_.back()));
+    brokers_.back()->attach(world.network().addServer({hostOf(id), kPort}, *addresses_.back()));
     brokers_.back()->learn(image_);
   }
 }

@@ -38,7 +38,7 @@ class Cluster {
     bool hasRacks = false;                        ///< broker N is in rack N
     std::size_t maxMessageBytes = kDefaultMaxMessageBytes;  ///< of new topics
   };
-  Cluster(World& world, Network& network, Settings settings);
+  Cluster(World& world, Settings settings);
 
   // Administrator actions.
   void createTopic(const std::string& name, int partitions);

@@ -163,7 +163,7 @@ void Group::watch(const std::string& id) {
   Member& member = at->second;
   if (member.joining != nullptr) member.lastHeartbeat = world_.now();
   if (member.lastHeartbeat + member.sessionTimeout <= world_.now()) return remove(id, "is silent");
-  world_.at(member.lastHeartbeat + member.sessionTimeout, [this, id] { watch(id); });
+  world_.at(member.lastHeartbeat + member.sessionTimeout, [this, id = id] { watch(id); });
 }
 
 void Group::moved() {

@@ -1,9 +1,11 @@
 // klamm-sim-clients-mutants: checks that the simulation finds the mutants of the client.
 
+#include "sim/clients/workload/run.h"
 #include "sim/core/mutation/command.h"
-#include "sim/core/subprocess.h"
 
 int main(int argc, char** argv) {
-  return klamm::sim::runMutantsCommand(argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
-                                       klamm::sim::runClients);
+  using namespace klamm::sim;
+  return runMutantsCommand(
+      argc, argv, "mutants-clients", "tests/sim/clients/mutants/recorded.txt",
+      [](std::uint64_t seed, const Trace::Listener& listener) { return run(planOf(seed), listener); });
 }

@@ -23,22 +23,18 @@ struct Context {
   bool isShortOfMemory = false;  ///< some allocations inside send() fail
   bool wantsFlood = false;       ///< a fault has begun that needs large batches
   Millis writtenAt{0};           ///< when the last writer ended
-  std::string violation = {};    ///< the first violated invariant
 
   static constexpr const char* kTopic = "orders";
   /// Invariants to ignore, so that a known bug does not hide the next one.
   static inline std::set<std::string> ignored = {};
 
-  void reportViolation(std::string invariant, const std::string& details) {
-    if (!violation.empty() || ignored.contains(invariant)) return;
-    world.trace().logEvent("VIOLATION: {}: {}", invariant, details);
-    violation = std::move(invariant);
-    world.stop();
+  void reportViolation(const std::string& invariant, const std::string& details) {
+    if (!ignored.contains(invariant)) world.trace().reportViolation(invariant, details);
   }
-  [[nodiscard]] bool isOver() const noexcept { return !violation.empty(); }
+  [[nodiscard]] bool isOver() const noexcept { return !world.trace().isGood(); }
 
   /// Returns the elapsed time, excluding time during which the clients were suspended.
-  [[nodiscard]] Duration awake() const noexcept { return world.now() - World::start() - world.suspendedFor(); }
+  [[nodiscard]] Duration awake() const noexcept { return world.now() - World::kStart - world.suspendedFor(); }
 
   /// Runs the call and checks that it meets its time limit.
   template <class Call>

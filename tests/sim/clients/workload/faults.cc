@@ -41,7 +41,7 @@ void rejectRetry(Context& context, const Fault& fault) {
     isDone = true;
     Cluster& cluster = context.cluster;
     const auto soon = [&] {
-      return std::min(context.world.now() + draw->time(0, 800), World::start() + fault.isOverAt());
+      return std::min(context.world.now() + draw->time(0, 800), World::kStart + fault.isOverAt());
     };
     cluster.setMaxMessageBytes(Context::kTopic, fault.limit);
     // The broker may first store the batches that follow.

@@ -33,7 +33,7 @@ bool isIdempotent(const App& app) { return app.has("enable.idempotence", "true")
 /// Returns true if no request with this record can fail, unless its batch has grown past the topic's limit.
 bool isUndisturbed(const Plan& plan, const Sent& sent) {
   const auto isHarmless = [](const Fault& one) { return one.kind == FaultKind::LowerLimit; };
-  return sent.at - World::start() >= plan.brokersLearnWithin && !plan.mayRejectSmallBatchOf(*sent.app) &&
+  return sent.at - World::kStart >= plan.brokersLearnWithin && !plan.mayRejectSmallBatchOf(*sent.app) &&
          std::all_of(plan.faults.begin(), plan.faults.end(), isHarmless);
 }
 
@@ -117,7 +117,7 @@ bool mayBeLost(Context& context, const Sent& sent) {
            one.kind != FaultKind::LowerLimit;
   };
   const auto& faults = context.plan.faults;
-  const bool isEarly = sent.at - World::start() < context.plan.brokersLearnWithin;
+  const bool isEarly = sent.at - World::kStart < context.plan.brokersLearnWithin;
   readFrames(context.history);
   return sent.hasLeftClient && (isEarly || context.plan.mayRejectSmallBatchOf(*sent.app) ||
                                 std::any_of(faults.begin(), faults.end(), concernsLeaders));
@@ -139,7 +139,7 @@ void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
 void checkNewTopic(Context& context, const std::vector<Records>& logs) {
   for (const Records& log : logs) mark(log, &Sent::isInLog);
   for (const Sent& sent : context.history.sent) {
-    if (!sent.error && sent.at - World::start() > context.healthyAt && !sent.isInLog &&
+    if (!sent.error && sent.at - World::kStart > context.healthyAt && !sent.isInLog &&
         !context.plan.hidesDeadLeaderFrom(*sent.app))
       return context.reportViolation("a record is not in the topic that was created again", sent.name());
   }

@@ -58,7 +58,7 @@ void checkProgress(Context& context) {
     own.firstFailedSend = std::min(own.firstFailedSend, sent.at);
     own.firstFailure = std::min(own.firstFailure, sent.resultAt);
   }
-  const TimePoint passableAt = World::start() + plan.passableAt();
+  const TimePoint passableAt = World::kStart + plan.passableAt();
   const Millis recovery = kRecoveries * plan.recovery();
   for (const Sent& sent : context.history.sent) {
     if (!sent.isHeld || plan.mayStrandRecordsOf(*sent.app)) continue;

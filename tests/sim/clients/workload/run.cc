@@ -85,10 +85,9 @@ void keepMemory() {
 
 /// The complete state of a run.
 struct Running {
-  Running(const Plan& plan, StackPool& stacks, Trace::Listener listener)
-      : world(plan.seed, stacks, std::move(listener)),
-        network(world),
-        cluster(world, network, settingsOf(plan)),
+  Running(const Plan& plan, Trace::Listener listener)
+      : world(plan.seed, std::move(listener)),
+        cluster(world, settingsOf(plan)),
         context{plan, world, cluster},
         group(context),
         processing(context) {}
@@ -103,7 +102,6 @@ struct Running {
   }
 
   World world;
-  Network network;
   Cluster cluster;
   Context context;
   GroupHistory group;
@@ -125,18 +123,16 @@ void countTooLarge(const Cluster& cluster, Report& report) {
   const Topic* topic = cluster.image().topic(Context::kTopic);
   if (topic == nullptr) return;
   for (const Partition& partition : topic->partitions) {
-    report.tooLarge += partition.log->tooLargeBatches();
+    report[Count::TooLargeBatches] += partition.log->tooLargeBatches();
     for (const PartitionLog::Batch& batch : partition.log->batches())
-      if (partition.log->wasTooLarge(batch)) ++report.storedTooLarge;
+      if (partition.log->wasTooLarge(batch)) ++report[Count::StoredTooLargeBatches];
   }
 }
 
-}  // namespace
-
-Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
+Report runOnce(const Plan& plan, Trace::Listener listener) {
   keepMemory();
-  auto running = std::make_unique<Running>(plan, stacks, std::move(listener));
-  auto& [world, network, cluster, context, group, processing] = *running;
+  auto running = std::make_unique<Running>(plan, std::move(listener));
+  auto& [world, cluster, context, group, processing] = *running;
   world.yieldOnceIn(plan.yieldOnceIn);
   cluster.createTopic(Context::kTopic, plan.partitions);
   scheduleFaults(context);
@@ -149,15 +145,26 @@ Report run(const Plan& plan, StackPool& stacks, Trace::Listener listener) {
     end = world.run(kLongest);
   }
   checkEnd(context, group, end);
-  Report report{.violation = context.violation, .fingerprint = world.trace().fingerprint(), .took = world.sinceStart()};
-  for (const auto& broker : cluster.brokers()) report.requests += broker->requests();
-  report.records = context.history.sent.size();
+  Report report = world.trace().report;
+  for (const auto& broker : cluster.brokers()) report[Count::Requests] += broker->requests();
+  report[Count::SentRecords] = context.history.sent.size();
   countTooLarge(cluster, report);
   if (report.isGood()) return report;
   // A failed run leaves threads stopped in the middle of calls, holding locks, so it cannot be destroyed.
   static_cast<void>(running.release());
   Simulation::install(nullptr);
   net::SimulatedNetwork::install(nullptr);
+  return report;
+}
+
+}  // namespace
+
+Report run(const Plan& plan, Trace::Listener listener) {
+  constexpr std::uint64_t kTwiceOnceIn = 100;
+  const bool runsTwice = !listener && plan.seed % kTwiceOnceIn == 0;
+  Report report = runOnce(plan, std::move(listener));
+  if (runsTwice && report.isGood() && runOnce(plan, {}).fingerprint != report.fingerprint)
+    report.violation = "two runs of one seed differ";
   return report;
 }
 

@@ -2,9 +2,8 @@
 
 #include "sim/cluster/run.h"
 #include "sim/core/mutation/command.h"
-#include "sim/quorum/command.h"
 
 int main(int argc, char** argv) {
   return klamm::sim::runMutantsCommand(argc, argv, "mutants-cluster", "tests/sim/cluster/mutants/recorded.txt",
-                                       klamm::quorum_sim::forSearch(klamm::cluster_sim::run));
+                                       klamm::cluster_sim::run);
 }

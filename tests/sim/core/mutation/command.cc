@@ -13,9 +13,8 @@
 #include "sim/core/mutation/mutant.h"
 #include "sim/core/mutation/search.h"
 
+namespace klamm::sim {
 namespace {
-
-using namespace klamm::sim;
 
 struct Arguments {
   SeedRange seeds = {.runs = 10'000};
@@ -53,7 +52,7 @@ void write(const Recorded& recorded, const std::string& file) {
 }
 
 /// Removes the mutants that their recorded seeds still find. Returns false if a mutant has no recorded seed.
-bool replay(const Recorded& recorded, const RunSeed& run, std::set<int>& mutants) {
+bool replay(const Recorded& recorded, const Simulate& run, std::set<int>& mutants) {
   bool isComplete = true;
   std::erase_if(mutants, [&](int mutant) {
     const auto before = recorded.find(nameOf(mutant));
@@ -71,8 +70,8 @@ bool replay(const Recorded& recorded, const RunSeed& run, std::set<int>& mutants
 
 }  // namespace
 
-int klamm::sim::runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
-                                  const RunSeed& run) {
+int runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
+                      const Simulate& run) {
   Arguments arguments;
   arguments.recorded = recordedFile;
   parseCommandLine(argc, argv, name, "Searches for a seed that finds each mutant.", arguments.seeds,
@@ -107,3 +106,5 @@ int klamm::sim::runMutantsCommand(int argc, char** argv, const std::string& name
                           nameOf(mutant)));
   return missed.empty() && isComplete ? 0 : 1;
 }
+
+}  // namespace klamm::sim

@@ -3,12 +3,12 @@
 
 #include <string>
 
-#include "sim/core/workers.h"
+#include "sim/core/trace.h"
 
 namespace klamm::sim {
 
 /// The main() of `./dev stress NAME` for a program with mutants.
 [[nodiscard]] int runMutantsCommand(int argc, char** argv, const std::string& name, const std::string& recordedFile,
-                                    const RunSeed& run);
+                                    const Simulate& run);
 
 }  // namespace klamm::sim

@@ -1,106 +1,77 @@
 #include "sim/core/mutation/search.h"
 
-#include <sys/mman.h>
-#include <sys/wait.h>
-#include <unistd.h>
-
+#include <array>
 #include <atomic>
-#include <new>
-#include <system_error>
-#include <utility>
-#include <vector>
 
 #include "sim/core/mutation/mutant.h"
+#include "sim/core/subprocess.h"
+#include "sim/core/workers.h"
 
 namespace klamm::sim {
 namespace {
 
 constexpr std::size_t kMaxMutants = 64;
 
-/// State shared by all processes.
-struct Board {
-  std::atomic<std::uint64_t> next = 0;                     ///< the next seed to run
-  std::atomic<std::uint64_t> reachedBy[kMaxMutants] = {};  ///< number of seeds that reached each mutant
-  std::atomic<bool> isFound[kMaxMutants] = {};
-};
-
-/// A message that a process writes to the pipe atomically.
+/// What the processes know about one mutant. Threading: any process.
 struct Finding {
-  int mutant;
-  std::uint64_t seed;
-  char violation[200];
+  std::atomic<std::uint64_t> reachedBy = 0;  ///< number of seeds
+  std::atomic<bool> isClaimed = false;       ///< by the process that may write `violation`
+  char violation[200] = {};
+  std::atomic<std::uint64_t> seed = 0;  ///< written last; 0: not found
 };
+using Findings = std::array<Finding, kMaxMutants>;
 
-template <class T>
-T* share() {
-  void* memory = ::mmap(nullptr, sizeof(T), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
-  if (memory == MAP_FAILED) throw std::system_error(errno, std::generic_category(), "mmap");
-  return ::new (memory) T{};
+/// Also sets one bit in `reached` for each mutant whose switch the run reaches.
+std::string runAndNote(int mutant, std::uint64_t seed, const Simulate& run, const Shared<std::uint64_t>& reached) {
+  Mutation::reached = &*reached;
+  Mutation::active = mutant;
+  return runInSubprocess(std::bind_front(run, seed)).violation;
 }
 
-void tryMutants(const MutantSearch& search, Board& board, std::uint64_t seed, int pipe) {
-  *Mutation::reached = 0;
-  if (!runWithMutant(0, seed, search.run).empty()) return;  // the seed fails even without a mutant
-  const std::uint64_t reached = *Mutation::reached;
+/// Returns true if the seed has found a mutant.
+bool tryMutants(const MutantSearch& search, Findings& findings, std::uint64_t seed) {
+  const Shared<std::uint64_t> reached;
+  if (!runAndNote(0, seed, search.run, reached).empty()) return false;  // the seed fails even without a mutant
+  bool hasFound = false;
   for (const int mutant : search.mutants) {
-    const auto at = static_cast<std::size_t>(mutant);
-    if (((reached >> mutant) & 1) == 0 || board.isFound[at]) continue;
-    ++board.reachedBy[at];
-    Finding finding{.mutant = mutant, .seed = seed, .violation = {}};
+    Finding& finding = findings[static_cast<std::size_t>(mutant)];
+    if (((*reached >> mutant) & 1) == 0 || finding.isClaimed) continue;
+    ++finding.reachedBy;
+    limitTime();  // for each run, not for all of them together
     const std::string violation = runWithMutant(mutant, seed, search.run);
+    if (violation.empty() || finding.isClaimed.exchange(true)) continue;
     violation.copy(finding.violation, sizeof(finding.violation) - 1);
-    if (violation.empty() || board.isFound[at].exchange(true)) continue;
-    if (::write(pipe, &finding, sizeof(finding)) != sizeof(finding)) return;
+    finding.seed = seed;
+    hasFound = true;
   }
-}
-
-void work(const MutantSearch& search, Board& board, int pipe) {
-  Mutation::reached = share<std::uint64_t>();  // per worker; shared with its child processes
-  const auto isOver = [&] {
-    for (const int mutant : search.mutants) {
-      if (!board.isFound[static_cast<std::size_t>(mutant)]) return false;
-    }
-    return true;
-  };
-  while (!isOver()) {
-    const std::uint64_t seed = board.next++;
-    if (seed >= search.first + search.seeds) return;
-    tryMutants(search, board, seed, pipe);
-  }
+  return hasFound;
 }
 
 }  // namespace
 
-std::string runWithMutant(int mutant, std::uint64_t seed, const RunSeed& run) {
-  static std::uint64_t* const shared = share<std::uint64_t>();
-  if (Mutation::reached == nullptr) Mutation::reached = shared;
-  Mutation::active = mutant;
-  return runSeedInSubprocess(seed, run);
+std::string runWithMutant(int mutant, std::uint64_t seed, const Simulate& run) {
+  return runAndNote(mutant, seed, run, Shared<std::uint64_t>());
 }
 
-std::map<int, std::uint64_t> searchMutants(const MutantSearch& search) {
-  Board& board = *share<Board>();
-  board.next = search.first;
-  int pipe[2];
-  if (::pipe(pipe) != 0) throw std::system_error(errno, std::generic_category(), "pipe");
-  std::vector<pid_t> processes(search.processes);
-  for (pid_t& process : processes) {
-    if ((process = ::fork()) != 0) continue;
-    ::close(pipe[0]);
-    work(search, board, pipe[1]);
-    ::_exit(0);
-  }
-  ::close(pipe[1]);
-  for (Finding one{}; ::read(pipe[0], &one, sizeof(one)) == sizeof(one);)
-    search.onFound(one.mutant, one.seed, one.violation);
-  ::close(pipe[0]);
-  for (const pid_t process : processes) ::waitpid(process, nullptr, 0);
+std::map<int, std::uint64_t> searchMutants(const MutantSearch& wanted) {
+  const Shared<Findings> findings;
+  const auto of = [&](int mutant) -> const Finding& { return (*findings)[static_cast<std::size_t>(mutant)]; };
+  std::set<int> left = wanted.mutants;
+  Search range{.first = wanted.first, .seeds = wanted.seeds, .processes = wanted.processes};
+  range.run = [&](std::uint64_t seed, const Trace::Listener&) {
+    return Report{tryMutants(wanted, *findings, seed) ? "a mutant is found" : ""};
+  };
+  range.onFailure = [&](std::uint64_t, const std::string&) {
+    std::erase_if(left, [&](int mutant) {
+      const std::uint64_t seed = of(mutant).seed;
+      if (seed != 0) wanted.onFound(mutant, seed, of(mutant).violation);
+      return seed != 0;
+    });
+    return !left.empty();
+  };
+  (void)search(range);
   std::map<int, std::uint64_t> missed;
-  for (const int mutant : search.mutants) {
-    const auto at = static_cast<std::size_t>(mutant);
-    if (!board.isFound[at]) missed[mutant] = board.reachedBy[at];
-  }
-  ::munmap(&board, sizeof(Board));
+  for (const int mutant : left) missed[mutant] = of(mutant).reachedBy;
   return missed;
 }
 

@@ -7,13 +7,13 @@
 #include <set>
 #include <string>
 
-#include "sim/core/workers.h"
+#include "sim/core/trace.h"
 
 namespace klamm::sim {
 
 /// Threading: value type.
 struct MutantSearch {
-  RunSeed run = {};
+  Simulate run = {};
   std::uint64_t first = 1;
   std::uint64_t seeds = 10'000;
   std::uint64_t processes = 1;
@@ -27,6 +27,6 @@ struct MutantSearch {
 std::map<int, std::uint64_t> searchMutants(const MutantSearch& search);
 
 /// Returns the invariant that this seed violates with only this mutant on, or an empty string.
-[[nodiscard]] std::string runWithMutant(int mutant, std::uint64_t seed, const RunSeed& run);
+[[nodiscard]] std::string runWithMutant(int mutant, std::uint64_t seed, const Simulate& run);
 
 }  // namespace klamm::sim

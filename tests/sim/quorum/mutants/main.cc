@@ -1,9 +1,9 @@
 // klamm-sim-quorum-mutants: checks that the simulation finds the mutants of the quorum.
 
 #include "sim/core/mutation/command.h"
-#include "sim/quorum/command.h"
+#include "sim/quorum/run.h"
 
 int main(int argc, char** argv) {
   return klamm::sim::runMutantsCommand(argc, argv, "mutants-quorum", "tests/sim/quorum/mutants/recorded.txt",
-                                       klamm::quorum_sim::forSearch(klamm::quorum_sim::run));
+                                       klamm::quorum_sim::run);
 }
