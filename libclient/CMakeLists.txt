@@ -2,7 +2,9 @@ set(src ${CMAKE_CURRENT_SOURCE_DIR}/src)
 set(public ${CMAKE_CURRENT_SOURCE_DIR}/include)
 include(klamm_codegen)
 
-klamm_layer(klamm_base ${src}/base INCLUDES ${public} ${src} DEPENDS klamm_dep::fmt klamm_dep::expected Threads::Threads)
+klamm_layer(klamm_base ${src}/base INCLUDES ${public} ${src} DEPENDS klamm_dep::fmt klamm_dep::expected Threads::Threads
+            PRIVATE ${CMAKE_DL_LIBS})
+klamm_layer(klamm_json ${src}/json DEPENDS klamm_base PRIVATE klamm_dep::json)
 klamm_layer(klamm_compress ${src}/compress DEPENDS klamm_base PRIVATE klamm_dep::zlib klamm_dep::zstd klamm_dep::lz4 klamm_dep::snappy)
 klamm_use_features(klamm_compress LIBDEFLATE)
 klamm_layer(klamm_record ${src}/record DEPENDS klamm_base klamm_compress)
@@ -11,8 +13,11 @@ set(hot_messages ${KLAMM_PROTOCOL_INCLUDE}/protocol/00_produce.cc ${KLAMM_PROTOC
 klamm_optimize_less(klamm_protocol ${src}/protocol/decode.cc ${src}/protocol/encode.cc ${src}/protocol/frame.cc ${hot_messages})
 klamm_layer(klamm_net ${src}/net DEPENDS klamm_base PRIVATE klamm_dep::asio klamm_dep::openssl)
 klamm_rename(klamm_net ${klamm_asio_globals})
-klamm_layer(klamm_security ${src}/security DEPENDS klamm_base klamm_net PRIVATE klamm_dep::openssl klamm_dep::json ${CMAKE_DL_LIBS})
-klamm_use_features(klamm_security CURL GSSAPI)
+klamm_layer(klamm_http ${src}/http DEPENDS klamm_net)
+klamm_use_features(klamm_http CURL)
+klamm_optimize_less(klamm_http)
+klamm_layer(klamm_security ${src}/security DEPENDS klamm_json klamm_http PRIVATE klamm_dep::openssl klamm_dep::json)
+klamm_use_features(klamm_security GSSAPI)
 klamm_optimize_less(klamm_security)
 klamm_layer(klamm_client ${src}/client DEPENDS klamm_base klamm_protocol klamm_net klamm_security)
 set_property(SOURCE ${src}/client/node_versions.cc APPEND PROPERTY COMPILE_DEFINITIONS KLAMM_VERSION="${PROJECT_VERSION}")
@@ -27,7 +32,7 @@ klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_cons
 klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)
 
 if(KLAMM_BUILD_SERDES)
-  klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_base PRIVATE klamm_dep::json)
+  klamm_layer(klamm_avro ${src}/avro DEPENDS klamm_json PRIVATE klamm_dep::json)
 
   klamm_layer(klamm_serdes ${src}/serdes DEPENDS klamm_avro klamm_client PRIVATE klamm_dep::json klamm_dep::re2)
   klamm_public_target(klamm_with_serdes klamm::serdes ${public} klamm_serdes klamm)

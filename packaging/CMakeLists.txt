@@ -7,11 +7,13 @@ include(klamm_pkg_config)
 # (CONTRIBUTING.md, "Versions"). Additions do not change it.
 set(KLAMM_SOVERSION 1)
 
-set(client_layers klamm_base klamm_compress klamm_record klamm_protocol klamm_net klamm_security klamm_client klamm_producer klamm_consumer klamm_admin klamm_processing)
+set(client_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
+                  klamm_producer klamm_consumer klamm_admin klamm_processing)
 set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator
                   klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http_server klamm_faults klamm_broker)
 # The client layers that the broker depends on. The broker's shared library includes them.
-set(common_layers klamm_base klamm_compress klamm_record klamm_protocol klamm_net klamm_security klamm_client klamm_producer klamm_consumer klamm_admin)
+set(common_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
+                  klamm_producer klamm_consumer klamm_admin)
 # What the client links, as names of klamm_libraries.cmake.
 set(client_needs openssl zlib zstd lz4 snappy)
 if(KLAMM_LINK_FMT)

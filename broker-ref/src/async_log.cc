@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "work/shortened.h"
+#include "base/peer_text.h"
 
 namespace klamm::broker {
 namespace {

@@ -20,7 +20,7 @@ if(KLAMM_LIBFUZZER)
   # -fsanitize=fuzzer-no-link, this option leaves the precompiled headers valid.
   set(coverage -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
   add_compile_options(${coverage})
-  foreach(layer base compress record protocol net security avro client producer consumer serdes log config authentication registry formats tools)
+  foreach(layer base json compress record protocol net http security avro client producer consumer serdes log config authentication registry formats tools)
     if(TARGET klamm_${layer})
       target_compile_options(klamm_${layer} PRIVATE ${coverage})
     endif()

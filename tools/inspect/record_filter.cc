@@ -5,15 +5,15 @@
 #include <algorithm>
 #include <stdexcept>
 
-#include "avro/json.h"
 #include "base/utf8.h"
+#include "json/json.h"
 #include "schemas/decoder.h"
 
 namespace klamm::tools::inspect {
 
 RecordFilter::RecordFilter(const Search& search)
     : key_(search.key), text_(search.text), decoder_(key_ || !text_.empty() ? search.decoder : nullptr) {
-  if (key_) avro::appendJsonText(quotedKey_, *key_);
+  if (key_) appendJsonText(quotedKey_, *key_);
   if (!search.isPattern || text_.empty()) return;
   re2::RE2::Options options(re2::RE2::Quiet);
   options.set_max_mem(2 << 20);

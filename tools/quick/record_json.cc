@@ -9,8 +9,8 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
-#include "avro/json.h"
 #include "base/utf8.h"
+#include "json/json.h"
 #include "schemas/decoder.h"
 #include "security/crypto.h"
 
@@ -106,7 +106,7 @@ inspect::FoundRecord::Field keyOrValue(std::string_view line, const nlohmann::js
   if (wasDecoded) requireStyle(record[name + "Schema"], name, encoded.isAvroJson);
   const nlohmann::json& member = record[name];
   if (!isEncoded || (member.is_null() && !wasDecoded) || holdsBytes(record, name)) return jsonField(member, name);
-  const auto tree = avro::JsonTree::parse(line);  // printing `member` would round numbers and reorder keys
+  const auto tree = JsonTree::parse(line);  // printing `member` would round numbers and reorder keys
   if (!tree) throw std::invalid_argument(tree.error().context());
   std::string text;
   tree->find(name)->print(text);

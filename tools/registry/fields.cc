@@ -5,15 +5,15 @@
 #include <cmath>
 #include <cstdint>
 
-#include "avro/json.h"
 #include "base/text.h"
+#include "json/json.h"
 #include "serdes/schema_source.h"
 
 namespace klamm::registry {
 
 Json readObject(std::string_view text) {
   constexpr std::size_t kMaxDepth = 16;
-  auto json = avro::parseJson(text, kMaxDepth);
+  auto json = parseJson(text, kMaxDepth);
   if (!json) throw Refusal(Code::BadRequest, json.error().context());
   if (!json->is_object()) throw Refusal(Code::BadRequest, "expected a JSON object");
   return *std::move(json);

@@ -7,9 +7,9 @@
 #include <tuple>
 #include <utility>
 
-#include "avro/json.h"
 #include "base/text.h"
 #include "base/utf8.h"
+#include "json/json.h"
 
 namespace klamm::registry {
 namespace {
@@ -40,7 +40,7 @@ bool isBlank(const Json& value) {
 
 /// Removes white space and sorts the keys. Returns other text than JSON unchanged.
 std::string sortedJson(const std::string& text) {
-  const auto tree = avro::JsonTree::parse(text, avro::kMaxJsonDepth, /*allowComments=*/true);
+  const auto tree = JsonTree::parse(text, kMaxJsonDepth, /*allowComments=*/true);
   if (!tree) return text;
   std::string sorted;
   tree->print(sorted, true);

@@ -6,9 +6,9 @@
 
 #include <utility>
 
+#include "base/shared_library.h"
 #include "security/crypto.h"
 #include "security/oauth/jwt.h"
-#include "security/shared_library.h"
 
 namespace klamm::broker::authentication {
 namespace {
@@ -23,7 +23,7 @@ struct Cjose {
   decltype(&::cjose_jws_release) releaseToken = nullptr;
 
   static Result<Cjose> load() {
-    KLAMM_TRY_ASSIGN(const auto library, security::SharedLibrary::load(platform::kCjose, "checking JWTs"));
+    KLAMM_TRY_ASSIGN(const auto library, SharedLibrary::load(platform::kCjose, "checking JWTs"));
     Cjose cjose;
     KLAMM_TRY(library.bind("cjose_jwk_import", cjose.importKey));
     KLAMM_TRY(library.bind("cjose_jwk_release", cjose.releaseKey));

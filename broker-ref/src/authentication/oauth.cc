@@ -16,11 +16,11 @@
 #include "authentication/key_refresher.h"
 #include "base/text.h"
 #include "base/time_limit.h"
-#include "security/http.h"
 #include "security/oauth/bearer.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/settings.h"
 #include "security/sasl_settings.h"
+#include "security/token_endpoint.h"
 
 namespace klamm::broker::authentication {
 namespace {
@@ -155,21 +155,21 @@ Result<KeyRefresher::Source> keySource(const MechanismInputs& inputs, const secu
     return withinLimit(Millis(std::max<std::int64_t>(security::numberOf(inputs.lookUp, key, fallback), 1)));
   };
   const std::string url = settingOf(inputs.lookUp, kJwksKey);
-  KeyRefresher::Source source{security::printableUrl(url),
+  KeyRefresher::Source source{printableUrl(url),
                               {},
                               millis("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3'600'000),
                               {millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100),
                                millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10'000)}};
   if (const auto path = security::pathOfFileUrl(url)) {
     source.period = std::min<Duration>(source.period, std::chrono::seconds(1));  // Kafka checks it for every token
-    source.fetch = [path](const std::atomic<bool>&) { return security::readSmallFile(*path, ErrorCode::IoFailed); };
+    source.fetch = [path](const std::atomic<bool>&) { return readSmallFile(*path, ErrorCode::IoFailed); };
     return source;
   }
-  KLAMM_TRY_ASSIGN(const security::HttpRequest request, security::requestFor(kJwksKey, url, jaas, inputs.log));
+  KLAMM_TRY_ASSIGN(const HttpRequest request, security::requestFor(kJwksKey, url, jaas, inputs.log));
   source.fetch = [request, name = source.name](const std::atomic<bool>& cancelled) -> Result<std::string> {
-    KLAMM_TRY_ASSIGN(security::HttpResponse response, security::sendHttp(request, cancelled));
+    KLAMM_TRY_ASSIGN(HttpResponse response, sendHttp(request, cancelled));
     if (response.succeeded()) return std::move(response.body);
-    return fail(response.errorCode(), fmt::format("{} responded with status {}", name, response.status));
+    return fail(security::errorCodeOf(response), fmt::format("{} responded with status {}", name, response.status));
   };
   return source;
 }

@@ -6,11 +6,11 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/peer_text.h"
 #include "base/time_limit.h"
 #include "base/utf8.h"
 #include "protocol/17_sasl_handshake.h"
 #include "protocol/36_sasl_authenticate.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::authentication {
 namespace {

@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "base/iso_duration.h"
 #include "base/text.h"
+#include "base/time_text.h"
 
 namespace klamm::broker::config {
 namespace {

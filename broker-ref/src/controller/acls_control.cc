@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
+#include "base/peer_text.h"
 #include "image/features.h"
 #include "protocol/records/remove_access_control_entry_record.h"
 #include "work/ip_address.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {

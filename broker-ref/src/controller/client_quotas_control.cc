@@ -6,9 +6,9 @@
 #include <cmath>
 #include <set>
 
+#include "base/peer_text.h"
 #include "protocol/records/client_quota_record.h"
 #include "work/ip_address.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {

@@ -8,6 +8,7 @@
 #include <set>
 #include <type_traits>
 
+#include "base/peer_text.h"
 #include "base/text.h"
 #include "config/file_check.h"
 #include "config/group_keys.h"
@@ -19,7 +20,6 @@
 #include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/records/config_record.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {

@@ -7,6 +7,7 @@
 #include <string>
 #include <utility>
 
+#include "base/peer_text.h"
 #include "controller/partition_change.h"
 #include "image/features.h"
 #include "protocol/features.h"
@@ -14,7 +15,6 @@
 #include "protocol/records/feature_level_record.h"
 #include "protocol/records/user_scram_credential_record.h"
 #include "raft/quorum_core.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::controller {
 namespace {

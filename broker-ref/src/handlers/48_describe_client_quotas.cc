@@ -8,9 +8,9 @@
 
 #include <set>
 
+#include "base/peer_text.h"
 #include "handlers/authorization.h"
 #include "image/client_quotas.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -5,10 +5,10 @@
 #include <utility>
 #include <vector>
 
+#include "base/peer_text.h"
 #include "controller/control.h"
 #include "handlers/broker_change.h"
 #include "handlers/cluster_view.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::handlers {
 

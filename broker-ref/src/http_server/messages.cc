@@ -12,8 +12,8 @@
 #include <vector>
 
 #include "base/text.h"
+#include "http/client.h"
 #include "http_server/host.h"
-#include "security/http.h"
 
 namespace klamm::broker::http {
 namespace {
@@ -83,7 +83,7 @@ std::string_view takeUntil(std::string_view& text, char separator) {
   for (std::string_view rest = query; !rest.empty();) {
     std::string_view value = takeUntil(rest, '&');
     const std::string_view name = takeUntil(value, '=');
-    if (!name.empty()) fields.emplace(security::urlDecoded(name), security::urlDecoded(value));
+    if (!name.empty()) fields.emplace(urlDecoded(name), urlDecoded(value));
   }
   return fields;
 }
@@ -92,7 +92,7 @@ std::string_view takeUntil(std::string_view& text, char separator) {
   std::string_view query = view(head.target());
   const std::string_view path = takeUntil(query, '?');
   Request request{.method = head.method() == beast::verb::head ? "GET" : std::string(view(head.method_string())),
-                  .path = security::urlDecoded(path),
+                  .path = urlDecoded(path),
                   .query = parseQuery(std::string(query)),
                   .segments = segmentsOf(path)};
   for (const auto& field : head) {
@@ -132,7 +132,7 @@ std::vector<std::string> segmentsOf(std::string_view target) {
   while (path.starts_with('/')) path.remove_prefix(1);
   while (path.ends_with('/')) path.remove_suffix(1);
   std::vector<std::string> segments;
-  while (!path.empty()) segments.push_back(security::urlDecoded(takeUntil(path, '/')));
+  while (!path.empty()) segments.push_back(urlDecoded(takeUntil(path, '/')));
   return segments;
 }
 

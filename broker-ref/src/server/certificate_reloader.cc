@@ -8,11 +8,11 @@
 #include <system_error>
 #include <utility>
 
+#include "base/peer_text.h"
 #include "base/text.h"
 #include "config/store_keys.h"
 #include "net/tls/engine.h"
 #include "server/listener_config.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::server {
 namespace {

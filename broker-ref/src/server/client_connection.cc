@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 
 #include "base/bytes.h"
+#include "base/peer_text.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/field_versions.h"
 #include "server/api_versions.h"
 #include "server/request_hook.h"
 #include "server/request_metrics.h"
 #include "server/server.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::server {
 namespace {

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
+#include "base/peer_text.h"
 #include "image/acl_image.h"
 #include "work/ip_address.h"
-#include "work/shortened.h"
 
 namespace klamm::broker::server {
 namespace {

@@ -9,7 +9,7 @@
 #include <string_view>
 #include <vector>
 
-#include "avro/json.h"
+#include "avro/json_style.h"
 #include "base/result.h"
 
 namespace klamm::avro {

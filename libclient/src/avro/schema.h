@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "avro/json.h"
+#include "json/json.h"
 
 namespace klamm::avro {
 
@@ -77,7 +77,7 @@ namespace klamm::detail {
 
 /// Threading: immutable after parsing.
 struct AvroSchemaState {
-  std::deque<avro::JsonTree> documents;
+  std::deque<JsonTree> documents;
   std::deque<avro::Node> nodes;
   std::map<std::string_view, std::size_t> named;  ///< positions in `nodes`
   const avro::Node* root = nullptr;

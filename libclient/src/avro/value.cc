@@ -58,11 +58,11 @@ void printValue(const AvroValue& value, std::string& out) {
       out += std::to_string(value.asLong());
       return;
     case AvroType::Double:
-      return avro::appendJsonReal(out, value.asDouble(), value.type() == AvroType::Float);
+      return appendJsonReal(out, value.asDouble(), value.type() == AvroType::Float);
     case AvroType::String:
-      return avro::appendJsonText(out, value.asString());
+      return appendJsonText(out, value.asString());
     case AvroType::Bytes:
-      return avro::appendJsonBytes(out, asText(value.asBytes()));
+      return appendJsonBytes(out, asText(value.asBytes()));
     default:
       break;
   }
@@ -71,7 +71,7 @@ void printValue(const AvroValue& value, std::string& out) {
   for (std::size_t i = 0; i < value.size(); ++i) {
     if (i > 0) out += ',';
     if (!isArray) {
-      avro::appendJsonText(out, value.keys()[i]);
+      appendJsonText(out, value.keys()[i]);
       out += ':';
     }
     printValue(value[i], out);

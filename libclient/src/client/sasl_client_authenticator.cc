@@ -8,9 +8,9 @@
 
 #include "base/time_limit.h"
 #include "client/reaction.h"
+#include "http/client.h"
 #include "protocol/17_sasl_handshake.h"
 #include "protocol/36_sasl_authenticate.h"
-#include "security/http.h"
 
 namespace klamm::client {
 namespace {
@@ -28,7 +28,7 @@ Error handshakeError(const std::string& mechanism, const protocol::SaslHandshake
   if (code != ErrorCode::UnsupportedSaslMechanism)
     return {loginErrorOf(code), fmt::format("the broker refused the SASL handshake: {}", errorSentence(code))};
   return {code, fmt::format("the broker does not accept {}: set sasl.mechanism to one of {}", mechanism,
-                            security::printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
+                            printableText(fmt::format("{}", fmt::join(response.mechanisms, ", "))))};
 }
 
 }  // namespace
@@ -55,8 +55,8 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
       return self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
     std::string why = options.client->refusal();
     if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
-    options.done(fail(loginErrorOf(response->errorCode), fmt::format("the broker refused the {} login: {}",
-                                                                     options.mechanism, security::printableText(why))));
+    options.done(fail(loginErrorOf(response->errorCode),
+                      fmt::format("the broker refused the {} login: {}", options.mechanism, printableText(why))));
   };
   options_.send(makeCall(protocol::SaslAuthenticateRequest{Buffer::copyOf(message)}, {.timeout = options_.timeout},
                          std::move(onResponse)));

@@ -2,9 +2,9 @@
 
 #include <cerrno>
 
+#include "base/shared_library.h"
 #include "security/kerberos.h"
 #include "security/kerberos_tokens.h"
-#include "security/shared_library.h"
 
 #ifdef KLAMM_HAS_GSSAPI
 

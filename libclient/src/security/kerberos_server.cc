@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "security/http.h"
+#include "http/client.h"
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
 #include "security/kerberos_tokens.h"

@@ -10,12 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "avro/json.h"
+#include "json/json.h"
 #include "serdes/schema_source.h"
 
 namespace klamm::serdes {
 
-using avro::JsonTree;
 using JsonType = JsonTree::Type;
 
 inline constexpr std::size_t kMaxJsonSchemaDepth = 128;

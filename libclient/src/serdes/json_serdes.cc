@@ -1,7 +1,7 @@
 #include <klamm/detail/schema_serdes.h>
 
-#include "avro/json.h"
 #include "base/bytes.h"
+#include "json/json.h"
 #include "serdes/json_validator.h"
 #include "serdes/serializers.h"
 
@@ -25,8 +25,8 @@ std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& regi
   const auto settings =
       orThrow(serdes::WriterSettings::from(serdes::serializerConfig(registry, overrides), SerializationRole::Value));
   const auto source = serdes::ownSource(registry, schema, SchemaType::Json);
-  const auto json = orThrow(avro::JsonTree::parse(schema.text));
-  const avro::JsonTree* title = json.find("title");
+  const auto json = orThrow(JsonTree::parse(schema.text));
+  const JsonTree* title = json.find("title");
   return serdes::makeSerializer(registry, overrides,
                                 {{.schema = schema},
                                  title == nullptr ? "" : title->text,

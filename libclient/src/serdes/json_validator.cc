@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "security/http.h"
+#include "http/client.h"
 #include "serdes/json_number.h"
 #include "serdes/json_pattern.h"
 #include "serdes/json_schema.h"
@@ -376,7 +376,7 @@ class CompiledSchema {
 
   [[nodiscard]] Status validate(std::string_view text) const {
     const auto refuse = [](const std::string& cause) {
-      return fail(ErrorCode::SerializationFailed, security::printableText(cause));
+      return fail(ErrorCode::SerializationFailed, printableText(cause));
     };
     auto value = JsonTree::parse(text);
     if (!value) return refuse(value.error().context());
@@ -525,7 +525,7 @@ Result<JsonValidator> jsonValidator(const SchemaSource& source) {
     return fail(
         ErrorCode::IllegalArgument,
         fmt::format("cannot validate with the JSON schema: {}; json.fail.invalid.schema=false turns validation off",
-                    security::printableText(compiled.error().context())));
+                    printableText(compiled.error().context())));
   return [schema](std::string_view json) { return schema->validate(json); };
 }
 

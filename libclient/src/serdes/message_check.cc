@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
+#include "http/client.h"
 #include "security/crypto.h"
-#include "security/http.h"
 
 namespace klamm::serdes {
 namespace {
@@ -121,11 +121,11 @@ Status MessageCheck::takePath(Frame& frame) const {
   const std::string found = outline_.nameAt(path);
   // A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
   if (path == path_ || (found.empty() && path == outline_.find(name_, true))) return {};
-  return fail(ErrorCode::SerializationFailed,
-              fmt::format("the record holds the message {}, not {}",
-                          found.empty() ? fmt::format("with the indexes [{}]", fmt::join(path, ", "))
-                                        : security::printableText(found),
-                          name_));
+  return fail(
+      ErrorCode::SerializationFailed,
+      fmt::format("the record holds the message {}, not {}",
+                  found.empty() ? fmt::format("with the indexes [{}]", fmt::join(path, ", ")) : printableText(found),
+                  name_));
 }
 
 }  // namespace klamm::serdes

@@ -5,7 +5,7 @@
 #include <algorithm>
 #include <map>
 
-#include "security/curl.h"
+#include "http/curl.h"
 
 namespace klamm::serdes {
 namespace {
@@ -76,7 +76,7 @@ Status checkStrictly(const WriterRequest& request, RegisteredSchema chosen, Regi
   if (reasons.empty()) return {};
   return fail(ErrorCode::SerializationFailed,
               fmt::format("the schema is incompatible with version {} of subject '{}': {}", chosen.version,
-                          request.subject, security::printableText(reasons.front())));
+                          request.subject, printableText(reasons.front())));
 }
 
 /// Fails if the schema has a rule for writers. Klamm does not run Confluent's rules, and ignoring one could send a
@@ -157,7 +157,7 @@ struct RegistryClient::Query {
 
 Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistrySeams seams) {
   KLAMM_TRY_ASSIGN(RegistrySettings settings, RegistrySettings::from(config));
-  if (seams.http.target<decltype(&security::sendHttp)>() != nullptr) KLAMM_TRY(security::loadCurl());
+  if (seams.http.target<decltype(&sendHttp)>() != nullptr) KLAMM_TRY(loadCurl());
   return std::make_shared<RegistryClient>(std::move(settings), std::move(seams));
 }
 

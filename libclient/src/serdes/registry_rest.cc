@@ -5,16 +5,13 @@
 #include <algorithm>
 #include <chrono>
 
-#include "avro/json.h"
 #include "base/never_destroyed.h"
 #include "base/text.h"
+#include "json/json.h"
 #include "security/oauth/oidc.h"
 
 namespace klamm::serdes {
 namespace {
-
-using avro::JsonTree;
-using security::printableText;
 
 const JsonTree& member(const JsonTree& object, std::string_view name) {
   static NeverDestroyed<JsonTree> null;
@@ -97,7 +94,7 @@ Schema inContextOf(std::string_view subject, Schema schema) {
 
 std::string jsonString(std::string_view text) {
   std::string json;
-  avro::appendJsonText(json, text);
+  appendJsonText(json, text);
   return json;
 }
 
@@ -116,7 +113,7 @@ std::string versionPath(std::int32_t version) {
   return version == kLatestVersion ? "/versions/latest" : fmt::format("/versions/{}", version);
 }
 
-/// Converts an error of security/http.h. libcurl gives a peer's TLS alert the same codes as a lost connection.
+/// Converts an error of http/client.h. libcurl gives a peer's TLS alert the same codes as a lost connection.
 Error transportError(const Error& error) {
   const auto mentions = [&](std::string_view text) { return error.context().find(text) != std::string::npos; };
   const bool isTls = (mentions(" alert ") && !mentions("alert internal error")) || mentions("wrong version number");
@@ -149,7 +146,7 @@ Result<std::string> RegistryConnection::token(std::string_view rejected, Millis 
     const MutexLock lock(mutex_);
     if (token_ != rejected && start < renewTokenAt_) return token_;
   }
-  security::HttpRequest request = *settings_.tokenRequest;
+  HttpRequest request = *settings_.tokenRequest;
   request.totalTimeout = timeout;
   request.isInterrupted = isInterrupted;
   KLAMM_TRY_ASSIGN(const auto issued, security::requestToken(request, settings_.clientSecret, seams_.http, cancelled_));
@@ -165,7 +162,7 @@ struct RegistryCall::Request {
   static Request about(std::string_view subject, std::string_view action, const char* method, std::string_view rest,
                        std::string body = {}, std::string_view folder = "/subjects") {
     return {fmt::format("{} subject '{}'", action, printableText(subject)), method,
-            fmt::format("{}/{}{}", folder, security::urlEncoded(subject), rest), std::move(body),
+            fmt::format("{}/{}{}", folder, urlEncoded(subject), rest), std::move(body),
             subject.empty() || subject == "." || subject == ".."};
   }
 
@@ -221,12 +218,11 @@ RegistryCall::Outcome RegistryCall::askEachServer(const Request& request) {
   return failure;
 }
 
-RegistryCall::Outcome RegistryCall::ask(const security::HttpRequest& server, const Request& request,
-                                        TimePoint deadline) {
+RegistryCall::Outcome RegistryCall::ask(const HttpRequest& server, const Request& request, TimePoint deadline) {
   const auto timeLeft = [&] { return std::max(Millis(1), std::chrono::ceil<Millis>(deadline - connection_.now())); };
   std::string token;
   for (bool mayRenew = true;; mayRenew = false) {
-    security::HttpRequest http = server;
+    HttpRequest http = server;
     http.method = request.method;
     http.url += request.path;
     http.body = request.body;
@@ -244,8 +240,8 @@ RegistryCall::Outcome RegistryCall::ask(const security::HttpRequest& server, con
   }
 }
 
-RegistryCall::Outcome RegistryCall::judge(const Request& request, const std::string& url,
-                                          const security::HttpResponse& response, const std::string& token) const {
+RegistryCall::Outcome RegistryCall::judge(const Request& request, const std::string& url, const HttpResponse& response,
+                                          const std::string& token) const {
   constexpr std::size_t kMaxDepth = 32;
   const int status = static_cast<int>(response.status);
   const auto json = JsonTree::parse(response.body, kMaxDepth);
@@ -280,7 +276,7 @@ Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view
   std::string path = id.guid ? "/schemas/guids/" + guidText(*id.guid) : fmt::format("/schemas/ids/{}", id.number);
   if (serialized) path += "?format=serialized";
   const bool hasSubject = !id.guid && !subject.empty();
-  if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + security::urlEncoded(subject);
+  if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + urlEncoded(subject);
   auto found = fetch<RegisteredSchema>({"fetch the schema with " + id.text(), "GET", path}, [&](const JsonTree& json) {
     return asRegistered(json, member(json, "subject").text, id.number);
   });

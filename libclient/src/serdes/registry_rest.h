@@ -40,7 +40,7 @@ struct Rules {
 /// The clock must outlive the client. Threading: value type.
 struct RegistrySeams {
   const Clock* clock = &systemClock();
-  security::HttpSender http = security::sendHttp;
+  HttpSender http = sendHttp;
   std::function<void(Duration)> sleep = {};  ///< replaces the real wait
 };
 
@@ -120,8 +120,8 @@ class RegistryCall {
   Result<T> fetch(Request request, const Parse& parse);
   Status send(const Request& request);
   Outcome askEachServer(const Request& request);
-  Outcome ask(const security::HttpRequest& server, const Request& request, TimePoint deadline);
-  Outcome judge(const Request& request, const std::string& url, const security::HttpResponse& response,
+  Outcome ask(const HttpRequest& server, const Request& request, TimePoint deadline);
+  Outcome judge(const Request& request, const std::string& url, const HttpResponse& response,
                 const std::string& token) const;
 
   RegistryConnection& connection_;

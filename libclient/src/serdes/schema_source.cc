@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "security/http.h"
+#include "http/client.h"
 
 namespace klamm::serdes {
 namespace {
@@ -25,7 +25,7 @@ struct ReferenceWalk {
 
   static Status refuse(const SchemaReference& reference, std::string_view problem) {
     return fail(ErrorCode::IllegalArgument,
-                fmt::format("the reference '{}' {}", security::printableText(reference.name), problem));
+                fmt::format("the reference '{}' {}", printableText(reference.name), problem));
   }
 
   static bool replaces(const SchemaReference& reference, const Choice& old) {

@@ -110,7 +110,7 @@ Result<std::string> takeUserInfo(std::string& url, std::string_view key) {
   const std::size_t host = url.find("//") + 2;
   std::string userInfo;
   if (const std::size_t at = url.rfind('@'); at != std::string::npos) {  // the last, since passwords may not be encoded
-    userInfo = security::urlDecoded(url.substr(host, at - host));
+    userInfo = urlDecoded(url.substr(host, at - host));
     url.erase(host, at + 1 - host);
   }
   if (url.size() == host || url[host] == '/' || url.find_first_of(" #") != std::string::npos) return invalid();
@@ -134,7 +134,7 @@ Result<std::string> basicCredentials(const Keys& keys, const std::string& inUrl)
   return *jaas->option("username") + ':' + *jaas->option("password");
 }
 
-Status readOAuth(const Keys& keys, security::HttpRequest request, RegistrySettings& settings) {
+Status readOAuth(const Keys& keys, HttpRequest request, RegistrySettings& settings) {
   constexpr std::string_view kEndpoint = "bearer.auth.issuer.endpoint.url";
   const std::string source = keys.word("bearer.auth.credentials.source");
   const std::string id = keys.text("bearer.auth.client.id");
@@ -152,13 +152,13 @@ Status readOAuth(const Keys& keys, security::HttpRequest request, RegistrySettin
   request.method = "POST";
   request.headers = {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded",
                      "Authorization: Basic " + security::toBase64(id + ':' + secret)};
-  request.body = "grant_type=client_credentials" + (scope.empty() ? "" : "&scope=" + security::urlEncoded(scope));
+  request.body = "grant_type=client_credentials" + (scope.empty() ? "" : "&scope=" + urlEncoded(scope));
   settings.tokenRequest = std::move(request);
   settings.clientSecret = secret;
   return {};
 }
 
-Status addServer(const Keys& keys, security::HttpRequest server, RegistrySettings& settings) {
+Status addServer(const Keys& keys, HttpRequest server, RegistrySettings& settings) {
   KLAMM_TRY_ASSIGN(const std::string inUrl, takeUserInfo(server.url, "schema.registry.url"));
   if (server.url.find('?') != std::string::npos) return badSetting("schema.registry.url must not have a query");
   while (server.url.ends_with('/')) server.url.pop_back();
@@ -210,9 +210,9 @@ Result<RegistrySettings> RegistrySettings::from(const Config& config) {
   const auto prefixed = [&](std::string_view name) { return config.find(std::string(kRegistryPrefix).append(name)); };
   auto tls = net::tlsSettings(prefixed, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
   if (!tls) return badSetting("schema.registry.ssl.*: {}", tls.error().context());
-  security::HttpRequest request{.connectTimeout = Millis(keys.number("http.connect.timeout.ms")),
-                                .readTimeout = Millis(keys.number("http.read.timeout.ms")),
-                                .tls = *std::move(tls)};
+  HttpRequest request{.connectTimeout = Millis(keys.number("http.connect.timeout.ms")),
+                      .readTimeout = Millis(keys.number("http.read.timeout.ms")),
+                      .tls = *std::move(tls)};
   KLAMM_TRY(readOAuth(keys, request, settings));
   for (std::string& url : splitDistinct(keys.text("schema.registry.url"))) {
     request.url = std::move(url);

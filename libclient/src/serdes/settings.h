@@ -14,14 +14,14 @@
 
 #include "base/backoff.h"
 #include "base/result.h"
-#include "security/http.h"
+#include "http/client.h"
 #include "serdes/wire_format.h"
 
 namespace klamm::serdes {
 
 struct RegistrySettings {
-  std::vector<security::HttpRequest> servers = {};  ///< each with its base URL, headers, timeouts and TLS settings
-  std::optional<security::HttpRequest> tokenRequest = {};
+  std::vector<HttpRequest> servers = {};  ///< each with its base URL, headers, timeouts and TLS settings
+  std::optional<HttpRequest> tokenRequest = {};
   std::string clientSecret = {};
   std::vector<std::string> secrets = {};  ///< a server's message is dropped if it repeats one
   Duration tokenExpiryBuffer = {};

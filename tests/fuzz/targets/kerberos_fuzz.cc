@@ -16,10 +16,10 @@
 #include <vector>
 
 #include "authentication/principal_builder.h"
+#include "base/shared_library.h"
 #include "fuzz/targets/scratch_folder.h"
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
-#include "security/shared_library.h"
 
 namespace klamm::fuzz {
 namespace {
@@ -128,7 +128,7 @@ std::string timeIn(int seconds) {
 class Forger {
  public:
   Forger() {
-    const auto library = security::SharedLibrary::load(platform::kGssapi, "GSSAPI").value();
+    const auto library = SharedLibrary::load(platform::kGssapi, "GSSAPI").value();
     demand(library.bind("krb5_c_encrypt", encrypt_) && library.bind("krb5_c_decrypt", decrypt_) &&
                library.bind("krb5_c_make_checksum", checksum_) &&
                library.bind("krb5_free_checksum_contents", freeChecksum_),

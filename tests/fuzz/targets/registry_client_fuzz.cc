@@ -25,7 +25,7 @@ void checkFrame(Result<Frame> frame) {
 void checkResponses(std::uint8_t choice, std::string_view lines) {
   test::ScriptedRegistry registry;
   bool deniedTheId = false;
-  registry.otherwise = [&](const security::HttpRequest& request) {
+  registry.otherwise = [&](const HttpRequest& request) {
     const std::string line(lines.substr(0, lines.find('\n')));
     lines.remove_prefix(std::min(lines.size(), line.size() + 1));
     if (request.url.ends_with("/ids/99"))

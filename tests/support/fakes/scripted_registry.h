@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "avro/json.h"
+#include "json/json.h"
 #include "serdes/registry_state.h"
 #include "support/fakes/manual_clock.h"
 
@@ -18,19 +18,19 @@ namespace klamm::test {
 
 /// Threading: one thread.
 struct ScriptedRegistry {
-  using Response = Result<security::HttpResponse>;
+  using Response = Result<HttpResponse>;
 
-  static Response status(long code, std::string body = {}) { return security::HttpResponse{code, std::move(body)}; }
+  static Response status(long code, std::string body = {}) { return HttpResponse{code, std::move(body)}; }
   static Response refusal(int code) { return status(code / 100, fmt::format(R"({{"error_code":{}}})", code)); }
   /// `more` has further members, each after a comma.
   static Response schema(std::string_view text, std::string_view more = {}) {
     std::string body = R"({"schema":)";
-    avro::appendJsonText(body, text);
+    appendJsonText(body, text);
     return status(200, body.append(more).append("}"));
   }
 
   SchemaRegistry connect(const Config& config = {}) {
-    const auto http = [this](const security::HttpRequest& request, const std::atomic<bool>&) {
+    const auto http = [this](const HttpRequest& request, const std::atomic<bool>&) {
       requests.push_back(request);
       const std::string line = request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0);
       auto found = responses.find(line);
@@ -43,8 +43,8 @@ struct ScriptedRegistry {
 
   ManualClock clock;
   std::map<std::string, Response> responses;  ///< by "GET /path", or by "GET URL" for another host than r
-  std::function<Response(const security::HttpRequest&)> otherwise = [](const auto&) { return refusal(40403); };
-  std::vector<security::HttpRequest> requests;
+  std::function<Response(const HttpRequest&)> otherwise = [](const auto&) { return refusal(40403); };
+  std::vector<HttpRequest> requests;
 };
 
 }  // namespace klamm::test

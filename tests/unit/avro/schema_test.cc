@@ -1,6 +1,6 @@
 // Parsing, printing, compatibility and JSON. differential.avro compares the valid cases with other libraries.
 
-#include "avro/json.h"
+#include "json/json.h"
 #include "unit/avro/schemas.h"
 
 namespace klamm::avro::testing {

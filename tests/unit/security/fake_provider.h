@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "security/http.h"
 #include "security/sasl.h"
+#include "security/token_endpoint.h"
 #include "support/fakes/manual_clock.h"
 
 namespace klamm::security {

@@ -10,7 +10,6 @@ namespace klamm::test {
 namespace {
 
 using namespace std::chrono_literals;
-using security::HttpRequest;
 
 struct RegistryClient : SerdesTest {
   void start(const Config& config = {}) {

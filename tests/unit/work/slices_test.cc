@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/peer_text.h"
 #include "support/fakes/virtual_loop.h"
-#include "work/shortened.h"
 
 namespace klamm::broker {
 namespace {

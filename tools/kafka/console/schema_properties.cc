@@ -2,10 +2,10 @@
 
 #include <fmt/format.h>
 
-#include "avro/json.h"
 #include "base/text.h"
 #include "common/console_properties.h"
 #include "common/tools.h"
+#include "json/json.h"
 
 namespace klamm::tools {
 namespace {
@@ -27,10 +27,10 @@ PropertyMap takeRegistryProperties(PropertyMap& properties) {
 
 std::vector<SchemaReference> parseRefs(const std::string& text, const std::string& role) {
   const UsageError invalid(role + R"(.refs must be a list such as [{"name":"a.proto","subject":"a","version":1}])");
-  const auto list = avro::JsonTree::parse(text);
-  if (!list || list->type != avro::JsonTree::Type::Array) throw invalid;
+  const auto list = JsonTree::parse(text);
+  if (!list || list->type != JsonTree::Type::Array) throw invalid;
   std::vector<SchemaReference> references;
-  for (const avro::JsonTree& item : list->items) {
+  for (const JsonTree& item : list->items) {
     const auto member = [&](std::string_view name) { return item.find(name) ? item.find(name)->text : throw invalid; };
     const auto version = parseDecimal<std::int32_t>(member("version"));
     if (!version) throw invalid;

@@ -3,13 +3,12 @@
 
 #include <utility>
 
-#include "avro/json.h"
+#include "json/json.h"
 #include "schemas/formats/parsed_schema.h"
 #include "serdes/json_schema.h"
 
 namespace klamm::formats {
 
-using avro::JsonTree;
 using serdes::excerptOf;
 using serdes::JsonType;
 using ParseResult = Result<std::shared_ptr<const ParsedSchema>>;

@@ -12,7 +12,7 @@
 #include <string_view>
 #include <vector>
 
-#include "avro/json.h"
+#include "avro/json_style.h"
 #include "base/result.h"
 #include "serdes/schema_source.h"
 

@@ -10,9 +10,9 @@
 #include <set>
 
 #include "avro/decimal.h"
-#include "avro/json.h"
 #include "avro/logical.h"
 #include "base/text.h"
+#include "json/json.h"
 #include "schemas/formats/protobuf_json.h"
 #include "security/crypto.h"
 
@@ -104,7 +104,7 @@ std::uint64_t bitsOf(const Field& field, const JsonTree& json) {
 /// Reads {"$raw": bytes}.
 std::optional<std::string> rawContent(const JsonTree& json) {
   const JsonTree* raw = json.items.size() == 1 ? json.find(avro::kRawTag) : nullptr;
-  return raw && raw->type == JsonType::String ? avro::bytesOfJson(raw->text) : std::nullopt;
+  return raw && raw->type == JsonType::String ? bytesOfJson(raw->text) : std::nullopt;
 }
 
 /// Reads a string that is not UTF-8, or a NaN with a payload.
@@ -211,7 +211,7 @@ class ProtoEncoder {
       return *raw;
     std::string literal;
     std::string printed;  // only printing checks the range
-    avro::appendJsonText(literal, json.text);
+    appendJsonText(literal, json.text);
     // libprotobuf would drop the digits after the nanoseconds.
     const std::string_view fraction = std::string_view(json.text).substr(json.text.find('.') + 1);
     if (type.name() != "FieldMask" && json.text.find('.') != std::string::npos &&

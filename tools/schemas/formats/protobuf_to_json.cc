@@ -11,9 +11,9 @@
 #include <limits>
 #include <map>
 
-#include "avro/json.h"
 #include "avro/logical.h"
 #include "base/utf8.h"
+#include "json/json.h"
 #include "schemas/formats/protobuf_json.h"
 #include "security/crypto.h"
 
@@ -99,7 +99,7 @@ const Field* fieldNumbered(const pb::Descriptor& type, int number) {
 
 std::string rawText(std::string_view bytes) {
   std::string text = fmt::format("{{\"{}\":", avro::kRawTag);
-  avro::appendJsonBytes(text, bytes);
+  appendJsonBytes(text, bytes);
   return text + '}';
 }
 
@@ -112,11 +112,11 @@ bool restores(const std::string& json, const pb::Message& message) {
 
 template <class Real>
 std::string realText(Real value) {
-  if (avro::isUnusualNan(value)) return rawText({reinterpret_cast<const char*>(&value), sizeof value});
+  if (isUnusualNan(value)) return rawText({reinterpret_cast<const char*>(&value), sizeof value});
   if (std::isnan(value)) return R"("NaN")";
   if (std::isinf(value)) return value > 0 ? R"("Infinity")" : R"("-Infinity")";
   if (value == 0 && std::signbit(value)) return "-0.0";
-  if (std::abs(value) == Real{avro::kTwiceRoundedFloat}) return fmt::format("{}", double{value});
+  if (std::abs(value) == Real{kTwiceRoundedFloat}) return fmt::format("{}", double{value});
   return fmt::format("{}", value);
 }
 
@@ -149,7 +149,7 @@ std::string scalarText(const Field& field, const WireValue& value) {
   if (field.type() == Field::TYPE_BYTES) return '"' + security::toBase64(value.bytes) + '"';
   if (!isUtf8(value.bytes)) return rawText(value.bytes);
   std::string text;
-  avro::appendJsonText(text, value.bytes);
+  appendJsonText(text, value.bytes);
   return text;
 }
 
@@ -289,8 +289,8 @@ class ProtoDecoder {
       }
       const Field& field = *fieldNumbered(type, number);
       std::string key;
-      avro::appendJsonText(
-          key, field.is_extension() ? fmt::format("[{}]", field.full_name()) : std::string(field.json_name()));
+      appendJsonText(key,
+                     field.is_extension() ? fmt::format("[{}]", field.full_name()) : std::string(field.json_name()));
       put(key + ':');
       try {
         content(field, values);

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/check.h"
-#include "work/shortened.h"
+#include "base/peer_text.h"
 
 namespace klamm::broker::coordinator {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <string>
 
-#include "base/iso_duration.h"
 #include "base/text.h"
+#include "base/time_text.h"
 #include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {

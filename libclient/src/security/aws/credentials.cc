@@ -213,7 +213,7 @@ class Finder {
     const std::string cause = code == "AccessDenied" ? code + ": " + field("Message") : code;
     const bool isTransient = code == "Throttling" || code == "IDPCommunicationError";
     return fail(
-        isTransient ? ErrorCode::NetworkException : response.errorCode(),
+        isTransient ? ErrorCode::NetworkException : errorCodeOf(response),
         fmt::format("AWS STS refused the role {} with status {}: {}", role.arn, response.status, printableText(cause)));
   }
 
@@ -225,8 +225,8 @@ class Finder {
   Result<std::string> fetch(const HttpRequest& request) const {
     KLAMM_TRY_ASSIGN(HttpResponse response, seams_.http(request, cancelled_));
     if (response.succeeded()) return std::move(response.body);
-    return fail(response.errorCode(), fmt::format("the AWS credentials endpoint {} responded with status {}",
-                                                  printableUrl(request.url), response.status));
+    return fail(errorCodeOf(response), fmt::format("the AWS credentials endpoint {} responded with status {}",
+                                                   printableUrl(request.url), response.status));
   }
 
   Result<AwsCredentials> fetchCredentials(const HttpRequest& request) const {

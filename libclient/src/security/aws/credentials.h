@@ -7,7 +7,7 @@
 #include <string>
 
 #include "security/aws/signer.h"
-#include "security/http.h"
+#include "security/token_endpoint.h"
 
 namespace klamm::security {
 

@@ -7,6 +7,7 @@
 #include "security/aws/credentials.h"
 #include "security/jaas_config.h"
 #include "security/sasl.h"
+#include "security/token_endpoint.h"
 
 namespace klamm::security {
 

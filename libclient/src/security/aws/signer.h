@@ -7,7 +7,7 @@
 #include <string>
 #include <string_view>
 
-#include "security/http.h"
+#include "http/client.h"
 
 namespace klamm::security {
 

@@ -10,9 +10,9 @@
 #include <string_view>
 
 #include "base/text.h"
+#include "http/client.h"
 #include "net/tls/openssl.h"
 #include "security/crypto.h"
-#include "security/http.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/settings.h"
 

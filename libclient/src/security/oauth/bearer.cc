@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/text.h"
-#include "security/http.h"
+#include "http/client.h"
 
 namespace klamm::security {
 namespace {

@@ -141,7 +141,7 @@ Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view se
   const Json body = parseObject(response.body);
   const std::string endpoint = "the token endpoint " + printableUrl(request.url);
   if (!response.succeeded()) {
-    return fail(response.errorCode(),
+    return fail(errorCodeOf(response),
                 fmt::format("{} responded with status {}{}", endpoint, response.status, refusalIn(body, secret)));
   }
   std::optional<std::chrono::seconds> lifetime;

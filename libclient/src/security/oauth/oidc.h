@@ -8,9 +8,9 @@
 #include <string>
 #include <string_view>
 
-#include "security/http.h"
 #include "security/oauth/bearer.h"
 #include "security/sasl_settings.h"
+#include "security/token_endpoint.h"
 
 namespace klamm::security {
 

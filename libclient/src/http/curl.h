@@ -3,13 +3,13 @@
 
 #include <atomic>
 
-#include "security/http.h"
+#include "http/client.h"
 
-namespace klamm::security {
+namespace klamm {
 
 /// Fails with InvalidClientConfig and a message that names the package to install.
 [[nodiscard]] Status loadCurl();
 /// Like sendHttp(), but an error has only the cause.
 [[nodiscard]] Result<HttpResponse> sendWithCurl(const HttpRequest& request, const std::atomic<bool>& cancelled);
 
-}  // namespace klamm::security
+}  // namespace klamm

@@ -11,16 +11,10 @@
 
 #include "base/result.h"
 
-namespace klamm::avro {
+namespace klamm {
 
 /// Copying, comparing and printing recurse, so the depth must fit a small stack.
 inline constexpr std::size_t kMaxJsonDepth = 256;
-
-/// How Avro values appear in JSON.
-enum class JsonStyle : std::uint8_t {
-  Readable,  ///< logical types as text (avro/logical.h), and a union of null and one type without a wrapper
-  Standard,  ///< the JSON encoding of Avro's specification
-};
 
 [[nodiscard]] Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
 
@@ -61,4 +55,4 @@ inline constexpr float kTwiceRoundedFloat = 7.038531e-26F;
 /// Appends a number as Java prints it. NaN and the infinities become strings.
 void appendJsonReal(std::string& out, double value, bool isFloat);
 
-}  // namespace klamm::avro
+}  // namespace klamm

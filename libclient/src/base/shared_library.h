@@ -6,7 +6,7 @@
 #include "base/platform/libraries.h"
 #include "base/result.h"
 
-namespace klamm::security {
+namespace klamm {
 
 /// A library that stays loaded until the process ends. Threading: value type.
 class SharedLibrary {
@@ -30,4 +30,4 @@ class SharedLibrary {
   const char* file_;
 };
 
-}  // namespace klamm::security
+}  // namespace klamm

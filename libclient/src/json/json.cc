@@ -1,4 +1,4 @@
-#include "avro/json.h"
+#include "json/json.h"
 
 #include <fmt/format.h>
 
@@ -11,7 +11,7 @@
 #include "base/float_text.h"
 #include "base/utf8.h"
 
-namespace klamm::avro {
+namespace klamm {
 namespace {
 
 /// Receives the parser's events. Without a root it only checks the text.
@@ -184,4 +184,4 @@ void appendJsonReal(std::string& out, double value, bool isFloat) {
   out += text;
 }
 
-}  // namespace klamm::avro
+}  // namespace klamm

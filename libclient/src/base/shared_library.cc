@@ -1,9 +1,9 @@
-#include "security/shared_library.h"
+#include "base/shared_library.h"
 
 #include <dlfcn.h>
 #include <fmt/format.h>
 
-namespace klamm::security {
+namespace klamm {
 
 Result<SharedLibrary> SharedLibrary::load(const platform::LibraryName& name, std::string_view purpose) {
   if (void* handle = platform::loadLibrary(name)) return SharedLibrary(handle, name.file);
@@ -16,4 +16,4 @@ Result<void*> SharedLibrary::find(const char* symbol) const {
   return fail(ErrorCode::InvalidClientConfig, fmt::format("{} is too old: it lacks {}", file_, symbol));
 }
 
-}  // namespace klamm::security
+}  // namespace klamm

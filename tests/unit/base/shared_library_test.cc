@@ -1,8 +1,8 @@
-#include "security/shared_library.h"
+#include "base/shared_library.h"
 
 #include <gtest/gtest.h>
 
-namespace klamm::security {
+namespace klamm {
 namespace {
 
 TEST(SharedLibrary, TheErrorNamesThePackageToInstall) {
@@ -11,4 +11,4 @@ TEST(SharedLibrary, TheErrorNamesThePackageToInstall) {
 }
 
 }  // namespace
-}  // namespace klamm::security
+}  // namespace klamm

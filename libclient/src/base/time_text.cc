@@ -1,4 +1,4 @@
-#include "base/iso_duration.h"
+#include "base/time_text.h"
 
 #include <cctype>
 #include <limits>

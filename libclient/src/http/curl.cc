@@ -1,4 +1,4 @@
-#include "security/curl.h"
+#include "http/curl.h"
 
 #include "base/platform/system.h"
 
@@ -14,10 +14,10 @@
 
 #include "base/never_destroyed.h"
 #include "base/process.h"
+#include "base/shared_library.h"
 #include "base/time_limit.h"
-#include "security/shared_library.h"
 
-namespace klamm::security {
+namespace klamm {
 namespace {
 
 // clang-format off
@@ -205,11 +205,11 @@ Result<HttpResponse> sendWithCurl(const HttpRequest& request, const std::atomic<
   return Transfer(*loadedCurl(), request).run(cancelled);
 }
 
-}  // namespace klamm::security
+}  // namespace klamm
 
 #else
 
-namespace klamm::security {
+namespace klamm {
 
 Status loadCurl() {
   return fail(ErrorCode::InvalidClientConfig,
@@ -218,6 +218,6 @@ Status loadCurl() {
 
 Result<HttpResponse> sendWithCurl(const HttpRequest&, const std::atomic<bool>&) { return fail(loadCurl().error()); }
 
-}  // namespace klamm::security
+}  // namespace klamm
 
 #endif

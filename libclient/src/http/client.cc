@@ -1,4 +1,4 @@
-#include "security/http.h"
+#include "http/client.h"
 
 #include <fmt/format.h>
 
@@ -8,42 +8,15 @@
 #include <fstream>
 #include <system_error>
 
-#include "base/text.h"
-#include "security/curl.h"
+#include "http/curl.h"
 
-namespace klamm::security {
-
-ErrorCode HttpResponse::errorCode() const noexcept {
-  const bool isFinal = (status >= 300 && status <= 415 && status != 408) || status == 501 || status == 505;
-  return isFinal ? ErrorCode::SaslAuthenticationFailed : ErrorCode::NetworkException;
-}
+namespace klamm {
 
 Result<HttpResponse> sendHttp(const HttpRequest& request, const std::atomic<bool>& cancelled) {
   Result<HttpResponse> response = sendWithCurl(request, cancelled);
   if (response) return response;
   return fail(response.error().code(),
               fmt::format("the request to {} failed: {}", printableUrl(request.url), response.error().context()));
-}
-
-Result<HttpRequest> requestFor(std::string_view key, const std::string& url, const JaasConfig& jaas, const Log& log) {
-  const bool isHttps = lowerCase(url).starts_with("https://");
-  if (!isHttps && !lowerCase(url).starts_with("http://"))
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("{} must be an https:, http: or file: URL", key));
-  KLAMM_TRY(loadCurl());
-  HttpRequest request{.url = url};
-  if (!isHttps) return request;
-  const auto option = [&](std::string_view name) {
-    return name.ends_with("store.type") ? jaas.option(name).value_or("JKS") : jaas.option(name);
-  };
-  auto tls = net::tlsSettings(option, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
-  if (!tls) return fail(tls.error().code(), "sasl.jaas.config: " + tls.error().context());
-  if (!tls->checkHost || !tls->cipherSuites.empty()) {  // Java ignores them too
-    log.warn("ssl.cipher.suites and ssl.endpoint.identification.algorithm in sasl.jaas.config have no effect on {}",
-             printableUrl(url));
-  }
-  request.tls = *std::move(tls);
-  request.tls.checkHost = true;
-  return request;
 }
 
 Result<std::string> readSmallFile(const std::string& path, ErrorCode code) {
@@ -56,13 +29,6 @@ Result<std::string> readSmallFile(const std::string& path, ErrorCode code) {
   }
   if (file.is_open() && !file.bad()) return text;
   return fail(code, fmt::format("cannot read {}: {}", path, std::generic_category().message(errno)));
-}
-
-std::optional<std::string> pathOfFileUrl(std::string_view url) {
-  if (!lowerCase(url).starts_with("file:")) return std::nullopt;
-  url.remove_prefix(url.find(':') + 1);
-  if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
-  return urlDecoded(url);
 }
 
 std::string urlDecoded(std::string_view text) {
@@ -105,4 +71,4 @@ std::string printableText(std::string_view text, std::size_t maxLength) {
   return text.size() > maxLength ? line + "..." : line;
 }
 
-}  // namespace klamm::security
+}  // namespace klamm

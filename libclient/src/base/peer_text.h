@@ -5,7 +5,7 @@
 #include <string>
 #include <string_view>
 
-namespace klamm::broker {
+namespace klamm {
 
 /// Truncates text to `most` bytes, ending it with "..." if shortened. Keeps control characters, which the log escapes.
 [[nodiscard]] inline std::string shortened(std::string_view text, std::size_t most = 100) {
@@ -15,4 +15,4 @@ namespace klamm::broker {
   return std::string(text.substr(0, end)).append("...");
 }
 
-}  // namespace klamm::broker
+}  // namespace klamm

@@ -1,5 +1,5 @@
 #pragma once
-// Fetches tokens, keys and credentials: over HTTP with libcurl, which is loaded on first use, or from files.
+// The HTTP client. It uses libcurl, which is loaded on first use.
 // Threading: any thread that may block.
 
 #include <klamm/error.h>
@@ -7,17 +7,15 @@
 #include <atomic>
 #include <cstddef>
 #include <functional>
-#include <optional>
 #include <string>
 #include <string_view>
 #include <vector>
 
 #include "base/clock.h"
-#include "base/logging.h"
+#include "base/result.h"
 #include "net/tls/settings.h"
-#include "security/jaas_config.h"
 
-namespace klamm::security {
+namespace klamm {
 
 /// The limit for a response or a file.
 inline constexpr std::size_t kMaxFetchedBytes = std::size_t{1} << 20U;
@@ -44,32 +42,17 @@ struct HttpResponse {
   std::string body = {};
 
   [[nodiscard]] bool succeeded() const noexcept { return status == 200 || status == 201; }
-  /// Returns NetworkException if a retry may succeed, and otherwise SaslAuthenticationFailed.
-  [[nodiscard]] ErrorCode errorCode() const noexcept;
 };
 
 /// Makes one attempt and follows no redirect. Any status is a result. Fails with NetworkException if a retry may
-/// succeed. Returns within about 20 ms once `cancelled` is set.
+/// succeed, and with SaslAuthenticationFailed for a bad URL or certificate. Returns within about 20 ms once `cancelled`
+/// is set.
 [[nodiscard]] Result<HttpResponse> sendHttp(const HttpRequest& request, const std::atomic<bool>& cancelled);
 /// sendHttp(), or a test's replacement.
 using HttpSender = std::function<Result<HttpResponse>(const HttpRequest&, const std::atomic<bool>&)>;
 
-/// The seams of a token source. The clock must outlive the source. Threading: value type.
-struct TokenSeams {
-  const Clock* clock = &systemClock();
-  HttpSender http = sendHttp;
-};
-
-/// Returns a GET request for `url`, the value of `key`. The ssl.* options in `jaas` apply to HTTPS. Fails with
-/// InvalidClientConfig if the URL or the options are invalid, or if libcurl is missing.
-[[nodiscard]] Result<HttpRequest> requestFor(std::string_view key, const std::string& url, const JaasConfig& jaas,
-                                             const Log& log);
-
 /// Fails with `code` and a message that has the path and the reason.
 [[nodiscard]] Result<std::string> readSmallFile(const std::string& path, ErrorCode code);
-/// Returns nullopt unless `url` starts with "file:".
-[[nodiscard]] std::optional<std::string> pathOfFileUrl(std::string_view url);
-
 /// Escapes all but RFC 3986's unreserved characters.
 [[nodiscard]] std::string urlEncoded(std::string_view text);
 /// Replaces each valid %XX.
@@ -79,4 +62,4 @@ struct TokenSeams {
 /// Shortens a peer's text and makes it one line of ASCII, for messages.
 [[nodiscard]] std::string printableText(std::string_view text, std::size_t maxLength = 400);
 
-}  // namespace klamm::security
+}  // namespace klamm

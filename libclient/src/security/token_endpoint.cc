@@ -1,0 +1,46 @@
+#include "security/token_endpoint.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+
+#include "base/text.h"
+#include "http/curl.h"
+
+namespace klamm::security {
+
+Result<HttpRequest> requestFor(std::string_view key, const std::string& url, const JaasConfig& jaas, const Log& log) {
+  const bool isHttps = lowerCase(url).starts_with("https://");
+  if (!isHttps && !lowerCase(url).starts_with("http://"))
+    return fail(ErrorCode::InvalidClientConfig, fmt::format("{} must be an https:, http: or file: URL", key));
+  KLAMM_TRY(loadCurl());
+  HttpRequest request{.url = url};
+  if (!isHttps) return request;
+  const auto option = [&](std::string_view name) {
+    return name.ends_with("store.type") ? jaas.option(name).value_or("JKS") : jaas.option(name);
+  };
+  auto tls = net::tlsSettings(option, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
+  if (!tls) return fail(tls.error().code(), "sasl.jaas.config: " + tls.error().context());
+  if (!tls->checkHost || !tls->cipherSuites.empty()) {  // Java ignores them too
+    log.warn("ssl.cipher.suites and ssl.endpoint.identification.algorithm in sasl.jaas.config have no effect on {}",
+             printableUrl(url));
+  }
+  request.tls = *std::move(tls);
+  request.tls.checkHost = true;
+  return request;
+}
+
+ErrorCode errorCodeOf(const HttpResponse& response) noexcept {
+  const long status = response.status;
+  const bool isFinal = (status >= 300 && status <= 415 && status != 408) || status == 501 || status == 505;
+  return isFinal ? ErrorCode::SaslAuthenticationFailed : ErrorCode::NetworkException;
+}
+
+std::optional<std::string> pathOfFileUrl(std::string_view url) {
+  if (!lowerCase(url).starts_with("file:")) return std::nullopt;
+  url.remove_prefix(url.find(':') + 1);
+  if (url.starts_with("//")) url.remove_prefix(std::min(url.find('/', 2), url.size()));
+  return urlDecoded(url);
+}
+
+}  // namespace klamm::security
