@@ -4,7 +4,6 @@
 
 #include <algorithm>
 
-#include "base/float_text.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -40,9 +39,6 @@ std::string javaClassOf(ErrorCode code) {
   const std::string_view exception = exceptionName(code);
   return std::string(packageOf(exception)).append(exception);
 }
-
-std::string javaNumber(float value) { return floatText(value); }
-std::string javaNumber(double value) { return floatText(value); }
 
 std::string escapedBytes(std::string_view bytes) {
   std::string text;

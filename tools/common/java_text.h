@@ -12,10 +12,6 @@ namespace klamm::tools {
 /// Returns the Java exception class for an error, e.g. "org.apache.kafka.common.errors.RecordTooLargeException".
 [[nodiscard]] std::string javaClassOf(ErrorCode code);
 
-/// Returns "100.0", "1.0E7", "NaN" and so on.
-[[nodiscard]] std::string javaNumber(float value);
-[[nodiscard]] std::string javaNumber(double value);
-
 /// Writes \xNN for each backslash and each byte that is not printable ASCII, like Kafka's class Bytes.
 [[nodiscard]] std::string escapedBytes(std::string_view bytes);
 

@@ -2,11 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <array>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
+#include <utility>
 
+#include "base/read_file.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -29,17 +27,10 @@ std::optional<Arguments> readCall(const Command& command, const Call& call) {
 }
 
 std::string readTextFile(const std::string& path) {
-  constexpr std::size_t kMaxFileBytes = std::size_t{256} << 20;
-  std::ifstream file(path, std::ios::binary);
-  std::string text;
-  std::array<char, 16384> block{};
-  while (file) {
-    file.read(block.data(), block.size());
-    text.append(block.data(), static_cast<std::size_t>(file.gcount()));
-    if (text.size() > kMaxFileBytes) throw ToolError("Unable to read file " + path + ": it is larger than 256 MiB");
-  }
-  if (!file.eof()) throw ToolError(fmt::format("Unable to read file {}: {}", path, std::strerror(errno)));
-  return text;
+  auto text = readFile(path, ErrorCode::IoFailed, /*maxMiB=*/256);
+  constexpr std::string_view kOurWords = "cannot read";  // Kafka's tools have their own
+  if (!text) throw ToolError("Unable to read file" + text.error().context().substr(kOurWords.size()));
+  return *std::move(text);
 }
 
 }  // namespace klamm::tools

@@ -21,7 +21,7 @@ std::size_t displayWidth(std::string_view text) {
 }
 
 /// Cuts valid UTF-8 to `width`, which must not be 0.
-std::string shortened(std::string text, std::size_t width) {
+std::string cutToWidth(std::string text, std::size_t width) {
   if (displayWidth(text) <= width) return text;
   for (std::size_t end = std::min(text.size() - 1, 4 * width);; --end) {
     if ((text[end] & 0xC0) == 0x80) continue;
@@ -64,7 +64,7 @@ Lines tableLines(Block& table, const Canvas& canvas) {
     std::string line;
     std::size_t spaces = 0;
     for (std::size_t i = 0; i < widths.size(); ++i) {
-      const std::string text = shortened(row[i].text, widths[i]);
+      const std::string text = cutToWidth(row[i].text, widths[i]);
       const std::size_t padding =
           std::max(std::min(widths[i], kWidestPadding), displayWidth(text)) - displayWidth(text);
       const std::size_t before = table.columns[i] == 'r' ? padding : 0;
@@ -86,7 +86,7 @@ Lines textLines(const Block& text, const Canvas& canvas) {
       for (std::size_t at = 0, end = 0; at < cell.text.size(); at = end + 1) {
         end = std::min(cell.text.find(' ', at), cell.text.size());
         const std::string word =
-            shortened(cell.text.substr(at, end - at), std::max(canvas.width, kIndent + 1) - kIndent);
+            cutToWidth(cell.text.substr(at, end - at), std::max(canvas.width, kIndent + 1) - kIndent);
         std::size_t spaces = used == 0 ? 0 : 1;
         if (used + spaces + displayWidth(word) > canvas.width) {
           lines.emplace_back();
@@ -124,7 +124,7 @@ Lines layOut(Blocks blocks, const Canvas& canvas) {
     if (const std::size_t all = parts[i].size(); all > heights[i]) {
       parts[i].resize(heights[i]);
       parts[i].back() =
-          painted(shortened(fmt::format("… {} more", all - heights[i] + 1), canvas.width), Style::Dim, canvas);
+          painted(cutToWidth(fmt::format("… {} more", all - heights[i] + 1), canvas.width), Style::Dim, canvas);
     }
     if (i > 0) lines.emplace_back();
     lines.insert(lines.end(), parts[i].begin(), parts[i].end());

@@ -9,29 +9,15 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "base/encoding.h"
 #include "base/utf8.h"
 #include "json/json.h"
 #include "schemas/decoder.h"
-#include "security/crypto.h"
 
 namespace klamm::tools {
 namespace {
 
 char* putText(std::string_view text, char* to) { return std::copy(text.begin(), text.end(), to); }
-
-/// Unlike toBase64(), allocates nothing.
-char* putBase64(std::string_view bytes, char* to) {
-  constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const auto byteAt = [bytes](std::size_t i) { return i < bytes.size() ? static_cast<unsigned char>(bytes[i]) : 0U; };
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const unsigned bits = byteAt(i) << 16 | byteAt(i + 1) << 8 | byteAt(i + 2);
-    *to++ = kDigits[bits >> 18];
-    *to++ = kDigits[bits >> 12 & 63];
-    *to++ = i + 1 < bytes.size() ? kDigits[bits >> 6 & 63] : '=';
-    *to++ = i + 2 < bytes.size() ? kDigits[bits & 63] : '=';
-  }
-  return to;
-}
 
 /// Counts how many of the next eight bytes come before the first control character, quote or backslash.
 std::size_t unescapedPrefix(const char* at) {
@@ -63,7 +49,7 @@ inspect::FoundRecord::Field jsonField(const nlohmann::json& json, std::string_vi
   if (json.is_string()) return json.get<std::string>();
   if (json.size() != 1 || !json.contains("base64") || !json.front().is_string())
     throw std::invalid_argument(fmt::format(R"(the {} must be a string, null or {{"base64":"..."}})", name));
-  auto bytes = security::fromBase64(json.front().get_ref<const std::string&>());
+  auto bytes = fromBase64(json.front().get_ref<const std::string&>());
   if (!bytes) throw std::invalid_argument(fmt::format("the {} is not valid base64", name));
   return bytes;
 }
@@ -146,7 +132,7 @@ void readJsonHeaders(const nlohmann::json& json, inspect::FoundRecord& record) {
 }  // namespace
 
 char* writeJsonField(std::string_view bytes, char* to) noexcept {
-  if (!isUtf8(bytes)) return putText("\"}", putBase64(bytes, putText(R"({"base64":")", to)));
+  if (!isUtf8(bytes)) return putText("\"}", writeBase64(bytes, putText(R"({"base64":")", to)));
   *to++ = '"';
   for (const char *at = bytes.data(), *end = at + bytes.size(); at != end;) {
     if (end - at >= 8) {

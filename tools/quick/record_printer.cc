@@ -6,8 +6,8 @@
 #include <charconv>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 
+#include "base/time_text.h"
 #include "common/arguments.h"
 #include "common/styled_text.h"
 #include "quick/record_json.h"
@@ -60,12 +60,8 @@ char takeEscape(const char*& at) {
 }
 
 std::string utcTimeOf(std::int64_t millis) {
-  const auto seconds = static_cast<std::time_t>(millis / 1000);
-  std::tm time = {};
-  char text[20];
-  if (millis < 0 || ::gmtime_r(&seconds, &time) == nullptr || std::strftime(text, sizeof text, "%FT%T", &time) == 0)
-    return fmt::format("{:<24}", millis);
-  return fmt::format("{}.{:03}Z", text, millis % 1000);
+  const auto text = millis < 0 ? std::nullopt : dateTimeText(millis, 3);
+  return text ? *text + 'Z' : fmt::format("{:<24}", millis);
 }
 
 }  // namespace

@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "common/arguments.h"
+#include "common/duration_option.h"
 #include "common/line_reader.h"
 #include "common/lists.h"
 #include "common/terminal.h"

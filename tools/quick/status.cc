@@ -3,17 +3,17 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <ctime>
 #include <future>
 #include <thread>
 
 #include "base/clock.h"
+#include "base/time_text.h"
 #include "common/client_config.h"
+#include "common/duration_option.h"
 #include "common/terminal.h"
 #include "inspect/inspector.h"
 #include "quick/full_screen.h"
 #include "quick/reports.h"
-#include "quick/topic_check.h"
 
 namespace klamm::tools {
 namespace quick {
@@ -57,11 +57,9 @@ constexpr Millis kReactionTime{40};
 /// Brokers do not say when a rebalance began, so a single `lag GROUP` watches one for this long.
 constexpr Millis kRebalanceWatch{2000};
 
+/// Returns "12:00:00".
 std::string clockText(std::chrono::system_clock::time_point time) {
-  const std::time_t seconds = std::chrono::system_clock::to_time_t(time);
-  std::tm local = {};
-  ::localtime_r(&seconds, &local);
-  return fmt::format("{:02}:{:02}:{:02}", local.tm_hour, local.tm_min, local.tm_sec);
+  return localTimeText(std::chrono::duration_cast<Millis>(time.time_since_epoch()).count()).substr(11, 8);
 }
 
 /// Returns false if the output is closed.

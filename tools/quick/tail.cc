@@ -9,11 +9,12 @@
 #include <set>
 
 #include "base/text.h"
+#include "base/time_text.h"
 #include "common/arguments.h"
+#include "common/duration_option.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
 #include "inspect/topic_reader.h"
-#include "kafka/groups/reset.h"
 #include "quick/follower.h"
 #include "quick/record_printer.h"
 #include "quick/topic_check.h"
@@ -65,15 +66,8 @@ std::int64_t parseSince(const std::string& text) {
   }
   std::string time = text.size() == 10 ? text + "T00:00:00" : text.size() == 16 ? text + ":00" : text;
   std::ranges::replace(time, ' ', 'T');
-  if (const std::size_t point = time.find('.'); point != std::string::npos) {  // parseDateTime() reads ".5" as 5 ms
-    const std::size_t digits = std::min(time.find_first_not_of("0123456789", point + 1), time.size()) - point - 1;
-    time.replace(point + 1, digits, (time.substr(point + 1, digits) + "000").substr(0, 3));
-  }
-  try {
-    return parseDateTime(time);
-  } catch (const UsageError&) {
-    throw UsageError("--since: '" + text + "' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z");
-  }
+  if (const auto millis = parseDateTime(time)) return *millis;
+  throw UsageError("--since: '" + text + "' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z");
 }
 
 inspect::Search tailSearch(const Arguments& arguments, const Config& config, schemas::Decoder* decoder) {

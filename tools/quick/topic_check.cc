@@ -82,24 +82,4 @@ Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis 
       .setLogger(sayWarning, LogLevel::Warn);
 }
 
-std::optional<Millis> parseShortDuration(std::string_view text) {
-  constexpr std::pair<std::string_view, std::int64_t> kUnits[] = {
-      {"ms", 1}, {"s", 1000}, {"m", 60'000}, {"h", 3'600'000}, {"d", 86'400'000}};
-  for (const auto& [unit, millis] : kUnits) {
-    if (!text.ends_with(unit)) continue;
-    if (const auto count = parseDecimal<std::uint32_t>(text.substr(0, text.size() - unit.size())))
-      return Millis(*count * millis);
-  }
-  return std::nullopt;
-}
-
-Millis durationOption(const Arguments& arguments, const std::string& option, Millis fallback) {
-  const auto text = arguments.text(option);
-  if (!text) return fallback;
-  const auto timeout = parseShortDuration(parseDecimal<std::uint32_t>(*text) ? *text + "s" : *text);
-  if (!timeout || *timeout < Millis(100) || *timeout > std::chrono::hours(24))
-    throw UsageError("--" + option + " must be a duration from 100ms to 1d, such as 30s");
-  return *timeout;
-}
-
 }  // namespace klamm::tools

@@ -24,9 +24,4 @@ struct TopicCheck {
 /// warnings are safe for a terminal.
 [[nodiscard]] Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout);
 
-/// Parses a number with one of the units ms, s, m, h and d.
-[[nodiscard]] std::optional<Millis> parseShortDuration(std::string_view text);
-/// Returns an option such as --timeout, which is in seconds unless it has a unit. Throws UsageError.
-[[nodiscard]] Millis durationOption(const Arguments& arguments, const std::string& option, Millis fallback);
-
 }  // namespace klamm::tools

@@ -3,9 +3,9 @@
 #include <klamm/registry.h>
 
 #include "common/client_config.h"
+#include "common/duration_option.h"
 #include "common/terminal.h"
 #include "http_server/host.h"
-#include "quick/topic_check.h"
 
 namespace klamm::tools {
 namespace {

@@ -13,10 +13,10 @@ namespace klamm::registry {
 
 Json readObject(std::string_view text) {
   constexpr std::size_t kMaxDepth = 16;
-  auto json = parseJson(text, kMaxDepth);
-  if (!json) throw Refusal(Code::BadRequest, json.error().context());
-  if (!json->is_object()) throw Refusal(Code::BadRequest, "expected a JSON object");
-  return *std::move(json);
+  if (const Status valid = checkJson(text, kMaxDepth); !valid) throw Refusal(Code::BadRequest, valid.error().context());
+  Json json = Json::parse(text, nullptr, /*allow_exceptions=*/false);
+  if (!json.is_object()) throw Refusal(Code::BadRequest, "expected a JSON object");
+  return json;
 }
 
 const Json& fieldOf(const Json& object, const char* name) {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/encoding.h"
 #include "registry/fields.h"
 #include "security/crypto.h"
 #include "serdes/schema_source.h"
@@ -141,7 +142,7 @@ std::string guidOf(const Schema& schema) {
     input += fmt::format(" {}:{} {}:{} {}", name.size(), name, subject.size(), subject, version);
   serdes::Guid guid;
   security::md5(input).copy(reinterpret_cast<char*>(guid.data()), guid.size());
-  return serdes::guidText(guid);
+  return uuidText(guid);
 }
 
 }  // namespace klamm::registry

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/encoding.h"
 #include "serdes/registry_client.h"
 
 namespace klamm::tools::schemas {
@@ -55,7 +56,7 @@ Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaI
   KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, serdes::topicSubject(raw.topic, raw.role), receivedAt_));
   return std::make_shared<const KnownSchema>(
       KnownSchema{found->source.type, found->source.type == SchemaType::Avro && style_ == formats::AvroStyle::Standard,
-                  id.guid.has_value(), id.guid ? serdes::guidText(*id.guid) : std::to_string(id.number),
+                  id.guid.has_value(), id.guid ? uuidText(*id.guid) : std::to_string(id.number),
                   formats::parseRegisteredSchema(found->source, style_)});
 }
 

@@ -8,9 +8,9 @@
 #include <limits>
 #include <stdexcept>
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "schemas/encoder.h"
-#include "security/crypto.h"
 #include "ui/json.h"
 #include "ui/schema_actions.h"
 
@@ -100,7 +100,7 @@ Json recordJson(const inspect::FoundRecord& record, PageDecoder& decoder, bool i
     if (!bytes) return nullptr;
     const std::string_view shown = std::string_view(*bytes).substr(0, isWhole ? bytes->size() : kPreviewBytes);
     isCut |= shown.size() < bytes->size();
-    return {{"size", bytes->size()}, {"base64", security::toBase64(shown)}};
+    return {{"size", bytes->size()}, {"base64", toBase64(shown)}};
   };
   Json json = {{"partition", record.partition},
                {"offset", exact(record.offset)},

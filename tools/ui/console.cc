@@ -4,6 +4,7 @@
 
 #include <stdexcept>
 
+#include "base/encoding.h"
 #include "base/platform/heap.h"
 #include "http_server/host.h"
 #include "http_server/server.h"
@@ -86,7 +87,7 @@ class Console::Routes {
 
   const ConsoleOptions options;
   /// It is never reused, because an open page goes on sending it to whoever takes the port next.
-  const std::string token = options.isMetricsOnly ? "" : security::toBase64Url(security::randomBytes(kTokenBytes));
+  const std::string token = options.isMetricsOnly ? "" : toBase64Url(security::randomBytes(kTokenBytes));
   std::unique_ptr<http::Server> server;
 
  private:

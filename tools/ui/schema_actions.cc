@@ -1,5 +1,6 @@
 #include "ui/schema_actions.h"
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "schemas/encoder.h"
 #include "serdes/registry_client.h"
@@ -23,7 +24,7 @@ PropertyMap registryProperties(const ConsoleOptions& options) {
 }
 
 Json schemaJson(const ConsoleOptions& options, const std::string& id) {
-  const serdes::SchemaId wanted{parseDecimal<std::int32_t>(id).value_or(0), serdes::parseGuid(id)};
+  const serdes::SchemaId wanted{parseDecimal<std::int32_t>(id).value_or(0), uuidBytes(id)};
   if (wanted.number <= 0 && !wanted.guid) throw std::invalid_argument("id must be a positive integer or a GUID");
   return {{"text", schemas::valueOf(requireRegistry(options)->call().byId(wanted)).schema.text}};
 }

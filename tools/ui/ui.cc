@@ -2,15 +2,12 @@
 
 #include <fmt/format.h>
 
-#include <cerrno>
-#include <cstring>
-#include <fstream>
-
+#include "base/read_file.h"
 #include "base/text.h"
+#include "common/duration_option.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "config/node_config.h"
-#include "quick/topic_check.h"
 #include "schemas/registry_options.h"
 #include "ui/console.h"
 #include "ui/json.h"
@@ -38,11 +35,9 @@ constexpr std::uint16_t kExporterPort = 9308;
 std::string readToken(const std::string& path) {
   constexpr std::size_t kShortest = 16;
   constexpr std::size_t kLongest = 256;
-  std::ifstream file(path);
-  if (!file) throw ToolError(fmt::format("cannot read {}: {}", path, std::strerror(errno)));
-  std::string text(2 * kLongest, ' ');
-  file.read(text.data(), std::ssize(text));
-  const std::string token(trimmed(text));
+  const auto text = readFile(path);
+  if (!text) throw ToolError(text.error().context());
+  const std::string token(trimmed(*text));
   const bool isPlain = lowerCase(token).find_first_not_of("abcdefghijklmnopqrstuvwxyz0123456789-._~+/=") == token.npos;
   if (token.size() < kShortest || token.size() > kLongest || !isPlain)
     throw ToolError(fmt::format("the token in {} must have {} to {} letters, digits or characters from -._~+/=", path,

@@ -6,8 +6,8 @@
 
 #include <utility>
 
+#include "base/encoding.h"
 #include "base/shared_library.h"
-#include "security/crypto.h"
 #include "security/oauth/jwt.h"
 
 namespace klamm::broker::authentication {
@@ -79,7 +79,7 @@ std::string_view familyOf(std::string_view algorithm) {
 security::Json publicPartOf(const security::Json& key) {
   constexpr std::size_t kMinModulusBytes = 256;
   const auto text = [&](std::string_view name) { return security::textOf(key, name); };
-  const auto bytes = [&](std::string_view name) { return security::fromBase64Url(text(name)).value_or("").size(); };
+  const auto bytes = [&](std::string_view name) { return fromBase64Url(text(name)).value_or("").size(); };
   const security::Json& operations = security::memberOf(key, "key_ops");
   if (!text("use").empty() && text("use") != "sig") return {};
   if (!operations.is_null() && !security::isOrContains(operations, "verify")) return {};

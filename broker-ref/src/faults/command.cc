@@ -4,14 +4,14 @@
 #include <fmt/ranges.h>
 
 #include <algorithm>
-#include <cerrno>
 #include <charconv>
-#include <cstring>
-#include <fstream>
 #include <iterator>
 #include <span>
 #include <utility>
 
+#include "base/peer_text.h"
+#include "base/read_file.h"
+#include "base/time_text.h"
 #include "faults/subjects.h"
 #include "protocol/api_table.h"
 
@@ -40,7 +40,7 @@ constexpr std::string_view kServedApis[] = {
 };
 
 [[nodiscard]] tl::unexpected<Error> expected(std::string_view what, std::string_view word) {
-  return fail(ErrorCode::InvalidConfig, fmt::format("expected {}, got '{}'", what, word.substr(0, 100)));
+  return fail(ErrorCode::InvalidConfig, fmt::format("expected {}, got '{}'", what, shortened(word)));
 }
 
 /// Splits a line at white space. A word that starts with '#' begins a comment.
@@ -70,11 +70,8 @@ constexpr std::string_view kServedApis[] = {
 }
 
 [[nodiscard]] Result<Millis> parseTime(std::string_view word) {
-  const std::size_t digits = std::min(word.find_first_not_of("0123456789"), word.size());
-  const std::string_view unit = word.substr(digits);
-  const auto number = parseNumber(word.substr(0, digits));
-  const Millis time = number.value_or(0) * Millis(unit == "s" ? 1000 : 1);
-  if (number && (unit == "s" || unit == "ms") && time <= std::chrono::hours(1)) return time;
+  const auto time = word.ends_with('s') && !word.starts_with('+') ? parseShortDuration(word) : std::nullopt;
+  if (time && *time <= std::chrono::hours(1)) return *time;
   return expected("a duration of at most an hour, such as 250ms or 5s", word);
 }
 
@@ -174,12 +171,7 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const Board& b
 }
 
 Result<std::string> readScenario(const std::string& path) {
-  std::string text(kMaxScenarioBytes + 1, '\0');  // one extra byte, so that the parser notices a longer file
-  std::ifstream file(path);
-  file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.is_open() || file.bad())
-    return fail(ErrorCode::InvalidConfig, fmt::format("cannot read {}: {}", path, std::strerror(errno)));
-  return text.substr(0, static_cast<std::size_t>(file.gcount()));
+  return readFile(path, ErrorCode::InvalidConfig, kMaxScenarioBytes >> 20U);
 }
 
 std::string describeCommands() {

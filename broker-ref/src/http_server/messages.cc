@@ -11,8 +11,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/encoding.h"
 #include "base/text.h"
-#include "http/client.h"
 #include "http_server/host.h"
 
 namespace klamm::broker::http {

@@ -1,26 +1,16 @@
 #include "metrics/page.h"
 
-#include <fmt/format.h>
 #include <prometheus/text_serializer.h>
 
 #include <utility>
 
+#include "base/encoding.h"
 #include "base/utf8.h"
 
 namespace klamm::broker::metrics {
 namespace {
 
 constexpr std::size_t kPendingSamples = 256;
-
-/// Prometheus rejects a whole page for one invalid byte. U+FFFD would give different names the same series.
-[[nodiscard]] std::string percentEncoded(const std::string& bytes) {
-  std::string text;
-  for (const char each : bytes) {
-    const auto byte = static_cast<unsigned char>(each);
-    text += byte < 0x80 ? std::string(1, each) : fmt::format("%{:02X}", byte);
-  }
-  return text;
-}
 
 }  // namespace
 
@@ -49,7 +39,8 @@ std::string Page::finish() {
 prometheus::ClientMetric& Page::addSample(Labels labels) {
   if (pending_.front().metric.size() == kPendingSamples) flush();
   for (auto& label : labels) {
-    if (!isUtf8(label.value)) label.value = percentEncoded(label.value);
+    // Prometheus rejects a whole page for one invalid byte. U+FFFD would give different names the same series.
+    if (!isUtf8(label.value)) label.value = percentEncoded(label.value, [](unsigned char c) { return c < 0x80; });
   }
   auto& sample = pending_.front().metric.emplace_back();
   sample.label = std::move(labels);

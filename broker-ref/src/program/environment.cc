@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "base/properties.h"
+#include "base/read_file.h"
 #include "base/text.h"
 #include "config/node_config.h"
-#include "http/client.h"
 #include "security/jaas_config.h"
 
 namespace klamm::broker {
@@ -70,7 +70,7 @@ void deriveListeners(Variables& variables) {
     const std::string file = take(variables, name);
     if (file.empty()) continue;
     Result<std::string> value = (std::filesystem::path("/etc/kafka/secrets") / file).string();
-    if (key.ends_with(".password")) value = readSmallFile(*value, ErrorCode::InvalidConfig);
+    if (key.ends_with(".password")) value = readFile(*value, ErrorCode::InvalidConfig);
     if (!value) return fail(ErrorCode::InvalidConfig, fmt::format("{}: {}", name, value.error().context()));
     entries.emplace_back(key, trimmed(*value));
   }
@@ -101,7 +101,7 @@ void deriveListeners(Variables& variables) {
 
 /// Sets sasl.jaas.config from the file for each listener and mechanism that has no such key.
 [[nodiscard]] Status addJaasFile(const std::string& path, Entries& entries) {
-  auto sections = readSmallFile(path, ErrorCode::InvalidConfig).and_then(security::parseJaasFile);
+  auto sections = readFile(path, ErrorCode::InvalidConfig).and_then(security::parseJaasFile);
   if (!sections) return fail(ErrorCode::InvalidConfig, "the JAAS file in KAFKA_OPTS: " + sections.error().context());
   KLAMM_TRY_ASSIGN(const auto node, config::BrokerConfig::make(entries));
   KLAMM_TRY_ASSIGN(const auto listeners, config::allListenersOf(node));

@@ -14,7 +14,6 @@
 #include <csignal>
 #include <cstdlib>
 #include <cstring>
-#include <ctime>
 #include <filesystem>
 #include <iostream>
 #include <memory>
@@ -26,6 +25,7 @@
 #include "async_log.h"
 #include "base/clock.h"
 #include "base/properties.h"
+#include "base/time_text.h"
 #include "broker.h"
 #include "config/file_check.h"
 #include "config/node_config.h"
@@ -101,14 +101,9 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
 [[nodiscard]] klamm::Log logTo(klamm::broker::AsyncLog& lines, const std::string& prefix) {
   return klamm::Log([&lines, prefix](klamm::LogLevel level, std::string_view line) {
     using enum klamm::LogLevel;
-    const std::int64_t now = klamm::systemClock().wallMillis();
-    const std::time_t seconds = now / 1000;
-    std::tm local = {};
-    (void)::localtime_r(&seconds, &local);
+    const std::string time = klamm::localTimeText(klamm::systemClock().wallMillis());
     const char* const name = level == Debug ? "debug" : level == Info ? "info" : level == Warn ? "warning" : "error";
-    lines.write(level,
-                fmt::format("[{}-{:02}-{:02} {:02}:{:02}:{:02}.{:03}] {} {}{}", 1900 + local.tm_year, local.tm_mon + 1,
-                            local.tm_mday, local.tm_hour, local.tm_min, local.tm_sec, now % 1000, name, prefix, line));
+    lines.write(level, fmt::format("[{}] {} {}{}", time, name, prefix, line));
   });
 }
 

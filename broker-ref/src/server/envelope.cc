@@ -1,5 +1,6 @@
 #include "server/envelope.h"
 
+#include "base/encoding.h"
 #include "protocol/frame.h"
 #include "protocol/records/default_principal_data.h"
 #include "protocol/stored_record.h"

@@ -1,10 +1,10 @@
 #include "work/ip_address.h"
 
 #include <arpa/inet.h>
-#include <fmt/format.h>
 
 #include <algorithm>
 
+#include "base/encoding.h"
 #include "base/text.h"
 
 namespace klamm::broker {
@@ -31,16 +31,6 @@ std::optional<std::string> addressBytes(std::string_view host) {
   auto bytes = parseAddress(host.substr(0, host.find('%')));
   if (bytes && bytes->starts_with(kMappedPrefix)) bytes->erase(0, kMappedPrefix.size());
   return bytes;
-}
-
-std::optional<std::string> addressText(std::string_view bytes) {
-  if (bytes.size() == kV4Bytes)
-    return fmt::format("{}.{}.{}.{}", octet(bytes, 0), octet(bytes, 1), octet(bytes, 2), octet(bytes, 3));
-  if (bytes.size() != kV6Bytes) return std::nullopt;
-  std::string text;
-  for (std::size_t i = 0; i < kV6Bytes; i += 2)
-    text += fmt::format("{}{:x}", i == 0 ? "" : ":", octet(bytes, i) << 8 | octet(bytes, i + 1));
-  return text;
 }
 
 std::string javaAddress(std::string_view host) {

@@ -10,8 +10,6 @@ namespace klamm::broker {
 
 /// Returns the 4 or 16 bytes of a numeric address, or nothing if `host` is not one. An IPv4-mapped address has 4.
 [[nodiscard]] std::optional<std::string> addressBytes(std::string_view host);
-/// Formats 4 or 16 bytes like Java's InetAddress. Returns nothing for any other length.
-[[nodiscard]] std::optional<std::string> addressText(std::string_view bytes);
 /// Formats a numeric address like Java's InetAddress. IPv6 gets all eight groups ("::1" becomes "0:0:0:0:0:0:0:1"), and
 /// an IPv4-mapped address becomes plain IPv4.
 [[nodiscard]] std::string javaAddress(std::string_view host);

@@ -14,6 +14,7 @@
 #include "avro/binary.h"
 #include "avro/decimal.h"
 #include "avro/logical.h"
+#include "base/encoding.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -135,7 +136,7 @@ class JsonEncoder : public BinaryOutput {
       return refuse(R"(this {} has no readable form; write its bytes as {{"$raw":"..."}})", node.logicalType);
     if (json.type == Json::String && logical.kind == Kind::Decimal) return decimal(node, json.text);
     if (json.type == Json::String && logical.kind == Kind::Uuid) {
-      if (const auto uuid = uuidBytes(json.text)) return writeText(node, node.names ? *uuid : json.text);
+      if (const auto uuid = uuidBytes(json.text)) return writeText(node, node.names ? asText(*uuid) : json.text);
     } else if (json.type == Json::String) {
       if (const auto time = parseTime(logical, json.text)) return writeLong(*time);
     }

@@ -1,101 +1,13 @@
 #include "avro/logical.h"
 
-#include <fmt/format.h>
-
 #include <algorithm>
-#include <charconv>
-#include <chrono>
+
+#include "base/time_text.h"
 
 namespace klamm::avro {
 namespace {
 
 using LogicalKind = LogicalType::Kind;
-
-constexpr std::int64_t kSecondsPerDay = 86'400;
-constexpr std::int64_t kFirstDay = -719'162;  // 0001-01-01
-constexpr std::int64_t kLastDay = 2'932'896;  // 9999-12-31
-
-std::int64_t unitsPerSecond(const LogicalType& type) {
-  std::int64_t units = 1;
-  for (int i = 0; i < type.fractionDigits; ++i) units *= 10;
-  return units;
-}
-
-std::optional<std::string> dateText(std::int64_t day) {
-  if (day < kFirstDay || day > kLastDay) return std::nullopt;
-  const std::chrono::year_month_day date{std::chrono::sys_days(std::chrono::days(day))};
-  return fmt::format("{:04}-{:02}-{:02}", int{date.year()}, unsigned{date.month()}, unsigned{date.day()});
-}
-
-/// Reads the parts of RFC 3339. After an error, the results mean nothing.
-class TimeParser {
- public:
-  explicit TimeParser(std::string_view text) : rest_(text) {}
-
-  [[nodiscard]] bool isComplete() const { return isValid_ && rest_.empty(); }
-
-  void expect(std::string_view choices) { isValid_ &= take(choices); }
-
-  std::int64_t day() {
-    const std::chrono::year year(number(4, 9999));
-    expect("-");
-    const std::chrono::month month(static_cast<unsigned>(number(2, 12)));
-    expect("-");
-    const std::chrono::year_month_day date = year / month / number(2, 31);
-    isValid_ &= date.ok() && int{year} > 0;
-    return isValid_ ? std::chrono::sys_days(date).time_since_epoch().count() : 0;
-  }
-
-  std::int64_t secondOfDay() {
-    const std::int64_t start = hoursAndMinutes();
-    expect(":");
-    return start + number(2, 59);
-  }
-
-  /// Further digits must be zeros.
-  std::int64_t fraction(int digits) {
-    if (!take(".")) return 0;
-    isValid_ &= isAtDigit();
-    std::int64_t units = 0;
-    for (int i = 0; i < digits; ++i) units = units * 10 + (isAtDigit() ? number(1, 9) : 0);
-    while (isAtDigit()) number(1, 0);
-    return units;
-  }
-
-  std::int64_t offsetSeconds() {
-    if (take("Zz")) return 0;
-    const bool isWest = rest_.starts_with('-');
-    expect("+-");
-    return isWest ? -hoursAndMinutes() : hoursAndMinutes();
-  }
-
- private:
-  [[nodiscard]] bool isAtDigit() const { return !rest_.empty() && rest_[0] >= '0' && rest_[0] <= '9'; }
-
-  bool take(std::string_view choices) {
-    if (rest_.empty() || choices.find(rest_[0]) == kNone) return false;
-    rest_.remove_prefix(1);
-    return true;
-  }
-
-  int number(int digits, int max) {
-    int value = 0;
-    for (; digits > 0 && isAtDigit(); --digits, rest_.remove_prefix(1)) value = value * 10 + (rest_[0] - '0');
-    isValid_ &= digits == 0 && value <= max;
-    return value;
-  }
-
-  std::int64_t hoursAndMinutes() {
-    const std::int64_t hours = number(2, 23);
-    expect(":");
-    return (hours * 60 + number(2, 59)) * 60;
-  }
-
-  std::string_view rest_;
-  bool isValid_ = true;
-};
-
-bool isUuidDash(std::size_t position) { return position == 8 || position == 13 || position == 18 || position == 23; }
 
 }  // namespace
 
@@ -132,18 +44,11 @@ LogicalType logicalTypeOf(const Node& node) {
 
 std::optional<std::string> timeText(const LogicalType& type, std::int64_t value) {
   if (type.kind == LogicalKind::Date) return dateText(value);
-  const std::int64_t perSecond = unitsPerSecond(type);
-  const std::int64_t perDay = perSecond * kSecondsPerDay;
-  const bool borrows = value % perDay < 0;
-  const std::int64_t day = value / perDay - (borrows ? 1 : 0);
-  const std::int64_t units = value % perDay + (borrows ? perDay : 0);
-  const std::int64_t second = units / perSecond;
-  const std::string time = fmt::format("{:02}:{:02}:{:02}.{:0{}}", second / 3600, second / 60 % 60, second % 60,
-                                       units % perSecond, type.fractionDigits);
-  if (type.kind == LogicalKind::Time) return day == 0 ? std::optional(time) : std::nullopt;
-  const auto date = dateText(day);
-  if (!date) return std::nullopt;
-  return fmt::format("{}T{}{}", *date, time, type.kind == LogicalKind::Timestamp ? "Z" : "");
+  const auto text = dateTimeText(value, type.fractionDigits);
+  if (!text) return std::nullopt;
+  constexpr std::string_view kDayZero = "1970-01-01T";
+  if (type.kind != LogicalKind::Time) return type.kind == LogicalKind::Timestamp ? *text + 'Z' : *text;
+  return text->starts_with(kDayZero) ? std::optional(text->substr(kDayZero.size())) : std::nullopt;
 }
 
 std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view text) {
@@ -152,39 +57,19 @@ std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view 
   if (type.kind != LogicalKind::Date) {
     if (type.kind != LogicalKind::Time) parser.expect("Tt ");
     std::int64_t seconds = value * kSecondsPerDay + parser.secondOfDay();
-    std::int64_t fraction = parser.fraction(type.fractionDigits);
-    if (type.kind == LogicalKind::Timestamp) seconds -= parser.offsetSeconds();
+    const std::string_view digits = parser.fraction();
+    if (digits.find_first_not_of('0', static_cast<std::size_t>(type.fractionDigits)) != kNone) return std::nullopt;
+    std::int64_t fraction = fractionUnits(digits, type.fractionDigits);
+    if (type.kind == LogicalKind::Timestamp) seconds -= parser.offsetSeconds(/*mayBeShort=*/false);
     if (seconds < 0) {  // the whole seconds of the earliest time would overflow
       ++seconds;
-      fraction -= unitsPerSecond(type);
+      fraction -= unitsPerSecond(type.fractionDigits);
     }
-    if (__builtin_mul_overflow(seconds, unitsPerSecond(type), &value) ||
+    if (__builtin_mul_overflow(seconds, unitsPerSecond(type.fractionDigits), &value) ||
         __builtin_add_overflow(value, fraction, &value))
       return std::nullopt;
   }
   return parser.isComplete() ? std::optional(value) : std::nullopt;
-}
-
-std::string uuidText(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) {
-    if (isUuidDash(text.size())) text += '-';
-    text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  }
-  return text;
-}
-
-std::optional<std::string> uuidBytes(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
-  std::string bytes;
-  for (std::size_t at = 0; at < text.size(); at += 2) {
-    if (isUuidDash(at) && text[at++] != '-') return std::nullopt;
-    unsigned char byte = 0;
-    const char* end = text.data() + at + 2;
-    if (std::from_chars(text.data() + at, end, byte, 16).ptr != end) return std::nullopt;
-    bytes += static_cast<char>(byte);
-  }
-  return bytes;
 }
 
 const Node* optionalBranch(const Node& node) {

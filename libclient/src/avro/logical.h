@@ -37,10 +37,6 @@ struct LogicalType {
 /// Returns nullopt unless the type can hold exactly this time.
 [[nodiscard]] std::optional<std::int64_t> parseTime(const LogicalType& type, std::string_view text);
 
-/// Takes 16 bytes.
-[[nodiscard]] std::string uuidText(std::string_view bytes);
-[[nodiscard]] std::optional<std::string> uuidBytes(std::string_view text);
-
 /// Returns the other branch of a union of null and one type, or nullptr.
 [[nodiscard]] const Node* optionalBranch(const Node& node);
 

@@ -11,6 +11,7 @@
 
 #include "avro/avro.h"
 #include "avro/from_json.h"
+#include "base/peer_text.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -333,12 +334,7 @@ std::string_view namespaceOf(std::string_view fullName) noexcept {
   return fullName.substr(0, dot == kNone ? 0 : dot);
 }
 
-std::string excerpt(std::string_view text) {
-  constexpr std::size_t kLength = 100;
-  std::string out;
-  appendJsonText(out, text.substr(0, kLength));
-  return text.size() > kLength ? out + "..." : out;
-}
+std::string excerpt(std::string_view text) { return jsonString(shortened(text)); }
 
 std::string_view Node::label() const noexcept { return names ? names->type : keyword(type); }
 

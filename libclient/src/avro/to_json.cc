@@ -14,6 +14,7 @@
 #include "avro/binary.h"
 #include "avro/decimal.h"
 #include "avro/logical.h"
+#include "base/encoding.h"
 #include "base/utf8.h"
 
 namespace klamm::avro {
@@ -76,7 +77,7 @@ class JsonDecoder : public BinaryInput {
         return number ? fits(number->size()) && put('"' + *number + '"') : raw(bytes);
       }
       case Kind::Uuid:
-        return !isString ? text(uuidText(bytes)) : uuidBytes(bytes) ? text(bytes) : raw(bytes);
+        return !isString ? text(uuidText(asBytes(bytes))) : uuidBytes(bytes) ? text(bytes) : raw(bytes);
       case Kind::Opaque:
         return raw(bytes);
       default:

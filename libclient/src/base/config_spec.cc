@@ -7,7 +7,7 @@
 #include <cmath>
 #include <vector>
 
-#include "base/java_double.h"
+#include "base/float_text.h"
 #include "base/text.h"
 
 namespace klamm {
@@ -143,7 +143,7 @@ std::string plainValue(const ConfigSpec& spec, std::string_view value) {
   if (spec.type == ConfigType::List) return withTrimmedEntries(value);
   const auto integer = integerBits(spec.type) > 0 ? parseDecimal<std::int64_t>(value) : std::nullopt;
   const auto real = spec.type == ConfigType::Double ? parseDecimal<double>(value) : std::nullopt;
-  return integer ? std::to_string(*integer) : real ? javaDouble(*real) : std::string(value);
+  return integer ? std::to_string(*integer) : real ? floatText(*real) : std::string(value);
 }
 
 std::string allowedText(const ConfigSpec& spec) {

@@ -1,6 +1,7 @@
 #pragma once
-// Shortens client-supplied text for logging.
+// Shortens a peer's text for messages and logs.
 
+#include <algorithm>
 #include <cstddef>
 #include <string>
 #include <string_view>
@@ -13,6 +14,13 @@ namespace klamm {
   std::size_t end = most > 3 ? most - 3 : 0;
   while (end > 0 && (static_cast<unsigned char>(text[end]) & 0xC0) == 0x80) --end;  // do not split a character
   return std::string(text.substr(0, end)).append("...");
+}
+
+/// Shortens text and makes it one line of ASCII.
+[[nodiscard]] inline std::string printableText(std::string_view text, std::size_t most = 400) {
+  std::string line = shortened(text, most);
+  std::replace_if(line.begin(), line.end(), [](char c) { return c < ' ' || c > '~'; }, ' ');
+  return line;
 }
 
 }  // namespace klamm

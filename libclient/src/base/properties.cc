@@ -1,12 +1,11 @@
 #include "base/properties.h"
 
 #include <algorithm>
-#include <cerrno>
 #include <cstdint>
-#include <cstring>
-#include <fstream>
 #include <optional>
-#include <sstream>
+
+#include "base/encoding.h"
+#include "base/read_file.h"
 
 namespace klamm {
 namespace {
@@ -31,23 +30,6 @@ void appendUtf8(std::string& out, std::uint32_t code) {
     put(0x80 | (code >> 6 & 0x3F));
     put(0x80 | (code & 0x3F));
   }
-}
-
-std::optional<std::uint32_t> hex4(std::string_view text) noexcept {
-  if (text.size() < 4) return std::nullopt;
-  std::uint32_t value = 0;
-  for (const char c : text.substr(0, 4)) {
-    value <<= 4;
-    if (c >= '0' && c <= '9')
-      value |= static_cast<std::uint32_t>(c - '0');
-    else if (c >= 'a' && c <= 'f')
-      value |= static_cast<std::uint32_t>(c - 'a' + 10);
-    else if (c >= 'A' && c <= 'F')
-      value |= static_cast<std::uint32_t>(c - 'A' + 10);
-    else
-      return std::nullopt;
-  }
-  return value;
 }
 
 /// A line with its continuations joined, and its starting line number. Escapes are not resolved yet.
@@ -126,12 +108,12 @@ std::optional<std::string> unescape(std::string_view text) {
         out.push_back('\f');
         break;
       case 'u': {
-        const auto first = hex4(text);
+        const auto first = parseHex(text, 4);
         if (!first) return std::nullopt;
         text.remove_prefix(4);
         std::uint32_t code = *first;
         if (code >= 0xD800 && code < 0xDC00 && text.substr(0, 2) == "\\u") {  // a high surrogate
-          const auto second = hex4(text.substr(2));
+          const auto second = parseHex(text.substr(2), 4);
           if (second && *second >= 0xDC00 && *second < 0xE000) {
             code = 0x10000 + ((code - 0xD800) << 10) + (*second - 0xDC00);
             text.remove_prefix(6);
@@ -188,13 +170,8 @@ Result<Properties> Properties::parse(std::string_view text, std::string_view nam
 }
 
 Result<Properties> Properties::load(const std::string& path) {
-  errno = 0;
-  std::ifstream file(path, std::ios::binary);
-  std::ostringstream text;
-  if (!file || (file.peek() != std::ifstream::traits_type::eof() && !(text << file.rdbuf())) || file.bad()) {
-    return fail(ErrorCode::IoFailed, "cannot read " + path + ": " + std::strerror(errno != 0 ? errno : EISDIR));
-  }
-  return parse(text.str(), path);
+  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, ErrorCode::IoFailed, /*maxMiB=*/16));
+  return parse(text, path);
 }
 
 const std::string* Properties::find(std::string_view key) const noexcept {

@@ -1,9 +1,11 @@
 #include "base/uuid.h"
 
+#include "base/bytes.h"
+#include "base/encoding.h"
+
 namespace klamm {
 namespace {
 
-constexpr std::string_view kAlphabet = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 constexpr std::size_t kTextLength = 22;
 /// Kafka reserves 0 (none), 1 (the metadata topic) and other ids with a zero upper half and a small lower half.
 constexpr std::uint64_t kReservedLow = 100;
@@ -21,34 +23,19 @@ Uuid Uuid::random(Random& random) {
 }
 
 std::string Uuid::toString() const {
-  std::string text;
-  text.reserve(kTextLength);
-  for (std::size_t i = 0; i < kTextLength; ++i) {
-    // Sextet i covers bits [128 - 6(i+1), 128 - 6i); the last one carries two bits and four of padding.
-    unsigned sextet = 0;
-    for (int bit = 0; bit < 6; ++bit) {
-      const int position = 127 - (static_cast<int>(i) * 6 + bit);
-      const std::uint64_t value = position < 0 ? 0 : (position >= 64 ? high >> (position - 64) : low >> position) & 1;
-      sextet = (sextet << 1) | static_cast<unsigned>(value);
-    }
-    text += kAlphabet[sextet];
-  }
-  return text;
+  std::array<std::byte, 16> bytes{};
+  storeBigEndian(bytes.data(), high);
+  storeBigEndian(bytes.data() + 8, low);
+  return toBase64Url(asText(bytes));
 }
 
 Result<Uuid> Uuid::parse(std::string_view text) {
   if (text.size() != kTextLength)
     return fail(ErrorCode::IllegalArgument, "'" + std::string(text) + "' is not a 22-character id");
-  Uuid id;
-  for (std::size_t i = 0; i < kTextLength; ++i) {
-    const std::size_t sextet = kAlphabet.find(text[i]);
-    if (sextet == std::string_view::npos)
-      return fail(ErrorCode::IllegalArgument, "'" + std::string(text) + "' is not URL-safe base64");
-    const int keep = i + 1 == kTextLength ? 2 : 6;
-    id.high = (id.high << keep) | (id.low >> (64 - keep));
-    id.low = (id.low << keep) | (sextet >> (6 - keep));
-  }
-  return id;
+  const auto bytes = fromBase64Url(text);
+  if (!bytes) return fail(ErrorCode::IllegalArgument, "'" + std::string(text) + "' is not URL-safe base64");
+  const std::byte* first = asBytes(*bytes).data();
+  return Uuid{loadBigEndian<std::uint64_t>(first), loadBigEndian<std::uint64_t>(first + 8)};
 }
 
 }  // namespace klamm

@@ -6,9 +6,9 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/peer_text.h"
 #include "base/time_limit.h"
 #include "client/reaction.h"
-#include "http/client.h"
 #include "protocol/17_sasl_handshake.h"
 #include "protocol/36_sasl_authenticate.h"
 

@@ -17,9 +17,6 @@
 
 namespace klamm {
 
-/// The limit for a response or a file.
-inline constexpr std::size_t kMaxFetchedBytes = std::size_t{1} << 20U;
-
 /// Part of the error if a server accepts the connection and then stays silent.
 inline constexpr std::string_view kNoResponse = "no response in";
 
@@ -33,7 +30,7 @@ struct HttpRequest {
   bool useProxy = true;        ///< honours https_proxy and similar variables
   net::TlsSettings tls = {};
   Millis totalTimeout{0};  ///< for connecting and reading together; 0 is no limit
-  std::size_t maxResponseBytes = kMaxFetchedBytes;
+  std::size_t maxResponseBytes = std::size_t{1} << 20U;
   std::function<bool()> isInterrupted = {};  ///< ends this one request, as sendHttp()'s `cancelled` does
 };
 
@@ -51,15 +48,7 @@ struct HttpResponse {
 /// sendHttp(), or a test's replacement.
 using HttpSender = std::function<Result<HttpResponse>(const HttpRequest&, const std::atomic<bool>&)>;
 
-/// Fails with `code` and a message that has the path and the reason.
-[[nodiscard]] Result<std::string> readSmallFile(const std::string& path, ErrorCode code);
-/// Escapes all but RFC 3986's unreserved characters.
-[[nodiscard]] std::string urlEncoded(std::string_view text);
-/// Replaces each valid %XX.
-[[nodiscard]] std::string urlDecoded(std::string_view text);
 /// Returns the URL without its password and query, for messages.
 [[nodiscard]] std::string printableUrl(std::string_view url);
-/// Shortens a peer's text and makes it one line of ASCII, for messages.
-[[nodiscard]] std::string printableText(std::string_view text, std::size_t maxLength = 400);
 
 }  // namespace klamm

@@ -1,5 +1,6 @@
 #include "http/curl.h"
 
+#include "base/peer_text.h"
 #include "base/platform/system.h"
 
 #ifdef KLAMM_HAS_CURL

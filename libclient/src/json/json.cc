@@ -101,10 +101,7 @@ void appendQuoted(std::string& out, std::string_view text, bool isBytes) {
 
 }  // namespace
 
-Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth) {
-  KLAMM_TRY(TreeBuilder(nullptr, maxDepth).run(text));
-  return nlohmann::json::parse(text, nullptr, /*allow_exceptions=*/false);
-}
+Status checkJson(std::string_view text, std::size_t maxDepth) { return TreeBuilder(nullptr, maxDepth).run(text); }
 
 Result<JsonTree> JsonTree::parse(std::string_view text, std::size_t maxDepth, bool allowComments) {
   JsonTree root;
@@ -155,6 +152,12 @@ void JsonTree::print(std::string& out, bool sortKeys) const {
 void appendJsonText(std::string& out, std::string_view text) {
   if (isUtf8(text)) return appendQuoted(out, text, false);
   appendQuoted(out, readUtf8(text), false);
+}
+
+std::string jsonString(std::string_view text) {
+  std::string json;
+  appendJsonText(json, text);
+  return json;
 }
 
 void appendJsonBytes(std::string& out, std::string_view bytes) { appendQuoted(out, bytes, true); }

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <nlohmann/json_fwd.hpp>
 #include <optional>
 #include <string>
 #include <string_view>
@@ -16,7 +15,8 @@ namespace klamm {
 /// Copying, comparing and printing recurse, so the depth must fit a small stack.
 inline constexpr std::size_t kMaxJsonDepth = 256;
 
-[[nodiscard]] Result<nlohmann::json> parseJson(std::string_view text, std::size_t maxDepth = kMaxJsonDepth);
+/// Checks the syntax and the depth without keeping the value.
+[[nodiscard]] Status checkJson(std::string_view text, std::size_t maxDepth);
 
 /// JSON that keeps the order of keys and the digits of numbers. Unlike nlohmann::ordered_json, it is built in linear
 /// time. Threading: value type.
@@ -41,8 +41,9 @@ struct JsonTree {
   void print(std::string& out, bool sortKeys = false) const;
 };
 
-/// Appends a JSON string. Invalid UTF-8 becomes U+FFFD.
+/// Appends a JSON string. Invalid UTF-8 becomes U+FFFD. The escapes are those of Kafka's tools.
 void appendJsonText(std::string& out, std::string_view text);
+[[nodiscard]] std::string jsonString(std::string_view text);
 /// Appends a JSON string with one character, U+0000 to U+00FF, for each byte.
 void appendJsonBytes(std::string& out, std::string_view bytes);
 /// Reverses appendJsonBytes() for a string's content. Returns nullopt if a character is above U+00FF.

@@ -2,62 +2,15 @@
 
 #include <cmath>
 
-#include "base/java_double.h"
+#include "base/encoding.h"
+#include "base/float_text.h"
+#include "json/json.h"
 #include "protocol/codec.h"
 
 namespace klamm::protocol {
 namespace {
 
 constexpr std::int16_t kEveryVersion = -1;
-
-void appendQuoted(std::string& out, std::string_view text) {
-  out += '"';
-  for (const char c : text) {
-    switch (c) {
-      case '"':
-        out += "\\\"";
-        break;
-      case '\\':
-        out += "\\\\";
-        break;
-      case '\n':
-        out += "\\n";
-        break;
-      case '\r':
-        out += "\\r";
-        break;
-      case '\t':
-        out += "\\t";
-        break;
-      case '\b':
-        out += "\\b";
-        break;
-      case '\f':
-        out += "\\f";
-        break;
-      default:
-        if (static_cast<unsigned char>(c) < 0x20)
-          fmt::format_to(std::back_inserter(out), "\\u{:04X}", static_cast<unsigned char>(c));
-        else
-          out += c;
-    }
-  }
-  out += '"';
-}
-
-void appendBase64(std::string& out, BytesView bytes) {
-  static constexpr char kDigits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const auto at = [&](std::size_t i) { return i < bytes.size() ? static_cast<std::uint32_t>(bytes[i]) : 0U; };
-  out += '"';
-  for (std::size_t i = 0; i < bytes.size(); i += 3) {
-    const std::uint32_t group = at(i) << 16 | at(i + 1) << 8 | at(i + 2);
-    out += kDigits[group >> 18 & 63];
-    out += kDigits[group >> 12 & 63];
-    out += i + 1 < bytes.size() ? kDigits[group >> 6 & 63] : '=';
-    out += i + 2 < bytes.size() ? kDigits[group & 63] : '=';
-  }
-  out += '"';
-}
 
 /// Writes JSON as Kafka's XxxJsonConverter does. Threading: one thread.
 class JsonPrinter final : public ConstVisitor {
@@ -82,24 +35,24 @@ class JsonPrinter final : public ConstVisitor {
       fmt::format_to(std::back_inserter(text_), "{}", value);
   }
   void float64(const Field& f, double value) override {
-    if (begin(f, value == 0)) text_ += std::isfinite(value) ? javaDouble(value) : '"' + javaDouble(value) + '"';
+    if (begin(f, value == 0)) text_ += std::isfinite(value) ? floatText(value) : '"' + floatText(value) + '"';
   }
   void uuid(const Field& f, const Uuid& value) override {
-    if (begin(f, value.isZero())) appendQuoted(text_, value.toString());
+    if (begin(f, value.isZero())) appendJsonText(text_, value.toString());
   }
   void text(const Field& f, const std::string* value) override {
     if (!begin(f, value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull)) return;
     if (value == nullptr)
       text_ += "null";
     else
-      appendQuoted(text_, *value);
+      appendJsonText(text_, *value);
   }
   void bytes(const Field& f, const Buffer* value) override {
     if (!begin(f, value == nullptr ? f.defaultNull : value->empty() && !f.defaultNull)) return;
     if (value == nullptr)
       text_ += "null";
     else
-      appendBase64(text_, *value);
+      text_ += '"' + toBase64(value->text()) + '"';
   }
   void records(const Field& f, const Parts* value) override {
     if (!begin(f, value == nullptr, value == nullptr ? "" : "SizeInBytes")) return;

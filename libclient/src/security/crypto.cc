@@ -6,7 +6,6 @@
 #include <openssl/md5.h>
 #include <openssl/rand.h>
 
-#include <algorithm>
 #include <new>
 
 namespace klamm::security {
@@ -24,10 +23,6 @@ int lengthOf(std::string_view text) { return static_cast<int>(text.size()); }
 
 void requireSuccess(bool succeeded) {
   if (!succeeded) throw std::bad_alloc();
-}
-
-bool isBase64Digit(char c) {
-  return (c >= 'A' && c <= 'Z') || (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '+' || c == '/';
 }
 
 }  // namespace
@@ -76,39 +71,6 @@ bool secretsEqual(std::string_view a, std::string_view b) {
   const std::string first = digest(Hash::Sha256, a);
   const std::string second = digest(Hash::Sha256, b);
   return CRYPTO_memcmp(first.data(), second.data(), first.size()) == 0;
-}
-
-std::string toBase64(std::string_view bytes) {
-  std::string text((bytes.size() + 2) / 3 * 4 + 1, '\0');
-  text.resize(static_cast<std::size_t>(EVP_EncodeBlock(output(text), input(bytes), lengthOf(bytes))));
-  return text;
-}
-
-std::optional<std::string> fromBase64(std::string_view text) {
-  if (text.size() % 4 == 0) text.remove_suffix(text.ends_with("==") ? 2 : text.ends_with('=') ? 1 : 0);
-  if (text.size() % 4 == 1 || !std::all_of(text.begin(), text.end(), isBase64Digit)) return std::nullopt;
-  std::string padded(text);
-  padded.resize((text.size() + 3) / 4 * 4, 'A');
-  std::string bytes(padded.size() / 4 * 3, '\0');
-  if (EVP_DecodeBlock(output(bytes), input(padded), lengthOf(padded)) < 0) return std::nullopt;
-  bytes.resize(text.size() * 3 / 4);
-  return bytes;
-}
-
-std::string toBase64Url(std::string_view bytes) {
-  std::string text = toBase64(bytes);
-  std::erase(text, '=');
-  std::replace(text.begin(), text.end(), '+', '-');
-  std::replace(text.begin(), text.end(), '/', '_');
-  return text;
-}
-
-std::optional<std::string> fromBase64Url(std::string_view text) {
-  if (text.find_first_of("+/") != std::string_view::npos) return std::nullopt;
-  std::string standard(text);
-  std::replace(standard.begin(), standard.end(), '-', '+');
-  std::replace(standard.begin(), standard.end(), '_', '/');
-  return fromBase64(standard);
 }
 
 }  // namespace klamm::security

@@ -3,7 +3,6 @@
 
 #include <cstddef>
 #include <cstdint>
-#include <optional>
 #include <string>
 #include <string_view>
 
@@ -22,12 +21,5 @@ enum class Hash : std::uint8_t { Sha256, Sha512 };
 [[nodiscard]] std::string randomBytes(std::size_t count);
 /// Compares secrets in a time that does not depend on where they differ.
 [[nodiscard]] bool secretsEqual(std::string_view a, std::string_view b);
-
-[[nodiscard]] std::string toBase64(std::string_view bytes);
-/// Returns nullopt unless `text` is base64. Padding is optional.
-[[nodiscard]] std::optional<std::string> fromBase64(std::string_view text);
-/// Uses the URL alphabet without padding, as JWTs do.
-[[nodiscard]] std::string toBase64Url(std::string_view bytes);
-[[nodiscard]] std::optional<std::string> fromBase64Url(std::string_view text);
 
 }  // namespace klamm::security

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "base/peer_text.h"
 #include "base/text.h"
-#include "http/client.h"
 #include "security/kerberos.h"
 #include "security/kerberos_library.h"
 #include "security/kerberos_tokens.h"

@@ -5,12 +5,12 @@
 
 #include <algorithm>
 #include <bit>
-#include <charconv>
 #include <cstdint>
 #include <optional>
 #include <string>
 #include <utility>
 
+#include "base/encoding.h"
 #include "base/text.h"
 
 namespace klamm::serdes {
@@ -188,11 +188,8 @@ class PatternTranslator {
   }
 
   std::optional<std::uint32_t> hexadecimal(std::size_t count) {
-    std::uint32_t value = 0;
-    if (count > rest_.size()) return std::nullopt;
-    const auto [end, error] = std::from_chars(rest_.data(), rest_.data() + count, value, 16);
-    if (error != std::errc() || end != rest_.data() + count) return std::nullopt;
-    rest_.remove_prefix(count);
+    const auto value = parseHex(rest_, count);
+    if (value) rest_.remove_prefix(count);
     return value;
   }
 

@@ -3,10 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
+#include "base/encoding.h"
+#include "base/peer_text.h"
 #include "base/text.h"
-#include "base/utf8.h"
 
 namespace klamm::serdes {
 namespace {
@@ -67,17 +67,13 @@ std::string resolveUrl(std::string base, std::string_view url) {
 /// Follows a JSON pointer in a URL's fragment.
 const JsonTree* followPointer(const JsonTree* node, std::string_view pointer) {
   while (node && !pointer.empty()) {
+    const std::size_t end = std::min(pointer.find('/', 1), pointer.size());
+    const std::string token = urlDecoded(pointer.substr(1, end - 1));
+    pointer.remove_prefix(end);
     std::string key;
-    for (pointer.remove_prefix(1); !pointer.empty() && pointer[0] != '/'; pointer.remove_prefix(1)) {
-      unsigned char c = pointer[0];
-      if (pointer.starts_with("~0") || pointer.starts_with("~1")) {
-        c = pointer[1] == '0' ? '~' : '/';
-        pointer.remove_prefix(1);
-      } else if (c == '%' && pointer.size() > 2 &&
-                 std::from_chars(&pointer[1], &pointer[2] + 1, c, 16).ec == std::errc()) {
-        pointer.remove_prefix(2);
-      }
-      key += static_cast<char>(c);
+    for (std::size_t at = 0; at < token.size(); ++at) {
+      const bool isEscape = token[at] == '~' && (token[at + 1] == '0' || token[at + 1] == '1');
+      key += !isEscape ? token[at] : token[++at] == '0' ? '~' : '/';
     }
     const std::size_t index = parseDecimal<std::size_t>(key).value_or(node->items.size());
     node = node->type == JsonType::Array && index < node->items.size() ? &node->items[index] : memberOf(node, key);
@@ -281,10 +277,9 @@ void sortMembers(JsonTree& value) {
 }
 
 std::string excerptOf(const JsonTree& value) {
-  constexpr std::size_t kMaxExcerpt = 100;
   std::string text;
   value.print(text);
-  return text.size() <= kMaxExcerpt ? text : readUtf8(text.substr(0, kMaxExcerpt)) + "...";
+  return shortened(text);
 }
 
 }  // namespace klamm::serdes

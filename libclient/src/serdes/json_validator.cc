@@ -14,7 +14,7 @@
 #include <utility>
 #include <vector>
 
-#include "http/client.h"
+#include "base/peer_text.h"
 #include "serdes/json_number.h"
 #include "serdes/json_pattern.h"
 #include "serdes/json_schema.h"

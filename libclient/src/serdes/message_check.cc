@@ -5,8 +5,8 @@
 
 #include <algorithm>
 
-#include "http/client.h"
-#include "security/crypto.h"
+#include "base/encoding.h"
+#include "base/peer_text.h"
 
 namespace klamm::serdes {
 namespace {
@@ -38,7 +38,7 @@ std::string_view takeProtoToken(std::string_view& text) {
 
 /// Some registries return a descriptor as it was registered.
 ProtoOutline::Path pathIn(const std::string& text, const ExpectedMessage& expected) {
-  const auto descriptor = security::fromBase64(text);
+  const auto descriptor = fromBase64(text);
   return descriptor ? expected.findInDescriptor(*descriptor, expected.name)
                     : ProtoOutline(text).find(expected.name, false);
 }

@@ -5,6 +5,7 @@
 #include <algorithm>
 #include <map>
 
+#include "base/peer_text.h"
 #include "http/curl.h"
 
 namespace klamm::serdes {

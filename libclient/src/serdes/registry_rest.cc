@@ -5,7 +5,9 @@
 #include <algorithm>
 #include <chrono>
 
+#include "base/encoding.h"
 #include "base/never_destroyed.h"
+#include "base/peer_text.h"
 #include "base/text.h"
 #include "json/json.h"
 #include "security/oauth/oidc.h"
@@ -90,12 +92,6 @@ Schema inContextOf(std::string_view subject, Schema schema) {
     if (!reference.subject.starts_with(":.")) reference.subject.insert(0, subject.substr(0, end + 1));
   }
   return schema;
-}
-
-std::string jsonString(std::string_view text) {
-  std::string json;
-  appendJsonText(json, text);
-  return json;
 }
 
 std::string bodyOf(const Schema& schema) {
@@ -273,7 +269,7 @@ RegistryCall::Outcome RegistryCall::judge(const Request& request, const std::str
 }
 
 Result<RegisteredSchema> RegistryCall::byId(const SchemaId& id, std::string_view subject, bool serialized) {
-  std::string path = id.guid ? "/schemas/guids/" + guidText(*id.guid) : fmt::format("/schemas/ids/{}", id.number);
+  std::string path = id.guid ? "/schemas/guids/" + uuidText(*id.guid) : fmt::format("/schemas/ids/{}", id.number);
   if (serialized) path += "?format=serialized";
   const bool hasSubject = !id.guid && !subject.empty();
   if (hasSubject) path += (serialized ? "&subject=" : "?subject=") + urlEncoded(subject);

@@ -2,6 +2,7 @@
 
 #include <optional>
 
+#include "base/encoding.h"
 #include "serdes/registry_state.h"
 
 namespace klamm {
@@ -45,7 +46,7 @@ Schema SchemaRegistry::getSchemaById(std::int32_t id) const {
 }
 
 Schema SchemaRegistry::getSchemaByGuid(std::string_view guid) const {
-  const serdes::SchemaId id{0, serdes::parseGuid(guid)};
+  const serdes::SchemaId id{0, uuidBytes(guid)};
   if (!id.guid) throwError({ErrorCode::IllegalArgument, "a schema's GUID must be a UUID with dashes"});
   return state_->ask(&RegistryCall::byId, id, "", false).schema;
 }

@@ -7,7 +7,7 @@
 #include <map>
 #include <utility>
 
-#include "http/client.h"
+#include "base/peer_text.h"
 
 namespace klamm::serdes {
 namespace {

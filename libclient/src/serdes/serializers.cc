@@ -6,9 +6,9 @@
 #include <optional>
 #include <utility>
 
+#include "base/encoding.h"
 #include "client/config_table.h"
 #include "client/serdes_keys.h"
-#include "security/crypto.h"
 #include "serdes/message_check.h"
 
 namespace klamm::serdes {
@@ -258,7 +258,7 @@ std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry
   format.request.serialized = true;
   format.request.needsSource = format.own.messagePath.size() > 1;
   for (const ProtobufFile& file : files) {
-    Schema schema{SchemaType::Protobuf, security::toBase64(file.descriptor)};
+    Schema schema{SchemaType::Protobuf, toBase64(file.descriptor)};
     for (const std::string& name : file.imports) schema.references.push_back({name, name, 0});
     if (&file == &files.back())
       format.request.schema = std::move(schema);
@@ -267,7 +267,7 @@ std::unique_ptr<UntypedSerializer> protobufTagger(const SchemaRegistry& registry
   }
   format.forOther = [message, findMessage, own = format.own](const serdes::SchemaSource& other,
                                                              const serdes::WriterSettings& settings) {
-    const auto descriptor = security::fromBase64(other.text);
+    const auto descriptor = fromBase64(other.text);
     if (!descriptor && settings.usesOwnSchema()) return own;
     if (!descriptor) throwError({ErrorCode::RegistryAccessFailed, "the registry does not support format=serialized"});
     serdes::PayloadWriter writer{nullptr, findMessage(*descriptor, message)};  // its position may have changed

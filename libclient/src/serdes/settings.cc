@@ -7,10 +7,10 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "client/config_table.h"
 #include "client/serdes_keys.h"
-#include "security/crypto.h"
 
 namespace klamm::serdes {
 namespace {
@@ -151,7 +151,7 @@ Status readOAuth(const Keys& keys, HttpRequest request, RegistrySettings& settin
   if (!userInfo.empty()) return badSetting("{} must not have a user", kEndpoint);
   request.method = "POST";
   request.headers = {"Accept: application/json", "Content-Type: application/x-www-form-urlencoded",
-                     "Authorization: Basic " + security::toBase64(id + ':' + secret)};
+                     "Authorization: Basic " + toBase64(id + ':' + secret)};
   request.body = "grant_type=client_credentials" + (scope.empty() ? "" : "&scope=" + urlEncoded(scope));
   settings.tokenRequest = std::move(request);
   settings.clientSecret = secret;
@@ -173,12 +173,11 @@ Status addServer(const Keys& keys, HttpRequest server, RegistrySettings& setting
   const auto addIfSet = [&](const char* start, const std::string& value) {
     if (!value.empty()) server.headers.push_back(start + value);
   };
-  addIfSet("Authorization: Basic ", security::toBase64(basic));
+  addIfSet("Authorization: Basic ", toBase64(basic));
   addIfSet("Authorization: Bearer ", token);
   addIfSet("target-sr-cluster: ", keys.text("bearer.auth.logical.cluster"));
   addIfSet("Confluent-Identity-Pool-Id: ", keys.text("bearer.auth.identity.pool.id"));
-  settings.secrets.insert(settings.secrets.end(),
-                          {token, security::toBase64(basic), basic.substr(basic.find(':') + 1)});
+  settings.secrets.insert(settings.secrets.end(), {token, toBase64(basic), basic.substr(basic.find(':') + 1)});
   settings.servers.push_back(std::move(server));
   return {};
 }

@@ -3,9 +3,9 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <charconv>
 
 #include "base/bytes.h"
+#include "base/encoding.h"
 
 namespace klamm::serdes {
 namespace {
@@ -14,35 +14,13 @@ constexpr std::byte kIdMagic{0};
 constexpr std::byte kGuidMagic{1};
 constexpr std::size_t kGuidSize = 17;
 
-constexpr bool followsDash(std::size_t index) { return index == 4 || index == 6 || index == 8 || index == 10; }
-
 bool startsWithId(BytesView bytes) {
   return bytes.size() >= kIdSize && bytes[0] == kIdMagic && bytes[1] < std::byte{0x80};
 }
 
 }  // namespace
 
-std::string guidText(const Guid& guid) {
-  std::string text;
-  for (std::size_t i = 0; i < guid.size(); ++i)
-    text += fmt::format("{}{:02x}", followsDash(i) ? "-" : "", static_cast<unsigned>(guid[i]));
-  return text;
-}
-
-std::optional<Guid> parseGuid(std::string_view text) {
-  if (text.size() != 36) return std::nullopt;
-  Guid guid{};
-  const char* at = text.data();
-  for (std::size_t i = 0; i < guid.size(); ++i, at += 2) {
-    if (followsDash(i) && *at++ != '-') return std::nullopt;
-    unsigned byte = 0;
-    if (std::from_chars(at, at + 2, byte, 16).ptr != at + 2) return std::nullopt;
-    guid[i] = static_cast<std::byte>(byte);
-  }
-  return guid;
-}
-
-std::string SchemaId::text() const { return guid ? "GUID " + guidText(*guid) : fmt::format("id {}", number); }
+std::string SchemaId::text() const { return guid ? "GUID " + uuidText(*guid) : fmt::format("id {}", number); }
 
 SchemaId Frame::id() const noexcept {
   if (idBytes.size() == kIdSize) return {loadBigEndian<std::int32_t>(idBytes.data() + 1)};
@@ -92,7 +70,7 @@ Result<SchemaTag> SchemaTag::of(const RegisteredSchema& schema, WireForm form,
   ByteWriter writer(tag.bytes);
   if (form == WireForm::Prefix) {
     writer.write(schema.id);
-  } else if (const auto guid = parseGuid(schema.guid)) {
+  } else if (const auto guid = uuidBytes(schema.guid)) {
     for (const std::byte byte : *guid) tag.bytes.push_back(byte);
   } else {
     return fail(

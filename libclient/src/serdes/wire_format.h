@@ -33,9 +33,6 @@ enum class WireForm : std::uint8_t { Prefix, Header };
 inline constexpr std::size_t kIdSize = 5;
 
 using Guid = std::array<std::byte, 16>;
-/// Returns a UUID with dashes.
-[[nodiscard]] std::string guidText(const Guid& guid);
-[[nodiscard]] std::optional<Guid> parseGuid(std::string_view text);
 
 /// A GUID if it has one, and otherwise a number.
 struct SchemaId {

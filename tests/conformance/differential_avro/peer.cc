@@ -1,29 +1,15 @@
 // Klamm's side of differential_avro.py, which describes the lines.
 
-#include <fmt/format.h>
-
 #include <iostream>
 #include <sstream>
 #include <string>
 
 #include "avro/avro.h"
+#include "support/fixtures/hex.h"
 
 namespace {
 
 using namespace klamm;
-
-std::string toHex(const Bytes& bytes) {
-  std::string text;
-  for (const std::byte byte : bytes) text += fmt::format("{:02x}", static_cast<int>(byte));
-  return text;
-}
-
-Bytes fromHex(const std::string& text) {
-  Bytes bytes;
-  for (std::size_t i = 0; i < text.size(); i += 2)
-    bytes.push_back(static_cast<std::byte>(std::stoi(text.substr(i, 2), nullptr, 16)));
-  return bytes;
-}
 
 void column(const auto& compute) try { std::cout << compute() << '\t'; } catch (const KafkaException& thrown) {
   std::cout << '!' << thrown.error().context() << '\t';

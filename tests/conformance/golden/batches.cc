@@ -5,6 +5,7 @@
 #include "base/bytes.h"
 #include "record/batch_builder.h"
 #include "record/validate.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::golden {
@@ -12,8 +13,6 @@ namespace {
 
 using namespace klamm::record;
 using compress::CompressionType;
-using protocol::test::fromHex;
-using protocol::test::toHex;
 using Json = nlohmann::json;
 
 constexpr std::size_t kAnySize = std::size_t{1} << 30;

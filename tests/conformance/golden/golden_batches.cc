@@ -11,6 +11,7 @@
 #include <map>
 #include <set>
 
+#include "base/encoding.h"
 #include "conformance/golden/batches.h"
 #include "conformance/golden/columns.h"
 #include "record/control_record.h"
@@ -104,7 +105,7 @@ class Run {
     if (!found.empty()) difference(pair.name + " seed " + std::to_string(pair.seed) + " " + found);
     for (const golden::OwnBatch& own : made) {
       ++made_;
-      ours_ << "batch\t" << own.name << "\t" << pair.seed << "\t-\t" << protocol::test::toHex(own.bytes) << "\t"
+      ours_ << "batch\t" << own.name << "\t" << pair.seed << "\t-\t" << toHex(own.bytes) << "\t"
             << own.description.dump() << "\n";
     }
     if (directory_.empty() || pair.bytes.size() > kLargestSeedFile) return;

@@ -15,6 +15,7 @@
 #include <stdexcept>
 
 #include "base/bytes.h"
+#include "base/encoding.h"
 #include "conformance/golden/columns.h"
 #include "conformance/golden/pairs.h"
 #include "support/fixtures/random_message.h"
@@ -127,8 +128,7 @@ int write(int seeds, std::uint64_t seed) {
         const auto bytes = protocol::test::encodeAny(std::as_const(message).get(), version);
         if (!bytes) throw std::runtime_error(bytes.error().message());
         std::cout << "pair\t-\t" << golden::javaClassOf(*info) << "\t" << info->key << "\t" << version << "\t" << sample
-                  << "\t" << protocol::test::toHex(*bytes) << "\t" << toJson(std::as_const(message).get(), version)
-                  << "\n";
+                  << "\t" << toHex(*bytes) << "\t" << toJson(std::as_const(message).get(), version) << "\n";
       }
     }
   }

@@ -3,6 +3,8 @@
 #include <nlohmann/json.hpp>
 #include <stdexcept>
 
+#include "base/encoding.h"
+
 namespace klamm::golden {
 namespace {
 
@@ -11,22 +13,7 @@ using Json = nlohmann::json;
 
 constexpr std::string_view kTags = "_tags";
 
-Buffer fromBase64(const std::string& text) {
-  static constexpr std::string_view kDigits = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  std::vector<std::byte> bytes;
-  std::uint32_t bits = 0;
-  int held = 0;
-  for (const char c : text) {
-    if (c == '=') break;
-    const auto digit = kDigits.find(c);
-    if (digit == std::string_view::npos) throw std::runtime_error("no base64: " + text);
-    bits = bits << 6 | static_cast<std::uint32_t>(digit);
-    if ((held += 6) < 8) continue;
-    held -= 8;
-    bytes.push_back(static_cast<std::byte>(bits >> held & 0xFF));
-  }
-  return Buffer::adopt(std::move(bytes));
-}
+Buffer bytesIn(const Json& base64) { return Buffer::copyOf(fromBase64(base64.get<std::string>()).value()); }
 
 /// Walks a message's fields and its JSON together. Omitted fields keep their defaults. Threading: one thread.
 class JsonFiller final : public Visitor {
@@ -39,7 +26,7 @@ class JsonFiller final : public Visitor {
       ++used_;
       for (const Json& tag : *tags) {
         value.ops->unknownTaggedFields(value.object)
-            ->push_back({tag.at("tag").get<std::uint32_t>(), fromBase64(tag.at("data").get<std::string>())});
+            ->push_back({tag.at("tag").get<std::uint32_t>(), bytesIn(tag.at("data"))});
       }
     }
     if (used_ != node.size()) throw std::runtime_error("a name that the message does not have in " + node.dump());
@@ -76,7 +63,7 @@ class JsonFiller final : public Visitor {
       value = node->get<std::string>();
   }
   void bytes(const Field& f, Buffer& value) override {
-    if (const Json* node = find(f)) value = fromBase64(node->get<std::string>());
+    if (const Json* node = find(f)) value = bytesIn(*node);
   }
   void nullableBytes(const Field& f, std::optional<Buffer>& value) override {
     const Json* node = find(f);
@@ -84,7 +71,7 @@ class JsonFiller final : public Visitor {
     if (node->is_null())
       value.reset();
     else
-      value = fromBase64(node->get<std::string>());
+      value = bytesIn(*node);
   }
   void records(const Field& f, std::optional<Parts>& value) override {
     const Json* node = find(f);
@@ -92,7 +79,7 @@ class JsonFiller final : public Visitor {
     if (node->is_null())
       value.reset();
     else
-      value = Parts(fromBase64(node->get<std::string>()));
+      value = Parts(bytesIn(*node));
   }
   Presence array(const Field& f, MutableArray value, bool) override {
     const Json* node = find(f);

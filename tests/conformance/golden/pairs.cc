@@ -5,6 +5,7 @@
 #include "conformance/golden/json_message.h"
 #include "protocol/frame.h"
 #include "protocol/stored_record.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::golden {
@@ -14,7 +15,6 @@ using namespace klamm::protocol;
 using protocol::test::AnyMessage;
 using protocol::test::encodeAny;
 using protocol::test::joined;
-using protocol::test::toHex;
 
 std::string unlike(std::string_view what, BytesView ours, BytesView kafkas) {
   return fmt::format("{}\n  {}\ninstead of\n  {}", what, toHex(ours), toHex(kafkas));
@@ -147,8 +147,8 @@ Pair pairOf(const std::vector<std::string>& columns) {
   pair.key = static_cast<std::int16_t>(std::stoi(columns.at(3)));
   pair.version = static_cast<std::int16_t>(std::stoi(columns.at(4)));
   pair.seed = std::stoi(columns.at(5));
-  pair.front = protocol::test::fromHex(columns.at(6));
-  pair.body = protocol::test::fromHex(columns.at(7));
+  pair.front = fromHex(columns.at(6));
+  pair.body = fromHex(columns.at(7));
   pair.printed = columns.at(8);
   pair.whole = columns.at(9) == "=" ? pair.printed : columns.at(9);
   return pair;

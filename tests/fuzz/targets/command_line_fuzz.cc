@@ -1,5 +1,6 @@
 // Passes the input's lines to every tool as arguments, and to the console producer as records.
 
+#include "base/time_text.h"
 #include "catalogue.h"
 #include "common/line_reader.h"
 #include "fuzz/targets/fuzz.h"
@@ -41,8 +42,8 @@ void checkArguments(const Command& command, const std::vector<std::string>& word
 }
 
 void checkWord(const std::string& word) {
-  mayRefuse([&] { static_cast<void>(parseDuration(word)); });
-  mayRefuse([&] { static_cast<void>(parseDateTime(word)); });
+  static_cast<void>(parseIsoDuration(word));
+  static_cast<void>(parseDateTime(word, AfterPoint::Milliseconds));
   mayRefuse([&] { static_cast<void>(parseTopicPartitions(word)); });
   const std::string_view names[] = {"topics", "console-producer", "consumer-groups"};
   const std::string_view guess = nearest(word, names);

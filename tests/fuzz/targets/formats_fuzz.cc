@@ -3,9 +3,9 @@
 
 #include <limits>
 
+#include "base/encoding.h"
 #include "fuzz/targets/fuzz.h"
 #include "schemas/formats/parsed_schema.h"
-#include "security/crypto.h"
 #include "serdes/json_validator.h"
 
 namespace klamm::fuzz {
@@ -58,7 +58,7 @@ void run(BytesView input) {
     return part;
   };
   const SchemaType type = letter == 'j' ? SchemaType::Json : SchemaType::Protobuf;
-  const serdes::SchemaSource firstSource{type, letter == 'd' ? security::toBase64(next()) : next()};
+  const serdes::SchemaSource firstSource{type, letter == 'd' ? toBase64(next()) : next()};
   const auto first = parseAndPrint(firstSource);
   if (!first) return;
   const std::string value = next();

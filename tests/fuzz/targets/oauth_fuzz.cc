@@ -10,10 +10,10 @@
 
 #include "authentication/key_set.h"
 #include "authentication/oauth.h"
+#include "base/encoding.h"
 #include "fuzz/targets/fuzz.h"
 #include "fuzz/targets/scratch_folder.h"
 #include "net/tls/openssl.h"
-#include "security/crypto.h"
 #include "security/oauth/bearer.h"
 #include "security/oauth/jwt.h"
 #include "support/fakes/manual_clock.h"
@@ -22,7 +22,6 @@ namespace klamm::fuzz {
 namespace {
 
 using broker::authentication::KeySet;
-using security::toBase64Url;
 
 constexpr int kRsaBytes = 256;
 

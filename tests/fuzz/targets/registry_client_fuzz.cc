@@ -1,6 +1,7 @@
 // Reads the input as a record in both wire forms, as a .proto file, and as a schema registry's responses:
 // "STATUS BODY" on each line.
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "fuzz/targets/fuzz.h"
 #include "serdes/message_check.h"
@@ -16,7 +17,7 @@ void checkFrame(Result<Frame> frame) {
   if (!frame) return demandTyped(frame.error());
   if (!frame->takeMessagePath(&path)) return;
   const SchemaId id = frame->id();
-  const auto tag = SchemaTag::of({id.number, id.guid ? guidText(*id.guid) : ""},
+  const auto tag = SchemaTag::of({id.number, id.guid ? uuidText(*id.guid) : ""},
                                  id.guid ? WireForm::Header : WireForm::Prefix, path);
   auto again = readFrame(BytesView(tag->bytes), {});
   demand(again && again->takeMessagePath(&pathAgain) && again->id() == id && pathAgain == path, "a tag changed");

@@ -54,12 +54,13 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"hold-requests Fetch group=g", "an API whose requests name a group, got 'Fetch'"},
       {"hold-requests JoinGroup topic=t", "an API whose requests name a topic"},
       {"await-held Fetch count=all", "an integer"},
-      {readScenario("/dev/zero").value(), "1 MiB"}};
+      {std::string(kMaxScenarioBytes + 1, ' '), "1 MiB"}};
   for (const auto& [text, message] : cases) {
     const auto parsed = parseScenario(text, kBoard);
     ASSERT_FALSE(parsed) << message;
     EXPECT_THAT(parsed.error().context(), HasSubstr(message));
   }
+  EXPECT_THAT(readScenario("/dev/zero").error().context(), HasSubstr("1 MiB"));
   EXPECT_FALSE(readScenario("/"));
   EXPECT_FALSE(readScenario("/no/such/file"));
 }

@@ -1,7 +1,7 @@
 #include <klamm/serdes/protobuf.h>
 
+#include "base/encoding.h"
 #include "invoice.pb.h"
-#include "security/crypto.h"
 #include "support/fixtures/serdes_fixture.h"
 
 namespace klamm::test {
@@ -49,7 +49,7 @@ TEST_F(ProtobufSerdes, TakesANestedMessagesIndexFromTheRegistrysCopy) {
   google::protobuf::FileDescriptorProto file;
   Line::descriptor()->file()->CopyTo(&file);
   file.mutable_message_type(1)->mutable_nested_type()->DeleteSubrange(0, 1);
-  responses[kFetchDescriptor] = schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
+  responses[kFetchDescriptor] = schema(toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
   EXPECT_EQ(write(protobufSerializer<Line>(registry), line), framed(2, "\4\2\0\n\3tea"s));
 }
 
@@ -74,7 +74,7 @@ TEST_F(ProtobufSerdes, RefusesAnotherMessageOfASchemaThatHasTheExpectedOne) {
   google::protobuf::FileDescriptorProto file;
   Line::descriptor()->file()->CopyTo(&file);
   responses["GET /schemas/ids/3"] = schema(text, R"(,"schemaType":"PROTOBUF")");
-  responses["GET /schemas/ids/4"] = schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
+  responses["GET /schemas/ids/4"] = schema(toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF")");
   responses["GET /schemas/ids/5"] = schema(
       "message Mail {}", R"(,"schemaType":"PROTOBUF","references":[{"name":"i.proto","subject":"i","version":1}])");
   responses["GET /subjects/i/versions/1?deleted=true"] = schema(text, R"(,"schemaType":"PROTOBUF","id":3)");
@@ -107,7 +107,7 @@ TEST_F(ProtobufSerdes, FindsItsMessageInTheLatestSchema) {
   Line::descriptor()->file()->CopyTo(&file);
   file.mutable_message_type()->DeleteSubrange(0, 1);
   responses["GET /subjects/t-value/versions/latest?format=serialized"] =
-      schema(security::toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF","id":9,"version":3)");
+      schema(toBase64(file.SerializeAsString()), R"(,"schemaType":"PROTOBUF","id":9,"version":3)");
   Response& verdict = responses["POST /compatibility/subjects/t-value/versions/3?verbose=true"];
   verdict = status(200, R"({"is_compatible":true})");
   const Config latest{{"use.latest.version", true}};

@@ -19,13 +19,11 @@
 #include "protocol/records/topic_record.h"
 #include "protocol/stored_record.h"
 #include "support/fakes/memory_disk.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/record_batches.h"
 
 namespace klamm::broker {
 namespace {
-
-using record::test::fromHex;
-using record::test::toHex;
 
 constexpr std::int64_t kFirstWrite = 1798176940967;
 constexpr std::int64_t kSecondWrite = 1798176941107;

@@ -1,9 +1,9 @@
 // Calls about SCRAM users.
 
+#include "base/encoding.h"
 #include "network_admin_fixture.h"
 #include "protocol/50_describe_user_scram_credentials.h"
 #include "protocol/51_alter_user_scram_credentials.h"
-#include "security/crypto.h"
 
 namespace klamm::admin {
 namespace {
@@ -25,7 +25,7 @@ TEST_F(NetworkAdminTest, AlterUsersSendsOnlyTheHashesOfValidUsers) {
   const auto sent = call.request.upsertions;
   ASSERT_EQ(sent.size(), 3U);
   // A published test vector of PBKDF2-HMAC-SHA256.
-  EXPECT_EQ(security::toBase64(sent[0].saltedPassword.text()), "xeR41ZKIyEGqUw22hFxMjZYok6ABzk4RpJY4c6qYE0o=");
+  EXPECT_EQ(toBase64(sent[0].saltedPassword.text()), "xeR41ZKIyEGqUw22hFxMjZYok6ABzk4RpJY4c6qYE0o=");
   EXPECT_NE(sent[1].salt.text(), sent[2].salt.text());
   call.respond({.results = {{"ann"}}});
   EXPECT_EQ(shown(result.at("ann")), "ok");

@@ -9,6 +9,7 @@
 #include <fstream>
 #include <map>
 
+#include "base/encoding.h"
 #include "net/tls/openssl.h"
 #include "security/crypto.h"
 #include "security/oauth/assertion.h"
@@ -21,7 +22,6 @@ namespace klamm::broker::authentication {
 namespace {
 
 using security::Json;
-using security::toBase64Url;
 using testing::HasSubstr;
 
 constexpr std::string_view kNotStrict = "has JSON with a repeated member, stray bytes or too many levels";

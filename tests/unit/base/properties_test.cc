@@ -65,6 +65,7 @@ TEST(Properties, ReportsPathAndReasonForUnreadableFile) {
   const auto directory = Properties::load("/");
   ASSERT_FALSE(directory);
   EXPECT_EQ(directory.error().context(), "cannot read /: Is a directory");
+  EXPECT_EQ(Properties::load("/dev/zero").error().context(), "cannot read /dev/zero: it is larger than 16 MiB");
 }
 
 }  // namespace

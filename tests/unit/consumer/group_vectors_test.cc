@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "consumer/group/consumer_protocol.h"
+#include "support/fixtures/hex.h"
 
 namespace klamm::consumer {
 namespace {
@@ -27,23 +28,6 @@ constexpr const char* kVectors[] = {
 
 std::vector<std::string> vectors() { return {std::begin(kVectors), std::end(kVectors)}; }
 
-std::string hexOf(BytesView bytes) {
-  std::string text;
-  for (const std::byte byte : bytes) {
-    constexpr const char* digits = "0123456789abcdef";
-    text += digits[static_cast<unsigned>(byte) >> 4];
-    text += digits[static_cast<unsigned>(byte) & 15];
-  }
-  return text;
-}
-
-Buffer bytesOf(const std::string& hex) {
-  std::vector<std::byte> bytes;
-  for (std::size_t i = 0; i + 1 < hex.size(); i += 2)
-    bytes.push_back(static_cast<std::byte>(std::stoi(hex.substr(i, 2), nullptr, 16)));
-  return Buffer::adopt(std::move(bytes));
-}
-
 std::string javaBytes(const std::string& kind, const std::string& name) {
   for (const std::string& line : vectors()) {
     const auto words = split(line, ' ');
@@ -54,10 +38,10 @@ std::string javaBytes(const std::string& kind, const std::string& name) {
 }
 
 TEST(ConsumerProtocol, WritesSameSubscriptionBytesAsJava) {
-  EXPECT_EQ(hexOf(*encodeSubscription({.topics = {"b", "a", "topic-3"}})), javaBytes("subscription", "plain"));
-  EXPECT_EQ(hexOf(*encodeSubscription({.topics = {"orders"}, .generationId = 7, .rackId = "rack-1"})),
+  EXPECT_EQ(toHex(*encodeSubscription({.topics = {"b", "a", "topic-3"}})), javaBytes("subscription", "plain"));
+  EXPECT_EQ(toHex(*encodeSubscription({.topics = {"orders"}, .generationId = 7, .rackId = "rack-1"})),
             javaBytes("subscription", "generation"));
-  EXPECT_EQ(hexOf(*encodeSubscription({.topics = {"a", "b"},
+  EXPECT_EQ(toHex(*encodeSubscription({.topics = {"a", "b"},
                                        .userData = {std::byte{1}, std::byte{2}, std::byte{3}},
                                        .ownedPartitions = {{"b", 1}, {"a", 4}, {"a", 0}},
                                        .generationId = 3})),
@@ -65,19 +49,19 @@ TEST(ConsumerProtocol, WritesSameSubscriptionBytesAsJava) {
 }
 
 TEST(ConsumerProtocol, WritesSameAssignmentBytesAsJava) {
-  EXPECT_EQ(hexOf(*encodeAssignment({.partitions = {{"b", 1}, {"a", 4}, {"a", 0}}})), javaBytes("assignment", "some"));
-  EXPECT_EQ(hexOf(*encodeAssignment({})), javaBytes("assignment", "none"));
+  EXPECT_EQ(toHex(*encodeAssignment({.partitions = {{"b", 1}, {"a", 4}, {"a", 0}}})), javaBytes("assignment", "some"));
+  EXPECT_EQ(toHex(*encodeAssignment({})), javaBytes("assignment", "none"));
 }
 
 TEST(ConsumerProtocol, ReadsWhatJavaWrote) {
-  const auto owned = decodeSubscription(bytesOf(javaBytes("subscription", "owned")));
+  const auto owned = decodeSubscription(fromHex(javaBytes("subscription", "owned")));
   ASSERT_TRUE(owned) << owned.error().message();
   EXPECT_EQ(owned->topics, (std::vector<std::string>{"a", "b"}));
   EXPECT_EQ(owned->ownedPartitions, (TopicPartitions{{"a", 0}, {"a", 4}, {"b", 1}}));
   EXPECT_EQ(owned->generationId, 3);
   EXPECT_EQ(owned->userData.size(), 3U);
-  EXPECT_EQ(decodeSubscription(bytesOf(javaBytes("subscription", "generation")))->rackId, "rack-1");
-  EXPECT_EQ(decodeAssignment(bytesOf(javaBytes("assignment", "some")))->partitions,
+  EXPECT_EQ(decodeSubscription(fromHex(javaBytes("subscription", "generation")))->rackId, "rack-1");
+  EXPECT_EQ(decodeAssignment(fromHex(javaBytes("assignment", "some")))->partitions,
             (TopicPartitions{{"b", 1}, {"a", 4}, {"a", 0}}));
   EXPECT_EQ(decodeAssignment(Buffer())->partitions, TopicPartitions{});
 }
@@ -86,21 +70,21 @@ TEST(ConsumerProtocol, ReadsFutureVersionsAsLatestKnownVersion) {
   std::string later = javaBytes("assignment", "some");
   later.replace(0, 4, "0009");
   later += "cafe";  // a field that version 9 might add
-  EXPECT_EQ(decodeAssignment(bytesOf(later)).value_or(MemberAssignment{}).partitions,
+  EXPECT_EQ(decodeAssignment(fromHex(later)).value_or(MemberAssignment{}).partitions,
             (TopicPartitions{{"b", 1}, {"a", 4}, {"a", 0}}));
 }
 
 TEST(ConsumerProtocol, ReadsAVersion1SubscriptionWithoutOwnedPartitions) {
-  EXPECT_EQ(decodeSubscription(bytesOf("000100000001000174ffffffff")).value().topics, std::vector<std::string>{"t"});
+  EXPECT_EQ(decodeSubscription(fromHex("000100000001000174ffffffff")).value().topics, std::vector<std::string>{"t"});
 }
 
 TEST(ConsumerProtocol, RejectsMalformedMessages) {
-  EXPECT_FALSE(decodeSubscription(bytesOf("00")));
-  EXPECT_FALSE(decodeSubscription(bytesOf("ffff00000000")));
-  EXPECT_FALSE(decodeAssignment(bytesOf("00037fffffff")));
+  EXPECT_FALSE(decodeSubscription(fromHex("00")));
+  EXPECT_FALSE(decodeSubscription(fromHex("ffff00000000")));
+  EXPECT_FALSE(decodeAssignment(fromHex("00037fffffff")));
   const std::string whole = javaBytes("subscription", "owned");
   for (std::size_t cut = 2; cut < whole.size(); cut += 2)
-    EXPECT_FALSE(decodeSubscription(bytesOf(whole.substr(0, cut)))) << cut;
+    EXPECT_FALSE(decodeSubscription(fromHex(whole.substr(0, cut)))) << cut;
 }
 
 }  // namespace

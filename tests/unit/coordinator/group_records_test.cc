@@ -5,24 +5,18 @@
 #include <gtest/gtest.h>
 
 #include "coordinator/group_coordinator.h"
+#include "support/fixtures/hex.h"
 
 namespace klamm::broker::coordinator {
 namespace {
 
-Buffer hex(std::string_view digits) {
-  std::vector<std::byte> bytes;
-  for (std::size_t i = 0; i + 1 < digits.size(); i += 2)
-    bytes.push_back(static_cast<std::byte>(std::stoi(std::string(digits.substr(i, 2)), nullptr, 16)));
-  return Buffer::adopt(std::move(bytes));
-}
-
 void expectRoundTrip(const CoordinatorRecord& record, std::string_view key, std::optional<std::string_view> value) {
   const auto stored = serialize(record);
   ASSERT_TRUE(stored) << stored.error().message();
-  EXPECT_EQ(stored->key, hex(key));
+  EXPECT_EQ(stored->key, fromHex(key));
   ASSERT_EQ(stored->value.has_value(), value.has_value());
   if (value) {
-    EXPECT_EQ(*stored->value, hex(*value));
+    EXPECT_EQ(*stored->value, fromHex(*value));
   }
   const auto back = deserialize(stored->key, stored->value);
   ASSERT_TRUE(back) << back.error().message();
@@ -71,18 +65,18 @@ TEST(GroupRecords, ANewGroupRecordMatchesKafkasBytes) {
 }
 
 TEST(GroupRecords, IgnoresUnsupportedRecordTypes) {
-  const auto shareGroup = deserialize(hex("000b0001670000"), hex("0000"));
+  const auto shareGroup = deserialize(fromHex("000b0001670000"), fromHex("0000"));
   ASSERT_TRUE(shareGroup);
   EXPECT_FALSE(shareGroup->has_value());
 }
 
 TEST(GroupRecords, DamagedBytesAreAnError) {
-  EXPECT_FALSE(deserialize(hex("00"), std::nullopt));
-  EXPECT_FALSE(deserialize(hex(""), std::nullopt));
-  EXPECT_FALSE(deserialize(hex("000100ff67"), std::nullopt));
-  EXPECT_FALSE(deserialize(hex("0002000167"), hex("0003")));
-  EXPECT_FALSE(deserialize(hex("0002000167"), hex("")));
-  EXPECT_FALSE(deserialize(hex("0002000167"), hex("0063000000000000ffffffff000001a1fdbe221a00000000")));
+  EXPECT_FALSE(deserialize(fromHex("00"), std::nullopt));
+  EXPECT_FALSE(deserialize(fromHex(""), std::nullopt));
+  EXPECT_FALSE(deserialize(fromHex("000100ff67"), std::nullopt));
+  EXPECT_FALSE(deserialize(fromHex("0002000167"), fromHex("0003")));
+  EXPECT_FALSE(deserialize(fromHex("0002000167"), fromHex("")));
+  EXPECT_FALSE(deserialize(fromHex("0002000167"), fromHex("0063000000000000ffffffff000001a1fdbe221a00000000")));
 }
 
 // The expected values are Java's Math.abs("...".hashCode()) % n. The first was confirmed on a real broker with eight

@@ -6,9 +6,7 @@
 #include <openssl/pem.h>
 #include <openssl/provider.h>
 
-#include <fstream>
-#include <sstream>
-
+#include "base/read_file.h"
 #include "net/tls/context.h"
 #include "net/tls/java_store.h"
 #include "net/tls/openssl.h"
@@ -22,9 +20,7 @@ using ::testing::HasSubstr;
 using ::testing::UnorderedElementsAre;
 
 std::string storeFile(const std::string& name) {
-  std::ostringstream bytes;
-  bytes << std::ifstream(KLAMM_SOURCE_DIR "/tests/fuzz/corpus/java_store/" + name, std::ios::binary).rdbuf();
-  return bytes.str();
+  return readFile(KLAMM_SOURCE_DIR "/tests/fuzz/corpus/java_store/" + name).value();
 }
 
 std::vector<std::string> subjectsIn(const std::string& pem) {

@@ -14,6 +14,7 @@
 #include "protocol/75_describe_topic_partitions.h"
 #include "protocol/decode_limits.h"
 #include "protocol/records/consumer_group_member_metadata_value.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::protocol::test {

@@ -6,6 +6,7 @@
 #include "base/bytes.h"
 #include "protocol/12_heartbeat.h"
 #include "protocol/18_api_versions.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::protocol::test {

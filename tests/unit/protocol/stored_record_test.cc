@@ -10,6 +10,7 @@
 #include "protocol/records/offset_commit_key.h"
 #include "protocol/records/offset_commit_value.h"
 #include "protocol/records/topic_record.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::protocol::test {

@@ -4,6 +4,7 @@
 
 #include <limits>
 
+#include "support/fixtures/hex.h"
 #include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
 

@@ -6,6 +6,7 @@
 #include <random>
 
 #include "record/batch_builder.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
 

@@ -1,4 +1,4 @@
-#include "security/crypto.h"
+#include "base/encoding.h"
 #include "support/features.h"
 #include "support/process/captured_stderr.h"
 #include "unit/schemas/schemas.h"
@@ -65,7 +65,7 @@ TEST(ProtobufFormat, CountsGroupsOnlyInADescriptor) {
   EXPECT_EQ(text->recordName({0, 0, 1}), "M.A.Y");
   // message M { optional group G = 1 {} message A {} }
   const auto descriptor =
-      proto(security::toBase64("\x22\x1d\n\1M\x12\x0e\n\1g\x18\1\x20\1\x28\n\x32\3M.G\x1a\3\n\1G\x1a\3\n\1A"));
+      proto(toBase64("\x22\x1d\n\1M\x12\x0e\n\1g\x18\1\x20\1\x28\n\x32\3M.G\x1a\3\n\1G\x1a\3\n\1A"));
   for (const bool normalize : {false, true}) {
     EXPECT_EQ(proto(descriptor->text(normalize))->recordName({0, 0}), "M.G");
     EXPECT_EQ(proto(descriptor->text(normalize))->recordName({0, 1}), "M.A");
@@ -179,7 +179,7 @@ TEST(ProtobufFormat, RefusesInvalidAndHostileSchemasSilently) {
              {"abcd", "neither"},
              {"message M { option map_entr_ = false; }", "map_entr_ is unknown"},
              {"message M { reserved " + times(1999, "1,") + "1; }", "range from 1 is empty or overlaps"},
-             {security::toBase64("\x58\x05"), "import's index"},
+             {toBase64("\x58\x05"), "import's index"},
              {times(20'000, "message M {"), "levels deep"},
              {"option (a) = {" + times(20'000, "a <") + "};", "levels deep"},
              {times(50'000, "{{}}"), "line 1"},
@@ -323,7 +323,7 @@ TEST(ProtobufFormat, BoundsDepthAndOutput) {
   EXPECT_THAT(decoded(schema, times(100'000, "\x7b")), HasSubstr("100 levels"));
   std::string payload;
   for (int i = 0; i < 100; ++i)
-    payload = encoded(schema, R"({"any":{"@type":"/M","@bytes":")" + security::toBase64(payload) + "\"}}");
+    payload = encoded(schema, R"({"any":{"@type":"/M","@bytes":")" + toBase64(payload) + "\"}}");
   EXPECT_THAT(decoded(schema, payload), HasSubstr("100 levels"));
   EXPECT_EQ(decoded(schema, "\x40\1", 10), R"({"x":true})");
   EXPECT_THAT(decoded(schema, "\x40\1", 9), HasSubstr("longer than 9 bytes"));

@@ -1,8 +1,8 @@
 #include <gmock/gmock.h>
 
+#include "base/encoding.h"
 #include "fake_provider.h"
 #include "security/aws/msk.h"
-#include "security/crypto.h"
 
 namespace klamm::security {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <stdexcept>
 
+#include "base/encoding.h"
 #include "fake_provider.h"
-#include "security/crypto.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/oidc.h"
 #include "support/features.h"

@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "base/encoding.h"
 #include "security/plain.h"
 
 namespace klamm::security {
@@ -83,14 +84,6 @@ TEST(Plain, AnEmptyPasswordNeverMatches) {
   EXPECT_TRUE(mechanism->begin()->evaluate("\0b\0x"s));
   for (const std::string& message : {"\0a\0"s, "\0c\0"s, "\0b\0x\0"s, "\0b\0xx"s, "b\0x"s})
     EXPECT_FALSE(mechanism->begin()->evaluate(message));
-}
-
-TEST(Base64, RoundTripsAndRefusesOtherText) {
-  for (const std::string bytes : {"", "\xFB", "\xFB\xFF", "\xFB\xFF\xFE", "four"}) {
-    EXPECT_EQ(fromBase64(toBase64(bytes)), bytes);
-    EXPECT_EQ(fromBase64Url(toBase64Url(bytes)), bytes);
-  }
-  for (const char* text : {"A", "A===", "AA=A", "====", "AA A", "AA-_"}) EXPECT_FALSE(fromBase64(text)) << text;
 }
 
 }  // namespace

@@ -5,14 +5,15 @@
 #include <fstream>
 #include <limits>
 
+#include "base/read_file.h"
 #include "kafka/dump_log/dumpers.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/record_batches.h"
 
 namespace klamm::tools::dump {
 namespace {
 
-using record::test::fromHex;
 namespace golden = record::golden;
 
 /// A temporary directory with files.
@@ -49,8 +50,7 @@ std::string output(const Dump& dump) {
     out.flush();
     std::fclose(file);
   }
-  std::ifstream file(path);
-  std::string text((std::istreambuf_iterator<char>(file)), std::istreambuf_iterator<char>());
+  std::string text = readFile(path).value();
   std::filesystem::remove(path);
   return text;
 }

@@ -7,13 +7,11 @@
 
 #include <algorithm>
 
-#include "support/fixtures/record_batches.h"
+#include "support/fixtures/hex.h"
 #include "support/process/captured_stderr.h"
 
 namespace klamm::tools {
 namespace {
-
-using record::test::fromHex;
 
 std::string formatted(std::string_view formatter, std::optional<Buffer> key, std::optional<Buffer> value) {
   int ends[2];

@@ -111,28 +111,6 @@ TEST(PartitionLine, MatchesKafkasOutput) {
             "Topic: rec-a\tPartition: 1\tLeader: none\tReplicas: 1,2\tIsr: 1\tElr: N/A\tLastKnownElr: ");
 }
 
-TEST(ParseDuration, AcceptsDaysAndSmallerUnits) {
-  EXPECT_EQ(parseDuration("P1D"), 86400000);
-  EXPECT_EQ(parseDuration("P1DT2H3M4.5S"), 93784500);
-  EXPECT_EQ(parseDuration("pt1h"), 3600000);
-  EXPECT_EQ(parseDuration("PT0S"), 0);
-  EXPECT_EQ(parseDuration("-PT1S"), -1000);
-  for (const char* bad : {"", "P", "PT", "1D", "P1W", "P1DT"})
-    EXPECT_THROW(static_cast<void>(parseDuration(bad)), UsageError) << bad;
-}
-
-// The expected values come from org.apache.kafka.common.utils.Utils.getDateTime.
-TEST(ParseDateTime, AcceptsATimeZoneAndDefaultsToUtc) {
-  EXPECT_EQ(parseDateTime("2026-12-18T16:30:00.000"), 1797611400000);
-  EXPECT_EQ(parseDateTime("2026-12-18T16:30:00.5Z"), 1797611400005);
-  EXPECT_EQ(parseDateTime("2026-12-18T16:30:00.000+05"), 1797593400000);
-  EXPECT_EQ(parseDateTime("2026-12-18T16:30:00.000+05:30"), 1797591600000);
-  EXPECT_EQ(parseDateTime("2026-12-18T11:30:00.000-05:00"), 1797611400000);
-  for (const char* bad : {"", "2023-11-14", "yesterday", "2023-11-14 22:13:20", "2026-13-45T99:99:99.000",
-                          "2026-02-30T00:00:00.000", "2026-12-18T24:00:00.000", "2026-12-18T16:30:60.000"})
-    EXPECT_THROW(static_cast<void>(parseDateTime(bad)), UsageError) << bad;
-}
-
 // The expected values come from Jackson's CsvMapper.
 TEST(Csv, FieldsAreQuotedWhereKafkasToolQuotesThem) {
   EXPECT_EQ(csvField("abcdefghijklmnopqrstuvwx"), "abcdefghijklmnopqrstuvwx");

@@ -6,7 +6,7 @@
 
 #include <csignal>
 
-#include "common/java_text.h"
+#include "base/float_text.h"
 
 namespace klamm::tools {
 namespace {
@@ -110,9 +110,8 @@ TEST(RecordFormatter, PrintsValuesAsJavaDoes) {
   for (const char* type : {"UUID", "Boolean", "Void"}) EXPECT_THROW(as(type, "x"), KafkaException) << type;
 
   std::string numbers;
-  for (const double value : {1e7, 9999999.0, 1e-3, 9.9e-4, -0.0, 4.9e-324, -1.5e-10})
-    numbers += javaNumber(value) + " ";
-  for (const float value : {1.4e-45F, 0.1F, 3.4028235e38F}) numbers += javaNumber(value) + " ";
+  for (const double value : {1e7, 9999999.0, 1e-3, 9.9e-4, -0.0, 4.9e-324, -1.5e-10}) numbers += floatText(value) + " ";
+  for (const float value : {1.4e-45F, 0.1F, 3.4028235e38F}) numbers += floatText(value) + " ";
   EXPECT_EQ(numbers, "1.0E7 9999999.0 0.001 9.9E-4 -0.0 4.9E-324 -1.5E-10 1.4E-45 0.1 3.4028235E38 ");
 }
 

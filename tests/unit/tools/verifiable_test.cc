@@ -4,9 +4,8 @@
 
 #include <csignal>
 #include <cstdlib>
-#include <fstream>
-#include <sstream>
 
+#include "base/read_file.h"
 #include "common/java_text.h"
 #include "kafka/verifiable/events.h"
 #include "kafka/verifiable/numbered_records.h"
@@ -32,9 +31,7 @@ class VerifiableEventLines : public ::testing::Test {
     std::int64_t time = 0;
     VerifiableEvents events(descriptor_, [&time] { return ++time; });
     report(events);
-    std::stringstream text;
-    text << std::ifstream(path_).rdbuf();
-    return text.str();
+    return readFile(path_).value();
   }
 
  private:

@@ -7,7 +7,6 @@
 #include <string>
 #include <vector>
 
-#include "base/peer_text.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::broker {
@@ -88,15 +87,6 @@ TEST_F(SlicesTest, CloseDropsWaitingRequests) {
   slices_.close();
   loop_.runPosted();
   EXPECT_EQ(done_.size(), begun);
-}
-
-TEST(Shortened, TruncatesAtACharacterBoundary) {
-  EXPECT_EQ(shortened("orders", 6), "orders");
-  EXPECT_EQ(shortened("payments", 6), "pay...");
-  EXPECT_EQ(shortened("ab\xc3\xa4"
-                      "cdef",
-                      6),
-            "ab...");
 }
 
 }  // namespace

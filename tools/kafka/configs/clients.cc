@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
+#include "base/float_text.h"
 #include "base/text.h"
-#include "common/java_text.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 
@@ -71,7 +71,7 @@ std::string quotaLine(const ClientQuotaEntity& entity, const ClientQuotas& quota
                                  : fmt::format("{} '{}'", type.label, name));
   }
   std::vector<std::string> values;
-  for (const auto& [key, value] : quotas) values.push_back(key + "=" + javaNumber(value));
+  for (const auto& [key, value] : quotas) values.push_back(key + "=" + floatText(value));
   return fmt::format("Quota configs for {} are {}\n", joinList(names, ", "), joinList(values, ", "));
 }
 

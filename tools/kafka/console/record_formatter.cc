@@ -4,6 +4,7 @@
 
 #include <utility>
 
+#include "base/float_text.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "common/console_properties.h"
@@ -40,7 +41,7 @@ Shape shapeOf(ConsoleProperties& properties, std::string_view key) {
   throw KafkaException(Error(ErrorCode::SerializationFailed, std::move(reason)));
 }
 
-std::string uuidText(BytesView bytes) {
+std::string deserializedUuid(BytesView bytes) {
   const auto uuid = javaUuid(asText(bytes));
   if (!uuid) throwUnprintable("a field is not a UUID");
   return *uuid;
@@ -53,7 +54,7 @@ std::string numberText(BytesView bytes) {
     throwUnprintable(fmt::format("a field has {} bytes instead of {}", bytes.size(), sizeof(T)));
   if (!value) throwUnprintable("a boolean field is neither 0 nor 1");
   if constexpr (std::floating_point<T>)
-    return javaNumber(*value);
+    return floatText(*value);
   else
     return fmt::format("{}", *value);
 }
@@ -177,7 +178,7 @@ void RecordFormatter::printField(Shape shape, std::optional<BytesView> bytes, Ou
       out.write(readUtf8(asText(*bytes)));
       return;
     case Shape::Uuid:
-      out.write(uuidText(*bytes));
+      out.write(deserializedUuid(*bytes));
       return;
     case Shape::Short:
       out.write(numberText<std::int16_t>(*bytes));

@@ -4,14 +4,14 @@
 
 #include <algorithm>
 #include <charconv>
-#include <cmath>
-#include <fstream>
+#include <chrono>
 #include <limits>
-#include <regex>
 
 #include "base/clock.h"
 #include "base/text.h"
+#include "base/time_text.h"
 #include "common/terminal.h"
+#include "common/tools.h"
 #include "kafka/groups/csv.h"
 #include "kafka/groups/partitions.h"
 #include "kafka/groups/tables.h"
@@ -143,9 +143,15 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
     }
     keepWithinLog(admin, offsets);
   } else if (const auto time = arguments.text("to-datetime")) {
-    offsets = atTime(admin, partitions, parseDateTime(*time));
+    const auto millis = parseDateTime(*time, AfterPoint::Milliseconds);
+    if (!millis) throw UsageError("'" + *time + "' is not a time of the form YYYY-MM-DDTHH:mm:ss.sss[Z|+hh:mm]");
+    offsets = atTime(admin, partitions, *millis);
   } else if (const auto duration = arguments.text("by-duration")) {
-    offsets = atTime(admin, partitions, systemClock().wallMillis() - parseDuration(*duration));
+    constexpr Millis kLongest = std::chrono::seconds(1'000'000'000'000);
+    const auto age = parseIsoDuration(*duration);
+    if (!age) throw UsageError("'" + *duration + "' is not a duration of the form PnDTnHnMnS");
+    if (*age > kLongest || *age < -kLongest) throw UsageError("'" + *duration + "' is too long");
+    offsets = atTime(admin, partitions, systemClock().wallMillis() - age->count());
   } else {
     currentOr(OffsetSpec::latest());
   }
@@ -154,12 +160,9 @@ Offsets planFor(Admin& admin, const Arguments& arguments, const TopicPartitions&
 
 /// Reads lines of "topic,partition,offset" or, for several groups, "group,topic,partition,offset".
 Plan readPlan(const std::string& path, const std::vector<std::string>& groups) {
-  std::ifstream file(path, std::ios::binary);
-  const std::string text{std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>()};
-  if (!file.is_open() || file.bad()) throw UsageError("cannot read " + path);
   Plan plan;
   int number = 0;
-  for (const std::vector<std::string>& fields : parseCsv(text)) {
+  for (const std::vector<std::string>& fields : parseCsv(readTextFile(path))) {
     ++number;
     if (fields.size() == 1 && fields.front().empty()) continue;
     const bool named = fields.size() == 4;
@@ -265,40 +268,6 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
   else
     printPlan(plan);
   return fine;
-}
-
-std::int64_t parseDuration(const std::string& text) {
-  static const std::regex form(
-      "([-+]?)P(?:([-+]?[0-9]+)D)?(T(?:([-+]?[0-9]+)H)?(?:([-+]?[0-9]+)M)?(?:([-+]?[0-9]+(?:\\.[0-9]{0,9})?)S)?)?",
-      std::regex::icase);
-  std::smatch parts;
-  const bool fits = std::regex_match(text, parts, form) &&
-                    (parts[2].matched || parts[4].matched || parts[5].matched || parts[6].matched) &&
-                    (!parts[3].matched || parts[3].length() > 1);
-  if (!fits) throw UsageError("'" + text + "' is not a duration of the form PnDTnHnMnS");
-  const auto number = [&parts](std::size_t i) {
-    return parts[i].matched ? std::strtod(parts[i].str().c_str(), nullptr) : 0.0;
-  };
-  const double seconds = number(2) * 86400 + number(4) * 3600 + number(5) * 60 + number(6);
-  if (std::abs(seconds) > 1e12) throw UsageError("'" + text + "' is too long");
-  return static_cast<std::int64_t>((parts[1] == "-" ? -seconds : seconds) * 1000);
-}
-
-std::int64_t parseDateTime(const std::string& text) {
-  using namespace std::chrono;
-  static const std::regex form(
-      "([0-9]{4})-([0-9]{2})-([0-9]{2})T([0-9]{2}):([0-9]{2}):([0-9]{2})(?:\\.([0-9]{1,3}))?"
-      "(?:Z|([-+])([0-9]{2})(?::?([0-9]{2}))?)?");
-  std::smatch parts;
-  const bool fits = std::regex_match(text, parts, form);
-  const auto number = [&parts](std::size_t i) { return parts[i].matched ? std::stoi(parts[i]) : 0; };
-  const year_month_day date{year(fits ? number(1) : 0), month(fits ? static_cast<unsigned>(number(2)) : 0),
-                            day(fits ? static_cast<unsigned>(number(3)) : 0)};
-  if (!fits || !date.ok() || number(4) > 23 || number(5) > 59 || number(6) > 59 || number(9) > 23 || number(10) > 59)
-    throw UsageError("'" + text + "' is not a time of the form YYYY-MM-DDTHH:mm:ss.sss[Z|+hh:mm]");
-  const minutes zone = hours(number(9)) + minutes(number(10));
-  const milliseconds time = hours(number(4)) + minutes(number(5)) + seconds(number(6)) + milliseconds(number(7));
-  return (sys_days(date).time_since_epoch() + time - (parts[8] == "-" ? -zone : zone)).count();
 }
 
 std::pair<std::string, std::vector<std::int32_t>> parseTopicPartitions(const std::string& text) {

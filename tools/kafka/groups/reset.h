@@ -11,11 +11,6 @@ namespace klamm::tools {
 /// not be reset.
 bool resetOffsets(Admin& admin, const Arguments& arguments);
 
-/// Converts an ISO 8601 duration, PnDTnHnMnS, to milliseconds. Throws UsageError for anything else.
-[[nodiscard]] std::int64_t parseDuration(const std::string& text);
-/// Converts YYYY-MM-DDTHH:mm:ss[.sss][Z|+hh[:mm]] to milliseconds since 1970. The default zone is UTC. As in Kafka's
-/// tool, the digits after the point count milliseconds. Throws UsageError for other formats and invalid dates.
-[[nodiscard]] std::int64_t parseDateTime(const std::string& text);
 /// Parses "orders" or "orders:0,2". Throws UsageError for an invalid number.
 [[nodiscard]] std::pair<std::string, std::vector<std::int32_t>> parseTopicPartitions(const std::string& text);
 

@@ -5,10 +5,10 @@
 #include <unistd.h>
 
 #include <algorithm>
-#include <fstream>
 #include <random>
 
 #include "base/clock.h"
+#include "base/read_file.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
 #include "kafka/perf/latency_histogram.h"
@@ -91,9 +91,9 @@ class Payloads {
   void readLines(const std::string& path, std::string delimiter) {
     if (delimiter == "\\n") delimiter = "\n";
     if (delimiter.empty()) throw UsageError("--payload-delimiter is empty");
-    std::ifstream file(path, std::ios::binary);
-    if (!file) throw UsageError("File does not exist or cannot be read: " + path);
-    letters_.assign(std::istreambuf_iterator<char>(file), std::istreambuf_iterator<char>());
+    auto text = readFile(path, ErrorCode::IoFailed, /*maxMiB=*/2048);
+    if (!text) throw UsageError(text.error().context());
+    letters_ = *std::move(text);
     if (letters_.empty()) throw UsageError("File does not contain any data: " + path);
     for (std::size_t at = 0; at < letters_.size();) {
       const std::size_t end = std::min(letters_.find(delimiter, at), letters_.size());

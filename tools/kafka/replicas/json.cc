@@ -8,6 +8,7 @@
 #include "common/java_text.h"
 #include "common/lists.h"
 #include "common/tools.h"
+#include "json/json.h"
 
 namespace klamm::tools {
 namespace {
@@ -92,10 +93,6 @@ void addEntry(ReassignmentPlan& plan, const Json& entry) {
                     joinList(replicas, ", "), joinList(paths, ", "), partition.toString()));
   for (std::size_t i = 0; i < paths.size(); ++i)
     if (paths[i] != kAnyLogDir) plan.logDirs[{partition.topic, partition.partition, replicas[i]}] = paths[i];
-}
-
-std::string jsonString(const std::string& text) {
-  return Json(text).dump(-1, ' ', false, Json::error_handler_t::replace);
 }
 
 std::string logDirJson(const std::string& path, const LogDirDescription& logDir, const std::set<std::string>& topics) {

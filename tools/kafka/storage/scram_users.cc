@@ -5,11 +5,11 @@
 
 #include <algorithm>
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/tools.h"
 #include "raft/scram_record.h"
-#include "security/crypto.h"
 
 namespace klamm::tools {
 namespace {
@@ -41,7 +41,7 @@ PropertyMap parseScramFields(std::string_view text) {
 }
 
 std::string base64Field(const PropertyMap& fields, const std::string& key) {
-  const auto bytes = security::fromBase64(fields.at(key));
+  const auto bytes = fromBase64(fields.at(key));
   if (!bytes) throw ToolError("Failed to decode given " + key + ": it must be in base64");
   return *bytes;
 }

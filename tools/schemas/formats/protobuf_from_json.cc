@@ -11,10 +11,10 @@
 
 #include "avro/decimal.h"
 #include "avro/logical.h"
+#include "base/encoding.h"
 #include "base/text.h"
 #include "json/json.h"
 #include "schemas/formats/protobuf_json.h"
-#include "security/crypto.h"
 
 namespace klamm::formats {
 namespace {
@@ -134,8 +134,8 @@ std::string scalarBytes(const Field& field, const JsonTree& json) {
   if (type == WireType::Sized) {
     if (json.type != JsonType::String) refuse("a string", json);
     if (field.type() == Field::TYPE_STRING) return json.text;
-    auto bytes = security::fromBase64(json.text);
-    if (!bytes) bytes = security::fromBase64Url(json.text);
+    auto bytes = fromBase64(json.text);
+    if (!bytes) bytes = fromBase64Url(json.text);
     if (!bytes) refuse("base64", json);
     return *std::move(bytes);
   }
@@ -256,7 +256,7 @@ class ProtoEncoder {
       try {
         const Field* field = fieldNamed(type, item.key);
         if (!field && item.key == "@bytes") {
-          const auto bytes = item.type == JsonType::String ? security::fromBase64(item.text) : std::nullopt;
+          const auto bytes = item.type == JsonType::String ? fromBase64(item.text) : std::nullopt;
           if (!bytes || !unknown.ParseFromString(*bytes)) refuse("Protobuf fields in base64", item);
           members[std::numeric_limits<int>::max()] = *bytes;
           continue;

@@ -11,10 +11,10 @@
 #include <algorithm>
 #include <cstdint>
 
+#include "base/encoding.h"
 #include "base/text.h"
 #include "base/utf8.h"
 #include "schemas/formats/protobuf.h"
-#include "security/crypto.h"
 
 namespace klamm::formats {
 namespace {
@@ -122,7 +122,7 @@ Result<bool> readProto(std::string_view text, pb::FileDescriptorProto& file) {
   if (text.size() > kMaxProtoBytes) return invalidSchema(fmt::format("it is longer than {} bytes", kMaxProtoBytes));
   if (text.starts_with("\xEF\xBB\xBF")) text.remove_prefix(3);  // a byte order mark
   if (trimmed(text).empty()) return invalidSchema("it is empty");
-  const auto bytes = security::fromBase64(trimmed(text));
+  const auto bytes = fromBase64(trimmed(text));
   if (bytes) {
     if (!file.ParseFromString(*bytes)) return invalidSchema("it is neither a .proto file nor a descriptor in base64");
   } else {

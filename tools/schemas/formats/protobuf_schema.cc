@@ -6,8 +6,8 @@
 #include <new>
 #include <utility>
 
+#include "base/encoding.h"
 #include "schemas/formats/protobuf.h"
-#include "security/crypto.h"
 
 namespace klamm::formats {
 namespace {
@@ -55,7 +55,7 @@ class ProtobufFormat final : public ParsedSchema {
     pb::FileDescriptorProto proto;
     file_.CopyTo(&proto);
     orderAsJava(proto);
-    return security::toBase64(proto.SerializePartialAsString());
+    return toBase64(proto.SerializePartialAsString());
   }
 
   [[nodiscard]] std::vector<std::string> incompatibilities(const ParsedSchema& writer) const override {

@@ -12,10 +12,10 @@
 #include <map>
 
 #include "avro/logical.h"
+#include "base/encoding.h"
 #include "base/utf8.h"
 #include "json/json.h"
 #include "schemas/formats/protobuf_json.h"
-#include "security/crypto.h"
 
 namespace klamm::formats {
 namespace {
@@ -146,7 +146,7 @@ std::string scalarText(const Field& field, const WireValue& value) {
     default:
       break;
   }
-  if (field.type() == Field::TYPE_BYTES) return '"' + security::toBase64(value.bytes) + '"';
+  if (field.type() == Field::TYPE_BYTES) return '"' + toBase64(value.bytes) + '"';
   if (!isUtf8(value.bytes)) return rawText(value.bytes);
   std::string text;
   appendJsonText(text, value.bytes);
@@ -284,7 +284,7 @@ class ProtoDecoder {
       if (number == kUnknown) {
         std::string bytes;
         for (const WireValue& value : values) bytes += value.bytes;
-        put(R"("@bytes":")" + security::toBase64(bytes) + '"');
+        put(R"("@bytes":")" + toBase64(bytes) + '"');
         continue;
       }
       const Field& field = *fieldNumbered(type, number);

@@ -3,6 +3,8 @@
 #include <fmt/format.h>
 #include <openssl/x509v3.h>
 
+#include "base/encoding.h"
+#include "base/peer_text.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
 
@@ -59,15 +61,9 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
   return textOf([time](BIO* bio) { ASN1_TIME_print(bio, time); });
 }
 
-/// Formats an IP address of 4 or 16 bytes.
-[[nodiscard]] std::string addressText(const ASN1_OCTET_STRING* address) {
-  const unsigned char* bytes = ASN1_STRING_get0_data(address);
-  const int length = ASN1_STRING_length(address);
-  std::string text;
-  if (length == 4) return fmt::format("{}.{}.{}.{}", bytes[0], bytes[1], bytes[2], bytes[3]);
-  for (int i = 0; i + 1 < length && length == 16; i += 2)
-    text += fmt::format("{}{:x}", i == 0 ? "" : ":", bytes[i] * 256 + bytes[i + 1]);
-  return text;
+[[nodiscard]] std::string_view contentOf(const ASN1_STRING* value) {
+  return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(value)),
+          static_cast<std::size_t>(ASN1_STRING_length(value))};
 }
 
 /// Returns the hosts that a certificate is valid for: "localhost, 127.0.0.1".
@@ -78,17 +74,13 @@ int onVerified(int accepted, X509_STORE_CTX* store) {
   for (int i = 0; i < sk_GENERAL_NAME_num(names) && shown < kMaxNames; ++i) {
     const GENERAL_NAME* name = sk_GENERAL_NAME_value(names, i);
     std::string one;
-    if (name->type == GEN_DNS) {
-      one.assign(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name->d.dNSName)),
-                 static_cast<std::size_t>(ASN1_STRING_length(name->d.dNSName)));
-    } else if (name->type == GEN_IPADD) {
-      one = addressText(name->d.iPAddress);
-    }
+    if (name->type == GEN_DNS) one = contentOf(name->d.dNSName);
+    if (name->type == GEN_IPADD) one = addressText(contentOf(name->d.iPAddress)).value_or("");
     for (char& c : one) {
       if (static_cast<unsigned char>(c) < 0x20 || static_cast<unsigned char>(c) > 0x7e) c = '?';
     }
     if (one.empty()) continue;
-    text += fmt::format("{}{}", text.empty() ? "" : ", ", one.substr(0, 100));
+    text += fmt::format("{}{}", text.empty() ? "" : ", ", shortened(one));
     ++shown;
   }
   GENERAL_NAMES_free(names);

@@ -3,10 +3,8 @@
 #include <fmt/format.h>
 
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 
+#include "base/read_file.h"
 #include "base/text.h"
 #include "net/tls/java_store.h"
 
@@ -14,7 +12,7 @@ namespace klamm::net {
 namespace {
 
 /// A larger file cannot be a real store.
-constexpr std::size_t kMaxFile = 16 * 1024 * 1024;
+constexpr std::size_t kMaxStoreMiB = 16;
 
 [[nodiscard]] std::string upper(std::string text) {
   for (char& c : text) {
@@ -123,17 +121,9 @@ class Reader {
   }
 
   [[nodiscard]] Result<std::string> contents(std::string_view key) const {
-    const std::string path = text(key);
-    std::ifstream file(path, std::ios::binary);
-    if (!file) return refuse("{}: cannot read {}: {}", key, path, std::strerror(errno));
-    std::string all;
-    char part[16 * 1024];
-    while (file.read(part, sizeof(part)) || file.gcount() > 0) {
-      all.append(part, static_cast<std::size_t>(file.gcount()));
-      if (all.size() > kMaxFile) return refuse("{}: {} is too large for a store", key, path);
-    }
-    if (file.bad()) return refuse("{}: cannot read {}", key, path);  // a directory can be opened but not read
-    return all;
+    auto bytes = readFile(text(key), ErrorCode::IoFailed, kMaxStoreMiB);
+    if (!bytes) return refuse("{}: {}", key, bytes.error().context());
+    return bytes;
   }
 
   [[nodiscard]] Status checkNoPassword(std::string_view key) const {

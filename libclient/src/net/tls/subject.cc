@@ -5,8 +5,12 @@
 #include <openssl/objects.h>
 
 #include <algorithm>
+#include <span>
 #include <string_view>
 #include <vector>
+
+#include "base/encoding.h"
+#include "base/peer_text.h"
 
 namespace klamm::net {
 namespace {
@@ -53,9 +57,7 @@ constexpr std::size_t kShown = 200;
   ASN1_put_object(&at, 0, length, ASN1_STRING_type(value), V_ASN1_UNIVERSAL);
   const unsigned char* data = ASN1_STRING_get0_data(value);
   std::copy(data, data + length, at);
-  std::string text = "#";
-  for (const unsigned char byte : der) text += fmt::format("{:02x}", byte);
-  return text;
+  return '#' + toHex(std::as_bytes(std::span(der)));
 }
 
 [[nodiscard]] std::string escaped(std::string_view value) {
@@ -110,8 +112,7 @@ std::string subjectOf(const X509_NAME* name) {
 }
 
 std::string shownSubject(const X509_NAME* name) {
-  std::string text = subjectOf(name);
-  if (text.size() > kShown) text.replace(kShown, std::string::npos, "...");
+  std::string text = shortened(subjectOf(name), kShown);
   for (char& c : text) {
     if (static_cast<unsigned char>(c) < 0x20 || c == 0x7f) c = '?';
   }

@@ -6,15 +6,18 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <ctime>
 #include <initializer_list>
 #include <optional>
 #include <sstream>
 #include <string_view>
 #include <utility>
 
+#include "base/encoding.h"
+#include "base/peer_text.h"
 #include "base/platform/system.h"
+#include "base/read_file.h"
 #include "base/text.h"
+#include "base/time_text.h"
 #include "security/oauth/jwt.h"
 
 namespace klamm::security {
@@ -35,15 +38,10 @@ std::string orElse(std::string value, std::string_view fallback) {
   return value;
 }
 
-/// Parses "2026-01-31T12:00:00Z", with optional fractions and any offset.
-std::optional<std::int64_t> parseIsoTime(const std::string& text) {
-  std::tm utc{};
-  const char* rest = ::strptime(text.c_str(), "%Y-%m-%dT%H:%M:%S", &utc);
-  if (rest == nullptr) return std::nullopt;
-  while (*rest == '.' || (*rest >= '0' && *rest <= '9')) ++rest;
-  std::tm zone{};
-  ::strptime(rest, "%z", &zone);
-  return (std::int64_t{::timegm(&utc)} - zone.tm_gmtoff) * 1000;
+/// Returns whole seconds, in milliseconds. The caches of AWS's command line tool end a time with "UTC".
+std::optional<std::int64_t> parseExpiry(std::string_view text) {
+  const auto millis = parseDateTime(trimmed(text.substr(0, text.find("UTC"))));
+  return millis ? std::optional(*millis / 1000 * 1000) : std::nullopt;
 }
 
 /// STS's responses have no attributes or entities in the elements that we read.
@@ -57,7 +55,7 @@ std::string elementOf(std::string_view xml, std::string_view name) {
 /// Adds the keys of the section `[section]` in an INI file. A missing file has none.
 Status readSection(const std::string& path, std::string_view section, AwsValues& values) {
   if (::access(path.c_str(), F_OK) != 0) return {};
-  KLAMM_TRY_ASSIGN(const std::string text, readSmallFile(path, kRefused));
+  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, kRefused));
   std::istringstream lines(text);
   bool isInside = false;
   for (std::string whole; std::getline(lines, whole);) {
@@ -123,7 +121,7 @@ class Finder {
 
   Result<AwsCredentials> fromEnvironment() const {
     return complete({variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN"),
-                     parseIsoTime(variable("AWS_CREDENTIAL_EXPIRATION"))},
+                     parseExpiry(variable("AWS_CREDENTIAL_EXPIRATION"))},
                     "the environment");
   }
 
@@ -180,7 +178,7 @@ class Finder {
 
   Result<AwsCredentials> fromWebIdentity(const Role& role, const std::string& file) const {
     if (role.arn.empty()) return fail(kRefused, "AWS_WEB_IDENTITY_TOKEN_FILE needs AWS_ROLE_ARN");
-    KLAMM_TRY_ASSIGN(const std::string token, readSmallFile(file, kRefused));
+    KLAMM_TRY_ASSIGN(const std::string token, readFile(file, kRefused));
     const std::string form = formOf("AssumeRoleWithWebIdentity", role);
     return callSts(role, form + "&WebIdentityToken=" + urlEncoded(trimmed(token)), nullptr);
   }
@@ -205,7 +203,7 @@ class Finder {
     const auto field = [&](std::string_view name) { return elementOf(response.body, name); };
     if (response.succeeded()) {
       return complete(
-          {field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken"), parseIsoTime(field("Expiration"))},
+          {field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken"), parseExpiry(field("Expiration"))},
           "the response of AWS STS", ErrorCode::NetworkException);
     }
     // Other messages can quote the request, with its tokens.
@@ -233,7 +231,7 @@ class Finder {
     KLAMM_TRY_ASSIGN(const std::string text, fetch(request));
     const Json body = parseObject(text);
     return complete({textOf(body, "AccessKeyId"), textOf(body, "SecretAccessKey"), textOf(body, "Token"),
-                     parseIsoTime(textOf(body, "Expiration"))},
+                     parseExpiry(textOf(body, "Expiration"))},
                     "the response of " + printableUrl(request.url), ErrorCode::NetworkException);
   }
 
@@ -247,7 +245,7 @@ class Finder {
     if (request.url.empty()) return fail(kRefused, "AWS_CONTAINER_CREDENTIALS_RELATIVE_URI and _FULL_URI are not set");
     std::string token = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN");
     if (const std::string file = variable("AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"); !file.empty()) {
-      KLAMM_TRY_ASSIGN(token, readSmallFile(file, kRefused));
+      KLAMM_TRY_ASSIGN(token, readFile(file, kRefused));
     }
     if (!token.empty()) request.headers = {fmt::format("Authorization: {}", trimmed(token))};
     return fetchCredentials(request);

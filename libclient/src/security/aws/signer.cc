@@ -2,30 +2,23 @@
 
 #include <fmt/format.h>
 
-#include <ctime>
-
+#include "base/encoding.h"
+#include "base/time_text.h"
 #include "security/crypto.h"
 
 namespace klamm::security {
 namespace {
 
-std::string hexOf(std::string_view bytes) {
-  std::string text;
-  for (const char byte : bytes) text += fmt::format("{:02x}", static_cast<unsigned char>(byte));
-  return text;
-}
-
+std::string hexOf(const std::string& bytes) { return toHex(asBytes(bytes)); }
 std::string hexDigest(std::string_view text) { return hexOf(digest(Hash::Sha256, text)); }
 
 /// Signs for one service, region and time.
 class Signer {
  public:
   Signer(const AwsCredentials& credentials, std::string_view service, std::string_view region, std::int64_t now) {
-    const std::time_t seconds = now / 1000;
-    std::tm utc{};
-    ::gmtime_r(&seconds, &utc);
-    const std::string day = fmt::format("{:04}{:02}{:02}", utc.tm_year + 1900, utc.tm_mon + 1, utc.tm_mday);
-    time_ = fmt::format("{}T{:02}{:02}{:02}Z", day, utc.tm_hour, utc.tm_min, utc.tm_sec);
+    time_ = dateTimeText(now, 3).value_or("").substr(0, 19) + 'Z';
+    std::erase_if(time_, [](char c) { return c == '-' || c == ':'; });  // 20260131T120000Z
+    const std::string day = time_.substr(0, 8);
     scope_ = fmt::format("{}/{}/{}/aws4_request", day, region, service);
     credential_ = credentials.accessKeyId + '/' + scope_;
     key_ = "AWS4" + credentials.secretAccessKey;

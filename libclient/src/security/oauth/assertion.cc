@@ -9,8 +9,9 @@
 #include <optional>
 #include <string_view>
 
+#include "base/encoding.h"
+#include "base/read_file.h"
 #include "base/text.h"
-#include "http/client.h"
 #include "net/tls/openssl.h"
 #include "security/crypto.h"
 #include "security/oauth/jwt.h"
@@ -26,7 +27,7 @@ Result<net::KeyOwner> signingKey(const AssertionSettings& settings, ErrorCode co
     return fail(code,
                 "an assertion needs sasl.oauthbearer.assertion.private.key.file or sasl.oauthbearer.assertion.file");
   }
-  KLAMM_TRY_ASSIGN(const std::string pem, readSmallFile(settings.keyFile, code));
+  KLAMM_TRY_ASSIGN(const std::string pem, readFile(settings.keyFile, code));
   const net::BioOwner bio(BIO_new_mem_buf(pem.data(), static_cast<int>(pem.size())));
   std::string passphrase = settings.passphrase;  // never null, so that OpenSSL does not prompt
   net::KeyOwner key(PEM_read_bio_PrivateKey(bio.get(), nullptr, nullptr, passphrase.data()));
@@ -71,7 +72,7 @@ std::optional<std::string> signatureOf(std::string text, EVP_PKEY* key) {
 }
 
 Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorCode code) {
-  KLAMM_TRY_ASSIGN(const std::string text, readSmallFile(path, code));
+  KLAMM_TRY_ASSIGN(const std::string text, readFile(path, code));
   const Json parts = parseObject(text);
   const Json& moreHeader = memberOf(parts, "header");
   const Json& moreClaims = memberOf(parts, "payload");
@@ -102,7 +103,7 @@ AssertionSettings AssertionSettings::from(const LookUp& lookUp) {
 /// As in Kafka, the template overrides the configured claims, and the times and the algorithm override the template.
 Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_t now, ErrorCode code) {
   if (!settings.file.empty()) {
-    KLAMM_TRY_ASSIGN(const std::string text, readSmallFile(settings.file, code));
+    KLAMM_TRY_ASSIGN(const std::string text, readFile(settings.file, code));
     return std::string(trimmed(text));
   }
   KLAMM_TRY_ASSIGN(const net::KeyOwner key, signingKey(settings, code));

@@ -6,8 +6,8 @@
 #include <optional>
 #include <utility>
 
+#include "base/peer_text.h"
 #include "base/text.h"
-#include "http/client.h"
 
 namespace klamm::security {
 namespace {

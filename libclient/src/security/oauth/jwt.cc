@@ -2,57 +2,29 @@
 
 #include <fmt/format.h>
 
+#include <set>
 #include <algorithm>
 #include <cmath>
-#include <set>
 #include <utility>
-#include <vector>
 
+#include "base/encoding.h"
 #include "base/never_destroyed.h"
 #include "base/text.h"
-#include "security/crypto.h"
+#include "json/json.h"
 
 namespace klamm::security {
 namespace {
 
-/// Stops the parser at a repeated member, which parsers resolve differently, and at a depth that could exhaust the
+bool repeatsMember(const JsonTree& json) {
+  return json.repeatedItem() != nullptr || std::any_of(json.items.begin(), json.items.end(), repeatsMember);
+}
+
+/// Refuses a byte order mark, a repeated member, which parsers resolve differently, and a depth that could exhaust the
 /// stack of a recursive one.
-class StrictJson final : public Json::json_sax_t {
- public:
-  /// Our parser alone would skip a byte order mark, and ignore everything after a NUL.
-  [[nodiscard]] static bool accepts(const std::string& text) {
-    StrictJson checker;
-    return !text.starts_with('\xef') && text.find('\0') == std::string::npos && Json::sax_parse(text, &checker);
-  }
-
-  bool key(std::string& name) override { return open_.back().insert(name).second; }
-  bool start_object(std::size_t) override { return enter(); }
-  bool start_array(std::size_t) override { return enter(); }
-  bool end_object() override { return leave(); }
-  bool end_array() override { return leave(); }
-  bool null() override { return true; }
-  bool boolean(bool) override { return true; }
-  bool number_integer(Json::number_integer_t) override { return true; }
-  bool number_unsigned(Json::number_unsigned_t) override { return true; }
-  bool number_float(Json::number_float_t, const std::string&) override { return true; }
-  bool string(std::string&) override { return true; }
-  bool binary(Json::binary_t&) override { return true; }
-  bool parse_error(std::size_t, const std::string&, const Json::exception&) override { return false; }
-
- private:
-  static constexpr std::size_t kMaxDepth = 64;
-
-  bool enter() {
-    open_.emplace_back();
-    return open_.size() <= kMaxDepth;
-  }
-  bool leave() {
-    open_.pop_back();
-    return true;
-  }
-
-  std::vector<std::set<std::string>> open_;  ///< the members of each open object or array
-};
+bool isStrictJson(std::string_view text) {
+  const auto json = JsonTree::parse(text, /*maxDepth=*/64);
+  return json && !text.starts_with('\xef') && !repeatsMember(*json);
+}
 
 /// Returns the first registered member that has a type which Kafka refuses, or null.
 const char* mistypedMemberOf(const Jwt& jwt) {
@@ -119,7 +91,7 @@ Result<SignedJwt> SignedJwt::parse(std::string_view token) {
   if (!signature) return refuse("has a signature that is not base64url");
   if (token[second - 1] == '=') return refuse("has padding after its claims");
   for (const std::string_view part : {token.substr(0, first), token.substr(first + 1, second - first - 1)}) {
-    if (!StrictJson::accepts(fromBase64Url(part).value_or("")))
+    if (!isStrictJson(fromBase64Url(part).value_or("")))
       return refuse("has JSON with a repeated member, stray bytes or too many levels");
   }
   if (const char* name = mistypedMemberOf(jwt)) return refuse(fmt::format("has an invalid {}", name));

@@ -1,0 +1,31 @@
+#include "base/read_file.h"
+
+#include <fcntl.h>
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <cerrno>
+#include <memory>
+#include <system_error>
+
+namespace klamm {
+
+// Not an ifstream: libc++ reports a failed read, such as that of a directory, as the end of the file.
+Result<std::string> readFile(const std::string& path, ErrorCode code, std::size_t maxMiB) {
+  const auto refuse = [&](const std::string& why) { return fail(code, fmt::format("cannot read {}: {}", path, why)); };
+  const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
+  if (file < 0) return refuse(std::generic_category().message(errno));
+  const std::unique_ptr<const int, void (*)(const int*)> closer(&file, [](const int* open) { ::close(*open); });
+  std::string text;
+  char part[16 * 1024];
+  while (const ssize_t size = ::read(file, part, sizeof(part))) {
+    if (size < 0 && errno == EINTR) continue;
+    if (size < 0) return refuse(std::generic_category().message(errno));
+    if (text.size() + static_cast<std::size_t>(size) > maxMiB << 20U)
+      return refuse(fmt::format("it is larger than {} MiB", maxMiB));
+    text.append(part, static_cast<std::size_t>(size));
+  }
+  return text;
+}
+
+}  // namespace klamm
