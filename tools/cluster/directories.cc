@@ -20,6 +20,7 @@
 #include "base/uuid.h"
 #include "common/server_config.h"
 #include "config/file_check.h"
+#include "config/local_cluster.h"
 #include "net/transport.h"
 
 namespace klamm::tools {
@@ -207,16 +208,11 @@ std::vector<ClusterNode> makeFiles(const std::filesystem::path& directory, const
   for (const ClusterNode& node : nodes)
     voters.push_back(fmt::format("{}@127.0.0.1:{}", node.id, controllerPorts.emplace_back(portForNode(layout))));
   for (const ClusterNode& node : nodes) {
-    std::string text = fmt::format(
-        "process.roles=broker,controller\nnode.id={}\ncontroller.quorum.voters={}\n"
-        "controller.listener.names=CONTROLLER\nlog.dirs={}\ndefault.replication.factor={}\n",
-        node.id, fmt::join(voters, ","), std::filesystem::absolute(node.data).string(), std::min(layout.nodes, 3));
-    if (layout.nodes < 3) {  // the defaults are meant for three brokers
-      text += fmt::format(
-          "offsets.topic.replication.factor={0}\ntransaction.state.log.replication.factor={0}\n"
-          "transaction.state.log.min.isr={0}\n",
-          layout.nodes);
-    }
+    std::string text =
+        fmt::format("process.roles=broker,controller\ncontroller.quorum.voters={}\n", fmt::join(voters, ","));
+    const std::string data = std::filesystem::absolute(node.data).string();
+    for (const auto& [key, value] : config::localClusterSettings(node.id, layout.nodes, data))
+      text += fmt::format("{}={}\n", key, value);
     const int controllerPort = controllerPorts[static_cast<std::size_t>(node.id - 1)];
     writePrivateFile(node.file, text.append(more) + listenerLines(layout, protocol, node.id, controllerPort));
   }

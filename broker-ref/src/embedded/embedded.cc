@@ -18,6 +18,7 @@
 #include "base/process.h"
 #include "broker.h"
 #include "config/file_check.h"
+#include "config/local_cluster.h"
 #include "config/node_config.h"
 #include "faults/http.h"
 #include "faults/injector.h"
@@ -227,14 +228,8 @@ config::BrokerConfig::Entries Embedded::State::settingsOf(const Node& node) cons
   const std::string client = fmt::format("{}://localhost:{}", security.protocol(), node.port);
   config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.directory}};
   if (isCluster()) {
-    entries = {{"listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort)},
-               {"controller.listener.names", "CONTROLLER"},
-               {"log.dirs", node.directory},
-               {"default.replication.factor", nodes.size() == 2 ? "2" : "3"},
-               {"node.id", std::to_string(node.id)}};
-    if (nodes.size() == 2)  // the defaults are meant for three brokers
-      entries.insert(entries.end(),
-                     {{"offsets.topic.replication.factor", "2"}, {"transaction.state.log.replication.factor", "2"}});
+    entries = config::localClusterSettings(node.id, static_cast<int>(nodes.size()), node.directory);
+    entries.emplace_back("listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort));
   }
   for (const auto& setting : security.nodeSettings()) entries.emplace_back(setting);
   for (const auto& [key, value] : options.config)
