@@ -178,27 +178,6 @@ Error checkRecord(const Outline& record, std::int32_t index, std::int64_t timest
 
 }  // namespace
 
-Result<RecordBatchView> parseProduced(const Buffer& records) {
-  if (records.empty()) return fail(ErrorCode::InvalidRecord, "a produce request must contain a record batch");
-  // Reject an unknown magic regardless of the declared length.
-  constexpr std::size_t magicAt = 16;
-  if (records.size() > magicAt) {
-    const auto magic = static_cast<std::int8_t>(records.data()[magicAt]);
-    if (magic < 0 || magic > BatchHeader::kMagic)
-      return fail(ErrorCode::CorruptMessage, "record batch has invalid magic " + std::to_string(magic));
-  }
-  BatchReader reader(records);
-  auto batch = reader.next();
-  if (!batch) {
-    const bool old = batch.error().code() == ErrorCode::UnsupportedForMessageFormat;
-    return fail(old ? ErrorCode::InvalidRecord : batch.error().code(), batch.error().context());
-  }
-  if (!*batch) return fail(ErrorCode::InvalidRecord, "the record batch is truncated");
-  if (!reader.rest().empty())
-    return fail(ErrorCode::InvalidRecord, "a produce request must contain exactly one record batch");
-  return **batch;
-}
-
 ValidationResult validateBatch(const RecordBatchView& batch, const BatchRules& rules) {
   const BatchHeader& header = batch.header();
   if (auto crc = batch.checkCrc(); !crc) return refuse(crc.error().code(), crc.error().context());

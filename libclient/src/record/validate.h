@@ -33,10 +33,6 @@ struct ValidationResult {
   std::int64_t offsetDeltaOfMaxTimestamp = -1;  ///< offset delta of the first record with maxTimestamp
 };
 
-/// Parses the single batch that a Produce request carries for a partition. Fails with InvalidRecord if the batch is
-/// missing, truncated, in an old format or followed by another. Fails with CorruptMessage if the bytes are not a batch.
-[[nodiscard]] Result<RecordBatchView> parseProduced(const Buffer& records);
-
 /// Validates the length, magic, CRC, count, lastOffsetDelta, sequence and flags, then each record. A record must
 /// decode, have the next offset delta (0, 1, 2, ...), an allowed timestamp, and a key if one is required. Skips key and
 /// value bytes, and streams compressed batches instead of holding them in memory.

@@ -90,7 +90,6 @@ inline void checkBatches(const Buffer& bytes) {
     if (!*batch) break;
     checkBatch(**batch);
   }
-  if (const auto produced = record::parseProduced(bytes); !produced) demandTyped(produced.error());
   if (const auto only = broker::log::onlyBatch(bytes); !only) demandTyped(only.error());
   for (const auto origin : {broker::log::AppendOrigin::Client, broker::log::AppendOrigin::Replication}) {
     const auto validated = broker::log::validateForAppend(

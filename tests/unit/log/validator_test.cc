@@ -64,6 +64,7 @@ TEST(Validator, ReturnsKafkasErrorCodesForMalformedBatches) {
   EXPECT_EQ(codeFor(wrongCrc), ErrorCode::CorruptMessage);
   EXPECT_EQ(codeFor(std::vector<std::byte>(100, std::byte{0x55})), ErrorCode::CorruptMessage)
       << "should reject an unknown magic byte";
+  EXPECT_EQ(codeFor(std::vector<std::byte>(100, std::byte{0xFF})), ErrorCode::CorruptMessage) << "a negative length";
   EXPECT_EQ(codeFor(std::vector<std::byte>(100, std::byte{0})), ErrorCode::CorruptMessage)
       << "should reject a length below the minimum";
   EXPECT_EQ(codeFor({}), ErrorCode::InvalidRecord);

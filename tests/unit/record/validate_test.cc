@@ -226,20 +226,5 @@ TEST(ValidateBatch, StopsAtDecompressionLimit) {
   EXPECT_FALSE(validateBatch(*plain, {.maxDecompressed = 1}).error) << "there is nothing to decompress";
 }
 
-TEST(ParseProduced, AcceptsExactlyOneCompleteBatch) {
-  const Buffer good = fromHex(golden::kThree);
-  EXPECT_TRUE(parseProduced(good));
-  EXPECT_EQ(parseProduced(Buffer()).error().code(), ErrorCode::InvalidRecord);
-  EXPECT_EQ(parseProduced(good.slice(0, good.size() - 1)).error().code(), ErrorCode::InvalidRecord);
-  auto twice = three();
-  for (const std::byte byte : good.view()) twice.push_back(byte);
-  EXPECT_EQ(parseProduced(Buffer::adopt(std::move(twice))).error().code(), ErrorCode::InvalidRecord);
-  auto old = three();
-  old[16] = std::byte{1};
-  EXPECT_EQ(parseProduced(Buffer::adopt(std::move(old))).error().code(), ErrorCode::InvalidRecord);
-  EXPECT_EQ(parseProduced(Buffer::copyOf(std::string(80, '\xff'))).error().code(), ErrorCode::CorruptMessage);
-  EXPECT_EQ(parseProduced(Buffer::copyOf(std::string(80, '\x7f'))).error().code(), ErrorCode::CorruptMessage);
-}
-
 }  // namespace
 }  // namespace klamm::record
