@@ -11,12 +11,7 @@
 namespace klamm::tools {
 namespace {
 
-/// Decodes one valid character of two or more bytes.
-std::uint32_t codePointOf(std::string_view character) {
-  std::uint32_t code = static_cast<unsigned char>(character[0]) & (0x7FU >> character.size());
-  for (const char byte : character.substr(1)) code = code << 6 | (static_cast<unsigned char>(byte) & 0x3FU);
-  return code;
-}
+std::uint32_t codePointOf(std::string_view character) { return takeCodePoint(character); }
 
 bool isWideControl(std::uint32_t code) {
   return code <= 0x9F || code == 0x61C || code == 0x200E || code == 0x200F || (code >= 0x2028 && code <= 0x202E) ||

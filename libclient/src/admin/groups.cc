@@ -4,6 +4,7 @@
 #include <cctype>
 
 #include "admin/network_admin.h"
+#include "base/text.h"
 #include "protocol/13_leave_group.h"
 #include "protocol/15_describe_groups.h"
 #include "protocol/16_list_groups.h"
@@ -226,15 +227,10 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
 }
 
-bool sameIgnoringCase(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
-
 /// Brokers support filters only since v4 and v5, so we always filter the response too.
 bool chosen(const std::vector<std::string>& wanted, const std::string& actual) {
   return wanted.empty() || std::any_of(wanted.begin(), wanted.end(),
-                                       [&](const std::string& one) { return sameIgnoringCase(one, actual); });
+                                       [&](const std::string& one) { return lowerCase(one) == lowerCase(actual); });
 }
 
 /// Collects the groups from all brokers. One failure fails the call, because a partial list would look complete.

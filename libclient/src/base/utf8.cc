@@ -69,4 +69,12 @@ std::string readUtf8(std::string_view text) {
   return out;
 }
 
+char32_t takeCodePoint(std::string_view& text) noexcept {
+  const auto [length, valid] = characterAt(text);
+  char32_t code = static_cast<unsigned char>(text[0]) & (length == 1 ? 0x7FU : 0x7FU >> length);
+  for (const char byte : text.substr(1, length - 1)) code = code << 6 | (static_cast<unsigned char>(byte) & 0x3FU);
+  text.remove_prefix(length);
+  return valid ? code : U'\uFFFD';
+}
+
 }  // namespace klamm

@@ -17,4 +17,7 @@ namespace klamm {
 ///     C0 80           ->  FFFD FFFD            no sequence begins with C0 or with 80
 [[nodiscard]] std::string readUtf8(std::string_view text);
 
+/// Removes the first character from a text that is not empty, and returns what readUtf8() would make of it.
+[[nodiscard]] char32_t takeCodePoint(std::string_view& text) noexcept;
+
 }  // namespace klamm

@@ -14,6 +14,7 @@
 #include <string>
 #include <vector>
 
+#include "base/read_file.h"
 #include "base/text.h"
 #include "client/config_table.h"
 #include "client/serdes_keys.h"
@@ -168,11 +169,6 @@ std::map<std::string, std::string> allPages() {
           {"group.md", groupPage()}};
 }
 
-std::string read(const std::filesystem::path& file) {
-  std::ifstream in(file, std::ios::binary);
-  return {std::istreambuf_iterator<char>(in), {}};
-}
-
 }  // namespace
 
 int main(int argc, char** argv) {
@@ -186,7 +182,7 @@ int main(int argc, char** argv) {
   for (const auto& [name, text] : allPages()) {
     if (arguments.front() != "--check") {
       std::ofstream(directory / name, std::ios::binary) << text;
-    } else if (read(directory / name) != text) {
+    } else if (klamm::readFile(directory / name) != text) {
       std::cerr << (directory / name).string() << " is out of date: run ./dev docs and commit\n";
       ++differences;
     }

@@ -59,13 +59,15 @@ void orderAsJava(pb::FileDescriptorProto& file);
                                                      const pb::FileDescriptor& writer);
 
 /// These two implement https://protobuf.dev/programming-guides/json/. libprotobuf 3.21's converter drops groups, and
-/// limits neither its output nor the nesting of Any.
+/// limits neither its output nor the nesting of Any. From JSON, it also rounds numbers and drops the nulls of a list.
 [[nodiscard]] Result<std::string> protoToJson(const pb::Descriptor& type, std::string_view payload,
                                               std::size_t maxBytes);
 [[nodiscard]] Result<std::string> protoFromJson(const pb::Descriptor& type, std::string_view json);
 
 /// Returns all messages of a file, outer ones first, without map entries and placeholders.
 [[nodiscard]] std::vector<const pb::Descriptor*> messagesOf(const pb::FileDescriptor& file);
+/// Turns "by_name" into "byName".
+[[nodiscard]] std::string defaultJsonName(std::string_view name);
 /// Returns a field's type as a .proto file spells it.
 [[nodiscard]] std::string typeOf(const Field& field);
 

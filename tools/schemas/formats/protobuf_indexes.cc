@@ -72,13 +72,7 @@ void renameJavaEntries(pb::DescriptorProto& outer) {
   for (auto& field : *outer.mutable_field()) {
     const auto entry = entries.find(shortTypeName(field));
     if (entry == entries.end()) continue;
-    std::string name;
-    char previous = '_';
-    for (const char c : field.name()) {
-      if (c != '_') name += previous == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-      previous = c;
-    }
-    name += "Entry";
+    const std::string name = defaultJsonName('_' + std::string(field.name())) + "Entry";
     if (lowerCase(name) != lowerCase(entry->first)) continue;
     const std::string old(field.type_name());
     field.set_type_name(old.substr(0, old.size() - name.size()) + name);

@@ -27,16 +27,6 @@ std::string protoLiteral(std::string_view text) {
   return out + '"';
 }
 
-std::string defaultJsonName(std::string_view name) {
-  std::string out;
-  char previous = 0;
-  for (const char c : name) {
-    if (c != '_') out += previous == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
-    previous = c;
-  }
-  return out;
-}
-
 std::string undeclaredOption(const pb::UninterpretedOption& option) {
   std::string out;
   for (const auto& part : option.name())
@@ -325,6 +315,16 @@ class ProtoPrinter {
 };
 
 }  // namespace
+
+std::string defaultJsonName(std::string_view name) {
+  std::string out;
+  char previous = 0;
+  for (const char c : name) {
+    if (c != '_') out += previous == '_' && c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c;
+    previous = c;
+  }
+  return out;
+}
 
 std::string typeOf(const Field& field) {
   const auto plain = [](const Field& of) {

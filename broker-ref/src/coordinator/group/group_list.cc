@@ -1,19 +1,16 @@
 #include "coordinator/group/group_list.h"
 
 #include <algorithm>
-#include <cctype>
+
+#include "base/text.h"
 
 namespace klamm::broker::coordinator {
 namespace {
 
-bool equalsIgnoringCase(std::string_view a, std::string_view b) {
-  return std::equal(a.begin(), a.end(), b.begin(), b.end(),
-                    [](unsigned char x, unsigned char y) { return std::tolower(x) == std::tolower(y); });
-}
-
 bool isWanted(const std::vector<std::string>& filter, std::string_view value) {
-  return filter.empty() || std::any_of(filter.begin(), filter.end(),
-                                       [&](const std::string& wanted) { return equalsIgnoringCase(wanted, value); });
+  return filter.empty() || std::any_of(filter.begin(), filter.end(), [&](const std::string& wanted) {
+           return wanted.size() == value.size() && lowerCase(wanted) == lowerCase(value);
+         });
 }
 
 }  // namespace

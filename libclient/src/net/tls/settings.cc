@@ -14,13 +14,6 @@ namespace {
 /// A larger file cannot be a real store.
 constexpr std::size_t kMaxStoreMiB = 16;
 
-[[nodiscard]] std::string upper(std::string text) {
-  for (char& c : text) {
-    if (c >= 'a' && c <= 'z') c = static_cast<char>(c - 'a' + 'A');
-  }
-  return text;
-}
-
 /// Restores the line breaks that OpenSSL needs in PEM text. Kafka accepts any whitespace, and a key from an environment
 /// variable or a web form often arrives as one line:
 ///
@@ -115,8 +108,8 @@ class Reader {
 
   /// The bytes decide among the three formats. Other types, such as PKCS11, mean that the store is not in the file.
   [[nodiscard]] Status checkType(std::string_view key) const {
-    const std::string type = upper(text(key));
-    if (type.empty() || type == "PEM" || type == "PKCS12" || type == "JKS") return {};
+    const std::string type = lowerCase(text(key));
+    if (type.empty() || type == "pem" || type == "pkcs12" || type == "jks") return {};
     return refuse("Invalid value {} for configuration {}: PEM, PKCS12 and JKS are supported", text(key), key);
   }
 
@@ -201,8 +194,8 @@ class Reader {
 
   [[nodiscard]] Result<TlsSettings> readClient(TlsSettings settings) const {
     // Only an explicitly empty value disables the check.
-    const std::string algorithm = upper(text("ssl.endpoint.identification.algorithm", "https"));
-    if (!algorithm.empty() && algorithm != "HTTPS") {
+    const std::string algorithm = lowerCase(text("ssl.endpoint.identification.algorithm", "https"));
+    if (!algorithm.empty() && algorithm != "https") {
       return refuse(
           "Invalid value {} for configuration ssl.endpoint.identification.algorithm: use https, or leave it empty to "
           "disable the check",
