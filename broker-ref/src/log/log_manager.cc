@@ -125,13 +125,6 @@ bool LogManager::checkpointsPassLogEnd(const TopicPartition& partition) const {
   return saved.recoveryPoint > end || (saved.logStart && end == 0);
 }
 
-std::vector<PartitionLog*> LogManager::logs() {
-  std::vector<PartitionLog*> all;
-  all.reserve(logs_.size());
-  for (auto& [partition, open] : logs_) all.push_back(open.log.get());
-  return all;
-}
-
 std::vector<TopicPartition> LogManager::partitionsOnDisk() const {
   std::vector<TopicPartition> all;
   for (const LogDirectory& directory : directories())

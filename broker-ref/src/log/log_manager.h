@@ -96,7 +96,6 @@ class LogManager {
   /// Returns the log directory that holds the partition's open log, or null.
   [[nodiscard]] const LogDirectory* directoryOf(const TopicPartition& partition) const noexcept;
   [[nodiscard]] std::vector<Uuid> offlineDirectories() const;
-  [[nodiscard]] std::vector<PartitionLog*> logs();
 
   /// Returns true if the log was emptied for a fresh copy, or the broker died right after a truncation. Save the
   /// checkpoints before the next append. After a crash, they would hide new records or exempt them from recovery.

@@ -115,7 +115,6 @@ class ProducerStates {
 
   /// Records that the state covers everything below `offset`.
   void setMapEndOffset(std::int64_t offset) noexcept { mapEndOffset_ = offset; }
-  [[nodiscard]] std::int64_t mapEndOffset() const noexcept { return mapEndOffset_; }
   /// Drops producers that have been idle for `expirationMs` by this broker's clock. Record timestamps are not used,
   /// because imported records may be much older.
   void expire(std::int64_t nowMillis, std::int64_t expirationMs);

@@ -182,8 +182,6 @@ class QuorumCore {
   /// Returns None if this node leads `epoch`, and otherwise the error to respond with.
   [[nodiscard]] ErrorCode checkLeadership(std::int32_t epoch) const;
   [[nodiscard]] std::int64_t highWatermark() const noexcept { return highWatermark_; }
-  /// Returns the offset of this epoch's first record. Leader only.
-  [[nodiscard]] std::int64_t epochStart() const noexcept { return epochStart_; }
   /// Returns the voters and observers that have fetched in this epoch, by node id. Leader only.
   [[nodiscard]] const std::map<std::int32_t, ReplicaProgress>& progress() const noexcept { return progress_; }
 

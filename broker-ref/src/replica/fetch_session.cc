@@ -260,10 +260,4 @@ bool FetchSessions::makeRoom(const FetchContext& context, TimePoint now) {
   return victim != nullptr;
 }
 
-std::size_t FetchSessions::partitionCount() const noexcept {
-  std::size_t sum = 0;
-  for (const auto& [id, session] : sessions_) sum += session->entries.size();
-  return sum;
-}
-
 }  // namespace klamm::broker

@@ -134,7 +134,6 @@ class FetchSessions {
   FetchSessions(std::size_t slots, Random& random, OnWoken onWoken = {})
       : slots_(slots), random_(random), onWoken_(std::move(onWoken)) {}
 
-  void setSlots(std::size_t slots) noexcept { slots_ = slots; }
   /// Reads the request's session fields and partitions.
   [[nodiscard]] FetchContext begin(const protocol::FetchRequest& request, bool usesTopicIds, TimePoint now,
                                    const SessionReader& reader = {});
@@ -158,7 +157,6 @@ class FetchSessions {
     return keys;
   }
   [[nodiscard]] std::size_t size() const noexcept { return sessions_.size(); }
-  [[nodiscard]] std::size_t partitionCount() const noexcept;
 
  private:
   struct Entry {

@@ -123,8 +123,7 @@ class MockNetworkClient final : public client::NetworkClient {
   }
   void setClusterId(std::string clusterId) override { clusterId_ = std::move(clusterId); }
   [[nodiscard]] const std::string& clusterId() const { return clusterId_; }
-  void rebootstrap() override { ++rebootstraps_; }
-  [[nodiscard]] int rebootstraps() const { return rebootstraps_; }
+  void rebootstrap() override {}
   [[nodiscard]] std::optional<Node> node(client::NodeId id) const override {
     const auto at = nodes_.find(id);
     return at == nodes_.end() ? std::nullopt : std::optional(at->second);
@@ -165,7 +164,6 @@ class MockNetworkClient final : public client::NetworkClient {
   std::map<client::NodeId, Node> nodes_;
   std::vector<Disconnected> disconnects_;
   std::string clusterId_;
-  int rebootstraps_ = 0;
 };
 
 }  // namespace klamm::test

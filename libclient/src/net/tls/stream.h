@@ -46,8 +46,6 @@ class TlsStream {
 
   [[nodiscard]] TlsEngine& engine() noexcept { return *engine_; }
   [[nodiscard]] const TlsEngine& engine() const noexcept { return *engine_; }
-  /// Returns true if writes fail. The peer's alert may still be readable.
-  [[nodiscard]] bool isDead() const noexcept { return dead_; }
 
  private:
   explicit TlsStream(std::unique_ptr<TlsEngine> engine, TlsRole role) : engine_(std::move(engine)), role_(role) {}

@@ -19,7 +19,6 @@ struct FaultProfile {
   double reset = 0;                 ///< fraction of frames interrupted by a reset (RST)
   double blackHole = 0;             ///< fraction of frames interrupted by silence; the connection stays open
 
-  [[nodiscard]] bool endsConnections() const noexcept { return cut > 0 || reset > 0 || blackHole > 0; }
   /// Returns the non-zero fields, e.g. "delay=5 jitter=20 cut=0.01", or "clean".
   [[nodiscard]] std::string toString() const;
 };
