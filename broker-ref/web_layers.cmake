@@ -1,7 +1,7 @@
 # The layers that both the broker and the tools use, so they are built for either.
 block()
   set(src ${CMAKE_CURRENT_LIST_DIR}/src)
-  klamm_layer(klamm_http_server ${src}/http_server INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_security klamm_dep::beast)
+  klamm_layer(klamm_http_server ${src}/http_server INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_dep::beast)
   klamm_optimize_less(klamm_http_server)
   klamm_rename(klamm_http_server boost)
   # Boost includes these headers through macros, so the renaming changes their paths too. Boost 1.83 needs only the first.

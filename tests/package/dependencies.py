@@ -98,7 +98,7 @@ class Project(unittest.TestCase):
         self.write("prefix/include/gssapi/gssapi_ext.h", "#error this compiler cannot use it\n")
         options = [f"-DCMAKE_PREFIX_PATH={self.work}/prefix"]
         said = self.parent(options=options)
-        command = self.command_of("http/curl.cc")
+        command = self.command_of("http/client.cc")
         self.assertIn(f"{self.work}/prefix/include", command)
         self.assertIn("-DKLAMM_HAS_CURL", command)
         self.assertNotIn("KLAMM_HAS_GSSAPI", self.command_of("security/kerberos_library.cc"))

@@ -41,6 +41,8 @@ struct HttpResponse {
   [[nodiscard]] bool succeeded() const noexcept { return status == 200 || status == 201; }
 };
 
+/// Fails with InvalidClientConfig and a message that names the package to install.
+[[nodiscard]] Status loadCurl();
 /// Makes one attempt and follows no redirect. Any status is a result. Fails with NetworkException if a retry may
 /// succeed, and with SaslAuthenticationFailed for a bad URL or certificate. Returns within about 20 ms once `cancelled`
 /// is set.

@@ -6,7 +6,6 @@
 
 #include "base/encoding.h"
 #include "base/text.h"
-#include "http/curl.h"
 
 namespace klamm::security {
 

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "base/peer_text.h"
-#include "http/curl.h"
+#include "http/client.h"
 
 namespace klamm::serdes {
 namespace {
