@@ -3,32 +3,23 @@
 #include "kafka/console/formatters.h"
 
 #include <gtest/gtest.h>
-#include <unistd.h>
-
-#include <algorithm>
 
 #include "support/fixtures/hex.h"
 #include "support/process/captured_stderr.h"
+#include "unit/tools/output_of.h"
 
 namespace klamm::tools {
 namespace {
 
 std::string formatted(std::string_view formatter, std::optional<Buffer> key, std::optional<Buffer> value) {
-  int ends[2];
-  EXPECT_EQ(pipe(ends), 0);
   RecordFormatter::Record record;
   record.timestamp = 1700000000000;
   if (key) record.key = key->view();
   if (value) record.value = value->view();
-  {
-    Output out(ends[1]);
+  return outputOf([&](int file) {
+    Output out(file);
     formatterOf(formatter, {})(record, out);
-  }
-  close(ends[1]);
-  std::string text(4096, '\0');
-  text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, read(ends[0], text.data(), text.size()))));
-  close(ends[0]);
-  return text;
+  });
 }
 
 const Buffer kOffsetKey = fromHex("000100016700066f726465727300000002");

@@ -1,12 +1,12 @@
 #include "kafka/console/record_formatter.h"
 
-#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <csignal>
 
 #include "base/float_text.h"
+#include "unit/tools/output_of.h"
 
 namespace klamm::tools {
 namespace {
@@ -15,17 +15,10 @@ using Record = RecordFormatter::Record;
 
 /// Returns the output of a formatter with these properties.
 std::string printed(const PropertyMap& properties, const Record& record) {
-  int ends[2];
-  EXPECT_EQ(pipe(ends), 0);
-  {
-    Output out(ends[1]);
+  return outputOf([&](int file) {
+    Output out(file);
     RecordFormatter(properties).print(record, out);
-  }
-  close(ends[1]);
-  std::string text(4096, '\0');
-  text.resize(static_cast<std::size_t>(std::max<ssize_t>(0, read(ends[0], text.data(), text.size()))));
-  close(ends[0]);
-  return text;
+  });
 }
 
 // 2 headers: "h1" -> "a", "h2" -> null, as in a record batch.

@@ -1,47 +1,29 @@
-#include <fcntl.h>
 #include <gtest/gtest.h>
 #include <unistd.h>
 
 #include <csignal>
-#include <cstdlib>
 
-#include "base/read_file.h"
 #include "common/java_text.h"
 #include "kafka/verifiable/events.h"
 #include "kafka/verifiable/numbered_records.h"
+#include "unit/tools/output_of.h"
 
 namespace klamm::tools {
 namespace {
 
-/// Returns the lines that `tell` writes, with timestamps 1, 2, 3, ...
-class VerifiableEventLines : public ::testing::Test {
- protected:
-  VerifiableEventLines() {
-    std::string name = ::testing::TempDir() + "verifiable-XXXXXX";
-    descriptor_ = ::mkstemp(name.data());
-    EXPECT_GE(descriptor_, 0);
-    path_ = name;
-  }
-  ~VerifiableEventLines() override {
-    ::close(descriptor_);
-    ::unlink(path_.c_str());
-  }
-  template <class Report>
-  std::string lines(Report&& report) {
+/// Returns the lines that `report` writes, with timestamps 1, 2, 3, ...
+template <class Report>
+std::string eventLines(Report report) {
+  return outputOf([&](int file) {
     std::int64_t time = 0;
-    VerifiableEvents events(descriptor_, [&time] { return ++time; });
+    VerifiableEvents events(file, [&time] { return ++time; });
     report(events);
-    return readFile(path_).value();
-  }
-
- private:
-  int descriptor_ = -1;
-  std::string path_;
-};
+  });
+}
 
 // The expected lines are those that Kafka 4.3.1's tools printed for the same events.
 
-TEST_F(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
+TEST(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
   const std::string expected =
       R"j({"timestamp":1,"name":"startup_complete"})j"
       "\n"
@@ -60,7 +42,7 @@ TEST_F(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
       "\n"
       R"j({"timestamp":7,"name":"tool_data","sent":0,"acked":0,"target_throughput":9,"avg_throughput":0.0})j"
       "\n";
-  EXPECT_EQ(lines([](VerifiableEvents& events) {
+  EXPECT_EQ(eventLines([](VerifiableEvents& events) {
               events.startupComplete();
               events.sendSucceeded(std::nullopt, "0", {.topic = "v", .partition = 1, .offset = 5});
               events.sendSucceeded("1", "7.1", {.topic = "v", .partition = 0, .offset = -1});
@@ -72,7 +54,7 @@ TEST_F(VerifiableEventLines, ReportsSendsAsKafkasProducerDoes) {
             expected);
 }
 
-TEST_F(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
+TEST(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
   const std::string expected =
       R"j({"timestamp":1,"name":"partitions_assigned","partitions":[{"topic":"v",)j"
       R"j("partition":0},{"topic":"v","partition":1}]})j"
@@ -92,7 +74,7 @@ TEST_F(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
       "\n"
       R"j({"timestamp":7,"name":"shutdown_requested"})j"
       "\n";
-  EXPECT_EQ(lines([](VerifiableEvents& events) {
+  EXPECT_EQ(eventLines([](VerifiableEvents& events) {
               events.partitionsAssigned({{"v", 0}, {"v", 1}});
               ConsumerRecord<std::string_view, std::string_view> record;
               record.topic = "v";
@@ -111,11 +93,11 @@ TEST_F(VerifiableEventLines, ReportsConsumptionAsKafkasConsumerDoes) {
             expected);
 }
 
-TEST_F(VerifiableEventLines, EscapesTextAndReplacesInvalidUtf8) {
+TEST(VerifiableEventLines, EscapesTextAndReplacesInvalidUtf8) {
   ConsumerRecord<std::string_view, std::string_view> record;
   record.topic = "t";
   record.value = "\"\\\n\x01 \xc3\xa4 \xff";
-  EXPECT_EQ(lines([&](VerifiableEvents& events) { events.recordData(record); }),
+  EXPECT_EQ(eventLines([&](VerifiableEvents& events) { events.recordData(record); }),
             R"j({"timestamp":1,"name":"record_data","key":null,"value":"\"\\\n\u0001 )j"
             "\xc3\xa4 \xef\xbf\xbd"
             R"j(","topic":"t","partition":0,"offset":0})j"
