@@ -16,6 +16,7 @@
 
 namespace klamm::tools {
 
+/// Sources may compile together, so every tool must write klamm::config for the clients' keys.
 namespace config = broker::config;
 
 /// Returns the value, or throws ToolError.

@@ -84,7 +84,7 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
           .partition = arguments.int32("partition"),
           .isBackward = starts == 0,
           .since = arguments.has("since") ? std::optional(parseSince(arguments.required("since"))) : std::nullopt,
-          .isReadCommitted = config.get(config::isolationLevel, ClientKind::Consumer) == "read_committed",
+          .isReadCommitted = config.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed",
           .key = arguments.text("key"),
           .text = arguments.textOr("grep", ""),
           .isPattern = true,

@@ -328,7 +328,7 @@ int runConsoleConsumer(const Arguments& arguments) {
   int code = 0;
   {
     ConsoleReading reading(consumer, arguments, formatter, decoder.get(),
-                           settings.get(config::enableAutoCommit, ClientKind::Consumer));
+                           settings.get(klamm::config::enableAutoCommit, ClientKind::Consumer));
     try {
       if (reachCluster(consumer, arguments)) {
         startReading(consumer, arguments, start);

@@ -10,6 +10,7 @@
 #include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
+#include "common/tools.h"
 #include "kafka/topics/describe.h"
 
 namespace klamm::tools {
@@ -56,11 +57,8 @@ constexpr RetiredOption kTopicsRetired[] = {
 
 constexpr std::string_view kTopicsActions[] = {"create", "list", "describe", "alter", "delete"};
 
-/// An error that Kafka's tool reports as "Error while executing topic command". Threading: value type.
-class TopicError : public std::runtime_error {
- public:
-  using std::runtime_error::runtime_error;
-};
+/// Words an error as Kafka's tool does.
+ToolError topicError(const std::string& reason) { return ToolError("Error while executing topic command : " + reason); }
 
 void checkTopicsOptions(const Arguments& arguments) {
   if (arguments.countOf(kTopicsActions) != 1)
@@ -107,9 +105,9 @@ std::vector<std::vector<std::int32_t>> parseAssignment(const std::string& text) 
     const std::size_t end = rest.find_first_of(":,");
     const auto broker = parseDecimal<std::int32_t>(rest.substr(0, end));
     auto& replicas = assignment.back();
-    if (!broker) throw TopicError("The replica assignment '" + text + "' is not of the form 1:2,2:3");
+    if (!broker) throw topicError("The replica assignment '" + text + "' is not of the form 1:2,2:3");
     if (std::find(replicas.begin(), replicas.end(), *broker) != replicas.end())
-      throw TopicError(fmt::format("Partition replica lists may not contain duplicate entries: {}", *broker));
+      throw topicError(fmt::format("Partition replica lists may not contain duplicate entries: {}", *broker));
     replicas.push_back(*broker);
     if (end == std::string_view::npos) break;
     if (rest[end] == ',') assignment.emplace_back();
@@ -117,7 +115,7 @@ std::vector<std::vector<std::int32_t>> parseAssignment(const std::string& text) 
   }
   for (const auto& replicas : assignment)
     if (replicas.size() != assignment.front().size())
-      throw TopicError(fmt::format("Partition {} has different replication factor: [{}]", &replicas - assignment.data(),
+      throw topicError(fmt::format("Partition {} has different replication factor: [{}]", &replicas - assignment.data(),
                                    fmt::join(replicas, ", ")));
   return assignment;
 }
@@ -127,7 +125,7 @@ std::map<std::string, std::string> parseConfigs(const std::vector<std::string>& 
   for (const std::string& word : words) {
     const std::size_t equals = word.find('=');
     if (equals == std::string::npos || equals + 1 == word.size() || word.find('=', equals + 1) != std::string::npos)
-      throw TopicError(
+      throw topicError(
           "requirement failed: Invalid topic config: all configs to be added must be in the format \"key=val\".");
     configs[std::string(trimmed(word.substr(0, equals)))] = trimmed(word.substr(equals + 1));
   }
@@ -138,12 +136,12 @@ std::map<std::string, std::string> parseConfigs(const std::vector<std::string>& 
 std::vector<std::string> matchingTopics(Admin& admin, const Arguments& arguments) {
   const auto pattern = arguments.text("topic");
   const NamePattern regex(topicPattern(pattern.value_or(".*")));
-  if (!regex.error().empty()) throw TopicError(fmt::format("{} is an invalid regex: {}", *pattern, regex.error()));
+  if (!regex.error().empty()) throw topicError(fmt::format("{} is an invalid regex: {}", *pattern, regex.error()));
   std::vector<std::string> names;
   for (const auto& [name, listing] : admin.listTopics({.listInternal = !arguments.has("exclude-internal")}).get())
     if (regex.matches(name)) names.push_back(name);
   if (names.empty() && pattern && !arguments.has("list") && !arguments.has("if-exists"))
-    throw TopicError("Topic '" + *pattern + "' does not exist as expected");
+    throw topicError("Topic '" + *pattern + "' does not exist as expected");
   return names;
 }
 
@@ -151,9 +149,9 @@ void create(Admin& admin, const Arguments& arguments) {
   NewTopic topic{.name = arguments.required("topic"), .configs = parseConfigs(arguments.all("config"))};
   const auto partitions = arguments.int32("partitions");
   const auto factor = arguments.int32("replication-factor");
-  if (partitions && *partitions < 1) throw TopicError("The partitions must be greater than 0");
+  if (partitions && *partitions < 1) throw topicError("The partitions must be greater than 0");
   if (factor && (*factor > 32767 || *factor < 1))
-    throw TopicError("The replication factor must be between 1 and 32767 inclusive");
+    throw topicError("The replication factor must be between 1 and 32767 inclusive");
   if (topic.name.find_first_of("._") != std::string::npos)
     say("WARNING: Due to limitations in metric names, topics with a period ('.') or underscore ('_') could collide. To "
         "avoid issues it is best "
@@ -214,12 +212,8 @@ int runTopics(const Arguments& arguments) {
       describeTopicId(admin, arguments, *id);
     else
       describeTopics(admin, arguments, matchingTopics(admin, arguments));
-  } catch (const TopicError& error) {
-    say(fmt::format("Error while executing topic command : {}", error.what()));
-    return 1;
   } catch (const KafkaException& error) {
-    say(fmt::format("Error while executing topic command : {}", error.what()));
-    return 1;
+    throw topicError(error.what());
   }
   return 0;
 }
