@@ -67,15 +67,4 @@ std::uint32_t computeCrc(BytesView batch) noexcept { return crc32c(batch.subspan
 
 void updateCrc(std::span<std::byte> batch) noexcept { storeBigEndian(batch.data() + kCrcAt, computeCrc(batch)); }
 
-void setMaxTimestamp(std::span<std::byte> batch, TimestampType type, std::int64_t maxTimestamp) noexcept {
-  const auto before = loadBigEndian<std::int16_t>(batch.data() + kAttributesAt);
-  auto attributes = static_cast<std::int16_t>(before & ~BatchHeader::kTimestampTypeFlag);
-  if (type == TimestampType::LogAppendTime)
-    attributes = static_cast<std::int16_t>(attributes | BatchHeader::kTimestampTypeFlag);
-  if (attributes == before && loadBigEndian<std::int64_t>(batch.data() + kMaxTimestampAt) == maxTimestamp) return;
-  storeBigEndian(batch.data() + kAttributesAt, attributes);
-  storeBigEndian(batch.data() + kMaxTimestampAt, maxTimestamp);
-  updateCrc(batch);
-}
-
 }  // namespace klamm::record

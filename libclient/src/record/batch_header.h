@@ -116,8 +116,6 @@ inline void stampOffsets(std::byte* batch, std::int64_t baseOffset, std::int32_t
   setBaseOffset(batch, baseOffset);
   setPartitionLeaderEpoch(batch, leaderEpoch);
 }
-/// Sets maxTimestamp and the timestamp type. Recomputes the CRC if either changed.
-void setMaxTimestamp(std::span<std::byte> batch, TimestampType type, std::int64_t maxTimestamp) noexcept;
 /// Recomputes and stores the CRC.
 void updateCrc(std::span<std::byte> batch) noexcept;
 /// Computes the CRC of a complete batch.

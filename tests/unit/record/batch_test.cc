@@ -77,14 +77,6 @@ TEST(RecordBatch, StampingOffsetAndEpochKeepsCrcValid) {
   EXPECT_EQ(describeAll(batch)[2], "502@-3 =~ [h1=x] [=~] [h1=]");
 }
 
-TEST(RecordBatch, SettingLogAppendTimeUpdatesCrc) {
-  auto bytes = copyOf(fromHex(golden::kThree));
-  setMaxTimestamp(bytes, TimestampType::LogAppendTime, kTime + 42);
-  const RecordBatchView batch = view(Buffer::adopt(std::move(bytes)));
-  EXPECT_TRUE(batch.checkCrc());
-  EXPECT_EQ(describeAll(batch)[0], "0@42 k1=v1");
-}
-
 TEST(RecordBatch, CrcDetectsFlippedBitInEveryCoveredByte) {
   const Buffer good = fromHex(golden::kThree);
   for (std::size_t at = 17; at < good.size(); ++at) {
