@@ -35,7 +35,7 @@ namespace {
 }
 
 /// Throws IllegalArgumentException if the pointer and the size contradict each other.
-[[nodiscard]] Bytes bytesOf(const void* data, std::size_t size) {
+[[nodiscard]] Bytes copyOf(const void* data, std::size_t size) {
   if (data == nullptr && size != 0) throwError(c::illegalArgument("the assignor's data is NULL and its size is not 0"));
   if (size > INT32_MAX) throwError(c::illegalArgument("the assignor's data is too large"));
   const auto* first = static_cast<const std::byte*>(data);
@@ -81,7 +81,7 @@ class CAssignor final : public PartitionAssignor {
     const void* data = nullptr;
     std::size_t size = 0;
     call("on_subscription", functions_.on_subscription, pointersTo(topics).data(), topics.size(), &data, &size);
-    return bytesOf(data, size);
+    return copyOf(data, size);
   }
 
   [[nodiscard]] MemberAssignments assign(const PartitionsByTopic& topics, const MemberSubscriptions& members) override {
@@ -163,7 +163,7 @@ int32_t klamm_rebalance_assign(klamm_rebalance_t* rebalance, size_t index, const
   return c::guarded(rebalance, error, [&]() -> Error {
     if (index >= rebalance->members.size()) return c::illegalArgument("the member's index is out of range");
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    rebalance->result[rebalance->members[index].row.member_id] = {c::partitionsIn(*partitions), bytesOf(data, size)};
+    rebalance->result[rebalance->members[index].row.member_id] = {c::partitionsIn(*partitions), copyOf(data, size)};
     return {};
   });
 }

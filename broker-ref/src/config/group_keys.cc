@@ -40,7 +40,7 @@ constexpr ConfigRow kGroupRows[] = {
   return numberIn(file.entries(), row.name, parseDecimal<std::int64_t>(row.defaultValue).value_or(0));
 }
 
-[[nodiscard]] Status checkLimits(const ConfigRow& row, const Settings& own, const BrokerConfig& file) {
+[[nodiscard]] Status checkGroupLimits(const ConfigRow& row, const Settings& own, const BrokerConfig& file) {
   const ConfigRow* max = findLimit(row.name, "max");
   if (max == nullptr || !own.contains(row.name)) return {};
   const ConfigRow* min = findLimit(row.name, "min");
@@ -100,7 +100,7 @@ Status checkGroupConfig(std::string_view name, std::string_view value) {
 }
 
 Status checkGroupConfigsTogether(const Settings& own, const BrokerConfig& file) {
-  for (const ConfigRow& row : kGroupRows) KLAMM_TRY(checkLimits(row, own, file));
+  for (const ConfigRow& row : kGroupRows) KLAMM_TRY(checkGroupLimits(row, own, file));
   for (const std::string_view type : {"consumer", "share", "streams"}) KLAMM_TRY(checkSession(type, own, file));
   return checkNames(own, file);
 }

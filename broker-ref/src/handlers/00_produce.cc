@@ -28,8 +28,8 @@
 namespace klamm::broker::handlers {
 namespace {
 
-using Request = protocol::ProduceRequest;
-using Response = protocol::ProduceResponse;
+using protocol::ProduceRequest;
+using protocol::ProduceResponse;
 using server::Operation;
 using server::ResourceType;
 
@@ -40,17 +40,17 @@ constexpr std::int16_t kTransactionsV2 = 12;
 /// A request with appends in progress. Responds when the last one finishes. Threading: the loop.
 struct Pending {
   Context context;
-  Reply<Response> reply;
+  Reply<ProduceResponse> reply;
   std::shared_ptr<const image::ClusterImage> image;
   std::int16_t acks = 0;
-  Response response = {};
+  ProduceResponse response = {};
   std::size_t open = 1;  ///< pending appends, plus one while iterating over the request
   /// Beyond each batch's first. A compressed batch of 100 bytes can hold a thousand invalid records.
   int spareRecordErrors = 10'000;
 
   void done(std::size_t topic, std::size_t partition, std::string_view name, log::AppendResult result) {
     auto& out = response.responses[topic].partitionResponses[partition];
-    out.errorCode = errorForVersion(Request::kApiKey, context.version(), result.error.code());
+    out.errorCode = errorForVersion(ProduceRequest::kApiKey, context.version(), result.error.code());
     out.baseOffset = result.error ? -1 : result.baseOffset;
     out.logAppendTimeMs = result.error ? -1 : result.logAppendTime;
     out.logStartOffset = result.logStartOffset;
@@ -94,7 +94,7 @@ ErrorCode validateTopic(const Context& context, const image::TopicImage* topic, 
 }
 
 /// Parses a partition's batch, and runs the checks that depend on the request.
-Result<record::RecordBatchView> parseBatch(const Context& context, const Request& request,
+Result<record::RecordBatchView> parseBatch(const Context& context, const ProduceRequest& request,
                                            const std::optional<Parts>& records) {
   if (!records) return fail(ErrorCode::InvalidRecord);
   KLAMM_TRY_ASSIGN(auto batch, log::onlyBatch(records->buffer()));
@@ -106,7 +106,7 @@ Result<record::RecordBatchView> parseBatch(const Context& context, const Request
 }
 
 /// Returns true if the request has a transactional batch, and a transactional id that the client may not use.
-bool isForbiddenTransaction(const Context& context, const Request& request) {
+bool isForbiddenTransaction(const Context& context, const ProduceRequest& request) {
   const auto& id = request.transactionalId;
   if (!id || context.request.holds(Operation::Write, ResourceType::TransactionalId, *id)) return false;
   for (const auto& topic : request.topicData) {
@@ -150,15 +150,15 @@ struct Write {
 /// Appends one partition per step. The response mirrors the request. Threading: the loop.
 class Appending {
  public:
-  Appending(std::shared_ptr<Pending> pending, Request request)
+  Appending(std::shared_ptr<Pending> pending, ProduceRequest request)
       : pending_(std::move(pending)), request_(std::move(request)) {
     pending_->response.responses.reserve(request_.topicData.size());
   }
 
   bool operator()() {
     const bool more = cursor_.step(
-        request_.topicData, &Request::TopicProduceData::partitionData, [this](const auto& topic) { begin(topic); },
-        [this](const auto&, const auto& partition) { append(partition); });
+        request_.topicData, &ProduceRequest::TopicProduceData::partitionData,
+        [this](const auto& topic) { begin(topic); }, [this](const auto&, const auto& partition) { append(partition); });
     if (!more) {
       pending_->finishOne();
       if (isAppended_) pending_->reply.admitNextProduce();
@@ -168,7 +168,7 @@ class Appending {
   }
 
  private:
-  void begin(const Request::TopicProduceData& requested) {
+  void begin(const ProduceRequest::TopicProduceData& requested) {
     auto& out = pending_->response.responses.emplace_back();
     out.name = requested.name;
     out.topicId = requested.topicId;
@@ -178,7 +178,7 @@ class Appending {
                              : validateTopic(pending_->context, topic_, requested.name, byId);
   }
 
-  void append(const Request::PartitionProduceData& data) {
+  void append(const ProduceRequest::PartitionProduceData& data) {
     auto& partitions = pending_->response.responses.back().partitionResponses;
     const Write write{pending_, pending_->response.responses.size() - 1, partitions.size(),
                       topic_ != nullptr ? std::string_view(topic_->name) : ""};
@@ -218,7 +218,7 @@ class Appending {
   }
 
   std::shared_ptr<Pending> pending_;
-  Request request_;
+  ProduceRequest request_;
   bool isForbidden_ = isForbiddenTransaction(pending_->context, request_);
   TopicCursor cursor_;
   const image::TopicImage* topic_ = nullptr;
@@ -227,9 +227,9 @@ class Appending {
 };
 
 struct Produce {
-  using Request = protocol::ProduceRequest;
+  using Request = ProduceRequest;
 
-  static void handle(Context& context, Request request, Reply<Response> reply) {
+  static void handle(Context& context, ProduceRequest request, Reply<ProduceResponse> reply) {
     auto pending = std::make_shared<Pending>(
         Pending{.context = context, .reply = std::move(reply), .image = context.broker.image, .acks = request.acks});
     // Throttle now, because the next Produce may begin before this one responds, and acks=0 never does.

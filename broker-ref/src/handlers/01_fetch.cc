@@ -26,8 +26,8 @@
 namespace klamm::broker::handlers {
 namespace {
 
-using Request = protocol::FetchRequest;
-using Response = protocol::FetchResponse;
+using protocol::FetchRequest;
+using protocol::FetchResponse;
 using server::Operation;
 using server::QuotaType;
 using server::ResourceType;
@@ -45,7 +45,7 @@ std::vector<std::int32_t> nearerBrokers(const BrokerContext& context, const std:
   return brokers;
 }
 
-FetchParams paramsOf(const Context& context, const Request& request) {
+FetchParams paramsOf(const Context& context, const FetchRequest& request) {
   const auto limit = static_cast<std::int32_t>(
       std::min<std::int64_t>(context.broker.config.number("fetch.max.bytes"), request.maxBytes));
   const std::int32_t replica =
@@ -68,11 +68,11 @@ FetchParams paramsOf(const Context& context, const Request& request) {
 /// Builds and sends the response. Threading: the loop.
 struct Responder {
   Context context;
-  Reply<Response> reply;
+  Reply<FetchResponse> reply;
   std::int32_t replicaId;
   bool readCommitted;
   bool hasQuota = false;
-  Response response = {};
+  FetchResponse response = {};
 
   [[nodiscard]] bool mayRead(std::string_view topic) const {
     if (replicaId >= 0) return allowsOnCluster(context, Operation::ClusterAction);
@@ -93,7 +93,7 @@ struct Responder {
   }
 
   /// Rejects a name that no topic can have before the FetchService would copy it for each partition.
-  bool rejectIfOverlong(const Request::FetchTopic& topic) {
+  bool rejectIfOverlong(const FetchRequest::FetchTopic& topic) {
     if (topic.topic.size() <= controller::kMaxTopicName || topic.partitions.empty()) return false;
     FetchedPartition rejected;
     rejected.error = rejected.wanted.rejection =
@@ -130,7 +130,7 @@ struct Responder {
     }
     auto& out = topics.back().partitions.emplace_back();
     out.partitionIndex = name.partition;
-    out.errorCode = errorForVersion(Request::kApiKey, context.version(), from.error);
+    out.errorCode = errorForVersion(FetchRequest::kApiKey, context.version(), from.error);
     out.highWatermark = from.highWatermark;
     out.lastStableOffset = from.lastStableOffset;
     out.logStartOffset = from.logStartOffset;
@@ -154,9 +154,9 @@ struct Responder {
 };
 
 struct Fetch {
-  using Request = protocol::FetchRequest;
+  using Request = FetchRequest;
 
-  static void handle(Context& context, Request request, Reply<Response> reply) {
+  static void handle(Context& context, FetchRequest request, Reply<FetchResponse> reply) {
     FetchCall call{request, context.version(), paramsOf(context, request), context.broker.image};
     auto responder = std::make_shared<Responder>(
         Responder{context, std::move(reply), call.params.replicaId, request.isolationLevel == 1});

@@ -17,13 +17,14 @@ namespace klamm::broker::handlers {
 namespace {
 
 constexpr std::int16_t kFirstWithLoading = 2;
-constexpr std::int16_t kFirstWithAbortable = 4;
-constexpr std::int16_t kTransactionsV2 = 5;
+constexpr std::int16_t kFirstCommitWithAbortable = 4;
+constexpr std::int16_t kFirstCommitOfV2 = 5;
 
 [[nodiscard]] ErrorCode rejectionFor(ErrorCode error, std::int16_t version) {
-  if (error == ErrorCode::TransactionAbortable && version < kFirstWithAbortable) return ErrorCode::InvalidTxnState;
+  if (error == ErrorCode::TransactionAbortable && version < kFirstCommitWithAbortable)
+    return ErrorCode::InvalidTxnState;
   // Older clients do not retry these errors, so map them to errors that they do retry.
-  if (error == ErrorCode::ConcurrentTransactions && version < kTransactionsV2)
+  if (error == ErrorCode::ConcurrentTransactions && version < kFirstCommitOfV2)
     error = ErrorCode::CoordinatorLoadInProgress;
   if (error == ErrorCode::CoordinatorLoadInProgress && version < kFirstWithLoading)
     return ErrorCode::CoordinatorNotAvailable;
@@ -54,7 +55,7 @@ struct TxnOffsetCommit {
     const Request& sent = call->request;
     if (const ErrorCode error = validate(context, sent); error != ErrorCode::None) return call->commit(error, 0);
     context.broker.transactionGate.admit(
-        {sent.transactionalId, sent.producerId, sent.producerEpoch, context.version() >= kTransactionsV2},
+        {sent.transactionalId, sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
         offsetsPartitionOf(context.broker, sent.groupId), 0,
         [call](ErrorCode error, std::uint64_t guard) { call->commit(error, guard); });
   }

@@ -78,7 +78,7 @@ void describeClusterByMetadata(Router& router, CallSpec<MetadataRequest> spec,
 }
 
 /// Returns the broker that owns the resource, kAnyNode if no broker does, or nullopt if the broker id is invalid.
-std::optional<NodeId> nodeOf(const ConfigResource& resource) {
+std::optional<NodeId> nodeForResource(const ConfigResource& resource) {
   const bool forBroker =
       resource.type == ConfigResource::Type::Broker || resource.type == ConfigResource::Type::BrokerLogger;
   if (!forBroker || resource.name.empty()) return client::kAnyNode;
@@ -219,7 +219,7 @@ void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const 
   gather->expectDistinct(resources);
   std::map<NodeId, std::vector<ConfigResource>> byNode;
   for (const ConfigResource& resource : resources) {
-    if (const auto node = nodeOf(resource))
+    if (const auto node = nodeForResource(resource))
       byNode[*node].push_back(resource);
     else
       gather->fail(resource, badBrokerId(resource));
@@ -247,7 +247,7 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
     // A broker validates changes to its own configuration. With bootstrap.controllers, the changes go to the active
     // controller instead.
     const bool viaController = client_->settings().toControllers && resource.type == ConfigResource::Type::Broker;
-    if (const auto node = nodeOf(resource))
+    if (const auto node = nodeForResource(resource))
       addChanges(requests[viaController ? client::kAnyNode : *node], resource, operations);
     else
       gather->fail(resource, badBrokerId(resource));

@@ -195,18 +195,18 @@ std::string leaveReason(const std::string& given) {
 
 /// Returns the instance id of a static member, and the member id of any other.
 template <class Member>
-const std::string& nameOf(const Member& member) {
+const std::string& memberNameOf(const Member& member) {
   return member.groupInstanceId ? *member.groupInstanceId : member.memberId;
 }
 
-/// Removes the members, and reports an outcome for each under its nameOf().
+/// Removes the members, and reports an outcome for each under its memberNameOf().
 void removeMembers(Router& router, const GroupCall& call, const std::vector<MemberDescription>& members,
                    const std::string& reason, OutcomesCallback<std::string, Nothing> done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   LeaveGroupRequest request;
   request.groupId = call.group;
   for (const MemberDescription& member : members) {
-    if (!gather->expect(nameOf(member))) continue;
+    if (!gather->expect(memberNameOf(member))) continue;
     auto& entry = request.members.emplace_back();
     if (!member.groupInstanceId) entry.memberId = member.memberId;  // a static member's id changes when it restarts
     entry.groupInstanceId = member.groupInstanceId;
@@ -221,7 +221,8 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
     if (response->errorCode != ErrorCode::None) return gather->failRest(response->errorCode);
     for (const auto& member : response->members) {
       const Error error(member.errorCode);
-      gather->fail(nameOf(member), error ? client::errorAbout(error, "member '" + nameOf(member) + "'") : error);
+      gather->fail(memberNameOf(member),
+                   error ? client::errorAbout(error, "member '" + memberNameOf(member) + "'") : error);
     }
   };
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));

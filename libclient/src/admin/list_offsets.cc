@@ -26,7 +26,7 @@ static_assert(OffsetSpec::earliestLocal().timestamp == protocol::kEarliestLocalT
 static_assert(OffsetSpec::latestTiered().timestamp == protocol::kLatestTieredTimestamp);
 static_assert(OffsetSpec::earliestPendingUpload().timestamp == protocol::kEarliestPendingUploadTimestamp);
 
-Outcomes<TopicPartition, ListedOffset> offsetsIn(const ListOffsetsResponse& response) {
+Outcomes<TopicPartition, ListedOffset> listedOffsetsIn(const ListOffsetsResponse& response) {
   Outcomes<TopicPartition, ListedOffset> outcomes;
   for (const auto& topic : response.topics) {
     for (const auto& one : topic.partitions) {
@@ -67,7 +67,7 @@ void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, 
     }
     return request;
   };
-  spec.read = offsetsIn;
+  spec.read = listedOffsetsIn;
   Call::start(router_, std::move(spec), std::move(done));
 }
 

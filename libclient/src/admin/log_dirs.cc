@@ -58,7 +58,7 @@ Result<ReplicaLogDirInfo> locate(const TopicPartitionReplica& replica, const Res
 }
 
 template <class Key, class T>
-void settle(Gather<Key, T>& gather, const Key& key, Result<T> result) {
+void setResult(Gather<Key, T>& gather, const Key& key, Result<T> result) {
   if (result)
     gather.set(key, *std::move(result));
   else
@@ -104,7 +104,7 @@ void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const Admi
       return request;
     };
     spec.done = [gather, broker](Result<DescribeRequest::Response> response) {
-      settle(*gather, broker, logDirsOf(response));
+      setResult(*gather, broker, logDirsOf(response));
     };
     RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }
@@ -121,7 +121,7 @@ void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> rep
     spec.build = [request = describeRequest(hosted)](std::int16_t) -> Result<DescribeRequest> { return request; };
     spec.done = [gather, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
       const auto logDirs = logDirsOf(response);
-      for (const auto& replica : requested) settle(*gather, replica, locate(replica, logDirs));
+      for (const auto& replica : requested) setResult(*gather, replica, locate(replica, logDirs));
     };
     RoutedCall<DescribeRequest>::start(router_, std::move(spec));
   }

@@ -12,7 +12,7 @@ namespace klamm::admin {
 namespace {
 
 using ElectRequest = protocol::ElectLeadersRequest;
-using AlterRequest = protocol::AlterPartitionReassignmentsRequest;
+using ReassignRequest = protocol::AlterPartitionReassignmentsRequest;
 using ListRequest = protocol::ListPartitionReassignmentsRequest;
 
 /// Kafka's client refuses these partitions without asking a broker.
@@ -34,7 +34,7 @@ void setRequest(CallSpec<Request>& spec, Request request) {
 }
 
 void takeResults(Gather<TopicPartition, Nothing>& gather, const TopicPartitions& requested,
-                 const Result<AlterRequest::Response>& response) {
+                 const Result<ReassignRequest::Response>& response) {
   if (const Error error = response ? errorOf(response->errorCode, response->errorMessage) : response.error()) {
     for (const TopicPartition& partition : requested) gather.fail(partition, error);
     return;
@@ -77,7 +77,7 @@ void NetworkAdmin::alterPartitionReassignments(
     std::map<TopicPartition, std::optional<NewPartitionReassignment>> reassignments, const ReassignmentOptions& options,
     OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
-  AlterRequest request;
+  ReassignRequest request;
   request.allowReplicationFactorChange = options.allowReplicationFactorChange;
   TopicPartitions requested;
   for (auto& [partition, target] : reassignments) {
@@ -88,19 +88,18 @@ void NetworkAdmin::alterPartitionReassignments(
     gather->expect(partition);
     requested.push_back(partition);
     auto& entry =
-        entryFor(request.topics, &AlterRequest::ReassignableTopic::name, partition.topic).partitions.emplace_back();
+        entryFor(request.topics, &ReassignRequest::ReassignableTopic::name, partition.topic).partitions.emplace_back();
     entry.partitionIndex = partition.partition;
     if (target) entry.replicas = std::move(target->targetReplicas);
   }
   if (requested.empty()) return;
-  auto spec = specOf<AlterRequest>("alterPartitionReassignments", Route::controller().orActiveController(), options);
+  auto spec = specOf<ReassignRequest>("alterPartitionReassignments", Route::controller().orActiveController(), options);
   if (!options.allowReplicationFactorChange)
     spec.minVersion = protocol::versions::alter_partition_reassignments_request::kAllowReplicationFactorChange.first;
   setRequest(spec, std::move(request));
-  spec.done = [gather = std::move(gather), requested = std::move(requested)](Result<AlterRequest::Response> response) {
-    takeResults(*gather, requested, response);
-  };
-  RoutedCall<AlterRequest>::start(router_, std::move(spec));
+  spec.done = [gather = std::move(gather), requested = std::move(requested)](
+                  Result<ReassignRequest::Response> response) { takeResults(*gather, requested, response); };
+  RoutedCall<ReassignRequest>::start(router_, std::move(spec));
 }
 
 void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> partitions, const AdminOptions& options,

@@ -14,11 +14,11 @@
 namespace klamm::compress::detail {
 namespace {
 
-constexpr CompressionType kType = CompressionType::Gzip;
+constexpr CompressionType kGzip = CompressionType::Gzip;
 /// Level 4 is twice as fast as level 6, and its output is 9% larger.
 constexpr int kDefaultLevel = 4;
 /// Deflate can reach 1032:1. Beyond this typical ratio, the buffer grows in steps.
-constexpr std::size_t kUsualRatio = 12;
+constexpr std::size_t kUsualGzipRatio = 12;
 constexpr std::size_t kTrailerSize = 8;   // CRC-32, length modulo 2^32, both little-endian
 constexpr int kGzipWindowBits = 15 + 16;  // for zlib: the largest window, in the gzip format only
 
@@ -41,7 +41,7 @@ class GzipStream final : public DecompressionStream {
   GzipStream& operator=(const GzipStream&) = delete;
 
   Result<BytesView> next() override {
-    if (failed_) return corrupt(kType, "the stream is damaged");
+    if (failed_) return corrupt(kGzip, "the stream is damaged");
     if (!open_) {
       if (inflateInit2(&zlib_, kGzipWindowBits) != Z_OK) throw std::bad_alloc();
       open_ = true;
@@ -61,7 +61,7 @@ class GzipStream final : public DecompressionStream {
         memberEnded_ = true;
       } else if ((code != Z_OK && code != Z_BUF_ERROR) || (zlib_.avail_in == 0 && zlib_.avail_out != 0 && !feed())) {
         failed_ = true;
-        return corrupt(kType,
+        return corrupt(kGzip,
                        code == Z_OK || code == Z_BUF_ERROR ? "the stream is truncated" : "the stream is damaged");
       }
     }
@@ -96,15 +96,15 @@ std::unique_ptr<DecompressionStream> openGzip(BytesView input) { return std::mak
 
 namespace {
 
-struct FreeCompressor {
+struct FreeDeflater {
   void operator()(libdeflate_compressor* compressor) const noexcept { libdeflate_free_compressor(compressor); }
 };
-struct FreeDecompressor {
+struct FreeInflater {
   void operator()(libdeflate_decompressor* decompressor) const noexcept { libdeflate_free_decompressor(decompressor); }
 };
 
 struct Compressor {
-  std::unique_ptr<libdeflate_compressor, FreeCompressor> state;
+  std::unique_ptr<libdeflate_compressor, FreeDeflater> state;
   int level = 0;
 
   libdeflate_compressor* forLevel(int wanted) {
@@ -142,23 +142,23 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
-  klamm::detail::ThreadSpare<std::unique_ptr<libdeflate_decompressor, FreeDecompressor>> spare;
+  klamm::detail::ThreadSpare<std::unique_ptr<libdeflate_decompressor, FreeInflater>> spare;
   if (*spare == nullptr) spare->reset(libdeflate_alloc_decompressor());
   libdeflate_decompressor* decompressor = spare->get();
   if (decompressor == nullptr) throw std::bad_alloc();
-  Output output(claimedSize(input), input.size() * kUsualRatio, limit);
-  if (input.empty()) return corrupt(kType, "the stream is truncated");
+  Output output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
+  if (input.empty()) return corrupt(kGzip, "the stream is truncated");
   while (!input.empty()) {
     std::size_t read = 0;
     std::size_t written = 0;
     const libdeflate_result result = libdeflate_gzip_decompress_ex(decompressor, input.data(), input.size(),
                                                                    output.end(), output.room(), &read, &written);
     if (result == LIBDEFLATE_INSUFFICIENT_SPACE) {
-      if (!output.grow()) return overLimit(kType, limit);
+      if (!output.grow()) return overLimit(kGzip, limit);
       continue;  // retry this member with the larger buffer
     }
     if (result != LIBDEFLATE_SUCCESS || !isHeaderIntact(input))
-      return corrupt(kType, "the stream is damaged or truncated");
+      return corrupt(kGzip, "the stream is damaged or truncated");
     output.added(written);
     input = input.subspan(read);
   }
@@ -189,7 +189,7 @@ struct Compressor {
 Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
   // zlib's counters are 32 bits wide, and a batch cannot be longer anyway.
   constexpr std::size_t kMaxInput = std::numeric_limits<std::int32_t>::max();
-  if (input.size() > kMaxInput) return overLimit(kType, kMaxInput);
+  if (input.size() > kMaxInput) return overLimit(kGzip, kMaxInput);
   level = level < 0 ? kDefaultLevel : std::clamp(level, 1, Z_BEST_COMPRESSION);
   klamm::detail::ThreadSpare<std::unique_ptr<Compressor>> spare;
   if (*spare == nullptr || (*spare)->level != level) *spare = std::make_unique<Compressor>(level);
@@ -201,18 +201,18 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
   zlib.next_out = reinterpret_cast<Bytef*>(extend(out, zlib.avail_out));
   const int code = deflate(&zlib, Z_FINISH);
   out.resize(out.size() - zlib.avail_out);
-  if (code != Z_STREAM_END) return corrupt(kType, "zlib cannot compress the data");
+  if (code != Z_STREAM_END) return corrupt(kGzip, "zlib cannot compress the data");
   return {};
 }
 
 Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
-  Output output(claimedSize(input), input.size() * kUsualRatio, limit);
+  Output output(claimedSize(input), input.size() * kUsualGzipRatio, limit);
   GzipStream stream(input);
   for (;;) {
     KLAMM_TRY_ASSIGN(const BytesView piece, stream.next());
     if (piece.empty()) return std::move(output).finish();
     while (output.room() < piece.size()) {
-      if (!output.grow()) return overLimit(kType, limit);
+      if (!output.grow()) return overLimit(kGzip, limit);
     }
     std::memcpy(output.end(), piece.data(), piece.size());
     output.added(piece.size());

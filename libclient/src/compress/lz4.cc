@@ -11,29 +11,29 @@
 namespace klamm::compress::detail {
 namespace {
 
-constexpr CompressionType kType = CompressionType::Lz4;
-constexpr std::size_t kUsualRatio = 8;
+constexpr CompressionType kLz4 = CompressionType::Lz4;
+constexpr std::size_t kUsualLz4Ratio = 8;
 
 struct FreeContext {
   void operator()(LZ4F_dctx* context) const noexcept { LZ4F_freeDecompressionContext(context); }
 };
-using Context = std::unique_ptr<LZ4F_dctx, FreeContext>;
+using Lz4Context = std::unique_ptr<LZ4F_dctx, FreeContext>;
 
-Context newContext() {
+Lz4Context newLz4Context() {
   LZ4F_dctx* context = nullptr;
   if (LZ4F_isError(LZ4F_createDecompressionContext(&context, LZ4F_VERSION))) throw std::bad_alloc();
-  return Context(context);
+  return Lz4Context(context);
 }
 
 /// Kafka's default level selects the fast compressor. All other levels select LZ4 HC.
 int lz4Level(int level) noexcept {
-  return level == compressionLevels(kType).byDefault ? 0 : std::clamp(level, LZ4HC_CLEVEL_MIN, LZ4HC_CLEVEL_MAX);
+  return level == compressionLevels(kLz4).byDefault ? 0 : std::clamp(level, LZ4HC_CLEVEL_MIN, LZ4HC_CLEVEL_MAX);
 }
 
 /// Reads concatenated frames with one context. Threading: one thread.
-class Frames {
+class Lz4Frames {
  public:
-  Frames(LZ4F_dctx* context, BytesView input) noexcept : context_(context), rest_(input) {}
+  Lz4Frames(LZ4F_dctx* context, BytesView input) noexcept : context_(context), rest_(input) {}
 
   /// Decompresses into `to` and returns the byte count. If `room` is nonzero, 0 means the end.
   Result<std::size_t> read(std::byte* to, std::size_t room) {
@@ -42,8 +42,8 @@ class Frames {
       std::size_t written = room - filled;
       std::size_t consumed = rest_.size();
       const std::size_t hint = LZ4F_decompress(context_, to + filled, &written, rest_.data(), &consumed, nullptr);
-      if (LZ4F_isError(hint)) return corrupt(kType, LZ4F_getErrorName(hint));
-      if (written == 0 && consumed == 0) return corrupt(kType, "the stream is truncated");
+      if (LZ4F_isError(hint)) return corrupt(kLz4, LZ4F_getErrorName(hint));
+      if (written == 0 && consumed == 0) return corrupt(kLz4, "the stream is truncated");
       filled += written;
       rest_ = rest_.subspan(consumed);
       frameEnded_ = hint == 0;
@@ -76,16 +76,17 @@ Status compressLz4(int level, BytesView input, std::vector<std::byte>& out) {
 
 Result<Buffer> decompressLz4(BytesView input, std::size_t limit) {
   // Reuse a context only after success. In lz4 1.9.4, a reset keeps the content size that an unfinished frame declared.
-  klamm::detail::ThreadSpare<Context> idle;
-  Context context = *idle ? std::move(*idle) : newContext();
-  Frames frames(context.get(), input);
-  auto content = drain(kType, frames, Output(input.size() * kUsualRatio, input.size() * kUsualRatio, limit), limit);
+  klamm::detail::ThreadSpare<Lz4Context> idle;
+  Lz4Context context = *idle ? std::move(*idle) : newLz4Context();
+  Lz4Frames frames(context.get(), input);
+  auto content =
+      drain(kLz4, frames, Output(input.size() * kUsualLz4Ratio, input.size() * kUsualLz4Ratio, limit), limit);
   if (content) *idle = std::move(context);
   return content;
 }
 
 std::unique_ptr<DecompressionStream> openLz4(BytesView input) {
-  return std::make_unique<FrameStream<Context, Frames>>(kType, newContext(), input);
+  return std::make_unique<FrameStream<Lz4Context, Lz4Frames>>(kLz4, newLz4Context(), input);
 }
 
 }  // namespace klamm::compress::detail

@@ -16,7 +16,7 @@
 namespace klamm::compress::detail {
 namespace {
 
-constexpr CompressionType kType = CompressionType::Snappy;
+constexpr CompressionType kSnappy = CompressionType::Snappy;
 constexpr std::size_t kBlockSize = 32 * 1024;
 constexpr std::array<unsigned char, 8> kMagic = {0x82, 'S', 'N', 'A', 'P', 'P', 'Y', 0};
 constexpr std::size_t kHeaderSize = kMagic.size() + 8;
@@ -36,14 +36,14 @@ class Blocks {
 
   /// Returns the next block, or an empty view at the end.
   Result<BytesView> next() {
-    if (cut_) return corrupt(kType, "the stream is truncated");
+    if (cut_) return corrupt(kSnappy, "the stream is truncated");
     if (!framed_) return std::exchange(rest_, {});
     while (startsWithMagic(rest_)) rest_ = rest_.subspan(kHeaderSize);  // concatenated streams
     if (rest_.empty()) return BytesView();
     ByteReader reader(rest_);
     const auto length = reader.read<std::int32_t>();
     const auto block = length && *length > 0 ? reader.readBytes(static_cast<std::size_t>(*length)) : std::nullopt;
-    if (!block) return corrupt(kType, "the stream is truncated or a block's length is wrong");
+    if (!block) return corrupt(kSnappy, "the stream is truncated or a block's length is wrong");
     rest_ = rest_.subspan(reader.position());
     return *block;
   }
@@ -58,7 +58,7 @@ class Blocks {
 Result<std::size_t> contentSize(BytesView block) {
   std::size_t size = 0;
   if (!snappy::GetUncompressedLength(chars(block), block.size(), &size) || size > block.size() * kHighestRatio)
-    return corrupt(kType, "a block is damaged");
+    return corrupt(kSnappy, "a block is damaged");
   return size;
 }
 
@@ -68,7 +68,7 @@ class SnappyStream final : public DecompressionStream {
   explicit SnappyStream(BytesView input) noexcept : blocks_(input) {}
 
   Result<BytesView> next() override {
-    if (failed_) return corrupt(kType, "the stream is damaged");
+    if (failed_) return corrupt(kSnappy, "the stream is damaged");
     auto piece = nextPiece();
     failed_ = !piece;
     return piece;
@@ -82,7 +82,7 @@ class SnappyStream final : public DecompressionStream {
       KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));
       piece_.resize(std::max(size, piece_.size()));
       if (!snappy::RawUncompress(chars(block), block.size(), reinterpret_cast<char*>(piece_.data())))
-        return corrupt(kType, "a block is damaged");
+        return corrupt(kSnappy, "a block is damaged");
       if (size != 0) return BytesView(piece_.data(), size);
     }
   }
@@ -120,7 +120,7 @@ Result<Buffer> decompressSnappy(BytesView input, std::size_t limit) {
     if (block.empty()) break;
     KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));
     total += size;
-    if (total > limit) return overLimit(kType, limit);
+    if (total > limit) return overLimit(kSnappy, limit);
   }
   Output output(total, total, limit);
   for (Blocks blocks(input);;) {
@@ -128,7 +128,7 @@ Result<Buffer> decompressSnappy(BytesView input, std::size_t limit) {
     if (block.empty()) break;
     KLAMM_TRY_ASSIGN(const std::size_t size, contentSize(block));
     if (!snappy::RawUncompress(chars(block), block.size(), reinterpret_cast<char*>(output.end())))
-      return corrupt(kType, "a block is damaged");
+      return corrupt(kSnappy, "a block is damaged");
     output.added(size);
   }
   return std::move(output).finish();

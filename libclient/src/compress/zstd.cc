@@ -11,8 +11,8 @@
 namespace klamm::compress::detail {
 namespace {
 
-constexpr CompressionType kType = CompressionType::Zstd;
-constexpr std::size_t kUsualRatio = 16;
+constexpr CompressionType kZstd = CompressionType::Zstd;
+constexpr std::size_t kUsualZstdRatio = 16;
 /// Accept windows up to 128 MiB, like Kafka's zstd-jni. Level 22 declares such a window regardless of the content.
 constexpr int kMaxWindowLog = 27;
 /// Contexts that grow beyond this size are not reused.
@@ -24,19 +24,19 @@ struct FreeCompressor {
 struct FreeDecompressor {
   void operator()(ZSTD_DCtx* context) const noexcept { ZSTD_freeDCtx(context); }
 };
-using Context = std::unique_ptr<ZSTD_DCtx, FreeDecompressor>;
+using ZstdContext = std::unique_ptr<ZSTD_DCtx, FreeDecompressor>;
 
-Context newContext() {
-  Context context(ZSTD_createDCtx());
+ZstdContext newZstdContext() {
+  ZstdContext context(ZSTD_createDCtx());
   if (context == nullptr) throw std::bad_alloc();
   ZSTD_DCtx_setParameter(context.get(), ZSTD_d_windowLogMax, kMaxWindowLog);
   return context;
 }
 
 /// Reads concatenated frames with one context. Threading: one thread.
-class Frames {
+class ZstdFrames {
  public:
-  Frames(ZSTD_DCtx* context, BytesView input) noexcept : context_(context), input_{input.data(), input.size(), 0} {}
+  ZstdFrames(ZSTD_DCtx* context, BytesView input) noexcept : context_(context), input_{input.data(), input.size(), 0} {}
 
   /// Decompresses into `to` and returns the byte count. If `room` is nonzero, 0 means the end.
   Result<std::size_t> read(std::byte* to, std::size_t room) {
@@ -45,10 +45,10 @@ class Frames {
       const std::size_t consumedBefore = input_.pos;
       const std::size_t writtenBefore = output.pos;
       const std::size_t hint = ZSTD_decompressStream(context_, &output, &input_);
-      if (ZSTD_isError(hint)) return corrupt(kType, ZSTD_getErrorName(hint));
+      if (ZSTD_isError(hint)) return corrupt(kZstd, ZSTD_getErrorName(hint));
       frameEnded_ = hint == 0;
       if (!frameEnded_ && input_.pos == consumedBefore && output.pos == writtenBefore)
-        return corrupt(kType, "the stream is truncated");
+        return corrupt(kZstd, "the stream is truncated");
     }
     return output.pos;
   }
@@ -77,22 +77,22 @@ Status compressZstd(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressZstd(BytesView input, std::size_t limit) {
-  klamm::detail::ThreadSpare<Context> spare;
-  Context& context = *spare;
-  if (context == nullptr) context = newContext();
+  klamm::detail::ThreadSpare<ZstdContext> spare;
+  ZstdContext& context = *spare;
+  if (context == nullptr) context = newZstdContext();
   ZSTD_DCtx_reset(context.get(), ZSTD_reset_session_only);
   const unsigned long long claimed = ZSTD_getFrameContentSize(input.data(), input.size());
-  const std::size_t plausible = input.size() * kUsualRatio;
+  const std::size_t plausible = input.size() * kUsualZstdRatio;
   const bool known = claimed != ZSTD_CONTENTSIZE_UNKNOWN && claimed != ZSTD_CONTENTSIZE_ERROR;
-  Frames frames(context.get(), input);
+  ZstdFrames frames(context.get(), input);
   auto content =
-      drain(kType, frames, Output(known ? static_cast<std::size_t>(claimed) : plausible, plausible, limit), limit);
+      drain(kZstd, frames, Output(known ? static_cast<std::size_t>(claimed) : plausible, plausible, limit), limit);
   if (ZSTD_sizeof_DCtx(context.get()) > kKeptContext) context.reset();
   return content;
 }
 
 std::unique_ptr<DecompressionStream> openZstd(BytesView input) {
-  return std::make_unique<FrameStream<Context, Frames>>(kType, newContext(), input);
+  return std::make_unique<FrameStream<ZstdContext, ZstdFrames>>(kZstd, newZstdContext(), input);
 }
 
 }  // namespace klamm::compress::detail

@@ -5,11 +5,13 @@
 namespace klamm::producer {
 namespace {
 
-constexpr std::size_t kStep = 4;
+constexpr std::size_t kBatchGrowth = 4;
 
 }  // namespace
 
-std::size_t BatchLimit::allowed() const noexcept { return std::min(ceiling(), kStep * std::max(kBase, accepted_)); }
+std::size_t BatchLimit::allowed() const noexcept {
+  return std::min(ceiling(), kBatchGrowth * std::max(kBase, accepted_));
+}
 
 void BatchLimit::onAccepted(std::size_t size, TimePoint now) noexcept {
   accepted_ = std::max(accepted_, size);

@@ -5,7 +5,7 @@
 namespace klamm::producer {
 namespace {
 
-constexpr std::size_t kStep = 4;
+constexpr std::size_t kRequestGrowth = 4;
 /// Five requests of four times the size must still take less than request.timeout.ms.
 constexpr double kPromptShare = 1.0 / 32;
 /// After a slower response, the next request of that size might time out.
@@ -13,7 +13,7 @@ constexpr double kSlowShare = 1.0 / 4;
 
 }  // namespace
 
-std::size_t RequestLimit::allowed() const noexcept { return std::min(ceiling_, kStep * prompt_); }
+std::size_t RequestLimit::allowed() const noexcept { return std::min(ceiling_, kRequestGrowth * prompt_); }
 
 void RequestLimit::onResponse(std::size_t size, double share, TimePoint now) noexcept {
   if (share <= kPromptShare) prompt_ = std::max(prompt_, size);
@@ -23,7 +23,7 @@ void RequestLimit::onResponse(std::size_t size, double share, TimePoint now) noe
 
 void RequestLimit::onLost(std::size_t size, TimePoint now) noexcept {
   if (size <= 2 * prompt_) return;  // requests of about this size get through
-  ceiling_ = std::min(ceiling_, std::max(prompt_, size / kStep));
+  ceiling_ = std::min(ceiling_, std::max(prompt_, size / kRequestGrowth));
   forgetAt_ = now + kMemory;
 }
 

@@ -68,8 +68,8 @@ std::optional<RegisteredSchema> asRegistered(const JsonTree& json, std::string_v
 }
 
 /// Leaves out migration rules, which Confluent's readers also run only on request.
-Rules rulesOf(const JsonTree& json) {
-  Rules rules{.areKnown = asString(member(json, "schema")).has_value()};
+DataRules dataRulesOf(const JsonTree& json) {
+  DataRules rules{.areKnown = asString(member(json, "schema")).has_value()};
   for (const std::string_view kind : {"domainRules", "encodingRules"}) {
     for (const JsonTree& rule : member(member(json, "ruleSet"), kind).items) {
       if (member(rule, "disabled").text == "true") continue;
@@ -174,7 +174,7 @@ template <class T, class Parse>
 Result<T> RegistryCall::fetch(Request request, const Parse& parse) {
   std::optional<T> value;
   request.accept = [&](const JsonTree& json) {
-    rules_ = rulesOf(json);
+    rules_ = dataRulesOf(json);
     return (value = parse(json)).has_value();
   };
   KLAMM_TRY(send(request));

@@ -31,7 +31,7 @@ inline constexpr std::int32_t kLatestVersion = -1;
 using IsInterrupted = std::function<bool()>;
 
 /// The rules of a schema that Klamm would have to run. Threading: value type.
-struct Rules {
+struct DataRules {
   bool areKnown = false;                       ///< false if the response had no schema
   std::optional<std::string> forWriters = {};  ///< the name of the first one
   std::optional<std::string> forReaders = {};
@@ -102,7 +102,7 @@ class RegistryCall {
 
   [[nodiscard]] TimePoint deadline() const noexcept { return deadline_; }
   /// Describes the last successful response.
-  [[nodiscard]] const Rules& rules() const noexcept { return rules_; }
+  [[nodiscard]] const DataRules& rules() const noexcept { return rules_; }
   /// These describe the last failure. They are 0 if there was no response.
   [[nodiscard]] int status() const noexcept { return outcome_.status; }
   [[nodiscard]] int errorCode() const noexcept { return outcome_.errorCode; }
@@ -128,7 +128,7 @@ class RegistryCall {
   const IsInterrupted isInterrupted_;
   const TimePoint deadline_;
   Outcome outcome_;
-  Rules rules_;
+  DataRules rules_;
 };
 
 }  // namespace klamm::serdes

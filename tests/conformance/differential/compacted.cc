@@ -13,7 +13,7 @@
 namespace klamm::differential {
 namespace {
 
-constexpr std::int64_t kBegin = 1'600'000'000'000;
+constexpr std::int64_t kFirstTimestamp = 1'600'000'000'000;
 constexpr int kBatches = 25;
 
 void fill(Peer& kafka, const std::string& topic, Chance chance) {
@@ -24,13 +24,13 @@ void fill(Peer& kafka, const std::string& topic, Chance chance) {
   };
   for (int i = 0; i < kBatches; ++i) {
     std::vector<std::int64_t> times(static_cast<std::size_t>(chance.between(1, 6)));
-    for (std::int64_t& time : times) time = kBegin + chance.between(0, 1'000);
+    for (std::int64_t& time : times) time = kFirstTimestamp + chance.between(0, 1'000);
     std::vector<std::string> keys(times.size());
     for (std::string& key : keys) key = "key" + std::to_string(chance.between(1, 12));
     write(makeBatch(times, 10, static_cast<compress::CompressionType>(chance.between(0, 4)), keys));
   }
   // This timestamp is late enough to roll a segment, so that the earlier records can be compacted.
-  write(makeBatch({kBegin + 1'000'000}, 10, compress::CompressionType::None, {"last"}));
+  write(makeBatch({kFirstTimestamp + 1'000'000}, 10, compress::CompressionType::None, {"last"}));
 }
 
 /// Returns the offset that Kafka's cleaner has reached, or -1 if it has not run.

@@ -38,7 +38,7 @@
 namespace klamm::broker {
 namespace {
 
-const std::set<ApiKey> kSentApis{
+const std::set<ApiKey> kControllerApis{
     ApiKey::Fetch,
     ApiKey::ApiVersions,
     ApiKey::SaslHandshake,
@@ -79,7 +79,7 @@ const std::set<ApiKey> kSentApis{
 
 class ControllerVersions : public EveryVersionFixture {
  protected:
-  ControllerVersions() : EveryVersionFixture(kSentApis) {
+  ControllerVersions() : EveryVersionFixture(kControllerApis) {
     const config::BrokerConfig::Entries entries{{"listeners", "PLAINTEXT://localhost:0,CONTROLLER://localhost:0"},
                                                 {"controller.listener.names", "CONTROLLER"},
                                                 {"log.dirs", directory_}};
@@ -216,7 +216,7 @@ TEST_F(ControllerVersions, ThisFileCoversEveryAdvertisedApi) {
   });
   std::set<ApiKey> announced;
   for (const auto& api : versions.apiKeys) announced.insert(static_cast<ApiKey>(api.apiKey));
-  EXPECT_EQ(announced, kSentApis);
+  EXPECT_EQ(announced, kControllerApis);
 }
 
 }  // namespace

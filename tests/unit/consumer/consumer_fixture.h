@@ -22,6 +22,7 @@
 namespace klamm::consumer {
 
 inline const TopicPartition kT0{"t", 0};
+inline const TopicPartition kT1{"t", 1};
 
 /// Topic t with four partitions, led by node 1. Threading: the test's thread.
 class FakeMetadata final : public client::Metadata {

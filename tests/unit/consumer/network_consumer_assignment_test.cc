@@ -8,8 +8,6 @@ namespace {
 using namespace std::chrono_literals;
 using Offsets = std::vector<std::int64_t>;
 
-const TopicPartition kT1{"t", 1};
-
 TEST(Assignment, PausingFullPartitionImmediatelyUnblocksOthers) {
   ConsumerSettings settings = earliest();
   settings.fetch.partitionMaxBytes = 10;

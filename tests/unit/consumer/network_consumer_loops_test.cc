@@ -8,8 +8,6 @@ namespace {
 using namespace std::chrono_literals;
 using Offsets = std::vector<std::int64_t>;
 
-const TopicPartition kT1{"t", 1};
-
 OffsetMap heldResets(ConsumerFixture& fixture) {
   OffsetMap resets;
   EXPECT_FALSE(fixture.backend->heldResets(resets));

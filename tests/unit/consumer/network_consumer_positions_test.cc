@@ -8,8 +8,6 @@ namespace {
 using namespace std::chrono_literals;
 using Offsets = std::vector<std::int64_t>;
 
-const TopicPartition kT1{"t", 1};
-
 std::int64_t positionOf(ConsumerFixture& fixture, const TopicPartition& partition) {
   std::int64_t position = -1;
   EXPECT_FALSE(fixture.backend->position(partition, {}, position));

@@ -8,6 +8,7 @@
 #include <string>
 #include <vector>
 
+#include "base/bytes.h"
 #include "base/random.h"
 #include "coordinator/group/group_shard.h"
 #include "coordinator/shard_runtime.h"
@@ -239,5 +240,19 @@ class GroupFixture : public ::testing::Test {
   std::vector<AssignmentQuery> assignments_;
   std::unique_ptr<ShardRuntime<GroupShard>> runtime_;
 };
+
+/// Returns a ConsumerProtocolSubscription, version 0.
+inline std::string subscriptionTo(const std::vector<std::string>& topics) {
+  std::vector<std::byte> bytes;
+  ByteWriter writer(bytes);
+  writer.write(std::int16_t{0});
+  writer.write(static_cast<std::int32_t>(topics.size()));
+  for (const std::string& topic : topics) {
+    writer.write(static_cast<std::int16_t>(topic.size()));
+    writer.writeBytes(asBytes(topic));
+  }
+  writer.write(std::int32_t{-1});
+  return std::string(asText(bytes));
+}
 
 }  // namespace klamm::broker::coordinator

@@ -14,20 +14,6 @@ using protocol::ListGroupsResponse;
 using protocol::OffsetDeleteRequest;
 using protocol::OffsetDeleteResponse;
 
-/// Returns a ConsumerProtocolSubscription, version 0.
-std::string subscriptionTo(const std::vector<std::string>& topics) {
-  std::vector<std::byte> bytes;
-  ByteWriter writer(bytes);
-  writer.write(std::int16_t{0});
-  writer.write(static_cast<std::int32_t>(topics.size()));
-  for (const std::string& topic : topics) {
-    writer.write(static_cast<std::int16_t>(topic.size()));
-    writer.writeBytes(asBytes(topic));
-  }
-  writer.write(std::int32_t{-1});
-  return std::string(asText(bytes));
-}
-
 class Offsets : public GroupFixture {
  protected:
   OffsetDeleteResponse deleteOffset(const std::string& group, const std::string& topic = "t") {

@@ -21,20 +21,6 @@ using namespace std::chrono_literals;
 
 const std::vector<std::string> kTopics = {"t0", "t1", "t2"};
 
-/// Returns a ConsumerProtocolSubscription, version 0.
-std::string subscriptionTo(const std::vector<std::string>& topics) {
-  std::vector<std::byte> bytes;
-  ByteWriter writer(bytes);
-  writer.write(std::int16_t{0});
-  writer.write(static_cast<std::int32_t>(topics.size()));
-  for (const std::string& topic : topics) {
-    writer.write(static_cast<std::int16_t>(topic.size()));
-    writer.writeBytes(asBytes(topic));
-  }
-  writer.write(std::int32_t{-1});
-  return std::string(asText(bytes));
-}
-
 /// A simplified model of a group member.
 struct Client {
   std::string group = {};

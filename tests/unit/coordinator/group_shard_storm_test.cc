@@ -12,7 +12,7 @@ namespace {
 using namespace std::chrono_literals;
 
 /// A minimal client. It remembers its responses and has at most one request in flight.
-struct Client {
+struct StormClient {
   std::optional<std::string> instance;
   std::int16_t version = 9;
   std::string id;
@@ -32,7 +32,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     config_.initialRebalanceDelay = pick(2) == 0 ? 0s : 3s;
     start();
     for (int i = 0; i < 6; ++i) {
-      Client client;
+      StormClient client;
       if (i < 2) client.instance = "i" + std::to_string(i);
       if (i == 5) client.version = 3;
       clients_.push_back(std::move(client));
@@ -41,7 +41,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
   std::uint64_t pick(std::uint64_t bound) { return random_->below(bound); }
 
   void step() {
-    Client& client = clients_[pick(clients_.size())];
+    StormClient& client = clients_[pick(clients_.size())];
     switch (pick(20)) {
       case 0:
         advance(Millis(pick(12'000)));
@@ -81,7 +81,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
   }
 
   /// Performs the client's next action.
-  void act(Client& client) {
+  void act(StormClient& client) {
     if (client.joining || client.syncing) return;
     if (client.generation < 0) {
       client.joining = GroupFixture::join(
@@ -99,7 +99,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
       heartbeatOf(client);
     }
   }
-  void heartbeatOf(Client& client) {
+  void heartbeatOf(StormClient& client) {
     HeartbeatRequest request;
     request.groupId = "g";
     request.memberId = client.id;
@@ -110,10 +110,10 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     if (call.hasResponse()) heard(client, call->errorCode);
   }
   /// Simulates a client crash, which abandons its pending requests.
-  void forget(Client& client) {
+  void forget(StormClient& client) {
     if (client.joining) abandonedJoins_.push_back(*client.joining);
     if (client.syncing) abandonedSyncs_.push_back(*client.syncing);
-    Client fresh;
+    StormClient fresh;
     fresh.instance = client.instance;
     fresh.version = client.version;
     client = std::move(fresh);
@@ -130,7 +130,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     EXPECT_TRUE(before.empty() || after == before) << before << " became " << after;
     for (const auto& call : abandonedJoins_) EXPECT_TRUE(call.hasResponse());
     for (const auto& call : abandonedSyncs_) EXPECT_TRUE(call.hasResponse());
-    for (const Client& client : clients_) {
+    for (const StormClient& client : clients_) {
       EXPECT_TRUE(!client.joining || client.joining->hasResponse());
       EXPECT_TRUE(!client.syncing || client.syncing->hasResponse());
     }
@@ -159,7 +159,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
   }
 
   void collect() {
-    for (Client& client : clients_) {
+    for (StormClient& client : clients_) {
       if (client.joining && client.joining->hasResponse()) {
         const JoinGroupResponse response = **client.joining;
         client.joining.reset();
@@ -178,7 +178,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
       }
     }
   }
-  void joined(Client& client, const JoinGroupResponse& response) {
+  void joined(StormClient& client, const JoinGroupResponse& response) {
     if (response.errorCode == ErrorCode::MemberIdRequired) {
       client.id = response.memberId;
       return;
@@ -200,13 +200,13 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     EXPECT_EQ(it->second, client.instance.value_or(response.memberId))
         << "two leaders in generation " << response.generationId;
   }
-  void heard(Client& client, ErrorCode error) {
+  void heard(StormClient& client, ErrorCode error) {
     if (error == ErrorCode::None) return;
     client.assigned = false;
     client.generation = -1;
     if (error == ErrorCode::UnknownMemberId || error == ErrorCode::FencedInstanceId) client.id.clear();
   }
-  [[nodiscard]] bool isCurrent(const Client& client) const {
+  [[nodiscard]] bool isCurrent(const StormClient& client) const {
     return group() != nullptr && group()->generation() == client.generation && group()->hasMember(client.id);
   }
 
@@ -241,7 +241,7 @@ class Storm : public GroupFixture, public ::testing::WithParamInterface<int> {
     }
   }
 
-  std::vector<Client> clients_;
+  std::vector<StormClient> clients_;
   std::vector<Call<JoinGroupResponse>> abandonedJoins_;
   std::vector<Call<SyncGroupResponse>> abandonedSyncs_;
   std::map<std::int32_t, std::string> leaders_;
@@ -256,12 +256,12 @@ TEST_P(Storm, EachGenerationHasOneLeaderAndEachRequestOneResponse) {
   writer_.autoCommit = true;
   writer_.commitAll();
   const auto settled = [&] {
-    for (const Client& client : clients_)
+    for (const StormClient& client : clients_)
       if (!client.assigned || !isCurrent(client)) return false;
     return state() == GroupState::Stable;
   };
   for (int round = 0; round < 200 && !settled(); ++round) {
-    for (Client& client : clients_) {
+    for (StormClient& client : clients_) {
       collect();
       act(client);
     }

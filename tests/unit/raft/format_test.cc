@@ -18,7 +18,7 @@ namespace {
 
 using klamm::test::MemoryDisk;
 
-constexpr const char* kDirectory = "/data";
+constexpr const char* kLogDirectory = "/data";
 
 InitialMetadata metadataWithVoter() {
   InitialMetadata metadata;
@@ -67,8 +67,8 @@ TEST(InitialSnapshot, HasItsRecordsInKafkasOrder) {
 TEST(FormatDirectory, WritesADirectoryThatCanBeReadBack) {
   MemoryDisk disk;
   const Uuid directory = *Uuid::parse("JEXY6aqzQY-32P5TStzaFg");
-  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, directory}, metadataWithVoter()}, 1000));
-  const auto directories = readDirectories(disk, {kDirectory, "/other"}, "cluster", 5);
+  ASSERT_TRUE(formatDirectory(disk, kLogDirectory, {{"cluster", 5, directory}, metadataWithVoter()}, 1000));
+  const auto directories = readDirectories(disk, {kLogDirectory, "/other"}, "cluster", 5);
   ASSERT_TRUE(directories);
   EXPECT_EQ((*directories)[0].owner->directoryId, directory);
   EXPECT_FALSE((*directories)[1].owner);
@@ -79,23 +79,23 @@ TEST(FormatDirectory, WritesADirectoryThatCanBeReadBack) {
 
 TEST(FormatDirectory, WritesADataDirectoryWithoutMetadata) {
   MemoryDisk disk;
-  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, {}}, {}}, 1000));
-  EXPECT_EQ(disk.list(kDirectory)->size(), 1U);
+  ASSERT_TRUE(formatDirectory(disk, kLogDirectory, {{"cluster", 5, {}}, {}}, 1000));
+  EXPECT_EQ(disk.list(kLogDirectory)->size(), 1U);
 }
 
 TEST(ReadDirectories, RejectsDirectoriesOfAnotherClusterOrNode) {
   MemoryDisk disk;
-  ASSERT_TRUE(formatDirectory(disk, kDirectory, {{"cluster", 5, {}}, {}}, 1000));
-  EXPECT_EQ(readDirectories(disk, {kDirectory}, "other", 5).error().context(),
+  ASSERT_TRUE(formatDirectory(disk, kLogDirectory, {{"cluster", 5, {}}, {}}, 1000));
+  EXPECT_EQ(readDirectories(disk, {kLogDirectory}, "other", 5).error().context(),
             "Invalid cluster.id in: /data/meta.properties. Expected other, but read cluster");
-  EXPECT_EQ(readDirectories(disk, {kDirectory}, "cluster", 6).error().context(),
+  EXPECT_EQ(readDirectories(disk, {kLogDirectory}, "cluster", 6).error().context(),
             "Stored node id 5 doesn't match previous node id 6 in /data/meta.properties");
 }
 
 TEST(Format, TheFounderOfADynamicQuorumAbstainsAfterLosingRecords) {
   MemoryDisk disk;
   ASSERT_TRUE(
-      formatDirectory(disk, kDirectory, {.owner = {"cluster", 5, Uuid{1, 1}}, .metadata = metadataWithVoter()}, 0));
+      formatDirectory(disk, kLogDirectory, {.owner = {"cluster", 5, Uuid{1, 1}}, .metadata = metadataWithVoter()}, 0));
   klamm::test::InlineExecutor worker;
   MetadataLog::Options how;
   how.disk = &disk;

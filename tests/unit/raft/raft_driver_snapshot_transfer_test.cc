@@ -17,11 +17,11 @@ using klamm::test::MemoryDisk;
 using klamm::test::VirtualLoop;
 using testing::ElementsAre;
 
-constexpr const char* kDirectory = "/data/__cluster_metadata-0";
+constexpr const char* kReplicaDirectory = "/data/__cluster_metadata-0";
 constexpr LogEnd kSnapshot{10, 2};
 constexpr Millis kFetchTimeout{2000};
 
-std::string snapshotOf(const char* value) {
+std::string snapshotWith(const char* value) {
   const auto control = [](record::ControlRecordType type) {
     return std::string(
         asText(record::controlBatch(type, Buffer::copyOf(asBytes("v")), 1000, {.control = true}).view()));
@@ -37,7 +37,7 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
  protected:
   SnapshotTransfer() {
     log_ = MetadataLog::open({.disk = &disk_,
-                              .directory = kDirectory,
+                              .directory = kReplicaDirectory,
                               .voters = {{.id = 1}, {.id = 2}, {.id = 3}},
                               .clock = &loop_.clock(),
                               .worker = &worker_})
@@ -105,19 +105,19 @@ class SnapshotTransfer : public testing::Test, protected QuorumNetwork {
 
 TEST_F(SnapshotTransfer, ReplacesTheLogAndFetchingResumesAfterIt) {
   nameSnapshot();
-  sendSnapshot(snapshotOf("all that was"), 50);
+  sendSnapshot(snapshotWith("all that was"), 50);
   ASSERT_NE(last<FetchRequest>(), nullptr) << "should fetch the records after the snapshot";
   EXPECT_EQ(last<FetchRequest>()->end, kSnapshot);
   EXPECT_EQ(committed_, kSnapshot.offset);
   EXPECT_THAT(replayed(*log_), ElementsAre("all that was"));
   const auto piece = log_->readSnapshot(kSnapshot, 0, 1000);
   ASSERT_TRUE(piece) << "should be able to serve the snapshot";
-  EXPECT_EQ(piece->bytes.text(), snapshotOf("all that was"));
+  EXPECT_EQ(piece->bytes.text(), snapshotWith("all that was"));
 }
 
 TEST_F(SnapshotTransfer, MayExceedTheFetchTimeoutWhileChunksKeepArriving) {
   nameSnapshot();
-  sendSnapshot(snapshotOf("all that was"), 20, kFetchTimeout * 3 / 4);
+  sendSnapshot(snapshotWith("all that was"), 20, kFetchTimeout * 3 / 4);
   EXPECT_EQ(log_->start(), kSnapshot);
 }
 
@@ -129,11 +129,11 @@ TEST_F(SnapshotTransfer, StartsAnElectionWhenNoChunkArrives) {
 
 TEST_F(SnapshotTransfer, TheSnapshotSurvivesARestart) {
   nameSnapshot();
-  sendSnapshot(snapshotOf("all that was"), 1000);
+  sendSnapshot(snapshotWith("all that was"), 1000);
   driver_.reset();
   log_.reset();
   log_ = MetadataLog::open({.disk = &disk_,
-                            .directory = kDirectory,
+                            .directory = kReplicaDirectory,
                             .voters = {{.id = 1}, {.id = 2}, {.id = 3}},
                             .clock = &loop_.clock(),
                             .worker = &worker_})
@@ -145,15 +145,16 @@ TEST_F(SnapshotTransfer, TheSnapshotSurvivesARestart) {
 
 TEST_F(SnapshotTransfer, ARestartReplacesADamagedSnapshotWithAnEarlierOneAsAdvised) {
   nameSnapshot();
-  sendSnapshot(snapshotOf("all that was"), 1000);
+  sendSnapshot(snapshotWith("all that was"), 1000);
   driver_.reset();
   log_->onSynced({});
   ASSERT_TRUE(log_->append({Buffer::copyOf(asBytes(std::string_view("later")))}, 5));
   log_->takeSnapshot(11, []() -> Result<std::vector<Buffer>> { return std::vector<Buffer>(); });
-  disk_.flipBit(snapshotPath(kDirectory, {11, 5}), 400);
+  disk_.flipBit(snapshotPath(kReplicaDirectory, {11, 5}), 400);
   EXPECT_THAT(log_->readSnapshot({11, 5}, 0, 1000).error().context(), testing::HasSubstr("restart this node"));
   log_ =
-      MetadataLog::open({.disk = &disk_, .directory = kDirectory, .clock = &loop_.clock(), .worker = &worker_}).value();
+      MetadataLog::open({.disk = &disk_, .directory = kReplicaDirectory, .clock = &loop_.clock(), .worker = &worker_})
+          .value();
   EXPECT_TRUE(log_->readSnapshot(log_->snapshot(), 0, 1000));
   EXPECT_THAT(replayed(*log_), ElementsAre("all that was", "later"));
 }
@@ -165,13 +166,13 @@ TEST_F(SnapshotTransfer, RestartsWhenAResponseIsLost) {
   loop_.advance(std::chrono::milliseconds(100));
   ASSERT_NE(last<FetchRequest>(), nullptr) << "should retry long before an election";
   nameSnapshot();
-  sendSnapshot(snapshotOf("all that was"), 1000);
+  sendSnapshot(snapshotWith("all that was"), 1000);
   EXPECT_EQ(log_->start(), kSnapshot);
 }
 
 TEST_F(SnapshotTransfer, LeavesTheLogAloneWhenTheSnapshotIsDamaged) {
   nameSnapshot();
-  std::string file = snapshotOf("all that was");
+  std::string file = snapshotWith("all that was");
   file[100] ^= 1;
   sendSnapshot(file, 1000);
   EXPECT_EQ(log_->start().offset, 0);
