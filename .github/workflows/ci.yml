@@ -28,6 +28,8 @@ jobs:
       - name: Install Git
         run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0  # clang-tidy checks the sources that differ from main
       - uses: mamba-org/setup-micromamba@v2
         with:
           init-shell: none
