@@ -1,10 +1,26 @@
 set(src ${CMAKE_CURRENT_SOURCE_DIR}/src)
 set(public ${CMAKE_CURRENT_SOURCE_DIR}/include)
 
+# The layers that the tools use too.
+klamm_layer(klamm_config ${src}/config INCLUDES ${src} DEPENDS klamm_base)
+klamm_layer(klamm_http_server ${src}/http_server INCLUDES ${src} DEPENDS klamm_base PRIVATE klamm_net klamm_dep::beast)
+klamm_optimize_less(klamm_http_server)
+klamm_rename(klamm_http_server boost)
+# Boost includes these headers through macros, so the renaming changes their paths too. Boost 1.83 needs only the first.
+foreach(header config/user.hpp preprocessor/iteration/detail/iter/forward1.hpp utility/detail/result_of_iterate.hpp)
+  file(CONFIGURE OUTPUT renamed/klamm_boost/${header} CONTENT "#include <boost/${header}>\n")
+endforeach()
+target_include_directories(klamm_http_server SYSTEM PRIVATE ${CMAKE_CURRENT_BINARY_DIR}/renamed)
+target_compile_definitions(klamm_http_server PRIVATE BOOST_DISABLE_ASSERTS)  # in 1.74, a valid last chunk that arrives in pieces fails one
+klamm_layer(klamm_metrics ${src}/metrics INCLUDES ${src} DEPENDS klamm_base klamm_dep::prometheus)
+if(NOT KLAMM_BUILD_BROKER)
+  return()
+endif()
+
 klamm_layer(klamm_work ${src}/work INCLUDES ${src} DEPENDS klamm_net)
 klamm_layer(klamm_log ${src}/log INCLUDES ${public} ${src} DEPENDS klamm_base klamm_record klamm_protocol klamm_work PRIVATE klamm_dep::xxhash)
+klamm_compile_alone(src/log/validator.cc)  # runs per record, and a unity build would change what is inlined
 klamm_layer(klamm_raft ${src}/raft DEPENDS klamm_log klamm_net klamm_security PRIVATE klamm_dep::json)
-klamm_layer(klamm_config ${src}/config INCLUDES ${src} DEPENDS klamm_base)
 klamm_layer(klamm_image ${src}/image INCLUDES ${src} DEPENDS klamm_base klamm_protocol)
 klamm_layer(klamm_controller ${src}/controller DEPENDS klamm_raft klamm_image klamm_config klamm_work)
 klamm_layer(klamm_replica ${src}/replica DEPENDS klamm_config klamm_log klamm_image klamm_client klamm_work)
@@ -21,8 +37,6 @@ klamm_optimize_less(klamm_controller)
 klamm_optimize_less(klamm_handlers ${src}/handlers/00_produce.cc ${src}/handlers/01_fetch.cc)
 klamm_optimize_less(klamm_replication ${src}/replication/replica_fetcher.cc)
 klamm_optimize_less(klamm_node)
-
-include(web_layers.cmake)
 klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client klamm_http_server)
 klamm_optimize_less(klamm_faults)
 
@@ -31,6 +45,7 @@ add_library(klamm_broker STATIC ${src}/broker.cc ${src}/embedded/embedded.cc ${s
 klamm_compile_settings(klamm_broker)
 klamm_precompile(klamm_broker)
 klamm_optimize_less(klamm_broker)
+set_property(TARGET klamm_broker PROPERTY UNITY_BUILD OFF)  # klamm-broker links only the objects that it needs
 target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
 klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)

@@ -26,6 +26,26 @@ function(klamm_harness_settings target)
   klamm_precompile(${target})
 endfunction()
 
+# klamm_harness(TARGET [LIBRARY] [OPTIMIZED] SOURCES patterns... [EXCEPT stems...] LINK libraries...): a program or static library
+# with those settings. Unless its speed matters, it is compiled quickly. A pattern matches no *_test.cc.
+function(klamm_harness target)
+  cmake_parse_arguments(PARSE_ARGV 1 arg "LIBRARY;OPTIMIZED" "" "SOURCES;EXCEPT;LINK")
+  file(GLOB sources CONFIGURE_DEPENDS ${arg_SOURCES})
+  foreach(excluded _test ${arg_EXCEPT})
+    list(FILTER sources EXCLUDE REGEX "${excluded}[.]cc$")
+  endforeach()
+  if(arg_LIBRARY)
+    add_library(${target} STATIC ${sources})
+  else()
+    add_executable(${target} ${sources})
+  endif()
+  klamm_harness_settings(${target})
+  target_link_libraries(${target} PUBLIC ${arg_LINK})
+  if(NOT arg_OPTIMIZED)
+    target_compile_options(${target} PRIVATE ${compile_quickly})
+  endif()
+endfunction()
+
 # Settings for GoogleTest programs. Test code is always unoptimized and shares precompiled headers, which halves its compile time.
 function(klamm_test_settings target)
   klamm_compile_settings(${target})

@@ -1,59 +1,42 @@
-# Everything except main(), so that tests can link it. Tools that use internal headers have their own directories.
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/*.cc)
-list(REMOVE_ITEM sources ${CMAKE_CURRENT_SOURCE_DIR}/main.cc ${CMAKE_CURRENT_SOURCE_DIR}/manual_main.cc)
-list(FILTER sources EXCLUDE REGEX "/tools/(schemas/formats|registry)/[^/]*$")
-list(APPEND sources ${CMAKE_CURRENT_SOURCE_DIR}/registry/command.cc)
-if(NOT KLAMM_BUILD_BROKER)
-  list(FILTER sources EXCLUDE REGEX /tools/kafka/storage/[^/]*$)  # formats directories with the broker's code
-  file(GLOB reader CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/broker-ref/src/config/*.cc)  # reads server.properties
-  list(APPEND sources ${reader})
-endif()
-add_library(klamm_tools STATIC ${sources})
-klamm_compile_settings(klamm_tools)
-klamm_precompile(klamm_tools)
-target_include_directories(klamm_tools PUBLIC ${CMAKE_CURRENT_SOURCE_DIR})
-target_compile_definitions(klamm_tools PUBLIC KLAMM_VERSION="${PROJECT_VERSION}")
-target_link_libraries(klamm_tools PUBLIC klamm klamm_base PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing klamm_dep::cli11 klamm_dep::json klamm_dep::re2)
-
-if(KLAMM_BUILD_BROKER)
-  target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
-  target_link_libraries(klamm_tools PRIVATE klamm_config klamm_raft klamm_faults)
-else()
-  include(${PROJECT_SOURCE_DIR}/broker-ref/web_layers.cmake)
-endif()
-target_link_libraries(klamm_tools PRIVATE klamm_http_server klamm_metrics)  # their include path also has config/ and faults/nodes.h
+set(src ${CMAKE_CURRENT_SOURCE_DIR})
 
 # The schema formats.
-klamm_layer(klamm_formats ${CMAKE_CURRENT_SOURCE_DIR}/schemas/formats INCLUDES ${CMAKE_CURRENT_SOURCE_DIR} DEPENDS klamm_serdes
-            PRIVATE klamm_security klamm_dep::json)
+if(NOT KLAMM_HAS_PROTOBUF)
+  set(without_protobuf EXCEPT "/protobuf_[^/]*$")
+endif()
+klamm_layer(klamm_formats ${src}/schemas/formats ${without_protobuf} INCLUDES ${src} DEPENDS klamm_serdes PRIVATE klamm_security klamm_dep::json)
 klamm_optimize_less(klamm_formats)
 if(KLAMM_HAS_PROTOBUF)
   target_compile_definitions(klamm_formats PUBLIC KLAMM_HAS_PROTOBUF)
   target_link_libraries(klamm_formats PRIVATE klamm_dep::protobuf)
-else()
-  get_target_property(format_sources klamm_formats SOURCES)
-  list(FILTER format_sources EXCLUDE REGEX "/protobuf_[^/]*$")
-  set_property(TARGET klamm_formats PROPERTY SOURCES ${format_sources})
 endif()
 
 # The schema registry, which is also a library for tests.
-klamm_layer(klamm_registry ${CMAKE_CURRENT_SOURCE_DIR}/registry INCLUDES ${CMAKE_CURRENT_SOURCE_DIR}/registry/include DEPENDS klamm_formats
+klamm_layer(klamm_registry ${src}/registry EXCEPT /command.cc$ INCLUDES ${src}/registry/include DEPENDS klamm_formats
             PRIVATE klamm klamm_security klamm_http_server klamm_dep::json)
-get_target_property(registry_sources klamm_registry SOURCES)
-list(FILTER registry_sources EXCLUDE REGEX /command.cc$)
-set_property(TARGET klamm_registry PROPERTY SOURCES ${registry_sources})
-klamm_public_target(klamm_embedded_registry klamm::registry "${CMAKE_CURRENT_SOURCE_DIR}/registry/include;${PROJECT_SOURCE_DIR}/libclient/include"
-                    klamm_registry)
-target_link_libraries(klamm_tools PRIVATE klamm_registry)
+klamm_public_target(klamm_embedded_registry klamm::registry "${src}/registry/include;${PROJECT_SOURCE_DIR}/libclient/include" klamm_registry)
 
 # The web console's files.
 file(GLOB_RECURSE web CONFIGURE_DEPENDS ui/web/*)
 add_custom_command(OUTPUT assets.cc DEPENDS ${web} ui/embed.cmake VERBATIM
-                   COMMAND ${CMAKE_COMMAND} -DWEB=${CMAKE_CURRENT_SOURCE_DIR}/ui/web -DOUTPUT=assets.cc -P ${CMAKE_CURRENT_SOURCE_DIR}/ui/embed.cmake)
+                   COMMAND ${CMAKE_COMMAND} -DWEB=${src}/ui/web -DOUTPUT=assets.cc -P ${src}/ui/embed.cmake)
 add_library(klamm_ui_assets STATIC ${CMAKE_CURRENT_BINARY_DIR}/assets.cc)
 klamm_compile_settings(klamm_ui_assets)
-target_include_directories(klamm_ui_assets PRIVATE ${CMAKE_CURRENT_SOURCE_DIR})
-target_link_libraries(klamm_tools PRIVATE klamm_ui_assets)
+target_include_directories(klamm_ui_assets PRIVATE ${src})
+
+# All commands. They are a library, so that tests can link them.
+set(elsewhere "main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*")
+if(NOT KLAMM_BUILD_BROKER)
+  string(APPEND elsewhere "|/kafka/storage/[^/]*")  # formats directories with the broker's code
+endif()
+klamm_layer(klamm_tools ${src} EXCEPT "(${elsewhere})$" SOURCES ${src}/registry/command.cc INCLUDES ${src} DEPENDS klamm klamm_base
+            PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing klamm_config klamm_http_server
+                    klamm_metrics klamm_registry klamm_ui_assets klamm_dep::cli11 klamm_dep::json klamm_dep::re2)
+target_compile_definitions(klamm_tools PUBLIC KLAMM_VERSION="${PROJECT_VERSION}")
+if(KLAMM_BUILD_BROKER)
+  target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
+  target_link_libraries(klamm_tools PRIVATE klamm_raft klamm_faults)
+endif()
 
 add_executable(klamm-cli main.cc)
 klamm_compile_settings(klamm-cli)

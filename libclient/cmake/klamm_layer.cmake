@@ -17,16 +17,14 @@ if(CMAKE_CXX_COMPILER_ID MATCHES "Clang")
   add_compile_options(${klamm_public_options})
 endif()
 
-# klamm_layer(NAME DIRECTORY [DEPENDS other layers or libraries...] [SOURCES extra generated sources...])
+# klamm_layer(NAME DIRECTORY [DEPENDS other layers or libraries...] [PRIVATE libraries...] [INCLUDES directories...]
+#             [SOURCES extra generated sources...] [EXCEPT regex])
 # One static library per layer, made of every .cc below DIRECTORY; an #include goes only downwards (tests/lint/layering.txt).
 function(klamm_layer name directory)
-  cmake_parse_arguments(arg "" "" "DEPENDS;PRIVATE;SOURCES;INCLUDES" ${ARGN})
+  cmake_parse_arguments(arg "" EXCEPT "DEPENDS;PRIVATE;SOURCES;INCLUDES" ${ARGN})
   file(GLOB_RECURSE sources CONFIGURE_DEPENDS ${directory}/*.cc)
-  if(NOT sources AND NOT arg_SOURCES)  # headers only
-    add_library(${name} INTERFACE)
-    target_include_directories(${name} INTERFACE ${arg_INCLUDES})
-    target_link_libraries(${name} INTERFACE ${arg_DEPENDS})
-    return()
+  if(arg_EXCEPT)
+    list(FILTER sources EXCLUDE REGEX "${arg_EXCEPT}")
   endif()
   add_library(${name} STATIC ${sources} ${arg_SOURCES})
   klamm_compile_settings(${name})
@@ -107,19 +105,26 @@ function(klamm_optimize_less target)
   endif()
 endfunction()
 
+# klamm_compile_alone(SOURCES...): keeps these sources out of the unity build.
+function(klamm_compile_alone)
+  set_property(SOURCE ${ARGN} PROPERTY SKIP_UNITY_BUILD_INCLUSION ON)
+endfunction()
+
 # Language level, warnings and visibility of our own targets; never forced on a project that links Klamm.
+# A compiler spends two to three seconds per source on the templates that our headers use. A unity build pays that once for many.
 function(klamm_compile_settings target)
   target_compile_features(${target} PUBLIC cxx_std_20)
   set_target_properties(${target} PROPERTIES CXX_VISIBILITY_PRESET hidden VISIBILITY_INLINES_HIDDEN ON
-                                             POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF)
-  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers)
+                                             POSITION_INDEPENDENT_CODE ON CXX_EXTENSIONS OFF
+                                             UNITY_BUILD "${KLAMM_UNITY_BUILD}" UNITY_BUILD_BATCH_SIZE 20)
+  set_property(GLOBAL APPEND PROPERTY KLAMM_TARGETS ${target})
+  target_compile_options(${target} PRIVATE -Wall -Wextra -Wpedantic -Wno-missing-field-initializers
+                         $<$<CXX_COMPILER_ID:Clang,AppleClang>:-Wthread-safety>
+                         $<$<CXX_COMPILER_ID:GNU>:-Wno-subobject-linkage>)  # GCC takes the sources of a unity build for headers
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND KLAMM_PRECOMPILE)  # GCC then collects its garbage less often
     target_compile_options(${target} PRIVATE --param=ggc-min-heapsize=700000)
   endif()
   if(CMAKE_CXX_COMPILER_ID STREQUAL "GNU" AND CMAKE_CXX_COMPILER_VERSION VERSION_LESS 12)  # for KLAMM_CHECK
     target_compile_definitions(${target} PRIVATE __FILE_NAME__=__FILE__)
-  endif()
-  if(KLAMM_WERROR)
-    target_compile_options(${target} PRIVATE -Werror)
   endif()
 endfunction()

@@ -27,6 +27,7 @@ foreach(include libclient/include broker-ref/include tools/registry/include)
 endforeach()
 add_library(package_headers OBJECT ${header_sources})
 klamm_compile_settings(package_headers)
+set_property(TARGET package_headers PROPERTY UNITY_BUILD OFF)
 klamm_use_application_asio(package_headers)
 target_link_libraries(package_headers PRIVATE klamm::broker klamm::registry)
 

@@ -35,7 +35,7 @@ class Project(unittest.TestCase):
 
     def cmake(self, source, *options, succeeds=True):
         """Returns CMake's output in one line."""
-        common = ["-DKLAMM_BATCH=OFF", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON"]
+        common = ["-DKLAMM_UNITY_BUILD=OFF", "-DCMAKE_EXPORT_COMPILE_COMMANDS=ON"]
         done = subprocess.run(
             ["cmake", "-GNinja", "-S", source, "-B", self.build, *common, *options], capture_output=True, text=True
         )

@@ -346,7 +346,7 @@ def check_quiet(installed, work):
                 continue
             if match and LOUD.match(match.group(1)) and not (installed.debug and match.group(1) in ONLY_IN_DEBUG):
                 raise Failure(f"{library.name}: {member} refers to {match.group(1)}")
-    expect(count > 30, f"nm listed only {count} objects")  # an object may hold a batch of sources
+    expect(count > 30, f"nm listed only {count} objects")  # an object may hold many sources
     print(f"{count} objects, none refers to standard output, abort, exit and the like")
 
 

@@ -14,7 +14,7 @@ POSIX_TOOLS = "awk cat cksum cmp cp dirname env getconf grep mkdir rm sh touch".
 # Each imitation appends its command line to $HOME/calls. CMake reports $HOME/missing until an installation.
 IMITATIONS = {
     "cmake": """[ "$1" = --preset ] || exit 0
-        tree=build/${2%-without-clang}
+        tree=$4
         case $CMAKE_PREFIX_PATH in */env/dev) ;; *) cat "$HOME/missing" ;; esac >$tree/missing.txt
         ! grep -q ^required $tree/missing.txt""",
     "apt-get": '[ "$1" = update ] || : >"$HOME/missing"',

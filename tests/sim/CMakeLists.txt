@@ -1,23 +1,18 @@
 # The seed runner of all simulations.
-add_library(klamm_sim_runner STATIC core/command_line.cc core/runner.cc core/subprocess.cc core/workers.cc)
-klamm_harness_settings(klamm_sim_runner)
-target_link_libraries(klamm_sim_runner PRIVATE klamm_protocol klamm_dep::cli11)
+klamm_harness(klamm_sim_runner LIBRARY OPTIMIZED SOURCES core/command_line.cc core/runner.cc core/subprocess.cc core/workers.cc
+              LINK klamm_protocol klamm_dep::cli11)
 set_source_files_properties(core/command_line.cc PROPERTIES COMPILE_OPTIONS "${compile_quickly}")  # mostly CLI11
 
 # The network and the threads. Their scheduler and trace are headers.
-add_library(klamm_sim_core STATIC core/connection.cc core/fiber.cc core/link.cc core/network.cc core/threads.cc core/world.cc)
-klamm_harness_settings(klamm_sim_core)
-target_link_libraries(klamm_sim_core PUBLIC klamm_net klamm_protocol)
+klamm_harness(klamm_sim_core LIBRARY OPTIMIZED SOURCES core/connection.cc core/fiber.cc core/link.cc core/network.cc core/threads.cc core/world.cc
+              LINK klamm_net klamm_protocol)
+klamm_compile_alone(core/fiber.cc core/memory.cc)  # these configure the C library, and replace operator new
+set_property(SOURCE core/fiber.cc PROPERTY SKIP_PRECOMPILE_HEADERS ON)
 
 # The clients in a simulated world. The long form is ./dev stress sim-clients.
-file(GLOB sources CONFIGURE_DEPENDS clients/fake_broker/*.cc clients/workload/*.cc)
-add_library(klamm_sim_clients STATIC core/memory.cc ${sources})
-klamm_harness_settings(klamm_sim_clients)
-target_link_libraries(klamm_sim_clients PUBLIC klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_core klamm_sim_runner)
-
-add_executable(klamm-sim-clients clients/main.cc)
-klamm_harness_settings(klamm-sim-clients)
-target_link_libraries(klamm-sim-clients PRIVATE klamm_sim_clients)
+klamm_harness(klamm_sim_clients LIBRARY OPTIMIZED SOURCES core/memory.cc clients/fake_broker/*.cc clients/workload/*.cc
+              LINK klamm_producer klamm_consumer klamm_admin klamm_processing klamm_record klamm_sim_core klamm_sim_runner)
+klamm_harness(klamm-sim-clients OPTIMIZED SOURCES clients/main.cc LINK klamm_sim_clients)
 
 add_library(klamm_sim_search OBJECT core/mutation/command.cc core/mutation/search.cc)
 klamm_harness_settings(klamm_sim_search)
@@ -40,14 +35,15 @@ function(klamm_mutants target folder sources)
     list(APPEND changed ${lines})
     foreach(line ${lines})
       cmake_path(SET original NORMALIZE ${sources}/${line})  # the cluster's mutants also patch the client
-      set_source_files_properties(${patched}/${line} PROPERTIES KLAMM_COPY_OF ${original})
+      string(REGEX MATCH "/src/[a-z_]+/" layer ${original})
+      set_property(SOURCE ${patched}/${line} PROPERTY UNITY_GROUP ${layer})
       list(APPEND originals ${original})
     endforeach()
   endforeach()
   list(REMOVE_DUPLICATES originals)
-  foreach(original ${originals})
-    set_property(GLOBAL APPEND PROPERTY KLAMM_PATCHED_${original} ${target})  # for klamm_batches.cmake
-  endforeach()
+  # The linker replaces whole objects, so sources may share one only if the same programs patch them.
+  set_property(SOURCE ${originals} DIRECTORY ${PROJECT_SOURCE_DIR}/libclient ${PROJECT_SOURCE_DIR}/broker-ref
+               APPEND_STRING PROPERTY UNITY_GROUP _${target})
   list(REMOVE_DUPLICATES changed)
   list(TRANSFORM changed PREPEND ${patched}/)
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${mutants})
@@ -85,40 +81,39 @@ klamm_test(sim.mutate_script TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
-add_subdirectory(disk)
 
 # The metadata quorum in a simulated world: the real driver, core and log of several nodes. The long form is ./dev stress sim-quorum.
-add_library(klamm_sim_quorum STATIC quorum/describe.cc quorum/invariants.cc quorum/replica.cc quorum/run.cc)
-klamm_harness_settings(klamm_sim_quorum)
-target_link_libraries(klamm_sim_quorum PUBLIC klamm_raft klamm_faulty_disk)
+klamm_harness(klamm_sim_quorum LIBRARY OPTIMIZED SOURCES quorum/describe.cc quorum/invariants.cc quorum/replica.cc quorum/run.cc
+              LINK klamm_raft klamm_faulty_disk)
 target_link_libraries(unit_raft PRIVATE klamm_sim_quorum)
 
 # What retention and compaction may do to a log, for the disk and cluster simulations.
-add_library(klamm_sim_records STATIC records/log_history.cc records/record.cc records/table_writer.cc)
-klamm_harness_settings(klamm_sim_records)
-target_link_libraries(klamm_sim_records PUBLIC klamm_node)
+klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc records/record.cc records/table_writer.cc LINK klamm_node)
+
+# Random histories of a broker on a disk that fails. The long form is ./dev stress sim-disk.
+klamm_harness(klamm_sim_disk LIBRARY OPTIMIZED SOURCES disk/*.cc EXCEPT /main LINK klamm_faulty_disk klamm_sim_records klamm_sim_runner)
+klamm_test_program(disk_schedules disk klamm_sim_disk)
+klamm_cases(sim.disk_schedules PROGRAM disk_schedules TIER full SANITIZED SINGLE_THREADED)
+klamm_harness(klamm-sim-disk OPTIMIZED SOURCES disk/main.cc LINK klamm_sim_disk)
+klamm_test(sim.disk TIER full TARGETS klamm-sim-disk COMMAND klamm-sim-disk --runs 100)
 
 # Whole nodes that replicate partitions, and known schedules for them.
-add_library(klamm_sim_nodes STATIC cluster/cluster.cc cluster/partition_history.cc cluster/invariants.cc)
-klamm_harness_settings(klamm_sim_nodes)
-target_link_libraries(klamm_sim_nodes PUBLIC klamm_sim_records klamm_sim_core klamm_faulty_disk)
+klamm_harness(klamm_sim_nodes LIBRARY OPTIMIZED SOURCES cluster/cluster.cc cluster/partition_history.cc cluster/invariants.cc
+              LINK klamm_sim_records klamm_sim_core klamm_faulty_disk)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
 klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
-add_library(klamm_sim_cluster STATIC cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
-  cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc)
-klamm_harness_settings(klamm_sim_cluster)
-target_link_libraries(klamm_sim_cluster PUBLIC klamm_sim_nodes klamm_producer klamm_consumer)
+klamm_harness(klamm_sim_cluster LIBRARY OPTIMIZED SOURCES cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
+              cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc
+              LINK klamm_sim_nodes klamm_producer klamm_consumer)
 
 # klamm_broker_simulation(NAME SEEDS FEW): adds the programs and tests of the quorum or cluster simulation.
 # FEW seeds run under the sanitizers.
 function(klamm_broker_simulation name seeds few)
   set(program klamm-sim-${name})
   set(mutants ${CMAKE_CURRENT_SOURCE_DIR}/${name}/mutants)
-  add_executable(${program} ${name}/main.cc)
-  klamm_harness_settings(${program})
-  target_link_libraries(${program} PRIVATE klamm_sim_runner klamm_sim_${name})
+  klamm_harness(${program} OPTIMIZED SOURCES ${name}/main.cc LINK klamm_sim_runner klamm_sim_${name})
   klamm_mutants(${program}-mutants ${mutants} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_runner klamm_sim_${name})
 
   klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)

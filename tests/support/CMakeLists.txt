@@ -7,29 +7,19 @@ klamm_compile_settings(klamm-test-certificates)
 target_link_libraries(klamm-test-certificates PRIVATE klamm_test_certificates)
 
 # Raw sockets, and the launcher of broker processes.
-add_library(klamm_test_support STATIC net/socket.cc process/broker_process.cc)
-klamm_harness_settings(klamm_test_support)
-target_link_libraries(klamm_test_support PUBLIC klamm_base)
+klamm_harness(klamm_test_support LIBRARY OPTIMIZED SOURCES net/socket.cc process/broker_process.cc LINK klamm_base)
 # Replaces operator new in the programs that link it.
 add_library(klamm_test_allocations OBJECT process/allocations.cc)
 klamm_compile_settings(klamm_test_allocations)
 
-add_library(klamm_fault_proxy STATIC net/fault_proxy/fault_profile.cc net/fault_proxy/faulty_pipe.cc net/fault_proxy/fault_proxy.cc)
-klamm_compile_settings(klamm_fault_proxy)
-klamm_precompile(klamm_fault_proxy)
-target_link_libraries(klamm_fault_proxy PUBLIC klamm_test_support)
+klamm_harness(klamm_fault_proxy LIBRARY OPTIMIZED SOURCES net/fault_proxy/*.cc LINK klamm_test_support)
 klamm_test_program(fault_proxy_tests net/fault_proxy klamm_fault_proxy)
 klamm_cases(support.fault_proxy PROGRAM fault_proxy_tests TIER full SANITIZED)
 
 # Klamm's client, using the line format of peers/README.md.
-add_executable(klamm-peer peers/klamm_peer.cc)
-add_executable(klamm-transaction-peer peers/transactions/klamm_peer.cc)
-add_executable(klamm-processing-peer peers/processing_peer.cc)
-foreach(peer klamm-peer klamm-transaction-peer klamm-processing-peer)
-  klamm_harness_settings(${peer})
-  target_compile_options(${peer} PRIVATE ${compile_quickly})
-  target_link_libraries(${peer} PRIVATE klamm::klamm)
-endforeach()
+klamm_harness(klamm-peer SOURCES peers/klamm_peer.cc LINK klamm::klamm)
+klamm_harness(klamm-transaction-peer SOURCES peers/transactions/klamm_peer.cc LINK klamm::klamm)
+klamm_harness(klamm-processing-peer SOURCES peers/processing_peer.cc LINK klamm::klamm)
 if(KLAMM_HAS_PROTOC)
   add_executable(klamm-schema-peer peers/schemas/schema_peer.cc)
   klamm_compile_settings(klamm-schema-peer)
@@ -42,18 +32,14 @@ if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
 
-add_library(klamm_faulty_disk STATIC fakes/disk_fault.cc fakes/faulty_disk.cc fakes/paged_file.cc)
-klamm_harness_settings(klamm_faulty_disk)
-target_link_libraries(klamm_faulty_disk PUBLIC klamm_log)
+klamm_harness(klamm_faulty_disk LIBRARY OPTIMIZED SOURCES fakes/disk_fault.cc fakes/faulty_disk.cc fakes/paged_file.cc LINK klamm_log)
 klamm_test_program(fakes_tests fakes klamm_faulty_disk)
 klamm_cases(support.fakes PROGRAM fakes_tests TIER full SANITIZED SINGLE_THREADED)
 
 # The fixture and main() of tests that run on every kind of cluster.
-add_library(klamm_test_cluster STATIC fixtures/test_cluster.cc fixtures/test_cluster_main.cc)
-klamm_harness_settings(klamm_test_cluster)
-target_compile_options(klamm_test_cluster PRIVATE ${compile_quickly})
+klamm_harness(klamm_test_cluster LIBRARY SOURCES fixtures/test_cluster.cc fixtures/test_cluster_main.cc
+              LINK klamm_test_certificates klamm_broker klamm::klamm klamm_net GTest::gtest GTest::gmock)
 target_compile_definitions(klamm_test_cluster PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-target_link_libraries(klamm_test_cluster PUBLIC klamm_test_certificates klamm_broker klamm::klamm klamm_net GTest::gtest GTest::gmock)
 
 # Apache Kafka starts once for all entries that need it, and is killed after the last one. Clusters and their entries run one at
 # a time, to suit small machines. This long chain starts first, and other tests run in parallel with it.

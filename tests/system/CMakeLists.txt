@@ -1,11 +1,28 @@
 if(NOT KLAMM_BUILD_BROKER)
   return()
 endif()
-add_subdirectory(chaos)
+
+# Seeded produce and consume runs behind the fault proxy with broker kills, and close and wakeup during every blocking call.
+# The long forms are ./dev stress chaos-records and chaos-calls.
+klamm_harness(klamm_chaos LIBRARY OPTIMIZED SOURCES chaos/*.cc EXCEPT /main /slow_names LINK klamm_fault_proxy klamm::klamm)
+klamm_test_program(chaos_harness chaos klamm_chaos)
+klamm_cases(chaos.harness PROGRAM chaos_harness TIER full SANITIZED)
+klamm_harness(klamm-chaos SOURCES chaos/main.cc chaos/slow_names.cc LINK klamm_chaos klamm_dep::cli11 ${CMAKE_DL_LIBS})
+add_dependencies(klamm-chaos klamm-broker)
+set(options TIER full TARGETS klamm-chaos TIMEOUT 600 PROPERTIES COST 100)
+set(broker --broker $<TARGET_FILE:klamm-broker>)
+klamm_test(chaos.records ${options} COMMAND klamm-chaos records ${broker} --runs 8 --seed 1)
+klamm_test(chaos.calls ${options} COMMAND klamm-chaos calls ${broker} --runs 336 --seed 1)
+klamm_test(chaos.calls_mutants ${options} COMMAND klamm-chaos calls ${broker} --runs 42 --seed 1 --mutants)
 if(NOT KLAMM_BUILD_TOOLS)
   return()
 endif()
-add_subdirectory(third_party)
+
+# The test suites of two Go clients, against clusters of klamm-broker. ./dev stress third-party runs selected tests.
+foreach(suite sarama franz-go)
+  klamm_test(third_party.${suite} TIER full TARGETS programs NEEDS go namespaces TIMEOUT 1500
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/third_party/third_party.py ${suite} PROPERTIES COST 300 RESOURCE_LOCK third_party)
+endforeach()
 
 # klamm_system_test(NAME options...): the suite system.NAME runs */test_NAME.py, whose cases share brokers. A cost starts the long ones first.
 function(klamm_system_test name)

@@ -167,9 +167,13 @@ uses_clang() {
 # build/PRESET/missing.txt. Other errors end ./dev.
 run_cmake() {
   local name=$1 tree=build/$1 compiler=${CXX:-c++} options=() tool
-  case $name in
-    debug) if uses_clang; then compiler=clang++; else name=debug-without-clang; fi ;;
-    asan | tsan | fuzz | macos) compiler=clang++ ;;
+  local long_fuzzing='-O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=vptr,function -fno-sanitize-recover=undefined -fno-omit-frame-pointer'
+  case $1 in  # some trees are a preset with further options
+    debug) if uses_clang; then compiler=clang++ options=(-DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld); fi ;;
+    newest) name=debug options=(-DKLAMM_WERROR=ON -DKLAMM_UNITY_EDITS=OFF) ;;
+    mutants) name=release options=(-DKLAMM_MUTANTS=ON) ;;
+    fuzz) name=asan compiler=clang++ options=("-DCMAKE_CXX_FLAGS_DEBUG=$long_fuzzing") ;;
+    asan | tsan | macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
   rm -f "$tree/configure.log"
@@ -179,11 +183,11 @@ run_cmake() {
   if has cmake && ! cmake --list-presets >/dev/null 2>&1; then printf 'required\tCMake 3.25 or later\n' >>"$tree/missing.txt"; fi
   [ ! -s "$tree/missing.txt" ] || return 1
   # CMake keeps the compiler that it has found first.
-  [ "$(cat "$tree/preset.txt" 2>/dev/null || echo "$name")" = "$name" ] || options+=(--fresh)
-  echo "$name" >"$tree/preset.txt"
+  [ "$(cat "$tree/compiler.txt" 2>/dev/null || echo "$compiler")" = "$compiler" ] || options+=(--fresh)
+  echo "$compiler" >"$tree/compiler.txt"
   if has ccache; then options+=(-DCMAKE_CXX_COMPILER_LAUNCHER=ccache); fi
   say "configuring $tree"
-  if cmake --preset "$name" "${options[@]}" >"$tree/configure.log" 2>&1; then
+  if cmake --preset "$name" -B "$tree" -DCMAKE_RUNTIME_OUTPUT_DIRECTORY="$PWD/$tree/bin" "${options[@]}" >"$tree/configure.log" 2>&1; then
     touch "$tree/CMakeCache.txt" "$tree/build.ninja"
   elif grep -q ^required "$tree/missing.txt"; then
     return 1

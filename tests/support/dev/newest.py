@@ -14,10 +14,7 @@ import subprocess
 import sys
 
 from progress import Progress, duration
-
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-sys.path.append(str(ROOT / "libclient" / "cmake"))
-import batches  # noqa: E402
+from unity import PRECOMPILED_HEADER, ROOT, sources_of
 
 
 def uses_library(source, folders):
@@ -28,19 +25,18 @@ def uses_library(source, folders):
 
 
 def sample_commands(tree, prefix):
-    """Yields a command and its sources for each batch that has sources to check. The tests would take too long."""
-    members = batches.Batches(tree).load().all_files()
+    """Yields a command and its sources for each unity file that has sources to check. The tests would take too long."""
     folders = [prefix / "include", *prefix.glob("include/python3*")]
     for entry in json.loads((tree / "compile_commands.json").read_text()):
         file = pathlib.Path(entry["file"]).resolve()
         sources = [
             source
-            for source in map(pathlib.Path, members.get(file, [file]))
+            for source in sources_of(file, tree)
             if not (source.is_relative_to(tree) or source.is_relative_to(ROOT / "tests"))
             and uses_library(source, folders)
         ]
         if sources:
-            words = shlex.split(batches.PRECOMPILED_HEADER.sub("", entry["command"]))
+            words = shlex.split(PRECOMPILED_HEADER.sub("", entry["command"]))
             language = "c" if file.suffix == ".c" else "c++"
             yield [*words[: words.index("-o")], "-fsyntax-only", "-x", language, "-"], sources
 
@@ -58,7 +54,7 @@ def sample(tree, prefix):
                 progress.say(result.stderr)
                 failed += 1
     count = sum(len(sources) for _, sources in jobs)
-    progress.say(f"dev: {count} sources in {len(jobs)} batches, {failed} failed, {duration(progress.elapsed())}")
+    progress.say(f"dev: {count} sources in {len(jobs)} files, {failed} failed, {duration(progress.elapsed())}")
     return 0 if jobs and not failed else 1
 
 
