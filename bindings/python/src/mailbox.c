@@ -28,9 +28,8 @@ typedef struct {
   char text[]; /* the topic, or the line */
 } Message;
 
-/* Messages are contiguous, because one backend writes them and another reads them. A linked list costs 100 ns more
- * each.
- */
+/* Messages are contiguous, because one CPU core writes them and another reads them. A linked list costs 100 ns more
+ * for each message. */
 typedef struct {
   char* bytes;
   size_t begin, end, capacity;
