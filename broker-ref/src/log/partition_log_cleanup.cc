@@ -89,8 +89,7 @@ Status PartitionLog::beginSwap(CleanedGroup group) {
     if (!exists) return fail(ErrorCode::KafkaStorageError, path + " was removed");
     cleaned.push_back(segment->baseOffset());
   }
-  // The cleaned segments take the place of consecutive ones, whose records are committed and whose transactions have
-  // ended.
+  // The cleaned segments replace consecutive ones, whose records are committed and whose transactions have ended.
   const auto hasBase = [](const auto& segment, std::int64_t base) { return segment.first == base; };
   KLAMM_CHECK(std::equal(segments_.lower_bound(cleaned.front()), segments_.lower_bound(group.endOffset),
                          group.replaced.begin(), group.replaced.end(), hasBase));

@@ -15,6 +15,7 @@
 #include "avro/decimal.h"
 #include "avro/logical.h"
 #include "base/encoding.h"
+#include "base/peer_text.h"
 #include "base/text.h"
 
 namespace klamm::avro {
@@ -110,7 +111,7 @@ class JsonEncoder : public BinaryOutput {
   bool mismatch(const Node& node, const JsonTree& json) {
     if (json.type == Json::Array || json.type == Json::Object)
       return expected(node, json.type == Json::Array ? "an array" : "an object");
-    return expected(node, json.type == Json::String ? excerpt(json.text) : json.text.substr(0, 40));
+    return expected(node, json.type == Json::String ? excerpt(json.text) : shortened(json.text, 40));
   }
 
   bool repeated(std::string_view key) { return refuse("the key {} appears twice", excerpt(key)); }

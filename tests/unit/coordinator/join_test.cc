@@ -258,7 +258,7 @@ TEST_F(Join, APendingJoinKeepsTheSessionAlive) {
 TEST_F(Join, SanitizesClientStringsForLogging) {
   EXPECT_EQ(printable("plain", 10), "plain");
   EXPECT_EQ(printable("two\nlines\x1B[31m", 100), "two?lines?[31m");
-  EXPECT_EQ(printable("long text", 4), "long");
+  EXPECT_EQ(printable("long text", 7), "long...");
 }
 
 TEST(GroupStates, MatchTheChart) {

@@ -55,8 +55,8 @@ void checkTransition(const Transaction& from, const Transaction& to) {
     KLAMM_CHECK(to.partitions.size() >= from.partitions.size());
   } else if (to.isPrepared()) {
     KLAMM_CHECK(to.partitions.size() == from.partitions.size());  // each of them gets a marker
-    KLAMM_CHECK(!to.isV2 ||
-                after.epoch == epochAfter(before.epoch));  // this fences the writes that are still in flight
+    // The new epoch fences the writes that are still in flight.
+    KLAMM_CHECK(!to.isV2 || after.epoch == epochAfter(before.epoch));
   } else if (to.isComplete()) {
     KLAMM_CHECK(to.partitions.empty() && to.nextProducerId < 0);
   }

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "base/check.h"
+#include "base/peer_text.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -66,7 +67,7 @@ protocol::JoinGroupResponse joinedResponse(const ClassicGroup& group, const std:
 }
 
 std::string printable(std::string_view text, std::size_t maxBytes) {
-  std::string shown(text.substr(0, maxBytes));
+  std::string shown = shortened(text, maxBytes);
   for (char& c : shown)
     if (static_cast<unsigned char>(c) < 0x20 || c == 0x7F) c = '?';
   return shown;
