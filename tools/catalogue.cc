@@ -36,9 +36,6 @@ const Tool* findToolOfClass(std::string_view name) noexcept {
 }
 
 int runTool(const Tool& tool, const Call& call) {
-  if (!call.words.empty())
-    if (const Tool* longer = findTool(fmt::format("{} {}", tool.name, call.words.front())))
-      return runTool(*longer, {call.name + " " + call.words.front(), {call.words.begin() + 1, call.words.end()}});
   if (tool.command.runUnparsed != nullptr) return tool.command.runUnparsed(tool.command, call);
   const auto arguments = readCall(tool.command, call);
   return arguments ? tool.command.run(*arguments) : 0;

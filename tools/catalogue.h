@@ -44,7 +44,7 @@ struct Tool {
 /// which Kafka has kept its tools.
 [[nodiscard]] const Tool* findToolOfClass(std::string_view name) noexcept;
 
-/// Runs `tool`, or the tool whose name continues with the call's first word. Returns and throws as Command::run does.
+/// Runs `tool`. Returns and throws as Command::run does.
 int runTool(const Tool& tool, const Call& call);
 
 /// Returns the tool's standalone program, such as "klamm-topics", or an empty string if it has none.

@@ -34,8 +34,12 @@ int unknownCommand(std::string_view name) {
   return 1;
 }
 
-/// Runs a tool and turns any exception into a one-line message and an exit code.
+/// Runs `tool`, or the tool whose name continues with the call's first word. Turns any exception into a one-line
+/// message and an exit code.
 int guarded(const Tool& tool, const Call& call) {
+  if (!call.words.empty())
+    if (const Tool* longer = findTool(fmt::format("{} {}", tool.name, call.words.front())))
+      return guarded(*longer, {call.name + " " + call.words.front(), {call.words.begin() + 1, call.words.end()}});
   try {
     return runTool(tool, call);
   } catch (const UsageError& error) {

@@ -146,7 +146,9 @@ class LocalCluster {
   }
 
   std::vector<ClusterNode> makeNodes() {
-    if (!arguments_.words().empty()) throw UsageError("unknown argument: " + arguments_.words().front());
+    if (!arguments_.words().empty())  // it may be the rest of a password that the shell has split
+      throw UsageError("unknown argument: " +
+                       (arguments_.has("user") ? "[hidden]" : arguments_.quoted(arguments_.words().front())));
     const auto data = arguments_.text("data");
     if (data && data->find_first_of(",\\") != std::string::npos)
       throw UsageError("--data: the path must not contain a comma or a backslash");

@@ -194,8 +194,8 @@ void checkVerb(const Command& command, const Arguments& arguments) {
     throw UsageError(fmt::format("Specify one of the commands {}", fmt::join(names, ", ")));
   const auto verb = std::ranges::find(command.verbs, arguments.verb(), &Verb::name);
   if (verb == command.verbs.end())
-    throw UsageError(fmt::format("invalid choice: '{}' (choose from {}){}", arguments.verb(), fmt::join(names, ", "),
-                                 didYouMean(arguments.verb(), names)));
+    throw UsageError(fmt::format("invalid choice: {} (choose from {}){}", arguments.quoted(arguments.words().front()),
+                                 fmt::join(names, ", "), didYouMean(arguments.verb(), names)));
   if (arguments.words().size() > 1)
     throw UsageError("unrecognized arguments: " + arguments.quoted(arguments.words()[1]));
   const auto takes = [](const Verb& one, std::string_view option) {

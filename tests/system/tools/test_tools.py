@@ -344,6 +344,17 @@ class ToolsTest(SystemTest):
         script = " && ".join(f"'{BIN}/klamm' {step}" for step in steps)
         self.assertIn(b"\ntea\n", run(BIN / "klamm", "cluster", "run", "-n1", "--", "sh", "-c", script).stdout)
 
+    def test_the_rest_of_a_split_password_is_hidden(self):
+        for command, option in (
+            ("cluster start", "--user alice:my"),
+            ("cluster start", "--override ssl.key.password=my"),
+            ("storage", "--add-scram SCRAM-SHA-256=[name=alice,password=my"),
+        ):
+            said = run(BIN / "klamm", *command.split(), *option.split(), "secret", check=False).stderr.decode()
+            self.assertIn("[hidden]", said)
+            self.assertNotIn("secret", said)
+            self.assertIn(f"See klamm {command} --help", said)
+
     def test_properties_can_be_read_from_files(self):
         with tempfile.TemporaryDirectory() as folder:
             reader = pathlib.Path(folder) / "reader.properties"
