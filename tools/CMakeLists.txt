@@ -25,7 +25,7 @@ klamm_compile_settings(klamm_ui_assets)
 target_include_directories(klamm_ui_assets PRIVATE ${src})
 
 # All commands. They are a library, so that tests can link them.
-set(elsewhere "main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*")
+set(elsewhere "/(manual_)?main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*")
 if(NOT KLAMM_BUILD_BROKER)
   string(APPEND elsewhere "|/kafka/storage/[^/]*")  # formats directories with the broker's code
 endif()
