@@ -17,13 +17,8 @@ namespace {
 
 constexpr std::string_view kShells[] = {"bash", "zsh", "fish"};
 
-/// Leaves out "cluster start" and the like, which are completed as verbs of their first word.
-std::vector<Tool> completedTools() {
-  std::vector<Tool> tools;
-  for (const Tool& tool : allTools())
-    if (tool.name.find(' ') == std::string_view::npos) tools.push_back(tool);
-  return tools;
-}
+/// In a name such as "cluster start", the second word is completed as a verb of the first.
+bool hasTwoWords(const Tool& tool) { return tool.name.find(' ') != std::string_view::npos; }
 
 /// The kind of value that an option takes.
 enum class Values { None, Anything, Files, Directories };
@@ -46,43 +41,44 @@ std::vector<std::string> flagsOf(const Option& option) {
 /// Returns the programs other than klamm that get completions.
 std::vector<std::string> otherPrograms() {
   std::vector<std::string> programs;
-  for (const Tool& tool : completedTools())
+  for (const Tool& tool : allTools())
     if (std::string program = programOf(tool); !program.empty()) programs.push_back(std::move(program));
   return programs;
 }
 
 std::string toolNames() {
   std::string names;
-  for (const Tool& tool : completedTools()) names.append(names.empty() ? "" : " ").append(tool.name);
+  for (const Tool& tool : allTools())
+    if (!hasTwoWords(tool)) names.append(names.empty() ? "" : " ").append(tool.name);
   return names;
 }
 
-/// Returns the patterns "a/--x | a/--y" (command and option) for the options that take this kind of value.
+/// Returns the patterns "'a'/--x | 'a'/--y" (command and option) for the options that take this kind of value.
 std::string casePatterns(Values values) {
   std::string patterns;
-  for (const Tool& tool : completedTools())
+  for (const Tool& tool : allTools())
     for (const Option& option : shownOptions(tool.command))
       if (valuesOf(option) == values && option.takes == Takes::Value)
         for (const std::string& flag : flagsOf(option))
-          patterns += fmt::format("{}{}/{}", patterns.empty() ? "" : " | ", tool.name, flag);
+          patterns += fmt::format("{}'{}'/{}", patterns.empty() ? "" : " | ", tool.name, flag);
   return patterns;
 }
 
 std::string bashScript() {
   std::string script = "# Made by: klamm completion bash\n_klamm_options() {\n  case $1 in\n";
-  for (const Tool& tool : completedTools()) {
+  for (const Tool& tool : allTools()) {
     std::string names;
     for (const Option& option : shownOptions(tool.command))
       names.append(names.empty() ? "--" : " --").append(option.name);
     std::string verbs;
     for (const Verb& verb : tool.command.verbs) verbs.append(verb.name).append(" ");
-    script += fmt::format("    {}) echo '{}{}' ;;\n", tool.name, verbs, names);
+    script += fmt::format("    '{}') echo '{}{}' ;;\n", tool.name, verbs, names);
   }
   script += fmt::format(
       "  esac\n}}\n"
       "_klamm() {{\n"
       "  local current=${{COMP_WORDS[COMP_CWORD]}} before=${{COMP_WORDS[COMP_CWORD-1]}} command=${{COMP_WORDS[0]##*/}} "
-      "words=''\n"
+      "words='' verb=1\n"
       "  COMPREPLY=()\n"
       "  command=${{command%.sh}}\n"
       "  if [[ $command == klamm ]]; then\n"
@@ -90,9 +86,12 @@ std::string bashScript() {
       "      mapfile -t COMPREPLY < <(compgen -W '{0} help --help --version' -- \"$current\")\n"
       "      return\n"
       "    fi\n"
-      "    command=${{COMP_WORDS[1]}}\n"
+      "    command=${{COMP_WORDS[1]}} verb=2\n"
       "  else\n"
       "    command=${{command#*-}}\n"
+      "  fi\n"
+      "  if ((COMP_CWORD > verb)) && [[ -n $(_klamm_options \"$command ${{COMP_WORDS[verb]}}\") ]]; then\n"
+      "    command+=\" ${{COMP_WORDS[verb]}}\"\n"
       "  fi\n"
       "  case $command/$before in\n"
       "    help/*) words='{0} --all' ;;\n"
@@ -135,8 +134,8 @@ std::string inQuotes(std::string_view text, std::string_view special = "") {
 std::string zshScript() {
   std::string script = fmt::format("#compdef klamm {}\n# Made by: klamm completion zsh\nlocal -a klamm_commands=(\n",
                                    fmt::join(otherPrograms(), " "));
-  for (const Tool& tool : completedTools())
-    script += "  " + inQuotes(fmt::format("{}:{}", tool.name, tool.summary)) + "\n";
+  for (const Tool& tool : allTools())
+    if (!hasTwoWords(tool)) script += "  " + inQuotes(fmt::format("{}:{}", tool.name, tool.summary)) + "\n";
   script +=
       ")\n"
       "local klamm_command=${service#klamm-}\n"
@@ -148,11 +147,21 @@ std::string zshScript() {
       "  klamm_command=$words[2]\n"
       "  shift words\n"
       "  (( CURRENT-- ))\n"
-      "fi\n"
+      "fi\n";
+  for (const Tool& tool : allTools())
+    if (hasTwoWords(tool))
+      script += fmt::format(
+          "if (( CURRENT > 2 )) && [[ \"$klamm_command $words[2]\" == '{0}' ]]; then\n"
+          "  klamm_command='{0}'\n"
+          "  shift words\n"
+          "  (( CURRENT-- ))\n"
+          "fi\n",
+          tool.name);
+  script +=
       "case $klamm_command in\n"
       "  help) _describe -t commands command klamm_commands; compadd -- --all ;;\n";
-  for (const Tool& tool : completedTools()) {
-    script += fmt::format("  {})\n    _arguments", tool.name);
+  for (const Tool& tool : allTools()) {
+    script += fmt::format("  '{}')\n    _arguments", tool.name);
     for (const Option& option : shownOptions(tool.command)) {
       const std::string_view action = valuesOf(option) == Values::Files         ? "_files"
                                       : valuesOf(option) == Values::Directories ? "_files -/"
@@ -181,10 +190,13 @@ std::string zshScript() {
 
 std::string fishScript() {
   std::string script = "# Made by: klamm completion fish\ncomplete -c klamm -f\n";
-  for (const Tool& tool : completedTools()) {
-    script += fmt::format("complete -c klamm -n __fish_use_subcommand -a {} -d {}\n", tool.name,
-                          inQuotes(tool.summary, "\\"));
-    const std::string within = fmt::format("complete -c klamm -n '__fish_seen_subcommand_from {}'", tool.name);
+  for (const Tool& tool : allTools()) {
+    if (!hasTwoWords(tool))
+      script += fmt::format("complete -c klamm -n __fish_use_subcommand -a {} -d {}\n", tool.name,
+                            inQuotes(tool.summary, "\\"));
+    std::string seen(tool.name);
+    if (hasTwoWords(tool)) seen.replace(seen.find(' '), 1, "; and __fish_seen_subcommand_from ");
+    const std::string within = fmt::format("complete -c klamm -n '__fish_seen_subcommand_from {}'", seen);
     const std::string program = programOf(tool);
     const std::string alone = fmt::format("complete -c {}", program);
     if (!program.empty()) script += alone + (takesServerProperties(tool) ? "\n" : " -f\n");

@@ -24,12 +24,16 @@ std::string roffText(std::string_view text) {
   return result;
 }
 
-std::string heading(std::string_view page) {
-  std::string title(page);
+std::string roffTitle(std::string_view name) {
+  std::string title(name);
   std::transform(title.begin(), title.end(), title.begin(),
                  [](char c) { return c >= 'a' && c <= 'z' ? static_cast<char>(c - 'a' + 'A') : c; });
+  return roffText(title);
+}
+
+std::string heading(std::string_view page) {
   return fmt::format(".\\\" Generated from the tool's option table.\n.TH {} 1 \"\" \"Klamm {}\" \"Klamm\"\n",
-                     roffText(title), KLAMM_VERSION);
+                     roffTitle(page), KLAMM_VERSION);
 }
 
 /// Marks lines as preformatted.
@@ -41,6 +45,26 @@ std::string lowered(std::string_view sentence) {
   if (!text.empty() && text[0] >= 'A' && text[0] <= 'Z' && text.size() > 1 && text[1] >= 'a')
     text[0] = static_cast<char>(text[0] - 'A' + 'a');
   return text;
+}
+
+std::string optionEntries(const Command& command) {
+  std::string entries;
+  for (const Option& option : shownOptions(command)) {
+    entries += fmt::format(".TP\n\\fB\\-\\-{}\\fR", roffText(option.name));
+    if (option.letter != 0) entries += fmt::format(", \\fB\\-{}\\fR", option.letter);
+    if (option.takes == Takes::Value) entries += fmt::format(" \\fI{}\\fR", roffText(option.value));
+    if (option.takes == Takes::OptionalValue) entries += fmt::format(" [\\fI{}\\fR]", roffText(option.value));
+    entries += fmt::format("\n{}\n", roffText(option.help));
+  }
+  return entries;
+}
+
+/// Describes a command such as "cluster start" on the page of its first word.
+std::string sectionOf(const Tool& tool) {
+  const Command& command = tool.command;
+  return fmt::format(".SH {}\n.B klamm {}\n{}\n.PP\n{}\n{}.PP\n{}", roffTitle(tool.name), roffText(tool.name),
+                     roffText(command.usage), roffText(command.summary), optionEntries(command),
+                     verbatim(command.examples));
 }
 
 }  // namespace
@@ -63,7 +87,8 @@ std::string overviewPage() {
           roffText(
               "The tools' options, output and exit codes match Apache Kafka 4.4. The program can also be run as "
               "klamm-topics and so on; Kafka's\n"
-              "own names, kafka-topics.sh and so on, are links in a directory that you can put first in your PATH.\n") +
+              "own names, kafka-topics.sh and so on, are links in a directory that you can put first in your PATH.\n"
+              "klamm-cluster(1) describes cluster start and cluster run.\n") +
           ".SH EXAMPLES\n" + verbatim(kFirstSteps) + ".SH SEE ALSO\n";
   std::string others;
   for (const Tool& tool : allTools())
@@ -81,15 +106,10 @@ std::string toolPage(const Tool& tool) {
   if (!command.verbs.empty()) page += ".SH COMMANDS\n";
   for (const Verb& verb : command.verbs)
     page += fmt::format(".TP\n.B {}\n{}\n", roffText(verb.name), roffText(verb.summary));
-  page += ".SH OPTIONS\n";
-  for (const Option& option : shownOptions(command)) {
-    page += fmt::format(".TP\n\\fB\\-\\-{}\\fR", roffText(option.name));
-    if (option.letter != 0) page += fmt::format(", \\fB\\-{}\\fR", option.letter);
-    if (option.takes == Takes::Value) page += fmt::format(" \\fI{}\\fR", roffText(option.value));
-    if (option.takes == Takes::OptionalValue) page += fmt::format(" [\\fI{}\\fR]", roffText(option.value));
-    page += fmt::format("\n{}\n", roffText(option.help));
-  }
+  page += ".SH OPTIONS\n" + optionEntries(command);
   if (!command.examples.empty()) page += ".SH EXAMPLES\n" + verbatim(command.examples);
+  for (const Tool& longer : allTools())
+    if (longer.name.starts_with(std::string(tool.name) + " ")) page += sectionOf(longer);
   return page + ".SH SEE ALSO\n.BR klamm (1)\n";
 }
 

@@ -17,7 +17,6 @@ TEST(Completion, CoversEveryDocumentedOptionInEveryShell) {
   const std::string fish = completionScript("fish");
   int options = 0;
   for (const Tool& tool : allTools()) {
-    if (tool.name.starts_with("cluster ")) continue;  // completed only as verbs of "cluster"
     for (const Option& option : tool.command.options) {
       const std::string name(option.name);
       if (option.help.empty()) continue;
@@ -31,7 +30,7 @@ TEST(Completion, CoversEveryDocumentedOptionInEveryShell) {
 }
 
 TEST(Completion, KnowsShortOptions) {
-  EXPECT_TRUE(contains(completionScript("bash"), "topics/-b "));
+  EXPECT_TRUE(contains(completionScript("bash"), "'topics'/-b "));
   EXPECT_TRUE(contains(completionScript("zsh"), "'*-b['"));
   EXPECT_TRUE(contains(completionScript("fish"), "-s b -l bootstrap-server -x"));
 }
@@ -54,11 +53,15 @@ TEST(Completion, OmitsHiddenOptions) {
 TEST(Completion, CompletesFileNamesForFileOptions) {
   EXPECT_TRUE(contains(completionScript("fish"), "-l command-config -r -F"));
   EXPECT_TRUE(contains(completionScript("fish"), "-l topic -x"));
-  EXPECT_TRUE(contains(completionScript("bash"), "topics/--command-config"));
+  EXPECT_TRUE(contains(completionScript("bash"), "'topics'/--command-config"));
 }
 
 TEST(Completion, RejectsAnUnknownShellAndSuggestsTheNearest) {
   EXPECT_TRUE(test::complaint<UsageError>([] { return completionScript("fihs"); }).ends_with("Did you mean fish?"));
+}
+
+TEST(Manual, ThePageOfClusterHasTheOptionsOfClusterStart) {
+  EXPECT_TRUE(contains(toolPage(*findTool("cluster")), "stop\\-on\\-eof"));
 }
 
 TEST(Manual, ContainsNoAccidentalRoffCommands) {
@@ -68,7 +71,7 @@ TEST(Manual, ContainsNoAccidentalRoffCommands) {
     for (std::size_t at = page.find("\n."); at != std::string::npos; at = page.find("\n.", at + 1)) {
       const std::string word = page.substr(at + 2, 2);
       EXPECT_TRUE(word == "TH" || word == "SH" || word == "TP" || word == "B " || word == "BR" || word == "nf" ||
-                  word == "fi")
+                  word == "fi" || word == "PP")
           << tool.name << ": ." << word;
     }
   }
