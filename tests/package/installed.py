@@ -329,6 +329,7 @@ IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {
     "check": ("abort", "stderr"),
     "klamm_formats_.*|protobuf_.*": (IOSTREAM,),
+    "unity_.*": (IOSTREAM,),  # CMake's own unity files do not have their layer's name
 }
 
 
@@ -342,7 +343,7 @@ def check_quiet(installed, work):
                 member = line[:-1]
                 count += 1
             match = re.match(r"\s+[Uw] (.*)", line)
-            if match and any(match[1] in ALLOWED[name] for name in ALLOWED if re.match(rf"({name})\.cc", member)):
+            if match and any(match[1] in ALLOWED[name] for name in ALLOWED if re.match(rf"({name})\.c", member)):
                 continue
             if match and LOUD.match(match.group(1)) and not (installed.debug and match.group(1) in ONLY_IN_DEBUG):
                 raise Failure(f"{library.name}: {member} refers to {match.group(1)}")

@@ -35,7 +35,7 @@ function(klamm_mutants target folder sources)
     list(APPEND changed ${lines})
     foreach(line ${lines})
       cmake_path(SET original NORMALIZE ${sources}/${line})  # the cluster's mutants also patch the client
-      string(REGEX MATCH "/src/[a-z_]+/" layer ${original})
+      string(REGEX REPLACE ".*/src/([a-z_]+)/.*" "_\\1" layer ${original})  # the last src, because the clone may be in ~/src
       set_property(SOURCE ${patched}/${line} PROPERTY UNITY_GROUP ${layer})
       list(APPEND originals ${original})
     endforeach()
@@ -50,6 +50,7 @@ function(klamm_mutants target folder sources)
   add_custom_command(OUTPUT ${changed} DEPENDS ${mutants} ${originals} core/mutation/mutate.py
     COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/mutate.py ${folder} ${sources} ${patched})
   add_executable(${target} ${folder}/main.cc ${changed})
+  klamm_compile_alone(${patched}/names.cc)  # the command runs only if one of its outputs remains a source of the target
   klamm_harness_settings(${target})
   klamm_optimize_less(${target})
   klamm_use_features(${target} RE2)  # as in the sources that it replaces

@@ -51,7 +51,7 @@ function(klamm_replace_unity_build target)
       get_property(${property} SOURCE ${path} TARGET_DIRECTORY ${target} PROPERTY ${property})
     endforeach()
     if(NOT (SKIP_UNITY_BUILD_INCLUSION OR COMPILE_OPTIONS OR COMPILE_DEFINITIONS))
-      string(MAKE_C_IDENTIFIER "${target}${UNITY_GROUP}" name)
+      string(REPLACE / _ name "${target}${UNITY_GROUP}")  # klamm-chaos and klamm_chaos need different names
       list(APPEND names ${name})
       list(APPEND sources_of_${name} ${source})
     endif()
