@@ -26,6 +26,7 @@ klamm_layer(klamm_consumer ${src}/consumer DEPENDS klamm_client klamm_record)
 klamm_use_features(klamm_consumer RE2)
 klamm_layer(klamm_admin ${src}/admin DEPENDS klamm_client)
 klamm_optimize_less(klamm_admin)
+set_property(TARGET klamm_admin PROPERTY UNITY_BUILD_BATCH_SIZE 7)  # as one file, it would take minutes
 klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_consumer klamm_admin)
 
 # These run per record, and a unity build would change what is inlined.
