@@ -16,19 +16,19 @@ namespace {
 using namespace std::chrono_literals;
 using Timeout = std::optional<Millis>;
 
-struct Call {
+struct AdminCall {
   std::string name;
   /// `fresh` is an unused name.
   void (*run)(Admin&, Timeout, const std::string& fresh);
 };
 
-TopicPartition first() { return {"calls", 0}; }
+TopicPartition calledPartition() { return {"calls", 0}; }
 
 /// The id of a topic that never existed.
 constexpr const char* kNoTopic = "AAAAAAAAAAAAAAAAAAAAzw";
 
-const std::vector<Call>& calls() {
-  static const std::vector<Call> all{
+const std::vector<AdminCall>& adminTable() {
+  static const std::vector<AdminCall> all{
       {"createTopics",
        [](Admin& a, Timeout t, const std::string& fresh) {
          a.createTopics({{.name = fresh, .partitions = 1, .replicationFactor = 1}}, {t}).all.get();
@@ -46,8 +46,10 @@ const std::vector<Call>& calls() {
        }},
       {"listPartitionReassignments",
        [](Admin& a, Timeout t, const std::string&) { (void)a.listPartitionReassignments({}, {t}).get(); }},
-      {"listOffsets", [](Admin& a, Timeout t,
-                         const std::string&) { a.listOffsets({{first(), OffsetSpec::latest()}}, {t}).all.get(); }},
+      {"listOffsets",
+       [](Admin& a, Timeout t, const std::string&) {
+         a.listOffsets({{calledPartition(), OffsetSpec::latest()}}, {t}).all.get();
+       }},
       {"describeConfigs",
        [](Admin& a, Timeout t, const std::string&) { a.describeConfigs({{.name = "calls"}}, {t}).all.get(); }},
       {"describeCluster", [](Admin& a, Timeout t, const std::string&) { (void)a.describeCluster({t}).get(); }},
@@ -61,11 +63,11 @@ const std::vector<Call>& calls() {
        [](Admin& a, Timeout t, const std::string& fresh) { a.deleteConsumerGroups({fresh}, {t}).all.get(); }},
       {"deleteConsumerGroupOffsets",
        [](Admin& a, Timeout t, const std::string& fresh) {
-         a.deleteConsumerGroupOffsets(fresh, {first()}, {t}).all.get();
+         a.deleteConsumerGroupOffsets(fresh, {calledPartition()}, {t}).all.get();
        }},
       {"alterConsumerGroupOffsets",
        [](Admin& a, Timeout t, const std::string& fresh) {
-         a.alterConsumerGroupOffsets(fresh, {{first(), {.offset = 1}}}, {t}).all.get();
+         a.alterConsumerGroupOffsets(fresh, {{calledPartition(), {.offset = 1}}}, {t}).all.get();
        }},
   };
   return all;
@@ -74,7 +76,7 @@ const std::vector<Call>& calls() {
 /// The call must succeed or fail with an appropriate error.
 void runCall(const CallCase& one, Admin& admin, CaseNotes& notes) {
   try {
-    calls()[one.call].run(admin, one.given(), fmt::format("calls-{}", one.seed));
+    adminTable()[one.call].run(admin, one.given(), fmt::format("calls-{}", one.seed));
   } catch (const KafkaException& error) {
     const ErrorCode code = error.error().code();
     const bool endedByClose =
@@ -90,7 +92,7 @@ void runCall(const CallCase& one, Admin& admin, CaseNotes& notes) {
 const std::vector<std::string>& adminCalls() {
   static const std::vector<std::string> names = [] {
     std::vector<std::string> all;
-    for (const Call& call : calls()) all.push_back(call.name);
+    for (const AdminCall& call : adminTable()) all.push_back(call.name);
     return all;
   }();
   return names;
@@ -109,7 +111,7 @@ void runAdminCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
   {
     const Interrupter beside(one, world, [&] { closing.timed("close() by another thread", Millis(0), close); });
     if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    notes.timed(calls()[one.call].name, one.allowed(), [&] { runCall(one, admin, notes); });
+    notes.timed(adminTable()[one.call].name, one.allowed(), [&] { runCall(one, admin, notes); });
   }
   notes.timed("close()", Millis(0), [&] { admin.close(); });
   notes.add(std::move(closing.report()));

@@ -20,7 +20,7 @@ using namespace std::chrono_literals;
 TopicPartition first() { return {"calls", 0}; }
 TopicPartitions both() { return {{"calls", 0}, {"calls", 1}}; }
 
-struct Call {
+struct ConsumerCall {
   std::string name;
   void (*run)(TextConsumer&, Millis limit);
 };
@@ -53,8 +53,8 @@ void rebalanceAndPoll(TextConsumer& consumer, Millis limit) {
   (void)consumer.poll(limit);
 }
 
-const std::vector<Call>& calls() {
-  static const std::vector<Call> all{
+const std::vector<ConsumerCall>& consumerTable() {
+  static const std::vector<ConsumerCall> all{
       {"poll", [](TextConsumer& c, Millis limit) { (void)c.poll(limit); }},
       {"poll all the time", pollContinuously},
       {"commitSync", [](TextConsumer& c, Millis limit) { c.commitSync({{first(), {.offset = 1}}}, limit); }},
@@ -103,7 +103,7 @@ bool runCall(const CallCase& one, TextConsumer& consumer, CaseNotes& notes) {
     if (!one.inGroup) notes.failure(fmt::format("threw {}", error.what()));
   };
   try {
-    calls()[one.call].run(consumer, one.given());
+    consumerTable()[one.call].run(consumer, one.given());
   } catch (const WakeupException&) {
     if (!one.interrupted) notes.failure("WakeupException without a wakeup()");
     return true;
@@ -159,7 +159,7 @@ void closeConsumer(const CallCase& one, TextConsumer& consumer, CaseNotes& notes
 const std::vector<std::string>& consumerCalls() {
   static const std::vector<std::string> names = [] {
     std::vector<std::string> all;
-    for (const Call& call : calls()) all.push_back(call.name);
+    for (const ConsumerCall& call : consumerTable()) all.push_back(call.name);
     return all;
   }();
   return names;
@@ -179,7 +179,7 @@ void runConsumerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
       if (one.mutant != Mutant::LostWakeup) consumer.wakeup();
     });
     if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    notes.timed(calls()[one.call].name, one.allowed(), [&] { woken = runCall(one, consumer, notes); });
+    notes.timed(consumerTable()[one.call].name, one.allowed(), [&] { woken = runCall(one, consumer, notes); });
   }
   checkWakeup(one, consumer, woken, notes);
   closeConsumer(one, consumer, notes);

@@ -33,7 +33,7 @@ void send(TextProducer& producer, Counts& counts, std::string_view topic, std::s
   }
 }
 
-struct Call {
+struct ProducerCall {
   std::string name;
   void (*run)(const CallCase&, TextProducer&, Counts&, CaseNotes&);
 };
@@ -82,17 +82,17 @@ void getFuture(const CallCase& one, TextProducer& producer, Counts&, CaseNotes& 
   });
 }
 
-const std::vector<Call>& calls() {
-  static const std::vector<Call> all{{"send() to an unknown topic", sendToUnknown},
-                                     {"send() with a full buffer", fillBuffer},
-                                     {"flush()", flushSome},
-                                     {"close()", closeAtOnce},
-                                     {"partitionsFor()", lookUpPartitions},
-                                     {"get() of a future", getFuture}};
+const std::vector<ProducerCall>& producerTable() {
+  static const std::vector<ProducerCall> all{{"send() to an unknown topic", sendToUnknown},
+                                             {"send() with a full buffer", fillBuffer},
+                                             {"flush()", flushSome},
+                                             {"close()", closeAtOnce},
+                                             {"partitionsFor()", lookUpPartitions},
+                                             {"get() of a future", getFuture}};
   return all;
 }
 
-Config configOf(const CallCase& one, const CallWorld& world) {
+Config producerConfigOf(const CallCase& one, const CallWorld& world) {
   const auto number = [](Millis time) { return std::to_string(time.count()); };
   Config config{{"bootstrap.servers", world.bootstrap(one.condition)},
                 {"linger.ms", "1"},
@@ -108,7 +108,7 @@ Config configOf(const CallCase& one, const CallWorld& world) {
 const std::vector<std::string>& producerCalls() {
   static const std::vector<std::string> names = [] {
     std::vector<std::string> all;
-    for (const Call& call : calls()) all.push_back(call.name);
+    for (const ProducerCall& call : producerTable()) all.push_back(call.name);
     return all;
   }();
   return names;
@@ -117,7 +117,7 @@ const std::vector<std::string>& producerCalls() {
 void runProducerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
   Counts counts;
   CaseNotes closing(one.slack);
-  auto producer = std::make_unique<TextProducer>(configOf(one, world));
+  auto producer = std::make_unique<TextProducer>(producerConfigOf(one, world));
   if (one.prepared) {
     send(*producer, counts, "calls", 10);
     producer->flush();
@@ -129,7 +129,7 @@ void runProducerCase(const CallCase& one, CallWorld& world, CaseNotes& notes) {
                     [&] { producer->close(one.mutant == Mutant::LateClose ? one.longTimeout : one.closeLimit); });
     });
     if (one.interrupted && one.interruptAfter == Millis(0)) std::this_thread::sleep_for(5ms);
-    calls()[one.call].run(one, *producer, counts, notes);
+    producerTable()[one.call].run(one, *producer, counts, notes);
   }
   if (one.seed % 3 == 0) {  // otherwise the destructor closes it, within delivery.timeout.ms
     notes.timed("close() afterwards", one.closeLimit, [&] { producer->close(one.closeLimit); });
