@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks the structure of the source tree:
 - Includes are complete and point only to lower layers, and layering.txt permits nothing that is unused.
-- Files and functions stay short, and every header has an include guard.
+- Files, functions and the broker stay short, and every header has an include guard.
 - Only drivers use clocks, randomness and sockets.
 - Only the platform layer uses what Linux has and macOS lacks.
 - Unit tests are named after their sources, and other tests include nothing from tests/unit.
@@ -18,7 +18,7 @@ import standard_headers
 ROOT = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
 ROOT = ROOT if ROOT.is_dir() else ROOT.parents[2]
 HERE = ROOT / "tests" / "lint"
-MAX_FILE, MAX_FUNCTION = 600, 60
+MAX_FILE, MAX_FUNCTION, MAX_BROKER = 600, 60, 40_000
 # The only public headers that include another library. They are optional, and use the application's version of it.
 ADAPTERS = [f"libclient/include/klamm/{name}.h" for name in ("detail/asio_operations", "json_codec", "serdes/protobuf")]
 
@@ -177,6 +177,12 @@ def check_lengths(path, text, allowed):
                 yield f"{path}:{first + 1}: {name} has {end - first + 1} lines; a function has at most {MAX_FUNCTION}"
 
 
+def broker_lines():
+    """Counts the broker's lines, without blank lines, comments and includes."""
+    code = re.compile(r"^ *(?!//|#include|#pragma once)\S", re.M)
+    return sum(len(code.findall(text)) for path, text in sources() if path.startswith("broker-ref/"))
+
+
 def check_unit_tests(layers):
     """A test file is SOURCE_test.cc or SOURCE_ASPECT_test.cc, where SOURCE is a file or subfolder of its layer."""
     for tests in sorted((ROOT / "tests" / "unit").iterdir()):
@@ -260,8 +266,10 @@ def main():
         )
         if path.endswith(".h") and not guard:
             problems.append(f"{path}: has no guard")
+    if (lines := broker_lines()) > MAX_BROKER:
+        problems.append(f"broker-ref has {lines} lines of code; its budget is {MAX_BROKER}")
     print("\n".join(problems))
-    print(f"structure: {files} files, {len(problems)} problems")
+    print(f"structure: {files} files, {lines} lines of code in the broker, {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 
