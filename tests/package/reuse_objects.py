@@ -10,6 +10,7 @@ import functools
 import json
 import os
 import pathlib
+import re
 import shlex
 import sys
 
@@ -17,10 +18,10 @@ SOURCE_DIRECTORIES = ("/libclient/", "/broker-ref/")
 
 
 def klamm_sources(path):
-    """Returns tree-independent names for the Klamm sources, generated or not, that a file or batch stands for."""
+    """Returns tree-independent names for the Klamm sources, generated or not, that a source or unity file stands for."""
     paths = [path]
-    if pathlib.Path(path).parent.name == "batches":
-        paths = ["/" + line.split('"')[1] for line in pathlib.Path(path).read_text().splitlines()]
+    if pathlib.Path(path).parent.name in ("unity", "Unity"):  # the presets' files, and CMake's
+        paths = ["/" + name for name in re.findall(r'"(.+)"', pathlib.Path(path).read_text())]
     return [path[path.rindex(part) :] for path in paths for part in SOURCE_DIRECTORIES if part in path]
 
 
@@ -30,7 +31,7 @@ def definitions(words):
 
 @functools.cache
 def compiled(tree):
-    """Returns {source: (its command, its object file)}. The object of a batch goes with its first source only."""
+    """Returns {source: (its command, its object file)}. The object of a unity file goes with its first source only."""
     found = {}
     for entry in json.loads(pathlib.Path(tree, "compile_commands.json").read_text()):
         sources = klamm_sources(entry["file"])
