@@ -2,9 +2,9 @@
 
 #include <fmt/format.h>
 
-#include <set>
 #include <algorithm>
 #include <cmath>
+#include <set>
 #include <utility>
 
 #include "base/encoding.h"
