@@ -18,7 +18,7 @@ SOURCE_DIRECTORIES = ("/libclient/", "/broker-ref/")
 
 
 def klamm_sources(path):
-    """Returns tree-independent names for the Klamm sources, generated or not, that a source or unity file stands for."""
+    """Returns tree-independent names for the Klamm sources, generated or not, that this file stands for."""
     paths = [path]
     if pathlib.Path(path).parent.name in ("unity", "Unity"):  # the presets' files, and CMake's
         paths = ["/" + name for name in re.findall(r'"(.+)"', pathlib.Path(path).read_text())]
