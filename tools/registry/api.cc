@@ -14,8 +14,8 @@ constexpr std::string_view kContentTypes[] = {"application/vnd.schemaregistry.v1
                                               "application/vnd.schemaregistry+json", "application/json",
                                               "application/octet-stream"};
 
-/// When a route may respond without reading the topic first: never, if it finds what was asked for, or if another
-/// schema refers to the version.
+/// When a route may respond without reading the topic first: never, if the requested item is already in memory, or if
+/// another schema refers to the version.
 enum class FromMemory { Never, IfFound, IfReferenced };
 
 struct Route {

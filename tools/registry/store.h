@@ -54,7 +54,8 @@ class Store {
   void watch();
   /// Makes sure that no stored record is still unread. Call it after catchUp(), which trusts the leader: a leader that
   /// has been replaced may still respond, and lacks the newest records. This call asks all replicas for their ends. If
-  /// that leaves a doubt, it writes and aborts an empty record, which only the real leader can acknowledge.
+  /// their responses are inconclusive, it writes and aborts an empty record, which only the real leader can
+  /// acknowledge.
   void confirmEnd();
   /// Stores and applies a record directly after those applied so far. Returns false if it is not stored and never will
   /// be. After an exception, the outcome is unknown.
