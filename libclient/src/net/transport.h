@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "base/logging.h"
@@ -15,6 +16,7 @@
 namespace klamm::net {
 
 class Connection;
+class Route;
 class TlsContext;
 
 /// Stands for the empty subject of a certificate that has only alternative names.
@@ -47,6 +49,9 @@ struct ConnectionOptions {
   /// Index of the resolved address to try first, modulo the number of addresses. Increment it to skip an unusable
   /// server.
   std::size_t firstAddress = 0;
+  /// If set, connect() reaches the endpoint at another address or through a proxy. TLS still checks the endpoint's
+  /// name.
+  std::shared_ptr<const Route> route = {};
 };
 
 /// Receives a connection's events on the loop's thread. onClosed is called exactly once, and last.
@@ -113,6 +118,8 @@ class Connection {
   [[nodiscard]] virtual bool hasPeerEnded() const { return false; }
   /// Returns the peer certificate's subject ("CN=app,O=Example"). Empty before onOpen or without a certificate.
   [[nodiscard]] virtual const std::string& peerSubject() const;
+  /// Returns when the peer's certificate expires, in milliseconds since the Unix epoch. Empty like peerSubject().
+  [[nodiscard]] virtual std::optional<std::int64_t> peerExpiry() const { return std::nullopt; }
   /// Return the numeric addresses of both ends. The host is empty before onOpen.
   [[nodiscard]] virtual const Endpoint& remote() const = 0;
   [[nodiscard]] virtual const Endpoint& local() const = 0;
