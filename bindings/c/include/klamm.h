@@ -53,7 +53,7 @@
  * KLAMM_DEFAULT_TIMEOUT where documented. INT64_MAX waits forever.
  *
  * THREADS. Producers and admin clients are thread-safe. Only one thread at a time may use a consumer; a second one
- * gets KLAMM_CONCURRENT_MODIFICATION. The exception is klamm_consumer_wakeup(), which any thread may call. Other
+ * gets KLAMM_CONCURRENT_MODIFICATION. Any thread may call klamm_consumer_wakeup() and _metrics(). Other
  * objects are plain data: use them from any thread, one at a time. Do not free a handle while a call on it is
  * running. A callback must return normally: it must not throw, longjmp or exit its thread. Do not cancel a thread
  * (pthread_cancel) during a call: that terminates the process.
@@ -467,7 +467,7 @@ KLAMM_API int32_t klamm_consumer_close_with(klamm_consumer_t* consumer, int64_t 
 
 /* ---- Metrics ----------------------------------------------------------------------------------------------------- */
 
-/* A metric, named as in Java. Averages and maximums cover the client's lifetime, and are NaN until the first sample. */
+/* A metric, named as in Java. Averages and maximums cover about the last minute, or are NaN without a measurement. */
 typedef struct klamm_metric {
   size_t struct_size;
   const char* group; /* such as "producer-metrics" */
@@ -477,7 +477,8 @@ typedef struct klamm_metric {
   double value;
 } klamm_metric_t;
 
-/* These get a snapshot of a client's metrics. They never block. */
+/* These get a snapshot of a client's metrics. They never wait for a broker or a callback. Any thread may call them
+ * until the client is freed, even while another thread polls or closes it. */
 KLAMM_API int32_t klamm_producer_metrics(klamm_producer_t* producer, klamm_metrics_t** metrics, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error);
 KLAMM_API size_t klamm_metrics_count(const klamm_metrics_t* metrics);

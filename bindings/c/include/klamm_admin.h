@@ -38,6 +38,8 @@ KLAMM_API int32_t klamm_admin_new(const klamm_config_t* config, klamm_admin_t** 
 /* Closes the client and stops its I/O thread. Rejects new calls, waits up to `timeout_ms` for pending ones and fails
  * the rest with KLAMM_CLOSED. KLAMM_DEFAULT_TIMEOUT waits for all of them. It is safe to close twice. */
 KLAMM_API int32_t klamm_admin_close(klamm_admin_t* admin, int64_t timeout_ms, klamm_error_t** error);
+/* Gets a snapshot of the client's metrics, like klamm_producer_metrics(). */
+KLAMM_API int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error);
 /* Closes the client with a timeout of 0 and frees it. */
 KLAMM_API void klamm_admin_free(klamm_admin_t* admin);
 

@@ -5,6 +5,7 @@
 #include <string>
 #include <vector>
 
+#include "admin.h"
 #include "consumer.h"
 #include "producer.h"
 #include "sized.h"
@@ -59,6 +60,10 @@ int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** met
     if (Error wrong = consumer->backend->metrics(values)) return wrong;
     return giveMetrics(std::move(values), metrics);
   });
+}
+
+int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error) {
+  return c::guarded(admin, error, [&] { return giveMetrics(admin->backend->metrics(), metrics); });
 }
 
 size_t klamm_metrics_count(const klamm_metrics_t* metrics) { return c::isA(metrics) ? metrics->rows.size() : 0; }

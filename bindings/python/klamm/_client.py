@@ -14,7 +14,7 @@ from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Sel
 from . import _arguments, _library, _native, errors
 from ._driver import LEVELS, Driver, log, run
 from ._library import Handle, call
-from ._types import Config, Token, TokenProvider
+from ._types import Config, Metric, Token, TokenProvider
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -89,7 +89,8 @@ class Backend(abc.ABC):
         """Called before an exception closes the client."""
 
     def is_inherited(self) -> bool:
-        return self._driver is not None and self._driver.is_inherited()
+        driver = self._driver
+        return driver is not None and driver.is_inherited()
 
     @property
     def is_closed(self) -> bool:
@@ -221,6 +222,12 @@ class Client(Generic[C]):
     def _start(self, backend: C) -> None:
         self._backend = backend
         backend.driver.mailbox.dispatch(False)  # warnings about the configuration
+
+    def metrics(self) -> list[Metric]:
+        """Returns a snapshot of the client's metrics, or an empty list once it is closed. Any thread may call it."""
+        backend = self._use()
+        handle = backend._handle  # keeps the native client alive if another thread closes it
+        return _library.metrics(f"klamm_{backend.kind}_metrics", handle) if handle else []
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")

@@ -25,7 +25,6 @@ from ._types import (
     CommitCallback,
     Config,
     Listener,
-    Metric,
     OffsetAndMetadata,
     OffsetAndTimestamp,
     Offsets,
@@ -142,7 +141,8 @@ class ConsumerBackend(Backend):
             if left <= 0:
                 return False
             if listeners.is_idle():
-                await driver.until(lambda: cursor.is_interrupted or self.is_closing, left, self._ready)
+                # In slices, so that last-poll-seconds-ago tells an idle consumer from a stuck one.
+                await driver.until(lambda: cursor.is_interrupted or self.is_closing, min(left, 1.0), self._ready)
             else:
                 await driver.until(lambda: listeners.is_idle() or self.is_closing, left)
 
@@ -238,10 +238,6 @@ class ConsumerBackend(Backend):
     def group_metadata(self) -> GroupMetadata:
         """Returns the consumer's identity in its group. A rebalance makes it stale, so get one per transaction."""
         return GroupMetadata(_library.create("group_metadata", "klamm_consumer_group_metadata", self.handle))
-
-    def metrics(self) -> list[Metric]:
-        """Returns a snapshot of the consumer's metrics."""
-        return _library.metrics("klamm_consumer_metrics", self.handle)
 
     # ---- positions
 
@@ -470,13 +466,13 @@ class ConsumerBase(Client[ConsumerBackend]):
     current_lag = plain(ConsumerBackend.current_lag)
     commit_async = plain(ConsumerBackend.commit_async)
     group_metadata = plain(ConsumerBackend.group_metadata)
-    metrics = plain(ConsumerBackend.metrics)
 
 
 class Consumer(ConsumerBase, BlockingClient[ConsumerBackend]):
-    """Reads records. Only one thread at a time may use it, except for wakeup(). A forked child cannot use it.
+    """Reads records. Only one thread at a time may use it, except for wakeup() and metrics().
 
     `config` has the keys of Java's consumer. `token_provider` returns tokens for OAUTHBEARER, on a separate thread.
+    A forked child cannot use it.
     """
 
     def __iter__(self) -> Iterator[Record]:

@@ -16,7 +16,7 @@ from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, pl
 from ._consumer import GroupMetadata
 from ._driver import Call, log, run
 from ._native import RecordMetadata
-from ._types import Config, Data, Headers, Metric, Offsets, TokenProvider
+from ._types import Config, Data, Headers, Offsets, TokenProvider
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
@@ -201,10 +201,6 @@ class ProducerBackend(Backend):
         if self._at_worker_exit:
             self._at_worker_exit.cancel()
 
-    def metrics(self) -> list[Metric]:
-        """Returns a snapshot of the producer's metrics."""
-        return _library.metrics("klamm_producer_metrics", self.handle)
-
     async def _transact(self, name: str, *arguments: object, timeout: float = math.inf) -> None:
         """An interrupted call continues in the background. Repeating it gets its result; other calls wait for it."""
         driver, running = self.driver, self._running
@@ -299,7 +295,6 @@ class ProducerBase(Client[ProducerBackend]):
         return self._backend
 
     begin_transaction = plain(ProducerBackend.begin_transaction)
-    metrics = plain(ProducerBackend.metrics)
 
 
 class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerBackend]):

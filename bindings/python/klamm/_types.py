@@ -31,7 +31,7 @@ class OffsetAndTimestamp(NamedTuple):
 
 
 class Metric(NamedTuple):
-    """A metric, named as in Java. Averages and maximums cover the client's lifetime, and start as NaN."""
+    """A metric, named as in Java. Averages and maximums cover about the last minute, or are NaN."""
 
     group: str
     name: str

@@ -1,6 +1,6 @@
 """The clients for asyncio. They run on the caller's loop, and have the methods of the blocking ones.
 
-A client may be created outside a loop. Use it only on the loop's thread.
+A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
 """
 import asyncio
 from collections.abc import AsyncIterator, Callable, Coroutine

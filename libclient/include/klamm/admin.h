@@ -9,6 +9,7 @@
 #include <klamm/detail/export.h>
 #include <klamm/detail/owned.h>
 #include <klamm/exceptions.h>
+#include <klamm/metrics.h>
 
 #include <future>
 #include <map>
@@ -318,6 +319,9 @@ class KLAMM_EXPORT Admin {
   /// UnsupportedSaslMechanismException, ResourceNotFoundException, DuplicateResourceException, ...
   [[nodiscard]] AdminResult<std::string, void> alterUserScramCredentials(
       std::vector<UserScramCredentialAlteration> alterations, AdminOptions options = {});
+
+  /// Returns the metrics of the client's connections, under Kafka's names. It also works during and after close().
+  [[nodiscard]] Metrics metrics() const;
 
   /// Waits for the pending calls and closes the client. Calls that are still pending after `timeout` fail with
   /// TimeoutException, and new calls fail with IllegalStateException. It is safe to close twice, so another thread can

@@ -58,8 +58,8 @@ struct ConsumerOptions {
 /// timeout. They throw IllegalStateException if the consumer is closed, moved from or in the wrong state. A call
 /// without an explicit timeout blocks for up to default.api.timeout.ms.
 ///
-/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Only wakeup() is safe to call
-/// from any thread or a signal handler:
+/// Threading: one thread at a time; a second thread gets ConcurrentModificationException. Any thread may call metrics()
+/// and wakeup(). Only wakeup() is safe in a signal handler:
 ///
 ///     try { for (;;) consumer.poll(1s); } catch (const klamm::WakeupException&) { consumer.close(); }
 template <class K, class V>
@@ -196,7 +196,8 @@ class Consumer {
   /// With group.protocol=consumer, the generation is the member's current epoch, and unsubscribe() clears both.
   [[nodiscard]] ConsumerGroupMetadata groupMetadata() const;
 
-  /// Returns the consumer's metrics, under Kafka's names.
+  /// Returns the consumer's metrics, under Kafka's names. Any thread may call it, even while another is inside poll(),
+  /// a listener or close(). It still works after the consumer has closed or failed.
   [[nodiscard]] Metrics metrics() const;
 
   /// Makes the next poll() start a rebalance. With group.protocol=consumer, it only logs a warning, as in Java.

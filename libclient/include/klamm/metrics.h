@@ -10,7 +10,8 @@
 namespace klamm {
 
 /// One metric, named as in Kafka's clients (org.apache.kafka.common.MetricName). Averages and maximums cover the
-/// client's whole lifetime and are NaN until the first sample. Threading: value type.
+/// last metrics.num.samples times metrics.sample.window.ms, and are NaN if nothing was measured in that time.
+/// Threading: value type.
 struct Metric {
   std::string group = {};  ///< e.g. "producer-metrics"
   std::string name = {};   ///< e.g. "record-send-total"

@@ -74,7 +74,8 @@ class ParallelConsumer {
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
   /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
   /// memory), retry-topic-records-total, dead-letters-total, records-abandoned-total and discarded-bytes-total (of
-  /// stuck partitions, which fetch them again).
+  /// stuck partitions, which fetch them again). Consumer::metrics() follow, and Producer::metrics() if there are retry
+  /// or dead-letter topics. The lag does not include records-buffered.
   [[nodiscard]] Metrics metrics() const { return backend_->metrics(); }
 
  private:

@@ -456,6 +456,8 @@ AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<User
   });
 }
 
+Metrics Admin::metrics() const { return backend_->metrics(); }
+
 void Admin::close(Millis timeout) {
   if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
   if (!backend_) return;

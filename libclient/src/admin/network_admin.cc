@@ -1,10 +1,22 @@
 #include "admin/network_admin.h"
 
+#include <klamm/exceptions.h>
+
 #include "client/client_config.h"
 #include "client/config_table.h"
+#include "client/metric_group.h"
 
 namespace klamm {
 namespace admin {
+
+Metrics NetworkAdmin::metrics() const {
+  if (!home_.isHere())
+    throwError({ErrorCode::IllegalState, "cannot use an admin client in a forked child: create a new one there"});
+  Metrics metrics;
+  const client::MetricGroup group{metrics, "admin-client-metrics", {{"client-id", client_->settings().clientId}}};
+  group.addConnections(client_->network().stats());
+  return metrics;
+}
 
 void NetworkAdmin::close() {
   // ~Admin() may call this in a forked child, where the loop's locks may be held by a thread that no longer exists.

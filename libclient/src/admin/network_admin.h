@@ -137,6 +137,7 @@ class NetworkAdmin final : public detail::AdminBackend {
   void alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations, const AdminOptions& options,
                                  TextOutcomes done) override;
 
+  [[nodiscard]] Metrics metrics() const override;
   void close() override;
 
  private:

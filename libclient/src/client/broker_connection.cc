@@ -159,7 +159,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   auto kept = std::move(submission.call);
   if (expectsResponse) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept), submission.anyNode});
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
-  auto sent = socket_->send(*std::move(frame));
+  auto sent = writeLocked(*std::move(frame));
   if (!expectsResponse) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
 }
 
@@ -322,6 +322,7 @@ void BrokerConnection::onOpen(net::Connection& connection) {
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
     state_.opened();
+    ++owner_.counters().created;
     negotiationDeadline_ = owner_.loop().now() + owner_.settings().requestTimeout;
     wakeByLocked(negotiationDeadline_);
   }
@@ -341,7 +342,7 @@ void BrokerConnection::negotiate(std::int16_t version) {
   negotiationId_ = nextCorrelationId_++;
   auto frame = protocol::encodeRequest(request, version, negotiationId_, owner_.settings().clientId);
   if (!frame) return socket_->close(frame.error());
-  (void)socket_->send(*std::move(frame));  // onClosed reports any failure
+  (void)writeLocked(*std::move(frame));  // onClosed reports any failure
 }
 
 /// A broker that does not support our version returns error 35 in the v0 format. Since Kafka 2.4, it also lists the
@@ -409,6 +410,7 @@ void BrokerConnection::becomeReadyLocked(TimePoint now, Endings& endings) {
 // ---- Responses and losses (loop thread) ----------------------------------------------------------------------------
 
 void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
+  owner_.counters().incomingBytes += sizeof(std::int32_t) + frame.size();
   Result<InFlightRequests::Request> request = fail(ErrorCode::None);
   {
     MutexLock lock(mutex_);

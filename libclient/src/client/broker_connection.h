@@ -2,12 +2,14 @@
 // One connection to one broker, and the requests that use it.
 
 #include <algorithm>
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <memory>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <utility>
 #include <vector>
 
 #include "base/mutex.h"
@@ -36,6 +38,14 @@ struct Submission {
   [[nodiscard]] TimePoint expiresAt() const noexcept { return std::min(timeoutAt, call->options().deadline); }
 };
 
+/// See NetworkStats. Threading: any thread.
+struct ConnectionCounters {
+  std::atomic<std::uint64_t> created = 0;
+  std::atomic<std::uint64_t> failedAuthentications = 0;
+  std::atomic<std::uint64_t> incomingBytes = 0;
+  std::atomic<std::uint64_t> outgoingBytes = 0;
+};
+
 /// The client services that a connection uses. Called without the connection's lock. Threading: any thread.
 class ConnectionOwner {
  public:
@@ -45,6 +55,7 @@ class ConnectionOwner {
   [[nodiscard]] virtual net::Loop& loop() = 0;
   [[nodiscard]] virtual net::Transport& transport() = 0;
   [[nodiscard]] virtual Random& random() = 0;
+  [[nodiscard]] virtual ConnectionCounters& counters() = 0;
   /// Returns null if connections need no login.
   [[nodiscard]] virtual security::LoginManager* logins() = 0;
   [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node) const = 0;
@@ -104,6 +115,10 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
 
   [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
   void sendLocked(Submission submission, Endings& endings) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] Status writeLocked(Parts frame) KLAMM_REQUIRES(mutex_) {
+    owner_.counters().outgoingBytes += frame.size();
+    return socket_->send(std::move(frame));
+  }
   void flushLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
   void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
   void arm();

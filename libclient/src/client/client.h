@@ -13,6 +13,7 @@
 #include "client/coordinator_finder.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "client/windowed_stat.h"
 #include "net/transport.h"
 
 namespace klamm::security {
@@ -52,6 +53,7 @@ struct ClientSettings {
   std::shared_ptr<const security::SaslSettings> sasl = {};  ///< built from sasl.* for SASL_PLAINTEXT and SASL_SSL
   /// See net::SocketOptions. Avoids BBR, which is the default on some systems and halves loopback throughput.
   std::string loopbackCongestion = "cubic";
+  MetricsWindow metricsWindow = {};
 };
 
 /// Parses the comma-separated bootstrap.servers. Ignores whitespace, empty items and a scheme ("PLAINTEXT://"). The

@@ -2,6 +2,8 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
+
 #include "base/text.h"
 #include "client/config_table.h"
 #include "net/tls/context.h"
@@ -57,6 +59,13 @@ void reconcileBackoffs(const Config& config, ClientSettings& settings) {
 
 }  // namespace
 
+MetricsWindow metricsWindow(const Config& config, ClientKind client) {
+  namespace key = klamm::config;
+  constexpr auto kLongest = std::chrono::duration_cast<Millis>(Duration::max());
+  return {std::min(config.get(key::metricsSampleWindowMs, client), kLongest),
+          config.get(key::metricsNumSamples, client)};
+}
+
 Result<ClientSettings> clientSettings(const Config& config, ClientKind client, std::string_view defaultClientId) {
   namespace key = klamm::config;
   ClientSettings settings;
@@ -81,6 +90,7 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.connectionSetupTimeoutMax = config.get(key::socketConnectionSetupTimeoutMaxMs, client);
   reconcileBackoffs(config, settings);
   settings.connectionsMaxIdle = config.get(key::connectionsMaxIdleMs, client);
+  settings.metricsWindow = metricsWindow(config, client);
   settings.metadataMaxAge = config.get(key::metadataMaxAgeMs, client);
   settings.rebootstrapTrigger = config.get(key::metadataRecoveryRebootstrapTriggerMs, client);
   std::string recovery = config.get(key::metadataRecoveryStrategy, client);

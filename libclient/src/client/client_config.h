@@ -14,4 +14,6 @@ namespace klamm::client {
 [[nodiscard]] Result<ClientSettings> clientSettings(const Config& config, ClientKind client,
                                                     std::string_view defaultClientId);
 
+[[nodiscard]] MetricsWindow metricsWindow(const Config& config, ClientKind client);
+
 }  // namespace klamm::client

@@ -39,6 +39,16 @@ struct ConnectionStatus {
   Error lastFailure = {};         ///< why the last connection attempt failed; cleared on success
 };
 
+/// The state and the totals of all of a client's connections. Bytes include Kafka's framing, but not that of TLS.
+struct NetworkStats {
+  std::size_t connections = 0;  ///< those that are open
+  std::size_t requestsInFlight = 0;
+  std::uint64_t connectionsCreated = 0;
+  std::uint64_t failedAuthentications = 0;
+  std::uint64_t incomingBytes = 0;
+  std::uint64_t outgoingBytes = 0;
+};
+
 /// Carries requests to brokers: one connection per (node, channel), version negotiation, in-flight limit, time-outs,
 /// back-off, throttling. Requests on one (node, channel) go out and are answered in the order of submission.
 ///
@@ -71,6 +81,7 @@ class NetworkClient {
 
   /// Returns a connection's status. For kAnyNode, sets only lastFailure, to the latest failure of any broker.
   [[nodiscard]] virtual ConnectionStatus status(NodeId node, Channel channel) const = 0;
+  [[nodiscard]] virtual NetworkStats stats() const { return {}; }
   /// Opens the connection if it is neither open nor in back-off.
   virtual void connect(NodeId node, Channel channel) = 0;
   /// Closes the connection; its requests complete with `reason`.

@@ -35,25 +35,37 @@ namespace {
   return text;
 }
 
+/// promtool reserves "_count" for histograms, unless the metric is untyped.
+[[nodiscard]] const char* prometheusType(std::string_view name) {
+  if (name.ends_with("_count")) return "untyped";
+  return name.ends_with("_total") ? "counter" : "gauge";
+}
+
 }  // namespace
 
 std::string toPrometheus(const Metrics& metrics) {
   constexpr std::string_view kGroupSuffix = "-metrics";
+  constexpr std::string_view kNanosecondsSuffix = "_ns_total";
   std::map<std::string, std::string> samples;  // those of one name must be adjacent
   std::map<std::pair<std::string, std::string>, int> seen;
   for (const Metric& metric : metrics) {
     std::string_view group = metric.group;
     if (group.ends_with(kGroupSuffix)) group.remove_suffix(kGroupSuffix.size());
-    const std::string name = prometheusName(fmt::format("kafka_{}_{}", group, metric.name));
+    std::string name = prometheusName(fmt::format("kafka_{}_{}", group, metric.name));
+    double value = metric.value;
+    if (name.ends_with(kNanosecondsSuffix)) {  // promtool rejects this unit
+      name.replace(name.size() - kNanosecondsSuffix.size(), kNanosecondsSuffix.size(), "_seconds_total");
+      value /= 1e9;
+    }
     std::string labels = prometheusLabels(metric);
     if (const int earlier = seen[{name, labels}]++; earlier > 0) labels += fmt::format("duplicate=\"{}\",", earlier);
     if (!labels.empty()) labels.pop_back();
-    if (!std::isnan(metric.value)) samples[name] += fmt::format("{}{{{}}} {}\n", name, labels, metric.value);
+    if (!std::isnan(value)) samples[name] += fmt::format("{}{{{}}} {}\n", name, labels, value);
   }
   std::string page;
   for (const auto& [name, lines] : samples) {
-    page += fmt::format("# HELP {0} A metric of a Kafka client.\n# TYPE {0} {1}\n{2}", name,
-                        name.ends_with("_total") ? "counter" : "gauge", lines);
+    page +=
+        fmt::format("# HELP {0} A metric of a Kafka client.\n# TYPE {0} {1}\n{2}", name, prometheusType(name), lines);
   }
   return page;
 }

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "client/direct_node.h"
+#include "client/reaction.h"
 #include "security/login_manager.h"
 
 namespace klamm::client {
@@ -169,7 +170,29 @@ std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
   return net::Endpoint{found->host, static_cast<std::uint16_t>(found->port)};
 }
 
+NetworkStats SocketNetworkClient::stats() const {
+  std::vector<std::shared_ptr<BrokerConnection>> connections;
+  {
+    MutexLock lock(mutex_);
+    for (const auto& [id, broker] : brokers_) append(connections, broker.connections);
+    for (const auto& weak : retired_) {
+      if (auto connection = weak.lock()) connections.push_back(std::move(connection));
+    }
+  }
+  NetworkStats stats{.connectionsCreated = counters_.created,
+                     .failedAuthentications = counters_.failedAuthentications,
+                     .incomingBytes = counters_.incomingBytes,
+                     .outgoingBytes = counters_.outgoingBytes};
+  for (const auto& connection : connections) {
+    const ConnectionState::State state = connection->state();
+    if (state == ConnectionState::State::Negotiating || state == ConnectionState::State::Ready) ++stats.connections;
+    stats.requestsInFlight += connection->status().inFlight;
+  }
+  return stats;
+}
+
 void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
+  if (isAuthenticationFailure(reason)) ++counters_.failedAuthentications;
   if (isDirect(node)) return;
   if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
   if (node >= 0) {

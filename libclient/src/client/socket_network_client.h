@@ -35,6 +35,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   void rebootstrap() override;
   [[nodiscard]] std::optional<Node> node(NodeId id) const override;
   [[nodiscard]] ConnectionStatus status(NodeId node, Channel channel) const override;
+  [[nodiscard]] NetworkStats stats() const override;
   void connect(NodeId node, Channel channel) override;
   void disconnect(NodeId node, Channel channel, Error reason) override;
   [[nodiscard]] std::optional<Result<std::int16_t>> version(NodeId node, protocol::ApiKey key) const override;
@@ -51,6 +52,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] net::Loop& loop() override { return transport_.loop(); }
   [[nodiscard]] net::Transport& transport() override { return transport_; }
   [[nodiscard]] Random& random() override { return random_; }
+  [[nodiscard]] ConnectionCounters& counters() override { return counters_; }
   [[nodiscard]] security::LoginManager* logins() override { return logins_.get(); }
   [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
@@ -90,6 +92,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   const Log log_;
   std::function<void(NodeId)> onLost_;
   const std::unique_ptr<security::LoginManager> logins_;
+  ConnectionCounters counters_;
 
   mutable Mutex mutex_;
   std::map<NodeId, Broker> brokers_ KLAMM_GUARDED_BY(mutex_);

@@ -78,6 +78,12 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
     const MutexLock lock(shared.mutex);
     return shared.subscriptions.fateOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
+  hooks.responded = [&shared, &clock = parts.clock](TimePoint sentAt) {
+    const TimePoint now = clock.now();
+    const MutexLock lock(shared.mutex);
+    ++shared.metrics.commits;
+    shared.metrics.commitLatency.add(now - sentAt, now);
+  };
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
       OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
@@ -356,6 +362,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
                      Result<protocol::FetchResponse> response) {
   const TimePoint now = parts_.clock.now();
   const bool lost = !response;
+  const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
   if (lost && needsReport(response.error())) {
     const MutexLock lock(shared_.mutex);
     shared_.raise(response.error());
@@ -368,10 +375,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   {
     const MutexLock lock(shared_.mutex);
     const std::size_t before = shared_.fetched.size();
-    if (!lost) {
-      shared_.metrics.latencyMillis.add(std::chrono::duration<double, std::milli>(now - sentAt).count());
-      shared_.metrics.fetchBytes.add(static_cast<double>(digest.bytes));
-    }
+    if (!lost) shared_.metrics.onFetch(digest.bytes, throttleMs, sentAt, now);
     refresh = fetcher.apply(std::move(digest), shared_.subscriptions, shared_.fetched, now);
     awaited = shared_.fetched.size() != before && shared_.change();
   }
@@ -386,6 +390,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
 void Engine::close(GroupMembershipOperation operation, std::function<void()> done) {
   KLAMM_CHECK(!closed_);
   closing_ = true;
+  abandonRebalance();
   leaveBy_ = parts_.clock.now() + kLeaveLookupTimeAtClose;
   membership_->leave("the consumer is being closed", operation);
   ++pendingAtClose_;  // keeps done() from running before everything is sent

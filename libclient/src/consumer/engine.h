@@ -69,6 +69,8 @@ class Engine {
   [[nodiscard]] Error lastConnectionFailure() const {
     return parts_.network.status(client::kAnyNode, client::Channel::General).lastFailure;
   }
+  /// Any thread may call it.
+  [[nodiscard]] client::NetworkStats networkStats() const { return parts_.network.stats(); }
 
   // Tasks posted by the application.
 
@@ -110,6 +112,7 @@ class Engine {
   /// Sends the pending leave, or looks up the coordinator for it.
   void runLeave(TimePoint now);
   void dropLeave();
+  void abandonRebalance();
   void report(std::vector<GroupEvent> events);
   void send(GroupRequest request, client::NodeId node);
   void sendLeave(protocol::LeaveGroupRequest request, client::NodeId node);

@@ -36,6 +36,33 @@ bool renewsSession(const Response& response) {
 
 bool renewsSession(const protocol::DescribeGroupsResponse&) { return false; }
 
+template <class Request>
+void measureGroupRequest(ConsumerShared& shared, TimePoint now) {
+  const MutexLock lock(shared.mutex);
+  if constexpr (std::is_same_v<Request, protocol::JoinGroupRequest>) shared.metrics.onRebalanceBegun(now);
+  if constexpr (std::is_same_v<Request, protocol::HeartbeatRequest> ||
+                std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
+    shared.metrics.heartbeatSentAt = now;
+}
+
+/// Counts the response to a JoinGroup or SyncGroup. MemberIdRequired is a normal step of a member's first join.
+template <class Response>
+void measureRebalance(ConsumerShared& shared, const Result<Response>& response, TimePoint now) {
+  const ErrorCode code = response ? response->errorCode : response.error().code();
+  const MutexLock lock(shared.mutex);
+  if (code != ErrorCode::None && code != ErrorCode::MemberIdRequired) shared.metrics.onRebalanceFailed();
+  if (code == ErrorCode::None && std::is_same_v<Response, protocol::SyncGroupResponse>)
+    shared.metrics.onRebalanceDone(now);
+}
+
+/// Counts an event of a KIP-848 member.
+void measureReconciliation(ConsumerMetrics& metrics, const GroupEvent& event, TimePoint now) {
+  if (event.kind == GroupEvent::Kind::Reconcile) metrics.onRebalanceBegun(now);
+  if (event.kind != GroupEvent::Kind::Lose) return;
+  metrics.onRebalanceFailed();
+  metrics.rebalanceBegunAt.reset();
+}
+
 }  // namespace
 
 void Engine::runMembership(TimePoint now) {
@@ -100,6 +127,8 @@ void Engine::report(std::vector<GroupEvent> events) {
         continue;
       }
       if (std::string line = describe(event, shared_.subscriptions); !line.empty()) lines.push_back(std::move(line));
+      if (settings_.group.protocol == GroupProtocol::Consumer)
+        measureReconciliation(shared_.metrics, event, parts_.clock.now());
       if (event.kind == GroupEvent::Kind::Lose) shared_.groupEvents.clear();
       shared_.groupEvents.push_back(std::move(event));
     }
@@ -119,6 +148,7 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
   options.mayBeHeld = parks;
   if (parks) ++parked_;
   const TimePoint sentAt = parts_.clock.now();
+  measureGroupRequest<Request>(shared_, sentAt);
   parts_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this, ticket = std::move(ticket), sentAt](Result<typename Request::Response> response) {
@@ -126,6 +156,7 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
         if (parks) --parked_;
         if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
         const TimePoint now = parts_.clock.now();
+        if constexpr (parks) measureRebalance(shared_, response, now);
         if (response)
           membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
         else
@@ -191,6 +222,10 @@ void Engine::join(bool subscribed, JoinData data) {
 }
 
 void Engine::acknowledge(const GroupEvent& event) {
+  if (settings_.group.protocol == GroupProtocol::Consumer && event.kind == GroupEvent::Kind::Reconcile) {
+    const MutexLock lock(shared_.mutex);
+    shared_.metrics.onRebalanceDone(parts_.clock.now());
+  }
   commits_->release(event.revokesAll ? nullptr : &event.revoked);
   membership_->acknowledge(event.id, parts_.clock.now());
   if (!event.rejoins) run();  // otherwise join() follows, with any new subscription
@@ -206,8 +241,15 @@ void Engine::rebalance(const std::string& reason) {
   run();
 }
 
+/// A member that leaves of its own accord has neither completed nor failed its rebalance.
+void Engine::abandonRebalance() {
+  const MutexLock lock(shared_.mutex);
+  shared_.metrics.rebalanceBegunAt.reset();
+}
+
 void Engine::leave(const std::string& reason, std::uint64_t departures) {
   departures_ = departures;
+  abandonRebalance();
   if (commits_) commits_->release(nullptr);
   membership_->leave(reason, GroupMembershipOperation::Default);
   patternResolved_ = false;

@@ -16,7 +16,7 @@
 #include "base/ready_signal.h"
 #include "base/result.h"
 #include "client/pending_callbacks.h"
-#include "consumer/fetch/fetch_metrics.h"
+#include "consumer/consumer_metrics.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/membership.h"
 #include "consumer/subscription/subscription_state.h"
@@ -45,7 +45,8 @@ struct RaisedError {
 ///
 /// Threading: either thread. wakeup() may be called from any thread or a signal handler.
 struct ConsumerShared {
-  explicit ConsumerShared(ResetPolicy reset, const Clock& clock) : subscriptions(reset), wake(clock) {}
+  ConsumerShared(ResetPolicy reset, const Clock& clock, client::MetricsWindow window = {})
+      : subscriptions(reset), metrics{window}, wake(clock) {}
 
   mutable Mutex mutex;
   SubscriptionState subscriptions KLAMM_GUARDED_BY(mutex);
@@ -63,7 +64,7 @@ struct ConsumerShared {
   bool holdsForTransactions KLAMM_GUARDED_BY(mutex) = false;  ///< see ConsumerBackend::holdForTransactions()
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
   std::uint64_t departures KLAMM_GUARDED_BY(mutex) = 0;  ///< number of subscriptions that the application has ended
-  FetchMetrics metrics KLAMM_GUARDED_BY(mutex);
+  ConsumerMetrics metrics KLAMM_GUARDED_BY(mutex);
   std::uint64_t changes KLAMM_GUARDED_BY(mutex) = 0;  ///< incremented by change()
   bool waiting KLAMM_GUARDED_BY(mutex) = false;
   bool loopIsWaiting KLAMM_GUARDED_BY(mutex) = false;  ///< the next change makes `ready` readable

@@ -1,6 +1,9 @@
 #include "processing/processor.h"
 
+#include <klamm/exceptions.h>
+
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "base/process.h"
@@ -305,6 +308,8 @@ Metrics Processor::metrics() const {
   Metrics metrics;
   for (const auto& [name, value] : values)
     metrics.push_back({"parallel-consumer-metrics", name, {{"group-id", settings_.group}}, static_cast<double>(value)});
+  throwIfError(consumer_->metrics(metrics));
+  if (producer_) std::ranges::move(producer_->metrics(), std::back_inserter(metrics));
   return metrics;
 }
 

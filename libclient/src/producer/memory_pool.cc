@@ -38,6 +38,7 @@ MemoryPool::~MemoryPool() {
 MemoryPool::Claim::Claim(MemoryPool& pool, std::size_t bytes) : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
   KLAMM_CHECK(bytes <= pool_.capacity_);
   const MutexLock lock(pool_.mutex_);
+  waiter_.since = systemClock().now();
   pool_.waiters_.push_back(&waiter_);
   pool_.grantInOrder();
 }
@@ -92,9 +93,10 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   if (deadline == kNoWait) return fail(ErrorCode::BufferExhausted, "buffer.memory is full");
   CondVar wake;
   self.wake = &wake;
+  self.since = systemClock().now();
   waiters_.push_back(&self);
   const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || closed_; };
-  for (TimePoint now = systemClock().now(); !ended() && now < deadline; now = systemClock().now()) {
+  for (TimePoint now = self.since; !ended() && now < deadline; now = systemClock().now()) {
     if (!wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
   }
   if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
@@ -106,6 +108,7 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
 }
 
 void MemoryPool::withdraw(const Waiter& waiter) {
+  waitTime_ += systemClock().now() - waiter.since;
   waiters_.erase(std::find(waiters_.begin(), waiters_.end(), &waiter));
   grantInOrder();  // the next waiter may need less
 }
@@ -162,6 +165,19 @@ std::size_t MemoryPool::waiting() const {
   return waiters_.size();
 }
 
+Duration MemoryPool::waitTime() const {
+  const MutexLock lock(mutex_);
+  const TimePoint now = systemClock().now();
+  Duration total = waitTime_;
+  for (const Waiter* waiter : waiters_) total += now - waiter->since;
+  return total;
+}
+
+void MemoryPool::addWaitTime(Duration time) {
+  const MutexLock lock(mutex_);
+  waitTime_ += time;
+}
+
 void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   Chunk chunk{std::unique_ptr<std::byte[]>(bytes), capacity};
   const MutexLock lock(mutex_);
@@ -193,6 +209,7 @@ void MemoryPool::grantInOrder() {
     waiters_.pop_front();
     available_ -= first->bytes;
     first->granted = true;
+    waitTime_ += systemClock().now() - first->since;
     if (first->wake != nullptr) first->wake->notifyAll();
   }
 }

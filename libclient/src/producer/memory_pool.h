@@ -27,6 +27,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
     std::int64_t bytes;
     bool granted = false;
     CondVar* wake = nullptr;  ///< null for a Claim
+    TimePoint since = {};     ///< when it joined the line
   };
 
  public:
@@ -65,6 +66,10 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   /// Returns the total size of the chunks kept for reuse.
   [[nodiscard]] std::size_t unused() const KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] std::size_t waiting() const KLAMM_EXCLUDES(mutex_);
+  /// Returns the total time of all waits for memory, including those that have not ended.
+  [[nodiscard]] Duration waitTime() const KLAMM_EXCLUDES(mutex_);
+  /// Counts a wait that took no place in the line.
+  void addWaitTime(Duration time) KLAMM_EXCLUDES(mutex_);
 
  private:
   /// A free block of memory.
@@ -89,6 +94,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   mutable Mutex mutex_;
   std::int64_t available_ KLAMM_GUARDED_BY(mutex_);
   bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
+  Duration waitTime_ KLAMM_GUARDED_BY(mutex_) = {};  ///< of the waits that have ended
   std::deque<Waiter*> waiters_ KLAMM_GUARDED_BY(mutex_);
   std::array<std::vector<Chunk>, 65> chunks_ KLAMM_GUARDED_BY(mutex_);  ///< by the bit width of their capacity
   std::size_t unused_ KLAMM_GUARDED_BY(mutex_) = 0;                     ///< total size of the free chunks

@@ -199,6 +199,7 @@ Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& 
 }
 
 void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
+  if (error.code() != kDroppedRecord) ++unbatchedErrors_;
   if (!callback) return sender_.reportUnobserved(record.topic, error);
   const Topic* topic = accumulator_.topics().find(record.topic);
   callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
@@ -505,19 +506,6 @@ Error NetworkProducer::partitionsFor(std::string_view topic, std::vector<Partiti
   }
   partitions = snapshot->partitionInfos(topic);
   return {};
-}
-
-Metrics NetworkProducer::metrics() const {
-  if (!home_.isHere()) throwError(forkedChildError("metrics()"));
-  const std::string& id = client_->settings().clientId;
-  Metrics metrics;
-  sender_.metrics().appendTo(metrics, id);
-  const auto add = [&](const char* name, double value) {
-    metrics.push_back({"producer-metrics", name, {{"client-id", id}}, value});
-  };
-  add("buffer-total-bytes", static_cast<double>(settings_.bufferMemory));
-  add("buffer-available-bytes", static_cast<double>(accumulator_.pool().available()));
-  return metrics;
 }
 
 }  // namespace klamm::producer

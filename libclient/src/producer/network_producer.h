@@ -174,6 +174,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   const std::shared_ptr<FutureLink> futures_ = std::make_shared<FutureLink>(
       client_->log(), settings_.adaptsLinger ? [this] { deferDrive(); } : std::function<void()>());
   std::uint64_t listener_ = 0;
+  std::atomic<std::uint64_t> unbatchedErrors_ = 0;  ///< records that failed before they were in a batch
   std::atomic<bool> closing_ = false;
   std::atomic<bool> failed_ = false;
   Error failure_;     ///< constant once failed_ is set

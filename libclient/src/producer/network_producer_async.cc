@@ -101,7 +101,11 @@ void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, Ti
   };
   const auto isFree = [hasMemory, &topic] { return hasMemory() && !topic.isHeld(topic.partitionCount()); };
   const auto hurry = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  const auto report = [then, bytes](bool isMet) { then(isMet ? Error() : noMemoryFor(bytes)); };
+  const auto since = hasMemory() ? std::nullopt : std::optional(clock_.now());
+  const auto report = [this, then, bytes, since](bool isMet) {
+    if (since) accumulator_.pool().addWaitTime(clock_.now() - *since);
+    then(isMet ? Error() : noMemoryFor(bytes));
+  };
   // Polled, because the socket may release a batch's memory after its response.
   waits_.add({[isFree, hurry] { return isFree(); }, deadline, report, /*isPolled=*/true});
   if (hurry) sender_.drive();

@@ -1,25 +1,40 @@
 #pragma once
 // Producer metrics.
 
-#include <klamm/metrics.h>
-
 #include <cstdint>
-#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
 
-#include "base/sample.h"
+#include "client/windowed_stat.h"
 
 namespace klamm::producer {
 
-/// Updated per batch and per request, never per record. Threading: guarded by the sender's lock.
-struct SendMetrics {
+/// The totals of one topic. Threading: value type.
+struct SendCounts {
   std::uint64_t sent = 0;     ///< records sent, including retries
+  std::uint64_t bytes = 0;    ///< the size of their batches
   std::uint64_t errors = 0;   ///< records that failed permanently
   std::uint64_t retries = 0;  ///< records scheduled for retry
-  Sample batchBytes = {};
-  Sample requestRecords = {};
-  Sample latencyMillis = {};  ///< from a Produce request to its answer
+};
 
-  void appendTo(Metrics& metrics, const std::string& clientId) const;
+/// Updated per batch and per request, never per record. Threading: guarded by the sender's lock.
+struct SendMetrics {
+  client::MetricsWindow window;
+  std::uint64_t requests = 0;
+  client::WindowedStat batchBytes{window};
+  client::WindowedStat compressionRate{window};  ///< the size of a batch's records, divided by their plain size
+  client::WindowedStat queueTime{window};        ///< from a batch's first record until it is drained
+  client::WindowedStat requestRecords{window};
+  client::WindowedStat latency{window};  ///< from a Produce request to its response
+  client::WindowedStat throttleTime{window};
+};
+
+/// A copy of the sender's metrics. The names live as long as the producer. Threading: value type.
+struct SendReport {
+  SendMetrics metrics;
+  SendCounts total = {};
+  std::vector<std::pair<std::string_view, SendCounts>> topics = {};
 };
 
 }  // namespace klamm::producer

@@ -138,7 +138,7 @@ class Sender {
   [[nodiscard]] std::optional<Completion> takeRemaining(const Error& error);
 
   [[nodiscard]] std::size_t brokerCount() const noexcept { return nodes_.size(); }
-  [[nodiscard]] const SendMetrics& metrics() const noexcept { return metrics_; }
+  [[nodiscard]] SendReport metrics() const;
 
  private:
   [[nodiscard]] static PartitionSendState& stateOf(const OpenBatches& queue) noexcept {
@@ -185,7 +185,7 @@ class Sender {
   [[nodiscard]] std::set<client::NodeId> nearNodes(const client::ClusterSnapshot& snapshot) const;
   void endFlight(const Request& request);
   void retryUnsent(Actions& actions);
-  void measure(const Request& request);
+  void measure(const Request& request, const Result<protocol::ProduceResponse>& result);
   void readResponse(Request& request, const protocol::ProduceResponse& response, Actions& actions);
   void settleBatch(std::unique_ptr<Batch>&& batch,
                    const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
@@ -255,7 +255,7 @@ class Sender {
   Completions held_;
   IdempotentState idempotence_;
   SendPermit permit_;
-  SendMetrics metrics_;
+  SendMetrics metrics_{settings_.metricsWindow};
   std::optional<Error> fatal_;
   bool awaitsProducerId_ = false;
   Error idFailure_;  ///< the last InitProducerId error; cleared on success

@@ -235,7 +235,7 @@ void SenderDriver::applyTopic(Topic& topic, const client::ClusterSnapshot& snaps
   sender_.applyTopic(topic, snapshot);
 }
 
-SendMetrics SenderDriver::metrics() const {
+SendReport SenderDriver::metrics() const {
   const MutexLock lock(mutex_);
   return sender_.metrics();
 }

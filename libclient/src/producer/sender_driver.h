@@ -45,7 +45,7 @@ class SenderDriver {
   void onMetadata(const client::ClusterSnapshot& snapshot);
   void applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
   void abort(const Error& error);
-  [[nodiscard]] SendMetrics metrics() const;
+  [[nodiscard]] SendReport metrics() const;
 
  private:
   /// Calls `event(Actions&)`, carries out the actions and drives. I/O thread only.

@@ -12,6 +12,7 @@
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "producer/sender.h"
+#include "record/batch_header.h"
 
 namespace klamm::producer {
 namespace {
@@ -68,7 +69,7 @@ class BatchIndex {
 
 void Sender::onResponse(Request& request, const Result<ProduceResponse>& result, Actions& actions) {
   if (request.unsent) return;
-  measure(request);
+  measure(request, result);
   learnLimit(request, result ? ErrorCode::None : result.error().code());
   if (result) {
     request.node->flow.onResponse(request.bytes());
@@ -86,15 +87,34 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
   releaseHeld(actions);
 }
 
-void Sender::measure(const Request& request) {
+void Sender::measure(const Request& request, const Result<ProduceResponse>& result) {
+  const TimePoint now = clock_.now();
+  const auto recordBytes = [](std::size_t size) { return static_cast<double>(size - record::BatchHeader::kSize); };
   std::int32_t records = 0;
   for (const auto& batch : request.batches) {
     records += batch->count;
-    metrics_.batchBytes.add(static_cast<double>(batch->size));
+    SendCounts& counts = batch->queue.topic.counts;
+    counts.sent += static_cast<std::uint64_t>(batch->count);
+    counts.bytes += batch->size;
+    metrics_.batchBytes.add(static_cast<double>(batch->size), now);
+    metrics_.compressionRate.add(recordBytes(batch->size) / recordBytes(batch->plainSize), now);
+    metrics_.queueTime.add(std::max(batch->drainedAt - batch->createdAt, Duration::zero()), now);
   }
-  metrics_.sent += static_cast<std::uint64_t>(records);
-  metrics_.requestRecords.add(records);
-  metrics_.latencyMillis.add(std::chrono::duration<double, std::milli>(clock_.now() - request.sentAt).count());
+  ++metrics_.requests;
+  metrics_.requestRecords.add(records, now);
+  metrics_.latency.add(now - request.sentAt, now);
+  if (result) metrics_.throttleTime.add(result->throttleTimeMs, now);
+}
+
+SendReport Sender::metrics() const {
+  SendReport report{metrics_};
+  for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
+    report.topics.emplace_back(topic->name, topic->counts);
+    report.total.sent += topic->counts.sent;
+    report.total.errors += topic->counts.errors;
+    report.total.retries += topic->counts.retries;
+  }
+  return report;
 }
 
 void Sender::endFlight(const Request& request) {
@@ -249,7 +269,8 @@ void Sender::failBatch(Batch& batch, Error error, bool maybeWritten, Actions& ac
 Completion Sender::finishWith(Batch& batch, Error error) noexcept {
   batch.moveTo(BatchState::Done);
   std::erase(stateOf(batch.queue).sequences.inFlight, &batch);
-  metrics_.errors += static_cast<std::uint64_t>(batch.recordCount());
+  if (error.code() != kDroppedRecord)
+    batch.queue.topic.counts.errors += static_cast<std::uint64_t>(batch.recordCount());
   return {.queue = &batch.queue,
           .pending = std::move(batch.pending),
           .generation = batch.generation,
@@ -271,7 +292,7 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
   // The topic may have been idle for metadata.max.idle.ms, and we need its metadata to find the new leader.
   actions.topicsInUse.insert(&batch->queue.topic);
   if (settings_.idempotent) idempotence_.recallLaterBatches(stateOf(batch->queue).sequences, *batch);
-  metrics_.retries += static_cast<std::uint64_t>(batch->count);
+  batch->queue.topic.counts.retries += static_cast<std::uint64_t>(batch->count);
   batch->lastFailure = error;
   // Skip the backoff if we already know a newer leader (KIP-951).
   const bool leaderChanged = stateOf(batch->queue).leaderEpoch > batch->attemptedLeaderEpoch &&

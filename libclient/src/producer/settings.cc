@@ -4,6 +4,7 @@
 #include <limits>
 
 #include "base/text.h"
+#include "client/client_config.h"
 
 namespace klamm::producer {
 namespace {
@@ -127,6 +128,7 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   settings.maxInFlight = static_cast<std::size_t>(config.get(key::maxInFlightRequestsPerConnection, kProducer));
   settings.acks = config.get(key::acks, kProducer);
   settings.compression = compressionOf(config);
+  settings.metricsWindow = client::metricsWindow(config, kProducer);
   settings.adaptivePartitioning = config.get(key::partitionerAdaptivePartitioningEnable, kProducer);
   KLAMM_TRY(readRack(config, settings));
   settings.ignoreKeys = config.get(key::partitionerIgnoreKeys, kProducer);

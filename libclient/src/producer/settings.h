@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/logging.h"
 #include "base/result.h"
+#include "client/windowed_stat.h"
 #include "compress/codec.h"
 
 namespace klamm::producer {
@@ -48,6 +49,7 @@ struct ProducerSettings {
   bool ignoreKeys = false;
   Duration availabilityTimeout = {};  ///< if zero, slow brokers are never skipped
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
+  client::MetricsWindow metricsWindow = {};
 
   /// Returns true if a batch that waits may exceed batchSize. With acks=0 we would never learn that one was too large,
   /// and with too few retries it would fail before it is split.

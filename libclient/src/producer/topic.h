@@ -22,6 +22,7 @@
 #include "client/metadata.h"
 #include "producer/batch_limit.h"
 #include "producer/partition.h"
+#include "producer/send_metrics.h"
 #include "record/batch_builder.h"
 
 namespace klamm::producer {
@@ -87,6 +88,7 @@ struct Topic {
 
   Uuid id = {};
   std::uint64_t metadataVersion = 0;
+  SendCounts counts = {};
   record::CompressionRatio compressionRatio = {};  ///< owned by the thread that drives the sender
   std::vector<std::unique_ptr<OpenBatches>> queues = {};
   std::deque<PartitionSendState> sendStates = {};  ///< by partition; a deque keeps their addresses stable

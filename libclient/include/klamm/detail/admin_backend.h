@@ -5,6 +5,7 @@
 #include <klamm/config.h>
 #include <klamm/detail/export.h>
 #include <klamm/error.h>
+#include <klamm/metrics.h>
 
 #include <functional>
 #include <map>
@@ -137,6 +138,7 @@ class KLAMM_EXPORT AdminBackend {
   virtual void alterUserScramCredentials(std::vector<UserScramCredentialAlteration> alterations,
                                          const AdminOptions& options, TextOutcomes done);
 
+  [[nodiscard]] virtual Metrics metrics() const { return {}; }
   /// Fails pending calls with Closed. Returns within milliseconds.
   virtual void close() {}
 };

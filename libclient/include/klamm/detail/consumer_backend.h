@@ -77,7 +77,7 @@ struct PollOptions {
 /// See Consumer for the methods. Every blocking method takes a timeout; std::nullopt means default.api.timeout.ms.
 /// Outputs are set only on success (ErrorCode::None).
 /// A method that a mock does not override fails with IllegalState, except close().
-/// Threading: one thread at a time, except for wakeup(). A second thread gets ConcurrentModification.
+/// Threading: one thread at a time, except for wakeup() and metrics(). A second thread gets ConcurrentModification.
 class KLAMM_EXPORT ConsumerBackend {
  public:
   using Timeout = std::optional<Millis>;
@@ -151,6 +151,7 @@ class KLAMM_EXPORT ConsumerBackend {
   }
   virtual Error groupMetadata(ConsumerGroupMetadata& out) { return notImplemented("groupMetadata"); }
   virtual Error enforceRebalance(std::string reason) { return notImplemented("enforceRebalance"); }
+  /// Appends to `out`.
   virtual Error metrics(Metrics& out) { return notImplemented("metrics"); }
 
   // For consumeTransformProduce().

@@ -10,7 +10,7 @@ class NetworkConsumer::Guard {
  public:
   explicit Guard(NetworkConsumer& backend) : backend_(backend) {
     if (!backend.home_.isHere()) [[unlikely]] {
-      error_ = Error(ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there");
+      error_ = forkedChildError();
       return;
     }
     const std::thread::id self = std::this_thread::get_id();
@@ -38,6 +38,9 @@ class NetworkConsumer::Guard {
   [[nodiscard]] bool entered() const noexcept { return entered_; }
   /// Returns the error that the call must fail with, if any.
   [[nodiscard]] const Error& error() const noexcept { return error_; }
+  [[nodiscard]] static Error forkedChildError() {
+    return {ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there"};
+  }
 
  private:
   NetworkConsumer& backend_;

@@ -66,7 +66,8 @@ std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error
     error = client.error();
     return nullptr;
   }
-  auto shared = std::make_shared<ConsumerShared>(settings->reset, (*client)->loop().clock());
+  auto shared =
+      std::make_shared<ConsumerShared>(settings->reset, (*client)->loop().clock(), settings->client.metricsWindow);
   auto thread = std::make_unique<ClientThread>(std::move(*client), *settings, *shared);
   // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
   return std::unique_ptr<NetworkConsumer>(

@@ -231,19 +231,6 @@ Error NetworkConsumer::extendRevocation(RevocationToken& out) {
   return guard.error() ? guard.error() : reconciler_.extendRevocation(out);
 }
 
-Error NetworkConsumer::metrics(Metrics& out) {
-  const Guard guard(*this);
-  if (guard.error()) return guard.error();
-  const std::string& id = settings_.client.clientId;
-  const MutexLock lock(shared_->mutex);
-  shared_->metrics.appendTo(out, id);
-  out.push_back({"consumer-coordinator-metrics",
-                 "assigned-partitions",
-                 {{"client-id", id}},
-                 static_cast<double>(shared_->subscriptions.assignedCount())});
-  return {};
-}
-
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 Error NetworkConsumer::close(const CloseOptions& options) {

@@ -30,8 +30,8 @@ namespace klamm::consumer {
 
 /// Implements ConsumerBackend. Validates the calls and takes records from the buffer. Its parts keep the other state.
 ///
-/// Threading: one thread at a time, enforced by Guard; any thread may call wakeup(). ConsumerShared holds the state
-/// shared with the engine. Its mutex is never held during a listener, callback or wait.
+/// Threading: one thread at a time, enforced by Guard; any thread may call wakeup() and metrics(). ConsumerShared holds
+/// the state shared with the engine. Its mutex is never held during a listener, callback or wait.
 class NetworkConsumer final : public detail::ConsumerBackend {
  public:
   NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
@@ -143,6 +143,10 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] PollWork beginPass(TimePoint now, std::uint64_t& changes);
   [[nodiscard]] PollWork remainingWork(TimePoint now) const;
   void notePoll(TimePoint now) noexcept;
+  /// Returns TimePoint() before the first poll.
+  [[nodiscard]] TimePoint lastPoll() const noexcept {
+    return TimePoint(Duration(shared_->lastPoll.load(std::memory_order_relaxed)));
+  }
   [[nodiscard]] Error perform(PollWork work, detail::FetchedRecords& out, const detail::PollOptions& options);
   /// Makes a pass after each change, until a position advances or the poll has to end.
   [[nodiscard]] Error awaitProgress(TimePoint now, TimePoint deadline, std::uint64_t changes,

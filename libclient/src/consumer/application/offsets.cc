@@ -214,7 +214,7 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
     const PartitionState* state = shared_->subscriptions.partitions().find(partition);
     if (state == nullptr) return notAssigned(partition);
     const std::int64_t end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
-    if (state->hasPosition() && end >= 0) out = std::max<std::int64_t>(0, end - state->position.offset);
+    out = state->lag(settings_.fetch.readCommitted);
     if (end >= 0 || state->endLookUp.isOpen()) return {};
     shared_->subscriptions.partitions().mark(*state).endLookUp.begin(requested);
   }

@@ -34,7 +34,7 @@ void NetworkConsumer::notePoll(TimePoint now) noexcept {
 }
 
 Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
-  const TimePoint last{TimePoint::duration(shared_->lastPoll.load(std::memory_order_relaxed))};
+  const TimePoint last = lastPoll();
   if (!silenceCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
   if (!silenceCheck_) {
     auto check = std::make_shared<Awaited<void>>();
@@ -71,7 +71,7 @@ NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
     if (silenceCheck_->result) wantBy(kNow);
     return work;
   }
-  wantBy(TimePoint(Duration(shared_->lastPoll.load(std::memory_order_relaxed))) + idlePollInterval());
+  wantBy(lastPoll() + idlePollInterval());
   if (closing_.needsPoll()) {
     wantBy(closing_.dueAt(*shared_));
     return work;
@@ -92,8 +92,11 @@ NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
 }
 
 NetworkConsumer::PollWork NetworkConsumer::beginPass(TimePoint now, std::uint64_t& changes) {
+  const TimePoint last = lastPoll();
   notePoll(now);
   const MutexLock lock(shared_->mutex);
+  // In a fast loop, the coarse clock has usually not moved.
+  if (now > last) shared_->metrics.pollGap.add(last == TimePoint() ? Duration::zero() : now - last, now);
   changes = shared_->changes;
   const PollWork work = nextWork(now);
   wasPollable_ = work.isPollable;
@@ -206,6 +209,8 @@ bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
       shared_->subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
   SubscriptionState::consumed(*state, fetched.position(), fetched.epoch());
+  if (const auto lag = state->lag(settings_.fetch.readCommitted))
+    shared_->metrics.lag.add(static_cast<double>(*lag), lastPoll());
   if (!fetched.drained()) return true;
   state->bufferedBytes -= std::min(state->bufferedBytes, fetched.sizeInBytes());
   auto& buffer = shared_->fetched;

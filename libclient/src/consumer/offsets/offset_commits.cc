@@ -307,11 +307,12 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
     options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   if (commit.untilDeadline) unsettled_ = open;
   const std::int32_t generation = request.generationIdOrMemberEpoch;
-  network_.send<protocol::OffsetCommitRequest>(
-      node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, node, open, generation](Result<protocol::OffsetCommitResponse> response) {
-        onCommitResponse(node, open, generation, std::move(response));
-      }));
+  network_.send<protocol::OffsetCommitRequest>(node, client::Channel::Coordinator, std::move(request), options,
+                                               lifetime_.guard([this, node, open, generation, sentAt = clock_.now()](
+                                                                   Result<protocol::OffsetCommitResponse> response) {
+                                                 if (response) hooks_.responded(sentAt);
+                                                 onCommitResponse(node, open, generation, std::move(response));
+                                               }));
 }
 
 void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,

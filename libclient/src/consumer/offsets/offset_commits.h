@@ -83,7 +83,8 @@ class OffsetCommits {
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
     /// See SubscriptionState::fateOf().
     std::function<OffsetFate(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> fate = {};
-    std::function<void()> changed = {};  ///< run() has something to do
+    std::function<void(TimePoint sentAt)> responded = {};  ///< an OffsetCommit request has a response
+    std::function<void()> changed = {};                    ///< run() has something to do
   };
 
   OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,

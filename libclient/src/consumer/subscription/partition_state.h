@@ -94,6 +94,12 @@ struct PartitionState {
   [[nodiscard]] bool hasPosition() const noexcept {
     return phase == Phase::Fetching || phase == Phase::AwaitValidation;
   }
+  /// Returns the number of offsets between the position and the last known end, if both are known.
+  [[nodiscard]] std::optional<std::int64_t> lag(bool readCommitted) const noexcept {
+    const std::int64_t end = readCommitted ? lastStableOffset : highWatermark;
+    if (!hasPosition() || end < 0) return std::nullopt;
+    return end > position.offset ? end - position.offset : 0;
+  }
   [[nodiscard]] bool fetchable() const noexcept {
     return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
            !isHeld && !isInDoubt;

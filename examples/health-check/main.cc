@@ -1,0 +1,136 @@
+// A service with a health check at /health, and metrics for Prometheus at /metrics:
+//
+//     health-check SERVERS TOPIC PORT MAX_POLL_SECONDS
+//
+// One thread copies TOPIC to TOPIC-copy, and hangs on a record with the value "hang". The main thread serves the pages.
+// It can do so while the other thread is stuck, because any thread may call metrics().
+
+#include <arpa/inet.h>
+#include <klamm/consumer.h>
+#include <klamm/producer.h>
+#include <klamm/prometheus.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <algorithm>
+#include <atomic>
+#include <cerrno>
+#include <chrono>
+#include <csignal>
+#include <cstdint>
+#include <cstdio>
+#include <future>
+#include <string>
+#include <string_view>
+#include <system_error>
+#include <thread>
+#include <vector>
+
+namespace {
+
+using namespace std::chrono_literals;
+using Consumer = klamm::Consumer<std::string_view, std::string_view>;
+using Producer = klamm::Producer<std::string_view, std::string_view>;
+
+std::atomic<bool> stopping = false;
+
+void copyRecords(Consumer& consumer, Producer& producer, const std::string& to) {
+  while (!stopping) {
+    std::vector<klamm::SendFuture> sends;
+    for (const auto& record : consumer.poll(200ms)) {
+      while (record.value == "hang" && !stopping) std::this_thread::sleep_for(50ms);
+      sends.push_back(producer.send({.topic = to, .key = record.key, .value = record.value}));
+    }
+    for (auto& sent : sends) sent.get();
+    if (!sends.empty()) consumer.commitAsync();
+  }
+}
+
+/// Checks only that the polling thread is alive. A restart would not help against lag or an unreachable cluster.
+bool isHealthy(const Consumer& consumer, int maxPollSeconds) {
+  return std::ranges::none_of(consumer.metrics(), [&](const klamm::Metric& metric) {
+    return metric.name == "last-poll-seconds-ago" && metric.value >= maxPollSeconds;
+  });
+}
+
+std::string response(const std::string& status, const std::string& body) {
+  return "HTTP/1.0 " + status +
+         "\r\nContent-Type: text/plain; version=0.0.4\r\nContent-Length: " + std::to_string(body.size()) + "\r\n\r\n" +
+         body;
+}
+
+// The rest is a minimal HTTP server. A real service would add the two pages to the server that it already has.
+
+int listenOn(std::uint16_t port) {
+  sockaddr_in address = {};
+  address.sin_family = AF_INET;
+  address.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
+  address.sin_port = htons(port);
+  auto* generic = reinterpret_cast<sockaddr*>(&address);
+  socklen_t size = sizeof address;
+  const int listener = socket(AF_INET, SOCK_STREAM, 0);
+  const int yes = 1;
+  if (listener < 0 || setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) != 0 ||
+      bind(listener, generic, size) != 0 || listen(listener, 16) != 0 || getsockname(listener, generic, &size) != 0)
+    throw std::system_error(errno, std::generic_category(), "cannot listen");
+  std::printf("listening on port %d\n", ntohs(address.sin_port));
+  std::fflush(stdout);
+  return listener;
+}
+
+/// Waits briefly for a request, and sends it the result of `respond(request)`.
+void serveOne(int listener, const auto& respond) {
+  pollfd waiting = {listener, POLLIN, 0};
+  const int client = poll(&waiting, 1, 100) == 1 ? accept(listener, nullptr, nullptr) : -1;
+  if (client < 0) return;
+  const timeval timeout = {2, 0};
+  for (const int option : {SO_RCVTIMEO, SO_SNDTIMEO}) setsockopt(client, SOL_SOCKET, option, &timeout, sizeof timeout);
+  std::string request;
+  char bytes[1024];
+  while (request.size() < 8192 && request.find("\r\n\r\n") == std::string::npos) {
+    const ssize_t count = read(client, bytes, sizeof bytes);
+    if (count <= 0) break;
+    request.append(bytes, static_cast<std::size_t>(count));
+  }
+  const std::string text = respond(request);
+  if (write(client, text.data(), text.size()) < 0) std::perror("cannot send a response");
+  close(client);
+}
+
+}  // namespace
+
+int main(int argc, char** argv) try {
+  if (argc != 5) {
+    std::fprintf(stderr, "usage: health-check SERVERS TOPIC PORT MAX_POLL_SECONDS\n");
+    return 2;
+  }
+  const std::string topic = argv[2];
+  const int maxPollSeconds = std::stoi(argv[4]);
+  Producer producer({{"bootstrap.servers", argv[1]}, {"client.id", "copier"}});
+  Consumer consumer({{"bootstrap.servers", argv[1]},
+                     {"client.id", "copier"},
+                     {"group.id", "copier"},
+                     {"auto.offset.reset", "earliest"},
+                     {"enable.auto.commit", "false"}});
+  consumer.subscribe({topic});
+  std::signal(SIGPIPE, SIG_IGN);
+  for (const int number : {SIGINT, SIGTERM}) std::signal(number, [](int) { stopping = true; });
+  const int listener = listenOn(static_cast<std::uint16_t>(std::stoi(argv[3])));
+
+  const auto respond = [&](std::string_view request) {
+    if (request.starts_with("GET /metrics "))
+      return response("200 OK", klamm::toPrometheus({consumer.metrics(), producer.metrics()}));
+    if (!request.starts_with("GET /health ")) return response("404 Not Found", "no such page\n");
+    if (isHealthy(consumer, maxPollSeconds)) return response("200 OK", "healthy\n");
+    return response("503 Service Unavailable", "the consumer has stopped polling\n");
+  };
+  auto copier = std::async(std::launch::async, [&] { copyRecords(consumer, producer, topic + "-copy"); });
+  while (copier.wait_for(0s) != std::future_status::ready) serveOne(listener, respond);
+  copier.get();
+  return 0;
+} catch (const std::exception& error) {
+  std::fprintf(stderr, "health-check: %s\n", error.what());
+  return 1;
+}

@@ -1,0 +1,107 @@
+// metrics(), which any thread may call.
+
+#include <chrono>
+#include <cmath>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "client/metric_group.h"
+#include "consumer/application/guard.h"
+#include "consumer/application/network_consumer.h"
+
+namespace klamm::consumer {
+namespace {
+
+constexpr const char* kFetchMetrics = "consumer-fetch-manager-metrics";
+
+struct PartitionLag {
+  AssignedPartitions::Name name;
+  std::int64_t lag;
+  std::optional<std::int64_t> lead;
+};
+
+std::vector<PartitionLag> knownLags(const AssignedPartitions& partitions, bool readCommitted) {
+  std::vector<PartitionLag> lags;
+  for (const auto& [partition, state] : partitions) {
+    const std::optional<std::int64_t> lag = state.lag(readCommitted);
+    if (!lag) continue;
+    lags.push_back({state.name, *lag, std::nullopt});
+    if (state.logStartOffset >= 0) lags.back().lead = state.position.offset - state.logStartOffset;
+  }
+  return lags;
+}
+
+/// As in Java, returns whole seconds, or -1 if the event has never happened.
+std::int64_t secondsSince(std::optional<TimePoint> event, TimePoint now) {
+  return event ? std::chrono::duration_cast<std::chrono::seconds>(now - *event).count() : -1;
+}
+
+void addFetchMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now) {
+  group.add("records-consumed-total", metrics.records);
+  group.add("bytes-consumed-total", metrics.bytes);
+  group.add("fetch-total", metrics.fetches);
+  client::WindowedStat::Summary records = metrics.fetchRecords.summary(now);
+  records.sum += static_cast<double>(metrics.records - metrics.recordsAtLastFetch);
+  group.add("records-per-request-avg", records.average());
+  group.addSummary("fetch-latency", metrics.fetchLatency.summary(now));
+  group.addSummary("fetch-size", metrics.fetchBytes.summary(now));
+  group.addSummary("fetch-throttle-time", metrics.fetchThrottleTime.summary(now));
+}
+
+void addMemberMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now) {
+  group.add("last-heartbeat-seconds-ago", secondsSince(metrics.heartbeatSentAt, now));
+  group.add("commit-total", metrics.commits);
+  group.addSummary("commit-latency", metrics.commitLatency.summary(now));
+  group.add("rebalance-total", metrics.rebalances);
+  group.add("failed-rebalance-total", metrics.failedRebalances);
+  group.addSummary("rebalance-latency", metrics.rebalanceLatency.summary(now));
+  group.add("rebalance-latency-total", std::chrono::duration<double, std::milli>(metrics.rebalanceTime).count());
+}
+
+}  // namespace
+
+/// Takes no Guard, and uses none of the state that belongs to the application's thread.
+Error NetworkConsumer::metrics(Metrics& out) {
+  if (!home_.isHere()) return Guard::forkedChildError();
+  ConsumerMetrics counted{.window = {}};
+  std::vector<PartitionLag> lags;
+  std::size_t assigned = 0;
+  {
+    const MutexLock lock(shared_->mutex);
+    counted = shared_->metrics;
+    lags = knownLags(shared_->subscriptions.partitions(), settings_.fetch.readCommitted);
+    assigned = shared_->subscriptions.assignedCount();
+  }
+  const TimePoint polledAt = lastPoll();
+  const TimePoint now = clock_.now();
+  const std::string& id = settings_.client.clientId;
+
+  const client::MetricGroup fetching{out, kFetchMetrics, {{"client-id", id}}};
+  addFetchMetrics(fetching, counted, now);
+  double maxLag = counted.lag.summary(now).max;
+  for (const PartitionLag& one : lags) {
+    const client::MetricGroup partition{
+        out,
+        kFetchMetrics,
+        {{"client-id", id}, {"topic", one.name->topic}, {"partition", std::to_string(one.name->partition)}}};
+    partition.add("records-lag", one.lag);
+    if (one.lead) partition.add("records-lead", *one.lead);
+    maxLag = std::fmax(maxLag, static_cast<double>(one.lag));  // a consumer that is stuck takes no measurements
+  }
+  fetching.add("records-lag-max", maxLag);
+
+  const client::MetricGroup member{out, "consumer-coordinator-metrics", {{"client-id", id}}};
+  member.add("assigned-partitions", assigned);
+  if (settings_.hasGroup) addMemberMetrics(member, counted, now);
+
+  const client::MetricGroup general{out, "consumer-metrics", {{"client-id", id}}};
+  general.add("last-poll-seconds-ago",
+              secondsSince(polledAt == TimePoint() ? std::nullopt : std::optional(polledAt), now));
+  general.add("time-between-poll-max", counted.pollGap.summary(now).max);
+  general.addConnections(thread_->engine().networkStats());
+  return {};
+}
+
+}  // namespace klamm::consumer
