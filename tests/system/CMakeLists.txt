@@ -73,6 +73,7 @@ klamm_system_test(schema_exchange TIER full FEATURES CURL PROTOC TARGETS program
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once klamm-python NEEDS kafka streams kcat pytest)
 klamm_system_test(metrics TIER full TARGETS programs klamm-python NEEDS prometheus pytest)
+klamm_system_test(client_metrics TIER full TARGETS programs klamm-python health-check NEEDS kafka streams prometheus pytest)
 klamm_system_test(processing TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(processing_kafka STARTS_KAFKA TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(spring TIER full TARGETS programs klamm-peer klamm-processing-peer NEEDS kafka spring kcat)

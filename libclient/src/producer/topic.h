@@ -88,12 +88,12 @@ struct Topic {
 
   Uuid id = {};
   std::uint64_t metadataVersion = 0;
-  SendCounts counts = {};
   record::CompressionRatio compressionRatio = {};  ///< owned by the thread that drives the sender
   std::vector<std::unique_ptr<OpenBatches>> queues = {};
   std::deque<PartitionSendState> sendStates = {};  ///< by partition; a deque keeps their addresses stable
   /// Old tables are kept because other threads may still be reading them.
   std::vector<std::unique_ptr<const PartitionTable>> tables = {};
+  SendCounts counts = {};  ///< last, so that it shares no cache line with what send() reads
 
   /// Returns 0 until metadata arrives. Any thread may call it.
   [[nodiscard]] std::size_t partitionCount() const noexcept {

@@ -79,6 +79,8 @@ TEST_F(ParallelRun, EachHopReplacesTheErrorHeadersAndGetsTheCurrentTime) {
   EXPECT_EQ(metric(consumer, "retries-total"), 1);
   EXPECT_EQ(metric(consumer, "retry-topic-records-total"), 2);
   EXPECT_EQ(metric(consumer, "dead-letters-total"), 1);
+  EXPECT_GE(metric(consumer, "rebalance-total"), 1);
+  EXPECT_GE(metric(consumer, "record-send-total"), 3);
 }
 
 TEST_F(ParallelRun, ARetryTopicIsReadFromItsStartWhateverTheResetPolicy) {

@@ -25,7 +25,7 @@ klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAM
            PROPERTIES RESOURCE_LOCK private_kafka ${pytest_options})
 klamm_pytest(kit)
 klamm_pytest(plugin)
-foreach(name producer consumer aio process arguments)
+foreach(name producer consumer aio process arguments metrics)
   klamm_pytest(${name})
 endforeach()
 klamm_pytest_on_both(interop NEEDS kafka)

@@ -13,7 +13,7 @@ set(options_guide_metrics NEEDS prometheus)
 set(options_guide_registry NEEDS curl)
 set(options_guide_c klamm-c)
 set(options_guide_quick NEEDS jq FEATURES CURL)
-set(options_guide_examples example_programs FEATURES SQLITE)
+set(options_guide_examples example_programs NEEDS curl FEATURES SQLITE)
 set(options_guide_schemas evolving-schema FEATURES CURL)
 set(options_guide_transactions exactly-once)
 

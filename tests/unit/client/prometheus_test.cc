@@ -22,5 +22,10 @@ kafka_producer_record_send_total{client_id="a\"\\\n�",duplicate="1"} 123456789
 )");
 }
 
+TEST(ToPrometheus, ConvertsNanosecondsToSeconds) {
+  EXPECT_TRUE(toPrometheus(Metrics{{"producer-metrics", "wait-ns-total", {}, 1.5e9}})
+                  .ends_with(" counter\nkafka_producer_wait_seconds_total{} 1.5\n"));
+}
+
 }  // namespace
 }  // namespace klamm

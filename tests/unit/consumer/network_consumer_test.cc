@@ -1,7 +1,6 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include <cmath>
 #include <thread>
 
 #include "consumer_fixture.h"
@@ -108,31 +107,6 @@ TEST(NetworkConsumer, MaxPollRecordsAppliesAcrossPartitions) {
     for (std::size_t read = 0; read < 9; read += limit)
       EXPECT_EQ(fixture.poll().size(), std::min(limit, 9 - read)) << "limit " << limit;
   }
-}
-
-TEST(NetworkConsumer, ReportsConsumedAndFetchedMetrics) {
-  ConsumerFixture fixture(earliest(), false);
-  const auto metric = [&](const std::string& name) {
-    Metrics metrics;
-    EXPECT_FALSE(fixture.backend->metrics(metrics));
-    for (const Metric& one : metrics) {
-      if (one.name == name) return one.value;
-    }
-    ADD_FAILURE() << "no metric " << name;
-    return -1.0;
-  };
-  EXPECT_TRUE(std::isnan(metric("fetch-latency-avg")));
-  fixture.broker.append(kT0, 5);
-  ASSERT_FALSE(fixture.backend->assign({kT0}));
-  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
-  fixture.expireFetches();
-  EXPECT_EQ(fixture.poll(), (Offsets{2, 3, 4}));
-  EXPECT_EQ(metric("records-consumed-total"), 3.0);
-  EXPECT_GT(metric("bytes-consumed-total"), 0.0);
-  EXPECT_GE(metric("fetch-total"), 1.0);
-  EXPECT_GT(metric("fetch-size-avg"), metric("bytes-consumed-total"))
-      << "the fetch size should include the batch header and two records before the position";
-  EXPECT_EQ(metric("assigned-partitions"), 1.0);
 }
 
 TEST(NetworkConsumer, IgnoresListOffsetsResponseForSupersededSeek) {

@@ -281,17 +281,18 @@ TEST_F(Sender, CountsRecordsWithAndWithoutCallbacks) {
   };
   sendTwo("a");
   succeed(take());
-  EXPECT_EQ(sender->metrics().sent, 2U);
-  EXPECT_EQ(sender->metrics().errors, 0U);
+  EXPECT_EQ(sender->metrics().total.sent, 2U);
+  EXPECT_EQ(sender->metrics().total.errors, 0U);
   sendTwo("b");
   refuse(take(), ErrorCode::NotLeaderOrFollower);
   advance(200ms);
   refuse(take(), ErrorCode::NotLeaderOrFollower);
-  const SendMetrics metrics = sender->metrics();
-  EXPECT_EQ(metrics.retries, 2U);
-  EXPECT_EQ(metrics.errors, 2U) << "should also count the record without a callback";
-  EXPECT_EQ(metrics.sent, 6U) << "each attempt counts, as in Kafka";
-  EXPECT_EQ(metrics.requestRecords.average(), 2.0);
+  const SendReport report = sender->metrics();
+  EXPECT_EQ(report.total.retries, 2U);
+  EXPECT_EQ(report.total.errors, 2U) << "should also count the record without a callback";
+  EXPECT_EQ(report.total.sent, 6U) << "each attempt counts, as in Kafka";
+  EXPECT_EQ(report.metrics.requestRecords.summary(clock.now()).average(), 2.0);
+  EXPECT_GT(report.metrics.queueTime.summary(clock.now()).max, 80.0) << "should include the retry's backoff";
 }
 
 TEST_F(Sender, CountsRecordsThatExpireUnsentAsErrors) {
@@ -300,8 +301,8 @@ TEST_F(Sender, CountsRecordsThatExpireUnsentAsErrors) {
   send("b");
   advance(settings.deliveryTimeout);
   EXPECT_EQ(results.size(), 2U);
-  EXPECT_EQ(sender->metrics().errors, 2U);
-  EXPECT_EQ(sender->metrics().sent, 0U);
+  EXPECT_EQ(sender->metrics().total.errors, 2U);
+  EXPECT_EQ(sender->metrics().total.sent, 0U);
 }
 
 TEST_F(Sender, EachBatchExpiresAtItsOwnTime) {

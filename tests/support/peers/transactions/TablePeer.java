@@ -3,6 +3,7 @@ import java.util.ArrayList;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
+import java.util.TreeMap;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
@@ -10,6 +11,8 @@ import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.clients.producer.RecordMetadata;
+import org.apache.kafka.common.Metric;
+import org.apache.kafka.common.MetricName;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.header.Headers;
 import org.apache.kafka.common.serialization.StringDeserializer;
@@ -97,6 +100,37 @@ public final class TablePeer {
         return String.join(" ", words);
     }
 
+    private static void addMetrics(List<String> words, String stage, Map<MetricName, ? extends Metric> metrics) {
+        metrics.forEach((name, metric) -> {
+            String tags = new TreeMap<>(name.tags()).toString().replaceAll("[{} ]", "");
+            words.add(String.join(";", stage, name.group(), name.name(), tags, metric.metricValue().toString().replace(" ", "")));
+        });
+    }
+
+    /** Has the same steps as tests/system/metrics/workload.py. */
+    private static String measure(String from, String to, List<String> pairs) throws Exception {
+        List<String> words = new ArrayList<>();
+        try (var consumer = new KafkaConsumer<>(settings(pairs), new StringDeserializer(), new StringDeserializer());
+             var producer = new KafkaProducer<>(settings(pairs), new StringSerializer(), new StringSerializer());
+             Admin admin = Admin.create(settings(pairs))) {
+            consumer.subscribe(List.of(from));
+            for (boolean isLast = false; !isLast;) {
+                var records = consumer.poll(Duration.ofSeconds(60));
+                if (words.isEmpty()) addMetrics(words, "first", consumer.metrics());
+                for (var record : records) {
+                    producer.send(new ProducerRecord<>(to, record.value()));
+                    isLast = record.key().equals("last");
+                }
+                consumer.commitSync();
+            }
+            producer.send(new ProducerRecord<>(to, "x".repeat(2_000_000)));
+            producer.flush();
+            admin.describeCluster().nodes().get();
+            for (var metrics : List.of(consumer.metrics(), producer.metrics(), admin.metrics())) addMetrics(words, "last", metrics);
+        }
+        return String.join(" ", words);
+    }
+
     private static String run(String[] words) throws Exception {
         switch (words[0]) {
             case "open" -> open(words[1], List.of(words).subList(2, words.length));
@@ -108,6 +142,7 @@ public final class TablePeer {
             case "committed" -> { return committed(words[1], new TopicPartition(words[2], 0)); }
             case "delete" -> delete(words[1]);
             case "read" -> { return read(new TopicPartition(words[1], 0), words[2]); }
+            case "measure" -> { return measure(words[1], words[2], List.of(words).subList(3, words.length)); }
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         }
         return "";
