@@ -61,6 +61,7 @@ klamm_mutants(klamm-sim-clients-mutants ${CMAKE_CURRENT_SOURCE_DIR}/clients/muta
 
 # Known bugs of the clients on clusters of several brokers, each with its schedule.
 klamm_test_program(clients_regressions clients klamm_sim_clients)
+target_compile_definitions(clients_regressions PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
 set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)

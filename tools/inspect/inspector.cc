@@ -7,6 +7,7 @@
 #include <atomic>
 #include <utility>
 
+#include "common/client_log.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "inspect/analysis.h"
@@ -35,7 +36,7 @@ Admin quietAdmin(const Config& given, Millis timeout, bool warns) {
   const auto log = [isStarting](LogLevel, std::string_view line) {
     if (*isStarting) say(fmt::format("warning: {}", line));
   };
-  if (!config.hasLogger()) config.setLogger(log, LogLevel::Warn);
+  if (!config.hasLogger()) config = withWarnings(config, log);
   Admin admin(config);
   *isStarting = false;
   return admin;

@@ -9,6 +9,7 @@
 #include <mutex>
 
 #include "base/text.h"
+#include "common/client_log.h"
 #include "common/duration_option.h"
 #include "common/line_reader.h"
 #include "common/lists.h"
@@ -266,7 +267,7 @@ bool requireTopic(const PropertyMap& properties, const std::string& topic, Milli
   const auto wait =
       std::min(timeout, Millis(5000) + 4 * std::chrono::ceil<Millis>(std::chrono::steady_clock::now() - started));
   SendProducer creator(
-      configWithTimeout(properties, ClientKind::Producer, wait).set("max.block.ms", wait).setLogger(nullptr));
+      withWarnings(configWithTimeout(properties, ClientKind::Producer, wait).set("max.block.ms", wait), nullptr));
   try {
     const auto partitions = creator.partitionsFor(topic);
     say(fmt::format("The broker created topic '{}' with {} partition{}{}", topic, partitions.size(),

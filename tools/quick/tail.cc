@@ -11,6 +11,7 @@
 #include "base/text.h"
 #include "base/time_text.h"
 #include "common/arguments.h"
+#include "common/client_log.h"
 #include "common/duration_option.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"
@@ -119,12 +120,11 @@ Config streamConfig(const Config& config, std::atomic<bool>& hasGap) {
     if (line.starts_with("resetting a position")) {
       hasGap = true;
       reportError(fmt::format("records were deleted before tail could read them{}", line.substr(line.find(':'))));
-    } else if (level == LogLevel::Warn || level == LogLevel::Error) {
+    } else {
       warn(level, line);
     }
   };
-  return Config{{"metadata.max.age.ms", 2000}, {"fetch.max.bytes", 4 << 20}}.merge(config).setLogger(log,
-                                                                                                     LogLevel::Info);
+  return withWarnings(Config{{"metadata.max.age.ms", 2000}, {"fetch.max.bytes", 4 << 20}}.merge(config), log);
 }
 
 std::unique_ptr<schemas::Decoder> tailDecoder(const Arguments& arguments, const schemas::Registry& registry) {

@@ -6,6 +6,7 @@
 #include <set>
 
 #include "client/stderr_log.h"
+#include "common/client_log.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "inspect/topic_reader.h"
@@ -13,7 +14,8 @@
 namespace klamm::tools {
 namespace {
 
-void sayWarning(LogLevel, std::string_view line) {
+void sayWarning(LogLevel level, std::string_view line) {
+  if (level < client::requestedLogLevel().value_or(LogLevel::Warn)) return;
   static std::mutex mutex;
   static client::RepeatFilter filter;
   const std::lock_guard lock(mutex);
@@ -26,7 +28,7 @@ class RefusalProbe {
  public:
   explicit RefusalProbe(const Config& config)
       : addresses_(splitDistinct(config.find("bootstrap.servers").value_or("")).size()),
-        consumer(Config(config).setLogger([this](LogLevel level, auto line) { log(level, line); }, LogLevel::Warn)) {}
+        consumer(withWarnings(config, [this](LogLevel level, auto line) { log(level, line); })) {}
   ~RefusalProbe() {
     const std::lock_guard lock(mutex_);
     isClosing_ = true;
@@ -77,9 +79,9 @@ TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, M
 }
 
 Config configWithTimeout(const PropertyMap& properties, ClientKind kind, Millis timeout) {
-  return Config{{"request.timeout.ms", timeout / 4}, {"socket.connection.setup.timeout.ms", 1000}}
-      .merge(clientConfig(properties, kind))
-      .setLogger(sayWarning, LogLevel::Warn);
+  return withWarnings(Config{{"request.timeout.ms", timeout / 4}, {"socket.connection.setup.timeout.ms", 1000}}.merge(
+                          clientConfig(properties, kind)),
+                      sayWarning);
 }
 
 }  // namespace klamm::tools

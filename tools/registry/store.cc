@@ -9,6 +9,7 @@
 #include <utility>
 
 #include "base/random.h"
+#include "common/client_log.h"
 
 namespace klamm::registry {
 namespace {
@@ -84,7 +85,8 @@ Store::Store(const Config& config, std::string topic, History::Apply apply)
   if (topic_ == "_schemas") refuse("belongs to Confluent's registry: use another topic");
   for (const auto& [key, value] : kClientSettings) config_.set(key, value);
   config_.set("transactional.id", topic_).set("linger.ms", 0).set("fetch.max.wait.ms", 100);
-  if (!config.hasLogger()) config_.setLogger(nullptr);  // fencing is routine, and responses report the failures
+  // Fencing is routine, and responses report the failures.
+  if (!config.hasLogger()) config_ = tools::withWarnings(config_, nullptr);
 }
 
 Store::~Store() {

@@ -10,6 +10,7 @@
 
 #include "base/encoding.h"
 #include "base/text.h"
+#include "common/client_log.h"
 #include "schemas/encoder.h"
 #include "ui/json.h"
 #include "ui/schema_actions.h"
@@ -31,7 +32,7 @@ constexpr const char* kWriteTimeoutMs = "5000";
 /// The client logs nothing, because the page shows what fails.
 Config quietConfig(PropertyMap properties, ClientKind kind) {
   Config config = clientConfig(std::move(properties), kind);
-  config.setLogger([](LogLevel, std::string_view) {});
+  config = withWarnings(config, nullptr);
   return config;
 }
 

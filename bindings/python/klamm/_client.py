@@ -12,7 +12,7 @@ from ctypes import c_void_p
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
 
 from . import _arguments, _library, _native, errors
-from ._driver import LEVELS, Driver, log, run
+from ._driver import LEVELS, Driver, apply_log_variable, log, run
 from ._library import Handle, call
 from ._types import Config, Metric, Token, TokenProvider
 
@@ -194,6 +194,7 @@ class Backend(abc.ABC):
 
     def _native_config(self, token_target: object) -> Handle:
         config = Handle("config", _library.get(c_void_p, "klamm_config_new"))
+        apply_log_variable()
         threshold = next((index for index in (0, 1) if log.isEnabledFor(LEVELS[index])), 2)
         call("klamm_config_set_log", config, threshold, c_void_p(_native.on_log), c_void_p(id(self.driver.mailbox)))
         for key, value in self.config.items():

@@ -6,6 +6,7 @@ poll(2), which is why Ctrl-C interrupts every call.
 """
 import asyncio
 import contextlib
+import functools
 import logging
 import math
 import os
@@ -24,6 +25,21 @@ Condition: TypeAlias = Callable[[], object]
 log = logging.getLogger("klamm")
 LEVELS = (logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
 _SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
+
+
+@functools.cache
+def apply_log_variable() -> None:
+    """Gives the logger the level in KLAMM_LOG. The first client calls this, after the application's own set-up."""
+    text = os.environ.get("KLAMM_LOG", "")
+    levels = dict(zip(("debug", "info", "warn", "error"), LEVELS), warning=logging.WARNING)
+    if text.lower() in levels:
+        log.setLevel(levels[text.lower()])
+        if not log.hasHandlers():  # Python's fallback prints only warnings
+            handler = logging.StreamHandler()
+            handler.setFormatter(logging.Formatter("klamm: %(asctime)s %(levelname)s: %(message)s"))
+            log.addHandler(handler)
+    elif text:
+        log.warning("KLAMM_LOG=%s is ignored: use debug, info, warn or error", text)
 
 
 def run(operation: Coroutine[Any, Any, T]) -> T:
@@ -61,15 +77,8 @@ class Reports:
         self.callback_error: Exception | None = None
         self.failed = 0
         self._quiet_until = 0.0
-        self._recent: dict[str, float] = {}
 
     def on_log(self, level: int, line: str) -> None:
-        if line.startswith("cannot reach"):  # each attempt to reconnect has one
-            now = time.monotonic()
-            self._recent = {text: at for text, at in self._recent.items() if now < at + 30}
-            if line in self._recent:
-                return
-            self._recent[line] = now
         log.log(LEVELS[level], "%s", errors._with_python_names(line))
 
     def on_failed_records(self, count: int, error: errors.KafkaError) -> None:

@@ -67,6 +67,14 @@ void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) 
   pendingRetries_.insert(std::move(call));
 }
 
+void Router::report(const std::string& name, NodeId node, const Error& error, std::optional<TimePoint>& since) {
+  const client::StallLog::Subject call(name);
+  if (!error) return since ? calls_.succeed(call, client_.loop().now()) : void();
+  const TimePoint now = client_.loop().now();
+  if (!since) since = now;
+  calls_.fail(call, error, now, {.node = node, .since = since});
+}
+
 void Router::shutDown(const Error& reason) {
   closed_ = reason;
   for (const auto& call : std::exchange(pendingRetries_, {})) call->giveUp(reason);

@@ -22,6 +22,7 @@
 #include "client/cause.h"
 #include "client/client.h"
 #include "client/reaction.h"
+#include "client/stall_log.h"
 
 namespace klamm::admin {
 
@@ -99,7 +100,10 @@ class PendingRetry {
 /// Threading: any thread may call resolve(). Everything else, including callbacks, runs on the I/O thread.
 class Router {
  public:
-  explicit Router(client::Client& client) noexcept : client_(client) {}
+  explicit Router(client::Client& client)
+      : client_(client),
+        calls_(client.log(),
+               {.activity = "complete", .advice = "the call fails after its timeout or default.api.timeout.ms"}) {}
 
   /// Calls retry() at `until`, or giveUp() with Closed if the client closes first.
   void scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call);
@@ -119,11 +123,14 @@ class Router {
   [[nodiscard]] Millis brokerTimeout(TimePoint deadline) const;
 
   [[nodiscard]] client::Client& client() noexcept { return client_; }
+  /// Logs a failed attempt of the call `name`, or its success if there is no error. `since` belongs to the call.
+  void report(const std::string& name, NodeId node, const Error& error, std::optional<TimePoint>& since);
 
  private:
   Result<NodeId> nodeAt(const std::string& address);
 
   client::Client& client_;
+  client::StallLog calls_;
   Mutex mutex_;
   std::map<std::string, NodeId> directNodes_ KLAMM_GUARDED_BY(mutex_);
   /// The metadata version that named a wrong controller. The next call waits for a newer version.
@@ -223,6 +230,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
         return failed(node, Error(ErrorCode::RequestTimedOut, "the broker did not finish in time"));
     }
     if (Error error = spec_.retriableError(*response)) return failed(node, std::move(error));
+    router_.report(spec_.name, node, {}, failingSince_);
     spec_.done(std::move(response));
   }
   void failed(NodeId node, const Error& error) {
@@ -231,12 +239,14 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
     const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom());
     router_.invalidate(spec_.route, node, error);
     if (!next) return spec_.done(fail(policy_.finalError(spec_.name, error)));
+    router_.report(spec_.name, node, error, failingSince_);
     router_.scheduleRetry(*next, this->shared_from_this());
   }
 
   Router& router_;
   CallSpec<Request> spec_;
   RetryPolicy policy_;
+  std::optional<TimePoint> failingSince_;
   TimePoint sentAt_ = {};
   Millis brokerTimeout_ = {};
 };

@@ -157,11 +157,13 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     pending_.erase(pending_.find(partition));
   }
   void endRound() {
+    if (pending_.empty()) router_.report(spec_.name, client::kAnyNode, {}, failingSince_);
     if (pending_.empty() || !spec_.address.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
     for (const TopicPartition& partition : pending_)
       if (Error& error = lastErrors_[partition]; !error)
         error = client::errorAbout(ErrorCode::UnknownTopicOrPartition, partition.toString());
+    router_.report(spec_.name, client::kAnyNode, lastErrors_[*pending_.begin()], failingSince_);
     const TimePoint now = router_.client().loop().now();
     if (const auto next = policy_.nextAttempt(lastErrors_[*pending_.begin()], now, systemRandom()))
       return router_.scheduleRetry(*next, this->shared_from_this());
@@ -176,6 +178,7 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   RetryPolicy policy_;
   std::unique_ptr<Gather<TopicPartition, T>> gather_;
   std::size_t running_ = 0;
+  std::optional<TimePoint> failingSince_;
   std::map<TopicPartition, Error> lastErrors_;  ///< all transient
 };
 

@@ -157,7 +157,11 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   const bool expectsResponse = call.options().expectsResponse;
   auto kept = std::move(submission.call);
-  if (expectsResponse) inFlight_.push({id, *version, submission.timeoutAt, std::move(kept), submission.anyNode});
+  logRequest(call.key(), *version, id, *frame);
+  if (expectsResponse) {
+    inFlight_.push({id, *version, submission.timeoutAt, std::move(kept), submission.anyNode, owner_.loop().now()});
+    watchLocked();
+  }
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   auto sent = writeLocked(*std::move(frame));
   if (!expectsResponse) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
@@ -298,23 +302,7 @@ void BrokerConnection::startConnecting(Endings& endings) {
   options.firstAddress = state_.failures();
   const TimePoint deadline = owner_.loop().now() + state_.connecting(owner_.random());
   socket_ = owner_.transport().connect(*endpoint, options, deadline, shared_from_this());
-  owner_.loop().schedule(owner_.loop().now() + kSlow, [weak = weak_from_this(), attempt = socket_.get()] {
-    if (const auto self = weak.lock()) self->reportSlow(attempt);
-  });
-}
-
-/// Warns about a slow connection attempt, because an unreachable address can take a long time to fail.
-void BrokerConnection::reportSlow(const net::Connection* attempt) {
-  bool awaitsCredential = false;
-  {
-    MutexLock lock(mutex_);
-    if (socket_.get() != attempt || state_.isReady()) return;
-    awaitsCredential = isLoggingIn_ && inFlight_.size() == 0;
-  }
-  if (awaitsCredential)
-    owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address());
-  else
-    owner_.log().warn("cannot reach {} yet: no response", address());
+  reportSlow(socket_.get(), owner_.loop().now() + kSlow);
 }
 
 void BrokerConnection::onOpen(net::Connection& connection) {
@@ -342,6 +330,7 @@ void BrokerConnection::negotiate(std::int16_t version) {
   negotiationId_ = nextCorrelationId_++;
   auto frame = protocol::encodeRequest(request, version, negotiationId_, owner_.settings().clientId);
   if (!frame) return socket_->close(frame.error());
+  logRequest(protocol::ApiKey::ApiVersions, version, negotiationId_, *frame);
   (void)writeLocked(*std::move(frame));  // onClosed reports any failure
 }
 
@@ -384,6 +373,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   }
   auto versions = std::make_shared<const NodeVersions>(*response);
   owner_.versionsLearned(node_, versions);
+  owner_.connectionLog().reached(node_, address(), owner_.loop().now());
   Endings endings;
   {
     MutexLock lock(mutex_);
@@ -443,6 +433,7 @@ void BrokerConnection::onFrameBegun(net::Connection& connection, BytesView front
 void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffer& frame) {
   const Call::Outcome outcome = request.call->decode(frame, request.version);
   hasResponded_ = true;
+  logResponse(request, outcome, frame.size());
   if (request.anyNode ? outcome.refusal != ErrorCode::None : suggestsIsolation(outcome.refusal))
     owner_.requestRefused(node_);
   Endings endings;
@@ -475,10 +466,12 @@ void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggi
     owner_.log().warn("{}", reason.context());
   else if (wasLoggingIn && reason.code() != ErrorCode::Cancelled)
     owner_.log().warn("{}{}: {}", kCannotLogIn, address(), whyUnreachable(reason));
+  else if (wasReady && node_ < 0 && reason.code() == ErrorCode::Cancelled)
+    owner_.log().debug("closed the bootstrap connection to {}", address());
   else if (wasReady)
     owner_.log().info("broker {}: disconnected: {}", name(), reason.message());
   else if (reason.code() != ErrorCode::Cancelled)
-    owner_.log().warn("cannot reach {}: {}", address(), whyUnreachable(reason));
+    owner_.connectionLog().unreachable(address(), whyUnreachable(reason), owner_.loop().now());
 }
 
 void BrokerConnection::lost(Error reason, bool keepsWaiting) {

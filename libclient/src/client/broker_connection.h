@@ -15,6 +15,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "client/client.h"
+#include "client/connection_log.h"
 #include "client/connection_state.h"
 #include "client/in_flight.h"
 #include "client/node_versions.h"
@@ -52,6 +53,7 @@ class ConnectionOwner {
   virtual ~ConnectionOwner() = default;
   [[nodiscard]] virtual const ClientSettings& settings() const = 0;
   [[nodiscard]] virtual const Log& log() const = 0;
+  [[nodiscard]] virtual ConnectionLog& connectionLog() = 0;
   [[nodiscard]] virtual net::Loop& loop() = 0;
   [[nodiscard]] virtual net::Transport& transport() = 0;
   [[nodiscard]] virtual Random& random() = 0;
@@ -148,7 +150,15 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const;
   void onResponse(InFlightRequests::Request request, const Buffer& frame);
   void finish(Endings endings);
-  void reportSlow(const net::Connection* attempt);
+  /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
+  void reportSlow(const net::Connection* attempt, TimePoint when);
+  void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const Parts& frame) const noexcept;
+  void logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome, std::size_t bytes) noexcept
+      KLAMM_EXCLUDES(mutex_);
+  /// Makes watch() report the oldest request periodically, until none is in flight.
+  void watchLocked() noexcept KLAMM_REQUIRES(mutex_);
+  void scheduleWatch();
+  void watch();
   [[nodiscard]] std::string address() const;
   [[nodiscard]] std::string name() const;
   [[nodiscard]] std::string whyUnreachable(const Error& reason) const;
@@ -170,6 +180,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
   bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
   TimePoint logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
+  bool isWatched_ KLAMM_GUARDED_BY(mutex_) = false;
   bool wanted_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> closed_ KLAMM_GUARDED_BY(mutex_);

@@ -40,29 +40,29 @@ struct CallOptions {
 
 using ClientId = std::optional<std::string>;
 
-/// Returns the first retriable error in a response or in a part of it, or None.
+/// Returns the first error in a response or in a part of it, or None.
 template <class Part>
-[[nodiscard]] ErrorCode firstRetriableError(const Part& part) noexcept {
+[[nodiscard]] ErrorCode firstErrorIn(const Part& part, bool onlyRetriable) noexcept {
   if constexpr (requires { isRetriable(part.errorCode); }) {
-    if (part.errorCode != ErrorCode::None && isRetriable(part.errorCode)) return part.errorCode;
+    if (part.errorCode != ErrorCode::None && (!onlyRetriable || isRetriable(part.errorCode))) return part.errorCode;
   }
   if constexpr (requires { part.begin(); }) {
     for (const auto& element : part) {
-      if (const ErrorCode code = firstRetriableError(element); code != ErrorCode::None) return code;
+      if (const ErrorCode code = firstErrorIn(element, onlyRetriable); code != ErrorCode::None) return code;
     }
   }
   if constexpr (requires { part.responses; })
-    return firstRetriableError(part.responses);
+    return firstErrorIn(part.responses, onlyRetriable);
   else if constexpr (requires { part.results; })
-    return firstRetriableError(part.results);
+    return firstErrorIn(part.results, onlyRetriable);
   else if constexpr (requires { part.coordinators; })
-    return firstRetriableError(part.coordinators);
+    return firstErrorIn(part.coordinators, onlyRetriable);
   else if constexpr (requires { part.topics; })
-    return firstRetriableError(part.topics);
+    return firstErrorIn(part.topics, onlyRetriable);
   else if constexpr (requires { part.partitions; })
-    return firstRetriableError(part.partitions);
+    return firstErrorIn(part.partitions, onlyRetriable);
   else if constexpr (requires { part.partitionResponses; })
-    return firstRetriableError(part.partitionResponses);
+    return firstErrorIn(part.partitionResponses, onlyRetriable);
   else
     return ErrorCode::None;
 }
@@ -99,6 +99,8 @@ class Call {
   };
   /// Decodes the response frame (with its header, without its length). Does not call back yet.
   [[nodiscard]] virtual Outcome decode(const Buffer& frame, std::int16_t version) = 0;
+  /// Returns the first error in the decoded response, or None.
+  [[nodiscard]] virtual ErrorCode firstError() const noexcept { return ErrorCode::None; }
   /// Calls back with the decoded response.
   virtual void complete() = 0;
   /// Calls back with an error.
@@ -141,9 +143,12 @@ class TypedCall : public Call {
       result_ = klamm::fail(ErrorCode::NetworkException);
     }
     if (!result_) return {result_.error(), 0};
-    Outcome outcome{.refusal = firstRetriableError(*result_)};
+    Outcome outcome{.refusal = firstErrorIn(*result_, /*onlyRetriable=*/true)};
     if constexpr (requires(Response r) { r.throttleTimeMs; }) outcome.throttleMs = result_->throttleTimeMs;
     return outcome;
+  }
+  [[nodiscard]] ErrorCode firstError() const noexcept final {
+    return result_ ? firstErrorIn(*result_, /*onlyRetriable=*/false) : ErrorCode::None;
   }
   void complete() final { callback_(std::move(result_)); }
   void fail(Error error) final { callback_(klamm::fail(std::move(error))); }

@@ -14,7 +14,9 @@
 namespace klamm::client {
 namespace {
 
-constexpr std::uint32_t kWarnAfterFailures = 5;  // a second and a half with the default back-offs
+std::string coordinatedName(CoordinatorType type, const std::string& key) {
+  return fmt::format("{} '{}'", type == CoordinatorType::Group ? "group" : "transactional id", key);
+}
 
 }  // namespace
 
@@ -123,11 +125,14 @@ void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
     entry.failures = 0;
     waiters.swap(entry.waiters);
   }
+  if (!lookups_.isEmpty()) lookups_.succeed(StallLog::Subject(coordinatedName(key->first, key->second)), loop_.now());
   log_.debug("coordinator of '{}' is node {}", key->second, node.id);
   for (Waiter& waiter : waiters) waiter.callback(node.id);
 }
 
 void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
+  if (error.code() != ErrorCode::Closed)  // closing must not allocate
+    lookups_.fail(StallLog::Subject(coordinatedName(key->first, key->second)), error, loop_.now());
   std::vector<Waiter> waiters;
   {
     MutexLock lock(mutex_);
@@ -136,10 +141,6 @@ void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
     if (isRetriableFailure(protocol::ApiKey::FindCoordinator, error.code()) && !entry.waiters.empty() && !closed_) {
       const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
       const TimePoint again = loop_.now() + backoff.after(++entry.failures, random_);
-      // A new cluster must first create the coordinator topic, which takes a few attempts.
-      if (entry.failures == kWarnAfterFailures)
-        log_.warn("{} '{}' has no coordinator yet: {}",
-                  key->first == CoordinatorType::Group ? "group" : "transactional id", key->second, error.message());
       loop_.schedule(again, [this, key] { send(key); });
       return;
     }

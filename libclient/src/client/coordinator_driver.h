@@ -11,6 +11,7 @@
 #include "base/random.h"
 #include "client/client.h"
 #include "client/coordinator_finder.h"
+#include "client/stall_log.h"
 #include "protocol/10_find_coordinator.h"
 
 namespace klamm::client {
@@ -61,6 +62,7 @@ class CoordinatorDriver final : public CoordinatorFinder {
   NetworkClient& network_;
   Random& random_;
   const Log log_;
+  StallLog lookups_{log_, {.activity = "find the coordinator of"}};
   mutable Mutex mutex_;
   std::map<Key, Entry> entries_ KLAMM_GUARDED_BY(mutex_);
   Error closed_ KLAMM_GUARDED_BY(mutex_);

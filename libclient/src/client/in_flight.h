@@ -21,6 +21,7 @@ class InFlightRequests {
     TimePoint stalledAt = {};  ///< when the connection counts as stalled if there is no response
     std::unique_ptr<Call> call = {};
     bool anyNode = false;  ///< any broker could have served it
+    TimePoint sentAt = {};
   };
 
   void push(Request request) { requests_.push_back(std::move(request)); }
@@ -28,6 +29,7 @@ class InFlightRequests {
   [[nodiscard]] Result<Request> takeMatching(std::int32_t correlationId);
   /// Returns the request that a response with this id would answer, or null.
   [[nodiscard]] const Request* awaiting(std::int32_t correlationId) const noexcept;
+  [[nodiscard]] const Request* oldest() const noexcept { return requests_.empty() ? nullptr : &requests_.front(); }
   [[nodiscard]] std::size_t size() const noexcept { return requests_.size(); }
   [[nodiscard]] bool isStalled(TimePoint now) const noexcept;
   /// Returns the next time at which the connection stalls or a call's deadline passes, or TimePoint::max().

@@ -148,6 +148,7 @@ void MetadataDriver::sendDescribeCluster() {
 }
 
 void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
+  const StallLog::Subject subject("the metadata");
   MetadataCore::Outcome outcome;
   Error failure;
   {
@@ -164,17 +165,16 @@ void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
     kickLocked();
   }
   if (failure) {
-    // A lost connection has already been logged.
-    if (response)
-      log_.warn("metadata: {}", failure.message());
-    else
-      log_.debug("metadata: {}", failure.message());
+    const bool listsNoBroker = response && response->errorCode == ErrorCode::None;
+    updates_.fail(subject, listsNoBroker ? Error(ErrorCode::None, "the cluster has no active broker") : failure,
+                  loop_.now());
     // bootstrap.controllers points at a broker.
     const bool isWrongKind = failure.code() == ErrorCode::MismatchedEndpointType;
     if (failure.fatal() || isWrongKind) failWaiters(failure);
     if (outcome == MetadataCore::Outcome::Rebootstrap) network_.rebootstrap();
     return;
   }
+  updates_.succeed(subject, loop_.now());
   announce();
 }
 
@@ -190,14 +190,31 @@ void MetadataDriver::announce() {
   publish();
 }
 
-/// Logs each topic's error once, until the topic recovers.
+/// A topic that is being created is unknown for a moment. Any other error is logged at once, but not repeated.
 void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
   for (const auto& [name, topic] : cluster.topics) {
-    const bool fails = topic->error != ErrorCode::None && topic->error != ErrorCode::LeaderNotAvailable;
-    if (!fails)
+    const bool mayPass = isRetriable(topic->error);
+    if (mayPass)
+      topics_.fail(StallLog::Subject(name), topic->error, loop_.now());
+    else if (topic->error == ErrorCode::None)
+      topics_.succeed(StallLog::Subject(name), loop_.now());
+    if (mayPass || topic->error == ErrorCode::None)
       reported_.erase(name);
     else if (reported_.insert(name).second)
       log_.warn("topic '{}': {}", name, errorSentence(topic->error));
+  }
+}
+
+void MetadataDriver::reportLeaders(const Snapshot& cluster) {
+  const Snapshot before = std::exchange(logged_, cluster);
+  if (!before) return;
+  for (const auto& [name, topic] : cluster->topics) {
+    for (const PartitionMetadata& now : topic->partitions) {
+      const PartitionMetadata* was = before->partition(name, now.partition);
+      if (was == nullptr || was->leader == now.leader) continue;
+      log_.debug("the leader of {}-{} has changed from node {} to node {} in epoch {}", name, now.partition,
+                 was->leader, now.leader, now.leaderEpoch);
+    }
   }
 }
 
@@ -211,6 +228,7 @@ void MetadataDriver::publish() {
     snapshot = core_.snapshot();
     for (const auto& [id, listener] : listeners_) listeners.push_back(listener);
   }
+  if (log_.enabled(LogLevel::Debug)) reportLeaders(snapshot);
   for (const auto& listener : listeners) (*listener)(snapshot);
   serveWaiters();
 }

@@ -13,6 +13,7 @@
 #include "client/client.h"
 #include "client/metadata.h"
 #include "client/metadata_core.h"
+#include "client/stall_log.h"
 
 namespace klamm::client {
 
@@ -51,6 +52,7 @@ class MetadataDriver final : public Metadata {
   void onResponse(Result<protocol::MetadataResponse> response);
   void announce();
   void reportTopics(const ClusterSnapshot& cluster);
+  void reportLeaders(const Snapshot& cluster);
   void publish();
   void serveWaiters();
   void expireWaiters(TimePoint now);
@@ -72,6 +74,9 @@ class MetadataDriver final : public Metadata {
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> version_ = 0;
 
+  StallLog updates_{log_, {.activity = "update"}};
+  StallLog topics_{log_, {.activity = "find topic", .advice = "check the name, or create the topic"}};
+  Snapshot logged_;                              ///< the last one whose leaders were logged; loop thread only
   net::TimerId timer_ = 0;                       ///< loop thread only
   std::set<std::string, std::less<>> reported_;  ///< topics whose error was logged; loop thread only
 };

@@ -49,6 +49,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
 
   [[nodiscard]] const ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }
+  [[nodiscard]] ConnectionLog& connectionLog() override { return connectionLog_; }
   [[nodiscard]] net::Loop& loop() override { return transport_.loop(); }
   [[nodiscard]] net::Transport& transport() override { return transport_; }
   [[nodiscard]] Random& random() override { return random_; }
@@ -90,6 +91,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   net::Transport& transport_;
   Random& random_;
   const Log log_;
+  ConnectionLog connectionLog_{log_, settings_};
   std::function<void(NodeId)> onLost_;
   const std::unique_ptr<security::LoginManager> logins_;
   ConnectionCounters counters_;

@@ -1,7 +1,8 @@
 #pragma once
-// The default client log, which writes warnings and errors to standard error.
+// The default client log, which writes to standard error.
 
 #include <map>
+#include <optional>
 #include <string>
 #include <string_view>
 
@@ -24,7 +25,13 @@ class RepeatFilter {
   std::map<std::string, Seen, std::less<>> seen_;
 };
 
-/// Returns the log that all clients in the process share.
+/// Parses a value of KLAMM_LOG, in any case.
+[[nodiscard]] std::optional<LogLevel> parseLogLevel(std::string_view text);
+/// Returns the level in the environment variable KLAMM_LOG. The first call reads it, and reports an invalid value.
+[[nodiscard]] std::optional<LogLevel> requestedLogLevel();
+/// Writes a line of any level. Warnings and errors pass through a RepeatFilter.
+void writeToStderr(LogLevel level, std::string_view line);
+/// Returns the log that all clients in the process share. Its level is that of KLAMM_LOG, or Warn.
 [[nodiscard]] Log stderrLog();
 
 }  // namespace klamm::client

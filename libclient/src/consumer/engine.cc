@@ -88,7 +88,7 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   return std::make_unique<OffsetCommits>(
       OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
                               settings.group.retryBackoff, settings.group.protocol == GroupProtocol::Consumer},
-      parts.network, parts.metadata, coordinator, parts.clock, std::move(hooks));
+      parts.network, parts.metadata, coordinator, parts.clock, parts.log, std::move(hooks));
 }
 
 std::unique_ptr<Membership> makeMembership(const ConsumerSettings& settings, Random& random) {
@@ -107,7 +107,7 @@ Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineP
                    [this](const Status& status) { coordinatorChanged(status); }),
       membership_(makeMembership(settings, parts_.random)),
       commits_(makeCommits(settings, shared, parts_, coordinator_, membership_.get(), [this] { run(); })),
-      queries_(querySettings(settings), parts_.network, parts_.metadata, [this] { run(); }),
+      queries_(querySettings(settings), parts_.network, parts_.metadata, parts_.clock, parts_.log, [this] { run(); }),
       positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, commits_.get(), parts_.clock,
                  parts_.log, [this] { run(); }),
       fetcher_{settings.fetch},
@@ -184,6 +184,7 @@ void Engine::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now)
 
 void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
+  log_.checkLeaders(shared_.subscriptions.partitions(), cluster, parts_.clock.now());
   const auto check = [&](const std::string& name) KLAMM_NO_THREAD_SAFETY_ANALYSIS {
     const client::TopicMetadata* topic = cluster.topic(name);
     if (topic == nullptr) return;
@@ -322,6 +323,7 @@ void Engine::runFetcher(TimePoint now) {
     const MutexLock lock(shared_.mutex);
     requests = fetcher_.plan(shared_.subscriptions, *cluster, now);
     if (fetcher_.leavesOutPartitions()) catchUps = catchUpFetcher_.plan(shared_.subscriptions, *cluster, now);
+    if (settings_.fetch.readCommitted) log_.checkTransactions(shared_.subscriptions.partitions(), now);
     shared_.fetcherHeld = fetcher_.held() || fetcher_.leavesOutPartitions();
   }
   if (fetcher_.metadataMissing()) parts_.metadata.requestUpdate("the broker for a partition is unknown");
@@ -363,11 +365,13 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   const TimePoint now = parts_.clock.now();
   const bool lost = !response;
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
-  if (lost && needsReport(response.error())) {
+  if (const Error error = lost ? response.error() : Error(response->errorCode)) {
     const MutexLock lock(shared_.mutex);
-    shared_.raise(response.error());
+    log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
+    if (lost && needsReport(error)) shared_.raise(error);
   }
   Fetcher::Digest digest = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
+  log_.fetched(digest, node, now);
   const std::vector<client::LeaderHint> hints = std::move(digest.hints);
   const std::vector<Node> nodes = std::move(digest.nodes);
   bool refresh = false;

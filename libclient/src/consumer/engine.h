@@ -16,6 +16,7 @@
 #include "client/coordinator_finder.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "consumer/engine_log.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/group/membership.h"
@@ -141,6 +142,7 @@ class Engine {
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
   EngineParts parts_;
+  EngineLog log_{parts_.log, settings_.group.groupId};
   Lifetime lifetime_;
   GroupCoordinatorLink coordinator_;
   std::unique_ptr<Membership> membership_;

@@ -63,6 +63,16 @@ void measureReconciliation(ConsumerMetrics& metrics, const GroupEvent& event, Ti
   metrics.rebalanceBegunAt.reset();
 }
 
+template <class Response>
+Error groupError(const Response& response) {
+  if constexpr (requires { response.errorMessage; })
+    return {response.errorCode, response.errorMessage.value_or("")};
+  else if constexpr (requires { response.errorCode; })
+    return response.errorCode;
+  else
+    return {};
+}
+
 }  // namespace
 
 void Engine::runMembership(TimePoint now) {
@@ -72,6 +82,7 @@ void Engine::runMembership(TimePoint now) {
   coordinatorWasKnown_ = node.has_value();
   membership_->polled(TimePoint(TimePoint::duration(shared_.lastPoll.load(std::memory_order_relaxed))));
   GroupActions actions = membership_->poll(now);
+  log_.polled(*membership_, actions);
   report(std::move(actions.events));
   if (actions.forgetCoordinator && node) {
     coordinator_.wrong(*node);
@@ -126,7 +137,8 @@ void Engine::report(std::vector<GroupEvent> events) {
         shared_.raise(event.error);
         continue;
       }
-      if (std::string line = describe(event, shared_.subscriptions); !line.empty()) lines.push_back(std::move(line));
+      std::string line = parts_.log.enabled(LogLevel::Info) ? describe(event, shared_.subscriptions) : "";
+      if (!line.empty()) lines.push_back(std::move(line));
       if (settings_.group.protocol == GroupProtocol::Consumer)
         measureReconciliation(shared_.metrics, event, parts_.clock.now());
       if (event.kind == GroupEvent::Kind::Lose) shared_.groupEvents.clear();
@@ -151,12 +163,13 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
   measureGroupRequest<Request>(shared_, sentAt);
   parts_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
-      lifetime_.guard([this, ticket = std::move(ticket), sentAt](Result<typename Request::Response> response) {
+      lifetime_.guard([this, ticket = std::move(ticket), sentAt, node](Result<typename Request::Response> response) {
         KLAMM_CHECK(!parks || parked_ > 0);
         if (parks) --parked_;
         if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
         const TimePoint now = parts_.clock.now();
         if constexpr (parks) measureRebalance(shared_, response, now);
+        log_.groupResponse(Request::kApiKey, node, response ? groupError(*response) : response.error(), now);
         if (response)
           membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
         else
@@ -226,6 +239,7 @@ void Engine::acknowledge(const GroupEvent& event) {
     const MutexLock lock(shared_.mutex);
     shared_.metrics.onRebalanceDone(parts_.clock.now());
   }
+  log_.revoked(event.revoked);
   commits_->release(event.revokesAll ? nullptr : &event.revoked);
   membership_->acknowledge(event.id, parts_.clock.now());
   if (!event.rejoins) run();  // otherwise join() follows, with any new subscription

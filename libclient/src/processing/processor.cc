@@ -20,6 +20,7 @@ namespace {
 constexpr Duration kFinalCommitTimeout = std::chrono::seconds(5);
 /// How often to check what wakes no poll: a session that is renewed, or room that becomes free.
 constexpr Duration kCheckInterval = Millis(50);
+constexpr Duration kHandlerCheckInterval = std::chrono::seconds(1);
 /// So many responses may wait in memory even if maxBufferedBytes is used up.
 constexpr std::int64_t kMinFetchedResponses = 4;
 
@@ -83,7 +84,7 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
     if (stage->isRetry()) consumer_->alwaysResetToEarliest(name);
   }
   // Delays and retries hold the offset back. If it expires, the default of "latest" would skip the whole backlog.
-  consumer_->reportOutOfRange(/*toEarliest=*/!settings_.consumer.has(config::autoOffsetReset.name));
+  if (!settings_.consumer.has(config::autoOffsetReset.name)) consumer_->resetOutOfRangeToEarliest();
   threads_.reserve(static_cast<std::size_t>(settings_.options.threads) + 1);
   if (producer_) {
     threads_.push_back(startThread(
@@ -171,6 +172,7 @@ Error Processor::pause(const TopicPartition& partition) {
 
 Error Processor::commitAsync(TimePoint now) {
   dispatcher_->with([](Scheduler& scheduler) { return scheduler.takeRemoved(); });  // also when no records arrive
+  reportSlowHandlers(now);
   const OffsetMap resets = consumer_->heldResets();
   const OffsetMap positions = consumer_->positions();
   Commit commit = dispatcher_->with([&](Scheduler& scheduler) { return scheduler.startCommit(positions, resets); });
@@ -186,13 +188,19 @@ Error Processor::commitAsync(TimePoint now) {
                                 });
 }
 
+void Processor::reportSlowHandlers(TimePoint now) {
+  if (now < nextHandlerCheck_) return;
+  nextHandlerCheck_ = now + kHandlerCheckInterval;
+  const Error cause(ErrorCode::None, "its handler has not finished, so no later offset is committed");
+  for (const auto& [partition, offset] : dispatcher_->with([](Scheduler& scheduler) { return scheduler.holdUps(); }))
+    offset < 0 ? handlers_.succeed(partition, now) : handlers_.fail(partition, cause, now, {.offset = offset});
+}
+
 void Processor::onCommit(const OffsetMap& offsets, const std::vector<Commit::Mark>& marks, const Error& error) {
   if (!error) {
     dispatcher_->with([&](Scheduler& scheduler) { scheduler.committed(marks); });
     static_cast<void>(consumer_->releaseResets(offsets));  // fails only if the consumer has failed or is closed
-  } else if (error.retriable()) {
-    log_.warn("a commit failed and will be repeated: {}", error.message());
-  } else if (!isCausedByRebalance(error)) {
+  } else if (!error.retriable() && !isCausedByRebalance(error)) {
     dispatcher_->abort(exceptionOf(error));
   }
   mayCommitEarly_ = !error;

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "base/thread.h"
+#include "client/stall_log.h"
 #include "consumer/application/network_consumer.h"
 #include "net/wakeup.h"
 #include "processing/dispatcher.h"
@@ -52,6 +53,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   void abandon(const TopicPartitions& partitions);
   [[nodiscard]] Error commitFinalOffsets(TimePoint deadline);
   void finish();
+  void reportSlowHandlers(TimePoint now);
   [[nodiscard]] TopicPartitions assigned();
 
   const Settings settings_;
@@ -67,6 +69,12 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   std::set<std::string> missingTopics_;  ///< sources that did not exist, and the topics that wait for them
   std::vector<Thread> threads_;
 
+  client::StallLog handlers_{log_,
+                             {.activity = "process",
+                              .advice = "give the handler's calls a timeout",
+                              .patience = std::chrono::minutes(1),
+                              .memory = std::chrono::hours(1)}};
+  TimePoint nextHandlerCheck_ = {};
   bool hasSession_ = false;
   TimePoint nextCommit_ = {};  ///< TimePoint::max() while a commit is under way
   bool mayCommitEarly_ = true;

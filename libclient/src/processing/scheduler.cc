@@ -396,6 +396,16 @@ void Scheduler::committed(const std::vector<Commit::Mark>& marks) {
   }
 }
 
+std::vector<std::pair<TopicPartition, std::int64_t>> Scheduler::holdUps() const {
+  std::vector<std::pair<TopicPartition, std::int64_t>> offsets;
+  for (const auto& [partition, assignment] : current_) {
+    const auto& unfinished = assignment->unfinished;
+    const bool isRunning = !unfinished.empty() && unfinished.front().state == PendingRecord::State::Running;
+    offsets.emplace_back(partition, isRunning ? unfinished.front().offset : -1);
+  }
+  return offsets;
+}
+
 Counts Scheduler::counts() const noexcept {
   Counts counts = counts_;
   counts.waiting = std::ssize(timers_);

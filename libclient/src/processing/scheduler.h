@@ -177,6 +177,8 @@ class Scheduler {
 
   /// Returns true once if isDrained(), takeResumed(), advance() or wantsCommit() has something new.
   [[nodiscard]] bool takeNeedsPoll() noexcept { return std::exchange(needsPoll_, false); }
+  /// Returns the offset of each partition's oldest unfinished record if its handler is running, and otherwise -1.
+  [[nodiscard]] std::vector<std::pair<TopicPartition, std::int64_t>> holdUps() const;
   [[nodiscard]] Counts counts() const noexcept;
 
  private:

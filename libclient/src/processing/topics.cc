@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "client/cause.h"
+#include "client/stall_log.h"
 
 namespace klamm::processing {
 namespace {
@@ -182,10 +183,13 @@ Result<Names> createMissingTopics(const Settings& settings, const Stages& stages
   const auto admin = detail::makeAdminBackend(settings.producer, error);
   if (error) return fail(std::move(error));
   TopicCreation creation{settings, stages, assigned, dispatcher, wake, log, *admin};
+  client::StallLog stall(log, {.activity = "prepare", .memory = std::chrono::hours(1)});
+  const client::StallLog::Subject subject("the topics for failed records");
   for (;;) {
     Result<Names> postponed = creation.run();
+    if (postponed) stall.succeed(subject, systemClock().now());
     if (postponed || !postponed.error().retriable() || dispatcher.isStopping()) return postponed;
-    log.warn("still preparing the topics for failed records: {}", postponed.error().message());
+    stall.fail(subject, postponed.error(), systemClock().now());
     wake.waitUntil(systemClock().now() + settings.retryBackoff);
   }
 }

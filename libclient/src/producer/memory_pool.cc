@@ -178,6 +178,11 @@ void MemoryPool::addWaitTime(Duration time) {
   waitTime_ += time;
 }
 
+std::optional<TimePoint> MemoryPool::waitingSince() const {
+  const MutexLock lock(mutex_);
+  return waiters_.empty() ? std::nullopt : std::optional(waiters_.front()->since);
+}
+
 void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   Chunk chunk{std::unique_ptr<std::byte[]>(bytes), capacity};
   const MutexLock lock(mutex_);

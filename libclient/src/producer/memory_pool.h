@@ -6,6 +6,7 @@
 #include <cstdint>
 #include <deque>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/clock.h"
@@ -70,6 +71,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   [[nodiscard]] Duration waitTime() const KLAMM_EXCLUDES(mutex_);
   /// Counts a wait that took no place in the line.
   void addWaitTime(Duration time) KLAMM_EXCLUDES(mutex_);
+  /// Returns when the longest wait began, if there is one.
+  [[nodiscard]] std::optional<TimePoint> waitingSince() const KLAMM_EXCLUDES(mutex_);
 
  private:
   /// A free block of memory.

@@ -80,7 +80,10 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
     wakeQueued();
   });
   accumulator_.queued().onPush([this] { queuedAlarm_.ringAt(clock_.now()); });
-  accumulator_.onExhausted([this] { driveOrDefer(); });
+  accumulator_.onExhausted([this] {
+    bufferWatch_.start();
+    driveOrDefer();
+  });
   listener_ =
       client_->metadata().addListener([this](const client::Snapshot& snapshot) { sender_.onMetadata(*snapshot); });
   client_->onFailure([this](const Error& error) { onClientFailure(error); });
@@ -253,6 +256,8 @@ Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t pa
   }
   if (error != ErrorCode::None && !isRetriable(error))
     return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
+  if (known != nullptr && error == ErrorCode::None && partition >= 0)
+    partitionLog_.fail(client::StallLog::Subject(name, partition), ErrorCode::UnknownTopicOrPartition, clock_.now());
   if (known != nullptr) client_->metadata().requestUpdate("a record's topic or partition is unknown");
   return nullptr;
 }
@@ -405,7 +410,7 @@ std::unique_ptr<TransactionDriver> NetworkProducer::makeTransactions(Random& ran
   if (!settings_.transactionalId) return nullptr;
   const auto drive = [this] { client_->loop().runsHere() ? sender_.drive() : driveOrDefer(); };
   return std::make_unique<TransactionDriver>(accumulator_, client_->network(), client_->coordinators(), clock_, random,
-                                             drive);
+                                             drive, client_->log());
 }
 
 Error NetworkProducer::checkTransactional(TransactionCall call) const {

@@ -17,6 +17,7 @@
 #include "client/client.h"
 #include "client/pending_callbacks.h"
 #include "producer/alarm.h"
+#include "producer/buffer_watch.h"
 #include "producer/loop_waits.h"
 #include "producer/record_accumulator.h"
 #include "producer/send_future.h"
@@ -165,6 +166,8 @@ class NetworkProducer final : public detail::ProducerBackend {
   const std::unique_ptr<TransactionDriver> transactions_;  ///< null without transactional.id
   SenderDriver sender_;
   Alarm queuedAlarm_;  ///< for appendQueued()
+  BufferWatch bufferWatch_{client_->loop(), accumulator_.pool(), client_->log()};
+  client::StallLog partitionLog_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};
   /// Set while a queued record waits for memory. I/O thread only.
   std::optional<RecordAccumulator::LingerSuspension> queuedHurry_;
   LoopWaits waits_;

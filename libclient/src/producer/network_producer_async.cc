@@ -125,6 +125,7 @@ void NetworkProducer::appendQueued() {
     needsMemory |= !appendQueued(*topic);
   const bool beginsToWait = needsMemory && !queuedHurry_;
   if (beginsToWait) queuedHurry_.emplace(accumulator_);
+  if (needsMemory) bufferWatch_.start();
   if (needsMemory)
     queuedAlarm_.ringAt(clock_.now() + kMemoryPollInterval);
   else

@@ -15,6 +15,7 @@
 #include "base/random.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "client/stall_log.h"
 #include "producer/record_accumulator.h"
 #include "producer/request_limit.h"
 #include "producer/request_window.h"
@@ -145,6 +146,10 @@ class Sender {
     return queue.topic.sendStates[static_cast<std::size_t>(queue.partition)];
   }
 
+  [[nodiscard]] static client::StallLog::Subject subjectOf(const OpenBatches& queue) noexcept {
+    return client::StallLog::Subject(queue.topic.name, queue.partition);
+  }
+
   /// The size of a request and its limits.
   struct Room {
     std::size_t limit;
@@ -245,6 +250,8 @@ class Sender {
   const Clock& clock_;
   Random& random_;
   const Log log_;
+  client::StallLog sends_{log_, {.activity = "send to", .advice = "records fail after delivery.timeout.ms"}};
+  client::StallLog ids_{log_, {.activity = "get", .advice = "enable.idempotence needs one"}};
   TransactionDriver* const transactions_;  ///< null without transactional.id
 
   std::vector<OpenBatches*> active_;  ///< non-empty queues; those that have waited longest come first

@@ -112,6 +112,7 @@ bool Sender::leavesLine(OpenBatches& queue) {
 
 TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions) {
   if (stateOf(queue).leader < 0) {
+    sends_.fail(subjectOf(queue), ErrorCode::LeaderNotAvailable, now);
     actions.topicsInUse.insert(&queue.topic);
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
@@ -332,18 +333,21 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   if (!idFailure_ && result->producerId < 0)
     idFailure_ = Error(ErrorCode::MalformedResponse, "the producer id is negative");
   const ErrorCode code = idFailure_.code();
+  const client::StallLog::Subject subject("a producer id");
   if (!idFailure_) {
+    ids_.succeed(subject, clock_.now());
     idAttempts_ = 0;
     idempotence_.setIdentity({result->producerId, result->producerEpoch});
     return log_.info("producer id {} with epoch {}", result->producerId, result->producerEpoch);
   }
-  if (code != ErrorCode::Closed) log_.warn("InitProducerId failed: {}", idFailure_.message());
   if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse ||
       client::isAuthenticationFailure(idFailure_)) {
+    ids_.fail(subject, idFailure_, clock_.now());
     idRetryAt_ = clock_.now() + backoff(++idAttempts_);
     return;
   }
   const Error error = client::errorAbout(idFailure_, "cannot get a producer id");
+  if (code != ErrorCode::Closed) log_.warn("{}", error.message());
   if (!isUnauthorized(error)) return abort(error, actions);
   // As in Java, the permission may come later (KAFKA-13668).
   idRetryAt_ = clock_.now() + settings_.retryBackoff;

@@ -22,7 +22,6 @@ using protocol::ProduceResponse;
 /// Maximum number of leader changes after which a batch is retried without backoff. The limit prevents a busy loop of
 /// redirects.
 constexpr std::int32_t kMovesWithoutBackoff = 3;
-constexpr std::int32_t kRetriesBeforeWarning = 3;
 
 /// Treats a malformed response like a lost one. In both cases we do not know what the broker wrote.
 Error transportError(const Error& error) {
@@ -228,6 +227,7 @@ void Sender::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
 }
 
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
+  if (!sends_.isEmpty()) sends_.succeed(subjectOf(batch.queue), clock_.now());
   if (settings_.idempotent) {
     idempotence_.onSuccess(stateOf(batch.queue).sequences, batch);
     if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
@@ -294,6 +294,8 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
   if (settings_.idempotent) idempotence_.recallLaterBatches(stateOf(batch->queue).sequences, *batch);
   batch->queue.topic.counts.retries += static_cast<std::uint64_t>(batch->count);
   batch->lastFailure = error;
+  if (error.code() != ErrorCode::OutOfOrderSequenceNumber)  // that is only the result of an earlier batch's failure
+    sends_.fail(subjectOf(batch->queue), error, clock_.now(), {.node = stateOf(batch->queue).leader});
   // Skip the backoff if we already know a newer leader (KIP-951).
   const bool leaderChanged = stateOf(batch->queue).leaderEpoch > batch->attemptedLeaderEpoch &&
                              batch->attemptedLeaderEpoch >= 0 && batch->attempts <= kMovesWithoutBackoff;
@@ -306,12 +308,6 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
     batch->retryAt = clock_.now() + brief.after(static_cast<std::uint32_t>(++batch->markerWaits), random_);
     return requeue(std::move(batch));
   }
-  // Lost connections and missing leaders are logged where they are noticed.
-  if (batch->attempts == kRetriesBeforeWarning && error.code() != ErrorCode::NetworkException)
-    log_.warn("{}-{}: the broker keeps rejecting a batch: {}", batch->queue.topic.name, batch->queue.partition,
-              error.message());
-  log_.debug("{}-{}: retrying {} records (attempt {}): {}", batch->queue.topic.name, batch->queue.partition,
-             batch->count, batch->attempts + 1, error.message());
   requeue(std::move(batch));
 }
 

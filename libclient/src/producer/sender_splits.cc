@@ -201,6 +201,8 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
 }
 
 TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actions) {
+  sends_.fail(subjectOf(queue), {ErrorCode::None, "the leader must first replicate an earlier batch"}, now,
+              {.node = stateOf(queue).leader});
   ReplicationWait& wait = *stateOf(queue).wait;
   if (wait.lookUpAt > now) return wait.lookUpAt;
   if (wait.checksHistory) {

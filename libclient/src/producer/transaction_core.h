@@ -122,6 +122,8 @@ class TransactionCore {
   [[nodiscard]] Error takeResult() noexcept;
   /// Returns the error for a call that ran out of time.
   [[nodiscard]] Error timeoutError(TransactionCall call) const;
+  /// Returns why the state is Abortable or Fatal.
+  [[nodiscard]] const Error& error() const noexcept { return error_; }
   /// Returns why send() is not allowed.
   [[nodiscard]] Error sendError() const;
   /// Returns why the current request to the coordinator is being retried, if it is.

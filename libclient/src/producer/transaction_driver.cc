@@ -13,18 +13,35 @@ namespace klamm::producer {
 
 TransactionDriver::TransactionDriver(RecordAccumulator& accumulator, client::NetworkClient& network,
                                      client::CoordinatorFinder& coordinators, const Clock& clock, Random& random,
-                                     std::function<void()> driveSender)
+                                     std::function<void()> driveSender, Log log)
     : accumulator_(accumulator),
       settings_(accumulator.settings()),
       network_(network),
       coordinators_(coordinators),
       clock_(clock),
       driveSender_(std::move(driveSender)),
+      log_(std::move(log)),
       core_(settings_, random) {
   accumulator_.setPaused(true);
 }
 
+void TransactionDriver::logState() noexcept {
+  const TransactionState state = core_.state();
+  const TransactionState before = std::exchange(loggedState_, state);
+  if (before == state) return;
+  log_.debug("{}: {} -> {}", name_, kTransactionStates.name(before), kTransactionStates.name(state));
+  const Error& error = core_.error();
+  const std::string_view cause =
+      error.context().empty() ? errorSentence(error.code()) : std::string_view(error.context());
+  if (state == TransactionState::Abortable) log_.info("{}: the transaction must be aborted: {}", name_, cause);
+  if (state != TransactionState::Fatal || error.code() == ErrorCode::Closed) return;
+  const bool isFenced = error.code() == ErrorCode::ProducerFenced || error.code() == ErrorCode::InvalidProducerEpoch;
+  log_.warn("the transactional producer has failed: {} ({}){}", cause, errorName(error.code()),
+            isFenced ? "; another producer has its transactional.id, or transaction.timeout.ms has passed" : "");
+}
+
 void TransactionDriver::publish() noexcept {
+  logState();
   accumulator_.setPaused(core_.state() != TransactionState::Open);
   if (core_.hasResult() || !core_.inTransaction()) changed_.notifyAll();
 }
@@ -136,7 +153,13 @@ void TransactionDriver::onResponse(std::uint64_t attempt, const TransactionRespo
     const MutexLock lock(mutex_);
     if (attempt != attempt_) return;
     ++attempt_;
-    core_.onResponse(response, clock_.now());
+    const TimePoint now = clock_.now();
+    core_.onResponse(response, now);
+    const client::StallLog::Subject subject(name_);
+    if (core_.lastFailure())
+      stalls_.fail(subject, response.error, now);
+    else
+      response.error ? stalls_.forget(subject) : stalls_.succeed(subject, now);
     publish();
   }
   driveSender_();

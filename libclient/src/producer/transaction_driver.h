@@ -5,9 +5,11 @@
 #include <functional>
 #include <memory>
 #include <optional>
+#include <string>
 
 #include "base/mutex.h"
 #include "client/coordinator_finder.h"
+#include "client/stall_log.h"
 #include "producer/record_accumulator.h"
 #include "producer/transaction_core.h"
 
@@ -22,7 +24,7 @@ class TransactionDriver {
   /// `driveSender` must lead to a call of drive(). It runs with no locks held.
   TransactionDriver(RecordAccumulator& accumulator, client::NetworkClient& network,
                     client::CoordinatorFinder& coordinators, const Clock& clock, Random& random,
-                    std::function<void()> driveSender);
+                    std::function<void()> driveSender, Log log = {});
 
   /// Makes a call and blocks for up to max.block.ms.
   [[nodiscard]] Error call(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
@@ -57,6 +59,7 @@ class TransactionDriver {
 
   void send(const Request& request, std::uint64_t attempt);
   void onResponse(std::uint64_t attempt, const TransactionResponse& response);
+  void logState() noexcept KLAMM_REQUIRES(mutex_);
   /// Passes a change in the core on to the accumulator and the blocked threads.
   void publish() noexcept KLAMM_REQUIRES(mutex_);
 
@@ -66,11 +69,15 @@ class TransactionDriver {
   client::CoordinatorFinder& coordinators_;
   const Clock& clock_;
   const std::function<void()> driveSender_;
+  const Log log_;
+  const std::string name_ = "transactional id '" + settings_.transactionalId.value_or("") + "'";
+  client::StallLog stalls_{log_, {.activity = "continue with", .advice = "each call waits up to max.block.ms"}};
 
   mutable Mutex mutex_;
   CondVar changed_;
   TransactionCore core_ KLAMM_GUARDED_BY(mutex_);
   std::uint64_t attempt_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< numbers the attempts, so that each gets one response
+  TransactionState loggedState_ KLAMM_GUARDED_BY(mutex_) = TransactionState::Uninitialized;
   bool inCall_ KLAMM_GUARDED_BY(mutex_) = false;
   std::optional<RecordAccumulator::LingerSuspension> hurry_ KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
 };

@@ -17,8 +17,8 @@ class CTest(harness.SystemTest):
         surprises = [
             line
             for line in done.stderr.splitlines()
-            if not line.startswith((b"klamm: topic '", b"klamm: closing the consumer"))
-            and not line.endswith(b"(COORDINATOR_LOAD_IN_PROGRESS)")  # a new Kafka has no producer ids yet
+            if not line.startswith((b"klamm: topic '", b"klamm: cannot find topic", b"klamm: closing the consumer"))
+            and b"(COORDINATOR_LOAD_IN_PROGRESS)" not in line  # a new Kafka has no producer ids yet
         ]
         self.assertEqual(surprises, [])
 

@@ -140,3 +140,12 @@ def test_ctrl_c_interrupts_every_call(kafka, member, caplog):
     consumer.seek_to_end()
     interrupt(lambda: consumer.position(T0))
     interrupt(consumer.close)
+
+
+def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(kafka, monkeypatch):
+    program = "with klamm.Producer(config) as p: p.send('t', 'tea')"
+    monkeypatch.setenv("KLAMM_LOG", "debug")
+    log = script(kafka, program)
+    assert "sent Produce" in log and "left the cluster" not in log and "tea" not in log
+    monkeypatch.setenv("KLAMM_LOG", "loud")
+    assert script(kafka, program) == "KLAMM_LOG=loud is ignored: use debug, info, warn or error\n"

@@ -380,8 +380,8 @@ TEST_F(ClientCases, LogsUnknownTopicAssignmentAndUnreachableBrokerPromptly) {
     {
       TextConsumer consumer(logged());
       consumer.assign({{"nosuch", 0}});
-      EXPECT_TRUE(consumer.poll(1s).empty());
-      EXPECT_NE(lines.find("topic 'nosuch'"), std::string::npos) << lines;
+      EXPECT_TRUE(consumer.poll(7s).empty());
+      EXPECT_NE(lines.find("cannot find topic nosuch"), std::string::npos) << lines;
     }
     {
       TextConsumer consumer(logged());

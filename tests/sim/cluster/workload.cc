@@ -13,7 +13,8 @@ void Workload::startThread(std::function<void()> run) {
 }
 
 Config Workload::configOf(const std::string& name) {
-  LogSink sink;
+  // Watching for stalls needs timers, so a run without a log would have another schedule than its traced repeat.
+  LogSink sink = [](LogLevel, std::string_view) {};
   if (cluster_.trace.hasListener())
     sink = [this, name](LogLevel, std::string_view line) { cluster_.trace.logEvent("{}: {}", name, line); };
   Config config;

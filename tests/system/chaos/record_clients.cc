@@ -56,6 +56,7 @@ bool sameText(const std::optional<std::string>& wanted, const std::optional<std:
 
 LogSink RunLog::sink(const std::string& name) {
   return [this, name](LogLevel level, std::string_view line) {
+    if (line.find(": sent ") != line.npos || line.find(": received ") != line.npos) return;  // too many
     static constexpr std::string_view kLevels[] = {"debug", "info", "warn", "error"};
     const std::int64_t now = systemClock().wallMillis();
     const MutexLock lock(mutex_);

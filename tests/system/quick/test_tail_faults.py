@@ -1,5 +1,6 @@
 """klamm tail and klamm send on clusters that are slow, secured, compacted or partly down."""
 import contextlib
+import os
 import pathlib
 import select
 import subprocess
@@ -28,6 +29,16 @@ class TailFaultsTest(RecordCommandTest):
         self.connection = ["-b", f"localhost:{first},127.0.0.1:{second}", "--timeout", "1h"]
         for name in ("tail", "send"):
             self.assert_fails(r"\Aerror: cannot reach .*: connection refused.*\n\Z", name, "orders")
+
+    def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(self):
+        self.start_cluster("-n", "1")
+
+        def log(level, *words):
+            return run(*self.command(*words), env=os.environ | {"KLAMM_LOG": level}, data=b"tea\n").stderr
+
+        self.assertIn(b"sent Produce", log("debug", "send", "orders"))
+        self.assertIn(b"sent Fetch", log("debug", "tail", "orders"))
+        self.assertEqual(log("loud", "tail", "orders").count(b"KLAMM_LOG=loud is ignored"), 1)
 
     def test_a_slow_cluster_with_a_login_and_one_dead_address(self):
         self.start_cluster("-n", "1", "--user", "admin:secret", "--tls")

@@ -18,5 +18,13 @@ TEST(RepeatFilter, PrintsALineOnceAMinuteAndCountsTheRest) {
   EXPECT_EQ(filter.pass("a", now + 3min), "a");
 }
 
+TEST(LogVariable, NamesALevelInAnyCase) {
+  EXPECT_EQ(parseLogLevel("DEBUG"), LogLevel::Debug);
+  EXPECT_EQ(parseLogLevel("info"), LogLevel::Info);
+  EXPECT_EQ(parseLogLevel("Warning"), LogLevel::Warn);
+  EXPECT_EQ(parseLogLevel("error"), LogLevel::Error);
+  EXPECT_EQ(parseLogLevel("1"), std::nullopt);
+}
+
 }  // namespace
 }  // namespace klamm::client

@@ -181,6 +181,7 @@ TEST(ConsumerMembership, RejoinAfterFence) {
     member.join();
     member.broker.append(kT0, 1);
     const std::string id = member.answerLater(0, {}, code).memberId;
+    EXPECT_NE(member.warnings.find("group.consumer.session.timeout.ms"), std::string::npos) << member.warnings;
     member.listener->inLost = [&] {
       member.advance(1min);
       EXPECT_TRUE(member.isQuiet());

@@ -215,6 +215,7 @@ TEST(NetworkConsumer, RewindsToEpochEndOffsetAfterTruncation) {
   std::int64_t position = 0;
   ASSERT_FALSE(fixture.backend->position(kT0, {}, position));
   EXPECT_EQ(position, 3);
+  EXPECT_NE(fixture.warnings.find("the log of t-0 was truncated, so it continues at offset"), std::string::npos);
 }
 
 TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) {

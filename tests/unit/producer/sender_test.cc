@@ -218,16 +218,16 @@ TEST_F(Sender, RetriesWithBackoffAndReportsOnce) {
 }
 
 /// Otherwise a full broker disk would go unnoticed until delivery.timeout.ms.
-TEST_F(Sender, LogsRepeatedRejectionsOncePerBatch) {
+TEST_F(Sender, WarnsOnceAboutRejectionsThatLastFiveSeconds) {
   startPlain();
   send("a");
-  for (int attempt = 0; attempt < 6; ++attempt) {
+  for (int attempt = 0; attempt < 8; ++attempt) {
     refuse(take(), ErrorCode::KafkaStorageError);
-    EXPECT_EQ(warnings.size(), attempt < 2 ? 0U : 1U);
+    EXPECT_EQ(warnings.size(), attempt < 5 ? 0U : 1U);
     metadata.setTopic("t", {1}, 1);
     advance(1200ms);
   }
-  EXPECT_THAT(warnings.front(), ::testing::StartsWith("t-0: the broker keeps rejecting a batch: "));
+  EXPECT_THAT(warnings.front(), ::testing::StartsWith("cannot send to t-0 for 6 s: broker 1: "));
   succeed(take());
 }
 

@@ -114,8 +114,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void discardFetched(const TopicPartition& partition);
   /// Overrides auto.offset.reset for one topic.
   void alwaysResetToEarliest(const std::string& topic);
-  /// Warns whenever a position is out of range. With `toEarliest`, that position resets to the start of the log.
-  void reportOutOfRange(bool toEarliest) noexcept { outOfRange_ = {.warns = true, .toEarliest = toEarliest}; }
+  /// Resets a position that is out of range to the start of the log, unless auto.offset.reset is none.
+  void resetOutOfRangeToEarliest() noexcept { resetsToEarliest_ = true; }
   /// Counts as a poll for max.poll.interval.ms. Returns false if the partitions are already lost.
   [[nodiscard]] bool keepMembership(TimePoint now);
 
@@ -209,10 +209,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
-  struct {
-    bool warns = false;
-    bool toEarliest = false;
-  } outOfRange_;
+  bool resetsToEarliest_ = false;
 };
 
 /// Returns null and sets `error` if the configuration is invalid.

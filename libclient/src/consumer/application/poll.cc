@@ -332,10 +332,9 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
     if (state == nullptr) return {};
     if (error.code() == ErrorCode::OffsetOutOfRange &&
         subscriptions.defaultReset(*state).kind != ResetPolicy::Kind::None) {
-      const std::string line = "resetting a position, so records may be missed: " + error.message();
-      outOfRange_.warns ? thread_->log().warn("{}", line) : thread_->log().info("{}", line);
-      subscriptions.requestReset(*state, outOfRange_.toEarliest ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
-                                                                : subscriptions.defaultReset(*state));
+      state->isOutOfRange = true;
+      subscriptions.requestReset(*state, resetsToEarliest_ ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
+                                                           : subscriptions.defaultReset(*state));
       error = {};
     } else if (error.code() == ErrorCode::TopicAuthorizationFailed) {  // report once; the next fetch will fail again
       const Position position = state->position;

@@ -24,27 +24,6 @@ constexpr int kSyncsWithoutBackoff = 3;
 /// How long the leader waits for the metadata of topics that only other members subscribe to.
 constexpr auto kMetadataTimeout = std::chrono::seconds(5);
 
-/// A partition that a member claimed in its JoinGroup counts as owned, because that member starts the next round.
-/// Returns false if the description does not tell, as during a rebalance.
-bool hasPartitionWithoutOwner(const protocol::DescribeGroupsResponse::DescribedGroup& group,
-                              const std::set<std::string>& topics, const client::ClusterSnapshot& cluster) {
-  if (group.groupState != "Stable") return false;
-  std::set<TopicPartition> owned;
-  for (const auto& member : group.members) {
-    const auto share = decodeAssignment(member.memberAssignment);
-    const auto subscription = decodeSubscription(member.memberMetadata);
-    if (!share || !subscription) return false;
-    owned.insert(share->partitions.begin(), share->partitions.end());
-    owned.insert(subscription->ownedPartitions.begin(), subscription->ownedPartitions.end());
-  }
-  for (const std::string& topic : topics) {
-    for (std::int32_t partition = 0; cluster.partition(topic, partition) != nullptr; ++partition) {
-      if (!owned.contains({topic, partition})) return true;
-    }
-  }
-  return false;
-}
-
 }  // namespace
 
 ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::shared_ptr<PartitionAssignor>> assignors,
@@ -135,6 +114,7 @@ void ClassicMembership::forgetGeneration() {
 }
 
 void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& reason) {
+  if (generation_ >= 0 && (resetMemberId || owns())) noteRemoval(reason);
   if (resetMemberId) memberId_.clear();
   rejoinReason_ = reason;
   if (owns()) {
@@ -148,6 +128,7 @@ void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& re
 
 void ClassicMembership::failFatally(Error error) {
   const bool owned = owns();
+  if (generation_ >= 0) noteLoss(error.message());
   transitionTo(State::Out);
   forgetGeneration();
   // With a new id, the member would wait for its own old session to expire once it has the permission again.
@@ -553,6 +534,7 @@ void ClassicMembership::checkPollInterval(GroupActions& actions, TimePoint now) 
   // A static member does not leave, since it may return before its session expires. Both static and dynamic members
   // stop sending heartbeats.
   if (!settings_.instanceId && !memberId_.empty()) sendLeaveGroup("consumer poll timeout has expired.");
+  if (!memberId_.empty()) noteSilence();
   transitionTo(State::Silent);
   forgetGeneration();
   if (!settings_.instanceId) memberId_.clear();

@@ -84,6 +84,7 @@ class ClassicMembership final : public Membership {
     return state_ == State::Joining || state_ == State::Assigning || state_ == State::Syncing;
   }
   [[nodiscard]] std::set<std::string> groupTopics() const override { return groupTopics_; }
+  [[nodiscard]] std::string_view stateName() const noexcept override { return kStates.name(state_); }
   [[nodiscard]] bool awaitsPoll() const noexcept override { return failed_ || (wantsToJoin() && !mayJoin_); }
 
  private:

@@ -36,6 +36,7 @@ void ConsumerMembership::fence() {
 }
 
 void ConsumerMembership::failFatally(Error error) {
+  if (epoch_ > 0) noteLoss(error.message());
   reset(State::Out);
   failed_ = error;
   emitLoss();
@@ -115,6 +116,7 @@ void ConsumerMembership::refused(const Error& error, TimePoint now) {
   // A group that was deleted or converted after it removed this member is not found. Joining it again may work.
   if (reaction == client::Reaction::LoseMember || (code == ErrorCode::GroupIdNotFound && epoch_ > 0)) {
     if (state_ == State::Joining) backOff(now);  // an identical request would fail again
+    if (epoch_ > 0) noteRemoval(error.message());
     return fence();
   }
   if (code == ErrorCode::InvalidRegularExpression && sendsSubscription_) return;  // the pattern is already replaced
@@ -251,6 +253,7 @@ void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
 GroupActions ConsumerMembership::poll(TimePoint now) {
   GroupActions actions;
   if (heartbeats() && isSilent(actions, now)) {
+    noteSilence();
     sendLeave(GroupMembershipOperation::Default);
     fence();
   }

@@ -57,6 +57,7 @@ class ConsumerMembership final : public Membership {
   [[nodiscard]] GroupActions poll(TimePoint now) override;
   [[nodiscard]] ConsumerGroupMetadata metadata() const override;
   [[nodiscard]] std::vector<Uuid> topicIds() const override;
+  [[nodiscard]] std::string_view stateName() const noexcept override { return kStates.name(state_); }
   [[nodiscard]] bool awaitsPoll() const noexcept override { return static_cast<bool>(failed_); }
 
  private:

@@ -5,6 +5,8 @@
 #include <algorithm>
 #include <utility>
 
+#include "consumer/group/consumer_protocol.h"
+
 namespace klamm::consumer {
 namespace {
 
@@ -78,6 +80,25 @@ auto AssignedLayout::partitionRacks(const client::ClusterSnapshot& cluster, cons
     }
   }
   return racks;
+}
+
+bool hasPartitionWithoutOwner(const protocol::DescribeGroupsResponse::DescribedGroup& group,
+                              const std::set<std::string>& topics, const client::ClusterSnapshot& cluster) {
+  if (group.groupState != "Stable") return false;
+  std::set<TopicPartition> owned;
+  for (const auto& member : group.members) {
+    const auto share = decodeAssignment(member.memberAssignment);
+    const auto subscription = decodeSubscription(member.memberMetadata);
+    if (!share || !subscription) return false;
+    owned.insert(share->partitions.begin(), share->partitions.end());
+    owned.insert(subscription->ownedPartitions.begin(), subscription->ownedPartitions.end());
+  }
+  for (const std::string& topic : topics) {
+    for (std::int32_t partition = 0; cluster.partition(topic, partition) != nullptr; ++partition) {
+      if (!owned.contains({topic, partition})) return true;
+    }
+  }
+  return false;
 }
 
 }  // namespace klamm::consumer

@@ -11,6 +11,7 @@
 
 #include "base/result.h"
 #include "client/metadata.h"
+#include "protocol/15_describe_groups.h"
 
 namespace klamm::consumer {
 
@@ -46,5 +47,12 @@ class AssignedLayout {
   std::map<client::NodeId, Node> nodes_;
   std::map<std::string, std::vector<Racks>> topics_;
 };
+
+/// Returns true if a partition of `topics` has no owner in the described group.
+/// A partition that a member claimed in its JoinGroup counts as owned, because that member starts the next round.
+/// Returns false if the description does not tell, as during a rebalance.
+[[nodiscard]] bool hasPartitionWithoutOwner(const protocol::DescribeGroupsResponse::DescribedGroup& group,
+                                            const std::set<std::string>& topics,
+                                            const client::ClusterSnapshot& cluster);
 
 }  // namespace klamm::consumer

@@ -1,5 +1,7 @@
 #include "consumer/group/membership.h"
 
+#include <fmt/format.h>
+
 #include "base/backoff.h"
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
@@ -36,6 +38,21 @@ std::uint64_t Membership::emit(GroupEvent event) {
 }
 
 void Membership::emitLoss() { awaited_ = emit({.kind = GroupEvent::Kind::Lose, .revokesAll = true, .rejoins = true}); }
+
+void Membership::noteRemoval(std::string_view refusal) {
+  const std::string session = settings_.protocol == GroupProtocol::Classic
+                                  ? fmt::format("session.timeout.ms ({})", millis(settings_.sessionTimeout))
+                                  : "the broker's group.consumer.session.timeout.ms";
+  noteLoss(
+      fmt::format("{}; no heartbeat arrived within {}, a rebalance took longer than max.poll.interval.ms ({}), "
+                  "or an operator removed the member",
+                  refusal, session, millis(settings_.maxPollInterval)));
+}
+
+void Membership::noteSilence() {
+  noteLoss(fmt::format("poll() was not called within max.poll.interval.ms ({}); raise it, or lower max.poll.records",
+                       millis(settings_.maxPollInterval)));
+}
 
 void Membership::reportFailure(const Error& error) {
   if (needsReport(error) && (error.code() != ErrorCode::MalformedResponse || failures_ == 0)) emitFailure(error);
@@ -77,6 +94,7 @@ void Membership::checkCoordinator(const Error& failure) noexcept {
 
 void Membership::flush(GroupActions& actions) {
   actions.events = std::exchange(events_, {});
+  actions.loss = std::exchange(loss_, {});
   actions.leave = std::exchange(leave_, std::nullopt);
   actions.forgetCoordinator = std::exchange(forgetCoordinator_, false);
 }

@@ -11,6 +11,7 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <variant>
 #include <vector>
@@ -100,6 +101,7 @@ struct GroupActions {
   std::vector<GroupEvent> events = {};
   /// Sent before `requests`. The membership does not wait for its response.
   std::optional<LeaveRequest> leave = {};
+  std::string loss = {};                ///< why the member has lost its membership, if it just has
   bool needsCoordinator = false;        ///< a request is pending but the coordinator is unknown
   bool forgetCoordinator = false;       ///< the cached coordinator is stale
   bool needsMetadata = false;           ///< the assignment has a topic id that the metadata lacks
@@ -154,6 +156,7 @@ class Membership {
   [[nodiscard]] virtual std::set<std::string> groupTopics() const { return {}; }
   /// Returns the ids of the topics that the broker has assigned.
   [[nodiscard]] virtual std::vector<Uuid> topicIds() const { return {}; }
+  [[nodiscard]] virtual std::string_view stateName() const noexcept = 0;
   /// Returns true if the member needs allowJoin() to continue.
   [[nodiscard]] virtual bool awaitsPoll() const noexcept = 0;
 
@@ -175,6 +178,11 @@ class Membership {
   std::uint64_t emit(GroupEvent event);
   /// Queues a Lose event, and sets awaited_ to it.
   void emitLoss();
+  /// Notes why the membership has ended, for the log.
+  void noteLoss(std::string cause) { loss_ = std::move(cause); }
+  /// Notes that the coordinator no longer accepts the member, which it has learned from `refusal`.
+  void noteRemoval(std::string_view refusal);
+  void noteSilence();
   void emitFailure(Error error) { emit({.kind = GroupEvent::Kind::Fail, .error = std::move(error)}); }
   /// Reports a failure that is unlikely to pass to the application, even though the request is retried.
   void reportFailure(const Error& error);
@@ -207,6 +215,7 @@ class Membership {
   bool forgetCoordinator_ = false;
   std::uint64_t lastEvent_ = 0;
   std::vector<GroupEvent> events_;
+  std::string loss_;
 };
 
 }  // namespace klamm::consumer

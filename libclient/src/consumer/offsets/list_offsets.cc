@@ -103,6 +103,10 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
       queriesByLeader(query->open, *metadata_.snapshot(), settings_.readCommitted, options.timeout, withoutLeader);
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
+  for (const TopicPartition& partition : withoutLeader) {
+    if (std::string why = client::whyMissing(*metadata_.snapshot(), partition); !why.empty())
+      stalls_.fail(partition, {ErrorCode::None, std::move(why)}, now);
+  }
   query->retryAt = now + settings_.retryBackoff;
   query->inFlight = leaderQueries.size();
   for (LeaderQuery& leaderQuery : leaderQueries) {
@@ -115,7 +119,9 @@ void OffsetQueries::send(const std::shared_ptr<Query>& query, TimePoint now) {
 
 void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<protocol::ListOffsetsResponse> response) {
   --query->inFlight;
+  const TimePoint now = clock_.now();
   if (!response) {
+    for (const auto& [partition, timestamp] : query->open) stalls_.fail(partition, response.error(), now);
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))
       query->failed = response.error();
     else
@@ -126,9 +132,11 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
       if (open == query->open.end()) continue;
       const client::Reaction reaction = client::reactionTo(kListOffsets, found.error);
       if (reaction == client::Reaction::Accept) {
+        stalls_.succeed(partition, now);
         query->found[partition] = found;
         query->open.erase(open);
       } else if (client::isRetriableFailure(reaction)) {
+        stalls_.fail(partition, found.error, now);
         metadata_.requestUpdate(errorName(found.error));
       } else {
         query->failed = client::errorAbout(found.error, "the offsets of " + partition.toString());

@@ -18,6 +18,7 @@
 #include "base/result.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "client/stall_log.h"
 #include "protocol/02_list_offsets.h"
 
 namespace klamm::consumer {
@@ -56,9 +57,15 @@ class OffsetQueries {
   using Done = std::function<void(Result<FoundOffsets>)>;
 
   /// Calls `changed` when run() has work to do.
-  OffsetQueries(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
-                std::function<void()> changed)
-      : settings_(settings), network_(network), metadata_(metadata), changed_(std::move(changed)) {}
+  OffsetQueries(Settings settings, client::NetworkClient& network, client::Metadata& metadata, const Clock& clock,
+                const Log& log, std::function<void()> changed)
+      : settings_(settings),
+        network_(network),
+        metadata_(metadata),
+        clock_(clock),
+        stalls_(log, {.activity = "list the offsets of",
+                      .advice = "the call fails after its timeout or default.api.timeout.ms"}),
+        changed_(std::move(changed)) {}
 
   void start(OffsetTargets targets, TimePoint deadline, Done done);
   [[nodiscard]] TimePoint run(TimePoint now);
@@ -86,6 +93,8 @@ class OffsetQueries {
   Settings settings_;
   client::NetworkClient& network_;
   client::Metadata& metadata_;
+  const Clock& clock_;
+  client::StallLog stalls_;
   std::function<void()> changed_;
   std::list<std::shared_ptr<Query>> queries_;
   Lifetime lifetime_;

@@ -137,13 +137,16 @@ Result<OffsetMap> committedOffsets(const protocol::OffsetFetchResponse& response
 }
 
 OffsetCommits::OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
-                             GroupCoordinatorLink& coordinator, const Clock& clock, Hooks hooks)
+                             GroupCoordinatorLink& coordinator, const Clock& clock, const Log& log, Hooks hooks)
     : settings_(std::move(settings)),
       network_(network),
       metadata_(metadata),
       coordinator_(coordinator),
       clock_(clock),
-      hooks_(std::move(hooks)) {}
+      hooks_(std::move(hooks)),
+      // Commits can be far apart.
+      commitLog_(log, {.activity = "commit the offsets of", .memory = std::chrono::hours(1)}),
+      lookupLog_(log, {.activity = "look up the committed offsets of"}) {}
 
 void OffsetCommits::commit(Commit commit) {
   if (commit.untilDeadline)
@@ -321,6 +324,9 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   const Error error = response ? commitError(*commit, *response) : response.error();
   if (response) lastRefusal_ = error;
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
+  if (!error) commitLog_.succeed(client::StallLog::Subject(group_), clock_.now());
+  if (client::isRetriableFailure(reaction))
+    commitLog_.fail(client::StallLog::Subject(group_), error, clock_.now(), {.node = node});
   if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.wrong(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
@@ -387,7 +393,9 @@ void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& looku
   std::erase(sentLookups_, lookup);
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
   if (response) lastRefusal_ = offsets ? Error() : offsets.error();
+  if (!offsets) lookupLog_.fail(client::StallLog::Subject(group_), offsets.error(), clock_.now(), {.node = node});
   if (offsets) {
+    lookupLog_.succeed(client::StallLog::Subject(group_), clock_.now());
     finish(*lookup, std::move(offsets));
   } else if (const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetFetch, offsets.error().code());
              client::isRetriableFailure(reaction)) {

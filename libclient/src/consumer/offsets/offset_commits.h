@@ -19,6 +19,7 @@
 #include "client/metadata.h"
 #include "client/network_client.h"
 #include "client/reaction.h"
+#include "client/stall_log.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/subscription/subscription_state.h"
 #include "protocol/08_offset_commit.h"
@@ -88,7 +89,7 @@ class OffsetCommits {
   };
 
   OffsetCommits(Settings settings, client::NetworkClient& network, client::Metadata& metadata,
-                GroupCoordinatorLink& coordinator, const Clock& clock, Hooks hooks);
+                GroupCoordinatorLink& coordinator, const Clock& clock, const Log& log, Hooks hooks);
 
   void commit(Commit commit);
   void lookUp(Lookup lookup);
@@ -128,6 +129,9 @@ class OffsetCommits {
   GroupCoordinatorLink& coordinator_;
   const Clock& clock_;
   Hooks hooks_;
+  const std::string group_ = "group '" + settings_.groupId + "'";
+  client::StallLog commitLog_;
+  client::StallLog lookupLog_;
   std::deque<CommitPtr> commits_;
   std::deque<LookupPtr> lookups_;
   std::vector<LookupPtr> sentLookups_;

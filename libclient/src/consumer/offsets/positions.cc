@@ -28,9 +28,10 @@ Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkC
       metadata_(metadata),
       commits_(commits),
       clock_(clock),
+      log_(std::move(log)),
       changed_(std::move(changed)),
-      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, std::move(log),
-                   changed_) {}
+      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, log_, changed_) {
+}
 
 std::int32_t Positions::leaderEpoch(const TopicPartition& partition) const {
   const auto cluster = metadata_.snapshot();
@@ -72,8 +73,9 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
 }
 
-void Positions::retryLater(const std::vector<Pending>& requested, TimePoint now) {
+void Positions::retryLater(const std::vector<Pending>& requested, const Error& cause, TimePoint now) {
   for (const Pending& one : requested) {
+    if (cause) stalls_.fail(one.partition, cause, now);
     if (PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation)) {
       state->looksUp = false;
       state->retryAt = now + settings_.retryBackoff;
@@ -90,7 +92,10 @@ void Positions::raise(PartitionState& state, Error error) {
 // ---- committed offsets ----------------------------------------------------------------------------------------------
 
 void Positions::startWithoutCommit(PartitionState& state) {
-  if (shared_.subscriptions.requestInitialReset(state)) return noteMetadata(state, *metadata_.snapshot());
+  if (shared_.subscriptions.requestInitialReset(state)) {
+    log_.info("{}-{} has no committed offset, so auto.offset.reset applies", state.name->topic, state.name->partition);
+    return noteMetadata(state, *metadata_.snapshot());
+  }
   raise(state, Error(ErrorCode::NoOffsetForPartition,
                      state.name->toString() + " has no committed offset, and auto.offset.reset is none"));
 }
@@ -125,13 +130,15 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
     auto& subscriptions = shared_.subscriptions;
     if (!offsets) {
       if (!offsets.error().retriable() && offsets.error().code() != ErrorCode::Closed) shared_.raise(offsets.error());
-      retryLater(requested, now);
+      retryLater(requested, {}, now);  // OffsetCommits logs it
     }
     for (const Pending& one : requested) {
       PartitionState* state = subscriptions.partitions().edit(one.partition, one.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
       state->looksUp = false;
       if (const auto found = offsets->find(one.partition); found != offsets->end()) {
+        log_.info("{}-{} starts at the committed offset {}", one.partition.topic, one.partition.partition,
+                  found->second.offset);
         subscriptions.startAtCommit(*state,
                                     {found->second.offset, found->second.leaderEpoch, leaderEpoch(one.partition)});
         noteMetadata(*state, *metadata_.snapshot());
@@ -193,7 +200,7 @@ void Positions::resetFound(const std::vector<Pending>& requested, Result<protoco
     const MutexLock lock(shared_.mutex);
     if (!response) {
       if (needsReport(response.error())) shared_.raise(response.error());
-      retryLater(requested, now);
+      retryLater(requested, response.error(), now);
     } else {
       const FoundOffsets found = foundOffsets(*response);
       for (const Pending& one : requested) {
@@ -216,10 +223,12 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
   state->looksUp = false;
   if (found.error != ErrorCode::None) {
-    retryLater({pending}, now);
+    retryLater({pending}, found.error, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
       raise(*state, client::errorAbout(found.error, "resetting the offset of " + pending.partition.toString()));
   } else if (found.offset >= 0) {
+    stalls_.succeed(pending.partition, now);
+    logReset(*state, found.offset);
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
     subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
@@ -228,8 +237,21 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
     subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {
-    retryLater({pending}, now);
+    retryLater({pending}, ErrorCode::OffsetNotAvailable, now);
   }
+}
+
+void Positions::logReset(const PartitionState& state, std::int64_t offset) const {
+  const TopicPartition& partition = *state.name;
+  const char* place = "the first record within the duration";
+  if (state.resetTo.kind == ResetPolicy::Kind::Earliest) place = "the start of its log";
+  if (state.resetTo.kind == ResetPolicy::Kind::Latest) place = "the end of its log";
+  if (!state.isOutOfRange)
+    return log_.info("{}-{} starts at offset {}, {}", partition.topic, partition.partition, offset, place);
+  log_.warn(
+      "resetting a position, so records may be missed: {}-{} no longer has offset {}, and continues at offset {}, {}; "
+      "check auto.offset.reset, and the topic's retention.ms and retention.bytes",
+      partition.topic, partition.partition, state.position.offset, offset, place);
 }
 
 // ---- validation -----------------------------------------------------------------------------------------------------
@@ -291,7 +313,7 @@ void Positions::validated(const std::vector<Pending>& requested,
       }
     } else if (!response) {
       if (needsReport(response.error())) shared_.raise(response.error());
-      retryLater(requested, now);
+      retryLater(requested, response.error(), now);
       refresh = true;
     } else {
       std::map<TopicPartition, protocol::OffsetForLeaderEpochResponse::EpochEndOffset> ends;
@@ -301,7 +323,7 @@ void Positions::validated(const std::vector<Pending>& requested,
       for (const Pending& one : requested) {
         const auto end = ends.find(one.partition);
         if (end == ends.end() || end->second.errorCode != ErrorCode::None) {
-          retryLater({one}, now);
+          retryLater({one}, end == ends.end() ? ErrorCode::UnknownTopicOrPartition : end->second.errorCode, now);
           refresh = true;
           if (end != ends.end() &&
               !client::isRetriableFailure(protocol::ApiKey::OffsetForLeaderEpoch, end->second.errorCode)) {
@@ -326,6 +348,7 @@ void Positions::applyValidation(const Pending& pending,
   PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitValidation) return;
   state->looksUp = false;
+  stalls_.succeed(pending.partition, clock_.now());
   const bool undefined = end.endOffset < 0 || end.leaderEpoch < 0;
   if (!undefined && end.endOffset >= state->position.offset) {
     subscriptions.validated(*state);
@@ -337,8 +360,13 @@ void Positions::applyValidation(const Pending& pending,
                                                          " was truncated below offset " +
                                                          std::to_string(state->position.offset)));
   } else if (undefined) {
+    state->isOutOfRange = true;
     subscriptions.requestReset(*state, subscriptions.defaultReset(*state));
   } else {
+    log_.warn(
+        "the log of {}-{} was truncated, so it continues at offset {} instead of {}; the records in between were lost: "
+        "check the topic's unclean.leader.election.enable",
+        pending.partition.topic, pending.partition.partition, end.endOffset, state->position.offset);
     subscriptions.startAt(*state, {end.endOffset, end.leaderEpoch, state->position.leaderEpoch}, false);
   }
 }

@@ -10,6 +10,7 @@
 #include "base/lifetime.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "client/stall_log.h"
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"
 #include "consumer/offsets/topic_checks.h"
@@ -65,7 +66,10 @@ class Positions {
   void validated(const std::vector<Pending>& requested, Result<protocol::OffsetForLeaderEpochResponse> response);
   void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
       KLAMM_REQUIRES(shared_.mutex);
-  void retryLater(const std::vector<Pending>& requested, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
+  /// Logs the cause, unless there is none.
+  void retryLater(const std::vector<Pending>& requested, const Error& cause, TimePoint now)
+      KLAMM_REQUIRES(shared_.mutex);
+  void logReset(const PartitionState& state, std::int64_t offset) const;
   [[nodiscard]] bool canValidate(client::NodeId node) const;
   [[nodiscard]] std::int32_t leaderEpoch(const TopicPartition& partition) const;
 
@@ -75,6 +79,8 @@ class Positions {
   client::Metadata& metadata_;
   OffsetCommits* commits_;
   const Clock& clock_;
+  const Log log_;
+  client::StallLog stalls_{log_, {.activity = "find the position in"}};
   std::function<void()> changed_;
   TopicChecks topicChecks_;
   Lifetime lifetime_;

@@ -136,9 +136,11 @@ void TopicChecks::checked(const Check& check, const Result<protocol::FetchRespon
       state->looksUp = false;
       const Result<bool> isThere = hasBatch(response, *state->log.lastBatch);
       hasFailed = !isThere;
+      if (!hasFailed) stalls_.succeed(check.partition, clock_.now());
       if (hasFailed) {
         state->retryAt = clock_.now() + settings_.retryBackoff;
         const Error& error = isThere.error();
+        stalls_.fail(check.partition, error, clock_.now(), {.node = check.leader});
         if (response ? !client::isRetriableFailure(protocol::ApiKey::Fetch, error.code()) : needsReport(error)) {
           shared_.raise({client::errorAbout(error, "checking the position of " + check.partition.toString()),
                          check.partition, check.incarnation});

@@ -13,6 +13,7 @@
 #include "base/logging.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
+#include "client/stall_log.h"
 #include "consumer/shared.h"
 #include "protocol/01_fetch.h"
 
@@ -60,6 +61,7 @@ class TopicChecks {
   client::Metadata& metadata_;
   const Clock& clock_;
   Log log_;
+  client::StallLog stalls_{log_, {.activity = "check the new topic id of"}};
   std::function<void()> changed_;
   bool hasDoubts_ = false;  ///< false only if no partition is in doubt
   std::map<client::NodeId, int> inFlight_;

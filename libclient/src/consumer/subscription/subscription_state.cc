@@ -221,6 +221,7 @@ void SubscriptionState::seek(PartitionState& state, const Position& to) {
 
 void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
   untie(state);
+  state.isOutOfRange = false;
   requestReset(state, {to, {}});
   suspend(state);
 }
@@ -316,6 +317,7 @@ void SubscriptionState::requestReset(PartitionState& state, const ResetPolicy& p
 
 void SubscriptionState::startAt(PartitionState& state, const Position& position, bool validate) {
   jump(state);
+  state.isOutOfRange = false;
   state.position = position;
   state.nextFetch = position.offset;
   transitionTo(state, validate && position.offsetEpoch ? Phase::AwaitValidation : Phase::Fetching);

@@ -14,7 +14,8 @@ namespace klamm::sim {
     if (!option.value.empty()) config.set(key, option.value);
   }
   // Client logs go to the trace if it has a listener.
-  LogSink sink;
+  // Watching for stalls needs timers, so a run without a log would have another schedule than its traced repeat.
+  LogSink sink = [](LogLevel, std::string_view) {};
   if (Trace& trace = context.world.trace(); trace.hasListener())
     sink = [&trace, name = app.name](LogLevel, std::string_view line) { trace.logEvent("{}: {}", name, line); };
   config.setLogger(std::move(sink));

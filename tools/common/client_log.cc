@@ -1,0 +1,23 @@
+#include "common/client_log.h"
+
+#include <algorithm>
+#include <string_view>
+#include <utility>
+
+#include "client/stderr_log.h"
+
+namespace klamm::tools {
+
+Config withWarnings(Config config, LogSink warn) {
+  const auto level = client::requestedLogLevel();
+  if (!level) return std::move(config).setLogger(std::move(warn), LogLevel::Warn);
+  auto sink = [warn = std::move(warn), least = *level](LogLevel of, std::string_view line) {
+    if (warn && of >= LogLevel::Warn)
+      warn(of, line);
+    else if (of >= least)
+      client::writeToStderr(of, line);
+  };
+  return std::move(config).setLogger(std::move(sink), std::min(*level, LogLevel::Warn));
+}
+
+}  // namespace klamm::tools
