@@ -25,9 +25,6 @@ READ_INDIRECTLY = {
     "log.roll.hours",
     "log.roll.jitter.hours",
 }
-NAMED_WITHOUT_EFFECT = {
-    "config.providers",  # only makes the broker reject placeholders
-}
 
 
 def main():
@@ -37,7 +34,7 @@ def main():
     table = "".join((SOURCES / "config" / name).read_text() for name in ("config.def", "group_keys.def"))
     rows = ROW.findall(table)
     assert len(rows) == table.count("\nKLAMM_"), "a row was not understood"
-    read = (set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY) - NAMED_WITHOUT_EFFECT
+    read = set(re.findall(r'"([a-z][\w.]+)"', code)) | READ_INDIRECTLY
     dynamic = {synonym for kind, name, _, synonym in rows if kind == "TOPIC" and name in read}
     dynamic |= set(re.findall(r'(?:brokerConfig|brokerNumber|brokerReal)\("([^"]+)"\)', code))
     dynamic |= set(re.findall(r'"(ssl\.[\w.]+)"', (SOURCES / "config" / "store_keys.h").read_text()))

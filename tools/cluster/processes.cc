@@ -17,6 +17,7 @@
 #include "base/properties.h"
 #include "common/client_config.h"
 #include "common/terminal.h"
+#include "config/provided_values.h"
 
 namespace klamm::tools {
 namespace {
@@ -169,7 +170,7 @@ Result<broker::config::BrokerConfig> Processes::settings(Slot node) {
   broker::config::BrokerConfig::Entries entries;
   for (const Properties::Entry& entry : properties.entries()) entries.emplace_back(entry.key, entry.value);
   for (const auto& entry : processes_[node - 1].node.overrides) entries.push_back(entry);
-  return broker::config::BrokerConfig::make(entries);
+  return broker::config::makeExpanded(entries);
 }
 
 Status Processes::start(Slot node) {

@@ -21,6 +21,7 @@
 #include "common/server_config.h"
 #include "common/terminal.h"
 #include "common/tools.h"
+#include "config/provided_values.h"
 #include "faults/http.h"
 #include "faults/injector.h"
 
@@ -113,7 +114,7 @@ config::BrokerConfig::Entries overridesOf(const Arguments& arguments) {
           key));
     entries.emplace_back(key, text.substr(key.size() + 1));
   }
-  orThrow(config::BrokerConfig::make(entries));
+  orThrow(config::makeExpanded(entries));
   return entries;
 }
 

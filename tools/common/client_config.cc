@@ -1,14 +1,19 @@
 #include "common/client_config.h"
 
 #include <fmt/format.h>
+#include <klamm/detail/admin_backend.h>
+#include <klamm/detail/consumer_backend.h>
+#include <klamm/detail/producer_backend.h>
 
 #include <algorithm>
 #include <cstdlib>
 #include <stdexcept>
 
 #include "base/properties.h"
+#include "client/checked_config.h"
 #include "client/client.h"
 #include "client/config_table.h"
+#include "client/librdkafka_keys.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "net/address.h"
@@ -18,7 +23,7 @@ namespace {
 
 /// Fails if no bootstrap server resolves, as Kafka's clients do on construction. Klamm's client would keep trying until
 /// its timeout.
-void requireAddress(std::string_view servers) {
+void requireAddress(std::string_view servers, const PropertyMap& properties) {
   const auto endpoints = client::parseBootstrap(servers);
   if (!endpoints) return;  // the client reports it
   std::vector<std::string> failures;
@@ -27,7 +32,7 @@ void requireAddress(std::string_view servers) {
     if (found) return;
     failures.push_back("cannot resolve " + found.error().context());
   }
-  throw std::runtime_error(joinList(failures, "; "));
+  throw std::runtime_error(hideExpanded(properties, joinList(failures, "; ")));
 }
 
 /// Kafka's tools replace an application's serializers with their own, and do not check the keys of other clients.
@@ -36,6 +41,16 @@ bool isIgnored(std::string_view key, ClientKind kind) {
                                             "value.deserializer"};
   return key.empty() || std::find(std::begin(kReplaced), std::end(kReplaced), key) != std::end(kReplaced) ||
          (client::findConfig(key) != nullptr && client::findConfig(key, kind) == nullptr);
+}
+
+/// Only a client knows all of its rules, so one is asked to start with a configuration that it must refuse.
+[[noreturn]] void throwAllProblems(const Config& invalid, ClientKind kind) {
+  Error error;
+  std::unique_ptr<detail::ProducerBackend> producer;
+  if (kind == ClientKind::Producer) error = detail::makeProducerBackend(invalid, nullptr, producer);
+  if (kind == ClientKind::Consumer) static_cast<void>(detail::makeConsumerBackend(invalid, error));
+  if (kind == ClientKind::Admin) static_cast<void>(detail::makeAdminBackend(invalid, error));
+  throwError(error);
 }
 
 void warnDeprecated(const Arguments& arguments, std::string_view old, std::string_view current) {
@@ -78,16 +93,26 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
     if (option.empty()) continue;
     for (auto& [key, value] : parsePairs(arguments.all(option))) properties[key] = std::move(value);
   }
+  // Now, so that defaults do not conflict with librdkafka's keys, and nothing that the tool adds is ever expanded.
+  std::vector<std::string> warnings;
+  if (const Status expanded = expandVariables(properties, warnings, ErrorCode::InvalidClientConfig); !expanded)
+    throwError(expanded.error());
+  for (const std::string& warning : warnings) client::logOf({}).warn("{}", warning);
+  client::renameLibrdkafkaKeys(properties);
   return properties;
 }
 
 Config clientConfig(PropertyMap properties, ClientKind kind) {
   std::erase_if(properties, [kind](const auto& property) { return isIgnored(property.first, kind); });
+  Config given;
+  for (const auto& [key, value] : properties) given.setUnchecked(key, value);
+  const client::CheckedConfig checked(given);
+  if (!checked.status()) throwAllProblems(given.setLogger(nullptr), kind);
+  properties = checked.config().properties();
   for (const std::string_view key : {"bootstrap.servers", "bootstrap.controllers"})
-    if (const auto servers = properties.find(key); servers != properties.end()) requireAddress(servers->second);
-  Config config;
-  for (const auto& [key, value] : properties) config.set(key, value);
-  return config;
+    if (const auto servers = properties.find(key); servers != properties.end())
+      requireAddress(servers->second, properties);
+  return checked.config();
 }
 
 void mergeBootstrap(PropertyMap& properties, const Arguments& arguments) {

@@ -1,6 +1,7 @@
 #include "common/server_config.h"
 
 #include "base/text.h"
+#include "config/provided_values.h"
 
 namespace klamm::tools {
 
@@ -11,7 +12,7 @@ std::optional<std::string> valueOf(const PropertyMap& properties, std::string_vi
 }
 
 config::BrokerConfig serverConfigOf(const PropertyMap& properties) {
-  return orThrow(config::BrokerConfig::make(config::BrokerConfig::Entries(properties.begin(), properties.end())));
+  return orThrow(config::makeExpanded(config::BrokerConfig::Entries(properties.begin(), properties.end())));
 }
 
 std::vector<RaftVoterEndpoint> controllerEndpoints(const config::BrokerConfig& node) {

@@ -137,7 +137,10 @@ KLAMM_API void klamm_config_free(klamm_config_t* config);
 /* Validates and sets one value, replacing any previous one. An invalid value gives KLAMM_INVALID_CLIENT_CONFIG, with
  * a message that says what is allowed. An unknown key is kept, and a client created with it logs a warning. */
 KLAMM_API int32_t klamm_config_set(klamm_config_t* config, const char* name, const char* value, klamm_error_t** error);
-/* Reads a Java .properties file. */
+/* Sets one value without validating it. Creating a client then fails with one error that lists all problems. */
+KLAMM_API int32_t klamm_config_set_unchecked(klamm_config_t* config, const char* name, const char* value,
+                                             klamm_error_t** error);
+/* Reads a Java .properties file. The error lists all invalid values. */
 KLAMM_API int32_t klamm_config_load(klamm_config_t* config, const char* path, klamm_error_t** error);
 /* Sends log lines at or above `threshold` to `log`. NULL disables logging. By default, warnings go to standard
  * error. */

@@ -19,6 +19,14 @@ int32_t klamm_config_set(klamm_config_t* config, const char* name, const char* v
   });
 }
 
+int32_t klamm_config_set_unchecked(klamm_config_t* config, const char* name, const char* value, klamm_error_t** error) {
+  return c::guarded(config, error, [&]() -> Error {
+    if (name == nullptr || value == nullptr) return c::illegalArgument("name or value is NULL");
+    config->config.setUnchecked(name, value);
+    return {};
+  });
+}
+
 int32_t klamm_config_load(klamm_config_t* config, const char* path, klamm_error_t** error) {
   return c::guarded(config, error, [&] {
     return path == nullptr ? c::illegalArgument("the path is NULL") : config->config.tryLoad(path);

@@ -198,7 +198,8 @@ class Backend(abc.ABC):
         threshold = next((index for index in (0, 1) if log.isEnabledFor(LEVELS[index])), 2)
         call("klamm_config_set_log", config, threshold, c_void_p(_native.on_log), c_void_p(id(self.driver.mailbox)))
         for key, value in self.config.items():
-            call("klamm_config_set", config, _arguments.text("a key in config", key), _arguments.text(key, value))
+            name = _arguments.text("a key in config", key)
+            call("klamm_config_set_unchecked", config, name, _arguments.text(key, value))
         if token_target:
             call("klamm_config_set_token_callback", config, c_void_p(_native.on_token), c_void_p(id(token_target)))
         return config

@@ -2,7 +2,9 @@
 
 #include <fmt/format.h>
 
+#include "base/config_providers.h"
 #include "base/text.h"
+#include "config/provided_values.h"
 
 namespace klamm::broker::config {
 namespace {
@@ -48,13 +50,32 @@ Result<BrokerConfig> BrokerConfig::make(const Entries& entries) {
   for (auto& [key, value] : config.entries_) {
     const ConfigRow* row = findBrokerRow(scopeOf(key).key);
     if (row == nullptr) continue;
-    if (config.isSet("config.providers") && row->acts != Acts::NotYet && value.find("${") != std::string::npos)
-      return fail(ErrorCode::InvalidConfig,
-                  fmt::format("{} uses config.providers, which is not supported yet: write the value itself", key));
     KLAMM_TRY(checkEntry(*row, value));
     value = plainValue(*row, value);
   }
   return config;
+}
+
+Result<BrokerConfig> makeExpanded(const BrokerConfig::Entries& entries, std::vector<std::string>& warnings) {
+  ConfigEntries values;
+  for (const auto& [key, value] : entries) values.insert_or_assign(keyFor(scopeOf(key)), value);
+  BrokerConfig::Entries expanded;
+  if (const auto names = values.find("config.providers"); names != values.end()) expanded.emplace_back(*names);
+  KLAMM_TRY(expandVariables(values, warnings, ErrorCode::InvalidConfig));
+  expanded.insert(expanded.end(), values.begin(), values.end());
+  auto config = BrokerConfig::make(expanded);
+  if (!config) return fail(hideExpanded(values, config.error()));
+  return config;
+}
+
+Result<BrokerConfig> makeExpanded(const BrokerConfig::Entries& entries) {
+  std::vector<std::string> warnings;
+  return makeExpanded(entries, warnings);
+}
+
+bool isExpanded(const BrokerConfig& config, std::string_view key) {
+  const auto keys = config.entries().find(kExpandedKeys);
+  return keys != config.entries().end() && (',' + keys->second).find(fmt::format(",{},", key)) != std::string::npos;
 }
 
 std::string_view BrokerConfig::text(BrokerKey key) const {

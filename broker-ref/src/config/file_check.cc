@@ -6,10 +6,12 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/config_providers.h"
 #include "base/text.h"
 #include "config/consumer_groups.h"
 #include "config/ignored_keys.h"
 #include "config/node_config.h"
+#include "config/provided_values.h"
 #include "config/throttle_rates.h"
 
 namespace klamm::broker::config {
@@ -216,10 +218,11 @@ Status checkConsistency(const BrokerConfig& config, std::vector<std::string>& wa
 }
 
 Result<BrokerConfig> makeChecked(const BrokerConfig::Entries& entries, std::vector<std::string>& warnings) {
-  KLAMM_TRY_ASSIGN(BrokerConfig config, BrokerConfig::make(entries));
-  KLAMM_TRY(checkConsistency(config, warnings));
-  KLAMM_TRY(checkSecurity(config));
-  warnAboutIgnoredKeys(config, warnings);
+  KLAMM_TRY_ASSIGN(BrokerConfig config, makeExpanded(entries, warnings));
+  const Status valid = checkConsistency(config, warnings).and_then([&] { return checkSecurity(config); });
+  if (valid) warnAboutIgnoredKeys(config, warnings);
+  for (std::string& warning : warnings) warning = hideExpanded(config.entries(), warning);
+  if (!valid) return fail(hideExpanded(config.entries(), valid.error()));
   return config;
 }
 

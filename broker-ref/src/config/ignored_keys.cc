@@ -7,6 +7,7 @@
 #include <initializer_list>
 #include <map>
 
+#include "base/config_providers.h"
 #include "base/text.h"
 #include "config/authorizer_config.h"
 #include "config/group_keys.h"
@@ -69,7 +70,7 @@ using Protocols = std::map<std::string, std::string>;
 
 /// Plugins and the broker's internal clients have their own keys, so these are no typos.
 [[nodiscard]] bool isFreeForm(std::string_view key) noexcept {
-  return startsWithAny(key, {"listener.name.", "config.providers.", "rlmm.config.", "rsm.config."});
+  return startsWithAny(key, {"listener.name.", "rlmm.config.", "rsm.config."});
 }
 
 /// A controller checks the settings of topics and groups against its own file, so it reads some of their defaults.
@@ -125,6 +126,7 @@ void warnAboutIgnoredKeys(const BrokerConfig& config, std::vector<std::string>& 
   for (const auto& [key, value] : config.entries()) {
     const ScopedKey scoped = scopeOf(key);
     const ConfigRow* row = findBrokerRow(scoped.key);
+    if (key == kExpandedKeys) continue;
     if (!scoped.listener.empty() && !protocols.contains(scoped.listener)) {
       warnings.push_back(fmt::format("configuration key {} is ignored: no listener has the name {} (see listeners)",
                                      key, scoped.listener));

@@ -8,6 +8,7 @@
 #include <set>
 #include <type_traits>
 
+#include "base/config_providers.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "config/file_check.h"
@@ -304,7 +305,7 @@ Status checkWithFile(const image::ClusterImage& image, const config::BrokerConfi
   const std::string mistake = after ? mistakeWith(*after) : "";
   // Mistakes that were there before must not block other changes, and can be repaired one at a time.
   if (mistake.empty() || !mistakeWith(image.configs(resource)).empty()) return {};
-  return fail(ErrorCode::InvalidRequest, mistake);
+  return fail(ErrorCode::InvalidRequest, hideExpanded(file.entries(), mistake));
 }
 template Status checkWithFile(const image::ClusterImage&, const config::BrokerConfig&, std::int32_t,
                               const IncrementalResource&);

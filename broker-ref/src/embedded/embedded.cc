@@ -20,6 +20,7 @@
 #include "config/file_check.h"
 #include "config/local_cluster.h"
 #include "config/node_config.h"
+#include "config/provided_values.h"
 #include "faults/http.h"
 #include "faults/injector.h"
 #include "log/disk.h"
@@ -150,7 +151,7 @@ class Embedded::State::Control final : public faults::Nodes {
 
   Result<config::BrokerConfig> settings(Slot slot) override {
     const MutexLock lock(cluster_.mutex);
-    return config::BrokerConfig::make(cluster_.settingsOf(node(slot)));
+    return config::makeExpanded(cluster_.settingsOf(node(slot)));
   }
 
   Status start(Slot slot) override {

@@ -14,6 +14,7 @@
 #include <string_view>
 #include <utility>
 
+#include "config/provided_values.h"
 #include "controller/effective_config.h"
 #include "handlers/authorization.h"
 
@@ -85,7 +86,7 @@ struct DescribeConfigs {
     const bool forBroker = requested.resourceType == static_cast<std::int8_t>(image::ConfigResourceType::Broker);
     for (const controller::EffectiveConfig& config : *configs) {
       if (wanted == nullptr || wanted->contains(config.name))
-        described.configs.push_back(show(request, config, forBroker));
+        described.configs.push_back(show(context.broker.config, request, config, forBroker));
     }
     return described;
   }
@@ -149,13 +150,18 @@ struct DescribeConfigs {
     return configs;
   }
 
-  static Response::DescribeConfigsResourceResult show(const Request& request, const controller::EffectiveConfig& config,
-                                                      bool forBroker) {
+  static Response::DescribeConfigsResourceResult show(const config::BrokerConfig& file, const Request& request,
+                                                      const controller::EffectiveConfig& config, bool forBroker) {
     Response::DescribeConfigsResourceResult shown;
     constexpr config::ConfigRow kUnknown{{.type = config::ConfigType{}}};  // its value may be a plugin's secret
     const config::ConfigRow& row = config.row != nullptr ? *config.row : kUnknown;
     shown.name = config.name;
-    shown.isSensitive = config.row == nullptr || row.type == config::ConfigType::Password;
+    const auto isProvided = [&file](const controller::ConfigSynonym& place) {
+      return place.source == controller::ConfigSource::StaticBroker && config::isExpanded(file, place.name);
+    };
+    // Clients need the effective settings of a topic or group, which are only numbers and choices.
+    shown.isSensitive = config.row == nullptr || row.type == config::ConfigType::Password ||
+                        (forBroker && config.value && !config.synonyms.empty() && isProvided(config.synonyms.front()));
     shown.value = shown.isSensitive ? std::nullopt : config.value;
     shown.readOnly = forBroker && (row.update == config::Update::ReadOnly || row.name != config.name);
     shown.configSource = static_cast<std::int8_t>(config.synonyms.empty() ? controller::ConfigSource::Default
@@ -166,7 +172,7 @@ struct DescribeConfigs {
     for (const controller::ConfigSynonym& place : config.synonyms) {
       Response::DescribeConfigsSynonym synonym;
       synonym.name = place.name;
-      synonym.value = shown.isSensitive ? std::nullopt : std::optional(place.value);
+      synonym.value = shown.isSensitive || isProvided(place) ? std::nullopt : std::optional(place.value);
       synonym.source = static_cast<std::int8_t>(place.source);
       shown.synonyms.push_back(std::move(synonym));
     }

@@ -14,6 +14,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "config/node_config.h"
+#include "config/provided_values.h"
 #include "security/jaas_config.h"
 
 namespace klamm::broker {
@@ -103,7 +104,7 @@ void deriveListeners(Variables& variables) {
 [[nodiscard]] Status addJaasFile(const std::string& path, Entries& entries) {
   auto sections = readFile(path, ErrorCode::InvalidConfig).and_then(security::parseJaasFile);
   if (!sections) return fail(ErrorCode::InvalidConfig, "the JAAS file in KAFKA_OPTS: " + sections.error().context());
-  KLAMM_TRY_ASSIGN(const auto node, config::BrokerConfig::make(entries));
+  KLAMM_TRY_ASSIGN(const auto node, config::makeExpanded(entries));
   KLAMM_TRY_ASSIGN(const auto listeners, config::allListenersOf(node));
   std::vector<std::string> names = config::controllerListenerNamesOf(node);
   names.push_back(config::interBrokerListenerOf(node));

@@ -24,11 +24,13 @@
 
 #include "async_log.h"
 #include "base/clock.h"
+#include "base/config_providers.h"
 #include "base/properties.h"
 #include "base/time_text.h"
 #include "broker.h"
 #include "config/file_check.h"
 #include "config/node_config.h"
+#include "config/provided_values.h"
 #include "log/disk.h"
 #include "net/wakeup.h"
 #include "program/environment.h"
@@ -110,8 +112,10 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
 /// Replaces the listeners with one on the loopback address, and drops the keys that refer to the old ones.
 [[nodiscard]] klamm::Status listenOn(std::uint16_t port, BrokerConfig::Entries& entries,
                                      std::vector<std::string>& warnings) {
-  KLAMM_TRY_ASSIGN(const auto before, BrokerConfig::make(entries));
-  KLAMM_TRY(config::allListenersOf(before));  // reports malformed listeners even though they are replaced
+  KLAMM_TRY_ASSIGN(const auto before, config::makeExpanded(entries));
+  // Reports malformed listeners even though they are replaced.
+  if (const auto old = config::allListenersOf(before); !old)
+    return klamm::fail(klamm::hideExpanded(before.entries(), old.error()));
   std::vector<std::string_view> dropped;
   for (const std::string_view key :
        {"listeners", "advertised.listeners", "inter.broker.listener.name", "security.inter.broker.protocol"})
@@ -200,7 +204,10 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
 [[nodiscard]] klamm::Result<std::unique_ptr<Broker>> bindBroker(BrokerOptions options, const Arguments& arguments) {
   // --port would drop the configured listeners, and with them TLS and the connection to the other nodes.
   const bool hasListeners = options.config.isSet("listeners") && !arguments.port;
-  auto bound = Broker::bind(std::move(options));
+  const klamm::ConfigEntries entries = options.config.entries();
+  auto bound = Broker::bind(std::move(options)).map_error([&](const klamm::Error& error) {
+    return klamm::hideExpanded(entries, error);
+  });
   if (bound || bound.error().context().find(std::strerror(EADDRINUSE)) == std::string::npos) return bound;
   return klamm::fail(
       bound.error().code(),

@@ -8,6 +8,7 @@
 #include <system_error>
 #include <utility>
 
+#include "base/config_providers.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "config/store_keys.h"
@@ -120,7 +121,7 @@ Result<CertificateReloader::Contexts> CertificateReloader::load(const std::strin
   for (auto* context : {&contexts.server, &contexts.client}) {
     if (!*context) continue;
     auto next = tlsOf(*config, listener, (*context)->role());
-    if (!next) return fail(ErrorCode::InvalidRequest, next.error().context());
+    if (!next) return fail(ErrorCode::InvalidRequest, hideExpanded(file_.entries(), next.error().context()));
     KLAMM_TRY(checkNames(listener, *net::TlsContext::current(*context), **next));
     *context = *std::move(next);
   }

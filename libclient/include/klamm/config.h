@@ -82,17 +82,18 @@ class ConfigValue {
 ///     klamm::Producer<std::string, std::string> producer{config};
 ///
 /// Values are validated when they are set. Unknown keys are kept, so several programs can share one file. A client logs
-/// a warning for each unknown key and suggests the closest known name.
-/// Threading: value type. Do not use it while another thread modifies it.
+/// a warning for each unknown key and suggests the closest known name. A client also takes librdkafka's keys for
+/// logins, TLS and the partitioner. It replaces the variables of config.providers in its own copy, and validates those
+/// values then. Threading: value type. Do not use it while another thread modifies it.
 class KLAMM_EXPORT Config {
  public:
   using Map = std::map<std::string, std::string, std::less<>>;
 
   Config() = default;
-  /// Calls set() for each property. Throws ConfigException if a value is invalid.
+  /// Calls set() for each property. Throws one ConfigException that lists all invalid values.
   Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties);
 
-  /// Reads a Java .properties file. Throws ConfigException, naming the file and line, if it is unreadable or invalid.
+  /// Reads a Java .properties file. Throws ConfigException, naming the file and each invalid line.
   [[nodiscard]] static Config fromFile(const std::string& path);
 
   /// Sets or replaces one value. If it is invalid, throws a ConfigException with the key, value and allowed values.
@@ -135,6 +136,8 @@ class KLAMM_EXPORT Config {
 
   /// Like set(), but returns the error instead of throwing.
   [[nodiscard]] Error trySet(std::string_view name, std::string_view value);
+  /// Sets a value without validating it. Creating a client then fails with one error that lists all problems.
+  void setUnchecked(std::string_view name, std::string_view value);
   /// Reads a .properties file into this configuration. Returns the error instead of throwing.
   [[nodiscard]] Error tryLoad(const std::string& path);
 

@@ -26,7 +26,8 @@ struct PartitionContext {
 /// Replaces the built-in partitioner. Pass it in ProducerOptions::partitioner.
 ///
 /// The built-in partitioner hashes the key with murmur2. Without a key, or with partitioner.ignore.keys, it sticks to
-/// one partition for batch.size bytes and prefers partitions with short queues (KIP-794).
+/// one partition for batch.size bytes and prefers partitions with short queues (KIP-794). librdkafka's key
+/// `partitioner` selects another hash, such as CRC-32 with consistent_random.
 ///
 /// Threading: called from every thread that sends, possibly concurrently. Must not block or call the producer.
 class KLAMM_EXPORT Partitioner {

@@ -2,6 +2,7 @@
 
 #include <klamm/exceptions.h>
 
+#include "client/checked_config.h"
 #include "client/client_config.h"
 #include "client/config_table.h"
 #include "client/metric_group.h"
@@ -29,8 +30,11 @@ namespace {
 
 Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   const Log log = client::logOf(config);
-  KLAMM_TRY(client::checkConfig(config, ClientKind::Admin, log));
-  KLAMM_TRY_ASSIGN(auto settings, client::clientSettings(config, ClientKind::Admin, "adminclient-1"));
+  client::CheckedConfig checked(config, ClientKind::Admin);
+  auto parsed = client::clientSettings(checked.config(), ClientKind::Admin, "adminclient-1");
+  checked.add(parsed);
+  KLAMM_TRY(checked.status());
+  client::ClientSettings settings = *std::move(parsed);
   // The shared metadata has no topics. Calls that request topics set this flag themselves.
   settings.allowAutoTopicCreation = false;
   const Duration timeout = settings.apiTimeout;

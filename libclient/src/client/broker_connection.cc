@@ -230,7 +230,7 @@ void BrokerConnection::drive() {
   }
   if (late) lost(noResponse());
   if (logInNow) logIn();
-  if (connectNow) startConnecting(endings);
+  if (connectNow && hasFreshCertificates()) startConnecting(endings);
   {
     MutexLock lock(mutex_);
     if (!closeIdleLocked(owner_.loop().now())) wakeByLocked(nextWakeLocked());
@@ -272,7 +272,7 @@ TimePoint BrokerConnection::nextWakeLocked() const {
   TimePoint when = std::min(inFlight_.nextExpiry(), negotiationDeadline_);
   if (!waiting_.empty()) when = std::min(when, earliestWaitingLocked());
   const Duration idle = owner_.settings().connectionsMaxIdle;
-  if (isLoggingIn_) return when;
+  if (isLoggingIn_ || awaitsCertificates_) return when;
   if (state_.isReady()) {
     const std::size_t limit = owner_.loop().now() < logInAgainAt_ ? owner_.settings().maxInFlight : 1;
     if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
@@ -458,7 +458,7 @@ void BrokerConnection::onClosed(net::Connection& connection, const Error& reason
     MutexLock lock(mutex_);
     if (socket_.get() != &connection) return;
   }
-  lost(reason);
+  lostUnlessRenewed(reason);
 }
 
 void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const {

@@ -28,6 +28,8 @@ class SaslClient;
 
 namespace klamm::client {
 
+class TlsReloader;
+
 /// A call that has not been sent yet.
 struct Submission {
   std::unique_ptr<Call> call = {};
@@ -60,6 +62,8 @@ class ConnectionOwner {
   [[nodiscard]] virtual ConnectionCounters& counters() = 0;
   /// Returns null if connections need no login.
   [[nodiscard]] virtual security::LoginManager* logins() = 0;
+  /// Returns null if there are no TLS files to reload. Use it only on the loop.
+  [[nodiscard]] virtual TlsReloader* tlsReloader() = 0;
   [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node) const = 0;
   /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
   [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
@@ -139,6 +143,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
   /// With `keepsWaiting`, the unsent calls wait for the next connection.
   void lost(Error reason, bool keepsWaiting = false);
+  [[nodiscard]] bool hasFreshCertificates() KLAMM_EXCLUDES(mutex_);
+  void lostUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
   void becomeReadyLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
@@ -178,6 +184,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   std::int16_t negotiationVersion_ KLAMM_GUARDED_BY(mutex_) = 0;
   TimePoint negotiationDeadline_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
   TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
+  bool awaitsCertificates_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
   TimePoint logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
   bool isWatched_ KLAMM_GUARDED_BY(mutex_) = false;
@@ -187,6 +194,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   TimePoint armedFor_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();  ///< drive() will run no later than this
 
   // Loop thread only.
+  std::uint64_t tlsGeneration_ = 0;
   net::TimerId timer_ = 0;
   std::string host_;           ///< of the current socket
   bool hasResponded_ = false;  ///< the broker has ever responded to more than ApiVersions

@@ -4,9 +4,10 @@
 
 #include <algorithm>
 
+#include "base/problems.h"
 #include "base/text.h"
 #include "client/config_table.h"
-#include "net/tls/context.h"
+#include "client/tls_files.h"
 #include "security/sasl_settings.h"
 
 namespace klamm::client {
@@ -24,6 +25,19 @@ std::string_view threadKind(ClientKind client) noexcept {
   return "client";
 }
 
+Status configureBootstrap(const Config& config, ClientKind client, ClientSettings& settings) {
+  const auto servers = config.find("bootstrap.servers");
+  const auto controllers = client == ClientKind::Admin ? config.find("bootstrap.controllers") : std::nullopt;
+  settings.toControllers = controllers && !controllers->empty();
+  if (servers && settings.toControllers)
+    return fail(ErrorCode::InvalidClientConfig, "bootstrap.servers and bootstrap.controllers cannot both be set");
+  if (!servers && !settings.toControllers)
+    return fail(ErrorCode::InvalidClientConfig,
+                "bootstrap.servers is missing: set it to the HOST:PORT of one or more brokers");
+  KLAMM_TRY_ASSIGN(settings.bootstrap, parseBootstrap(servers ? *servers : *controllers));
+  return {};
+}
+
 Status configureSecurity(const Config& config, ClientKind client, ClientSettings& settings) {
   const std::string protocol = lowerCase(config.get(klamm::config::securityProtocol, client));
   const auto value = [&](std::string_view key) -> std::optional<std::string> {
@@ -32,16 +46,18 @@ Status configureSecurity(const Config& config, ClientKind client, ClientSettings
     if (row == nullptr || row->defaultValue == nullptr) return std::nullopt;
     return std::string(row->defaultValue);
   };
+  Problems problems;
   if (protocol.ends_with("ssl")) {
-    KLAMM_TRY_ASSIGN(settings.tls, net::makeTlsContext(value, net::TlsRole::Client, ErrorCode::InvalidClientConfig));
+    problems.take(clientTlsContext(config, client), settings.tls);
   }
   if (protocol.starts_with("sasl")) {
-    KLAMM_TRY_ASSIGN(settings.sasl, security::saslSettings({config.get(klamm::config::saslMechanism, client), value,
-                                                            config.oauthBearerTokenCallback(), logOf(config)}));
+    problems.take(security::saslSettings({config.get(klamm::config::saslMechanism, client), value,
+                                          config.oauthBearerTokenCallback(), logOf(config)}),
+                  settings.sasl);
   } else if (config.has(klamm::config::saslJaasConfig.name) || config.oauthBearerTokenCallback()) {
     logOf(config).warn("the SASL settings are ignored: set security.protocol to SASL_SSL or SASL_PLAINTEXT to log in");
   }
-  return {};
+  return problems.status();
 }
 
 /// Source: CommonClientConfigs.postProcessReconnectBackoffConfigs and warnDisablingExponentialBackoff.
@@ -69,15 +85,8 @@ MetricsWindow metricsWindow(const Config& config, ClientKind client) {
 Result<ClientSettings> clientSettings(const Config& config, ClientKind client, std::string_view defaultClientId) {
   namespace key = klamm::config;
   ClientSettings settings;
-  const auto servers = config.find("bootstrap.servers");
-  const auto controllers = client == ClientKind::Admin ? config.find("bootstrap.controllers") : std::nullopt;
-  settings.toControllers = controllers && !controllers->empty();
-  if (servers && settings.toControllers)
-    return fail(ErrorCode::InvalidClientConfig, "bootstrap.servers and bootstrap.controllers cannot both be set");
-  if (!servers && !settings.toControllers)
-    return fail(ErrorCode::InvalidClientConfig,
-                "bootstrap.servers is missing: set it to the HOST:PORT of one or more brokers");
-  KLAMM_TRY_ASSIGN(settings.bootstrap, parseBootstrap(servers ? *servers : *controllers));
+  Problems problems;
+  problems.add(configureBootstrap(config, client, settings));
   settings.clientId = config.get(key::clientId, client);
   if (settings.clientId.empty()) settings.clientId = defaultClientId;
   settings.threadName = fmt::format("klamm-{}-{}", threadKind(client), settings.clientId);
@@ -100,7 +109,8 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   settings.bootstrapResolveTimeout = config.get(key::bootstrapResolveTimeoutMs, client);
   if (config.has(key::sendBufferBytes.name)) settings.sendBuffer = config.get(key::sendBufferBytes, client);
   if (config.has(key::receiveBufferBytes.name)) settings.receiveBuffer = config.get(key::receiveBufferBytes, client);
-  KLAMM_TRY(configureSecurity(config, client, settings));
+  problems.add(configureSecurity(config, client, settings));
+  KLAMM_TRY(problems.status());
   if (client != ClientKind::Producer) settings.apiTimeout = config.get(key::defaultApiTimeoutMs, client);
   if (client == ClientKind::Admin) settings.retries = config.get(key::retries, client);
   if (client == ClientKind::Producer) settings.metadataMaxIdle = config.get(key::metadataMaxIdleMs, client);

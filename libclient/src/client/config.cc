@@ -1,10 +1,11 @@
 #include <fmt/format.h>
 #include <klamm/config.h>
 
+#include "base/config_providers.h"
+#include "base/problems.h"
 #include "base/properties.h"
 #include "base/text.h"
 #include "base/time_limit.h"
-#include "client/config_hints.h"
 #include "client/config_table.h"
 
 namespace klamm {
@@ -60,7 +61,15 @@ void parseConfig(std::string_view text, std::vector<std::string>& value) { value
 }  // namespace detail
 
 Config::Config(std::initializer_list<std::pair<std::string_view, ConfigValue>> properties) {
-  for (const auto& [name, value] : properties) set(name, value);
+  Problems problems;
+  for (const auto& [name, value] : properties) {
+    try {
+      set(name, value);
+    } catch (const ConfigException& invalid) {
+      problems.add(invalid.error());
+    }
+  }
+  if (const Status valid = problems.status(); !valid) throwError(valid.error());
 }
 
 Config Config::fromFile(const std::string& path) {
@@ -102,27 +111,28 @@ std::optional<std::string> Config::find(std::string_view name) const {
 
 Error Config::trySet(std::string_view name, std::string_view value) {
   const std::string_view key = trimmed(name);
-  if (key.empty()) return {ErrorCode::InvalidClientConfig, "a configuration key is empty"};
-  if (const client::ConfigRow* row = client::findConfig(key)) {
-    if (const Status valid = validateValue(*row, value, ErrorCode::InvalidClientConfig); !valid) {
-      const std::string_view use = client::kafkaValue(key, value);
-      if (use.empty()) return valid.error();
-      return {ErrorCode::InvalidClientConfig, fmt::format("{}={} is librdkafka's spelling; use {}", key, value, use)};
-    }
+  if (key.empty() || !hasVariable(value)) {  // a client validates the others, once it has expanded them
+    if (const Status valid = client::validateSetting(key, value); !valid) return valid.error();
   }
-  properties_.insert_or_assign(std::string(key), std::string(value));
+  setUnchecked(key, value);
   return {};
+}
+
+void Config::setUnchecked(std::string_view name, std::string_view value) {
+  properties_.insert_or_assign(std::string(trimmed(name)), std::string(value));
 }
 
 Error Config::tryLoad(const std::string& path) {
   const auto loaded = Properties::load(path);
   if (!loaded) return {ErrorCode::InvalidClientConfig, loaded.error().context()};
+  Problems problems;
   for (const Properties::Entry& entry : loaded->entries()) {
     if (const Error error = trySet(entry.key, entry.value)) {
-      return {error.code(), path + ":" + std::to_string(entry.line) + ": " + error.context()};
+      problems.add(fmt::format("{}:{}: {}", path, entry.line, error.context()));
     }
   }
-  return {};
+  const Status valid = problems.status();
+  return valid ? Error() : valid.error();
 }
 
 std::optional<std::string> Config::textOf(std::string_view name, ClientKind client) const {

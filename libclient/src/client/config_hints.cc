@@ -23,12 +23,10 @@ struct ForeignKey {
 
 constexpr std::string_view kAskBrokers = "the client always asks each broker for its versions";
 constexpr std::string_view kSetLogger = "Config::setLogger() controls logging";
-constexpr std::string_view kBothInPem = "with ssl.keystore.type=PEM, and put the key and the certificate in one file";
 
 /// The first row that matches applies.
 constexpr ForeignKey kForeignKeys[] = {
     // librdkafka: connections and metadata
-    {"metadata.broker.list", "bootstrap.servers"},
     {"max.in.flight", "max.in.flight.requests.per.connection", "", kProducer, "5"},
     {"message.max.bytes", "max.request.size"},
     {"receive.message.max.bytes", "fetch.max.bytes"},
@@ -54,42 +52,29 @@ constexpr ForeignKey kForeignKeys[] = {
     {"plugin.library.paths", "", "pass objects in ProducerOptions::interceptors or ConsumerOptions::interceptors",
      kAll},
     // librdkafka: security
-    {"ssl.ca.location", "ssl.truststore.location", "with ssl.truststore.type=PEM", kAll, "probe"},
-    {"ssl.ca.pem", "ssl.truststore.certificates", "with ssl.truststore.type=PEM", kAll},
-    {"ssl.certificate.location", "ssl.keystore.location", kBothInPem, kAll},
-    {"ssl.key.location", "ssl.keystore.location", kBothInPem, kAll},
-    {"ssl.certificate.pem", "ssl.keystore.certificate.chain", "with ssl.keystore.type=PEM", kAll},
-    {"ssl.key.pem", "ssl.keystore.key", "with ssl.keystore.type=PEM", kAll},
     {"ssl.crl.location", "", "revocation lists are not supported", kAll},
     {"ssl.curves.list", "", "set Groups in OpenSSL's configuration file", kAll},
     {"ssl.sigalgs.list", "", "set SignatureAlgorithms in OpenSSL's configuration file", kAll},
     {"ssl.providers", "", "load providers in OpenSSL's configuration file", kAll},
-    {"ssl.engine.location", "", "OpenSSL engines are not supported", kAll},
+    {"ssl.engine.*", "", "OpenSSL engines are not supported", kAll, "dynamic"},
+    {"ssl.ca.certificate.stores", "", "only Windows has these stores, so use ssl.ca.location", kAll, "root"},
     {"enable.ssl.certificate.verification", "",
-     "certificates are always verified, so put the broker's authority in ssl.truststore.location", kAll, "true"},
-    {"sasl.mechanisms", "sasl.mechanism", "", kAll},
-    {"sasl.username", "sasl.jaas.config", "with the option username", kAll},
-    {"sasl.password", "sasl.jaas.config", "with the option password", kAll},
-    {"sasl.kerberos.principal", "sasl.jaas.config", "with the option principal", kAll},
-    {"sasl.kerberos.keytab", "sasl.jaas.config", "with the options useKeyTab and keyTab", kAll},
-    {"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id", "", kAll},
-    {"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret", "", kAll},
-    {"sasl.oauthbearer.config", "sasl.jaas.config", "with the options of OAuthBearerLoginModule", kAll},
-    {"sasl.oauthbearer.method", "", "sasl.oauthbearer.token.endpoint.url alone selects OIDC", kAll, "default, oidc"},
+     "certificates are always verified, so put the broker's authority in ssl.ca.location", kAll},
+    {"sasl.oauthbearer.config", "", "put the options of OAuthBearerLoginModule in sasl.jaas.config", kAll},
+    {"enable.sasl.oauthbearer.unsecure.jwt", "", "put unsecuredLoginStringClaim_sub in sasl.jaas.config", kAll},
+    {"sasl.oauthbearer.method", "", "the methods are default and oidc", kAll},
+    {"sasl.oauthbearer.assertion.private.key.pem", "", "use sasl.oauthbearer.assertion.private.key.file", kAll},
+    {"sasl.oauthbearer.metadata.authentication.type", "", "return the token from a token callback", kAll, "none"},
     // librdkafka: producer
     {"request.required.acks", "acks", "", kProducer, "-1, all"},
     {"message.timeout.ms", "delivery.timeout.ms", "", kProducer},
     {"message.send.max.retries", "retries", "or preferably delivery.timeout.ms", kProducer, "2147483647"},
-    {"partitioner", "",
-     "keys are hashed as with murmur2_random, unless you pass a Partitioner in ProducerOptions::partitioner", kProducer,
-     "murmur2_random"},
     {"enable.gapless.guarantee", "transactional.id", "and send in transactions", kProducer, "false"},
     {"queuing.strategy", "", "records are always sent in order", kProducer, "fifo"},
     {"queue.buffering.max.ms", "linger.ms"},
     {"sticky.partitioning.linger.ms", "batch.size"},
     {"queue.buffering.*", "buffer.memory"},
     {"batch.num.messages", "batch.size"},
-    {"compression.codec", "compression.type"},
     {"compression.level", "", "use compression.gzip.level, compression.lz4.level or compression.zstd.level"},
     {"delivery.report.only.error", "", "a send's callback always runs, so check its error"},
     // librdkafka: consumer

@@ -1,8 +1,13 @@
 #include "client/config_table.h"
 
+#include <fmt/format.h>
+
 #include <vector>
 
+#include "base/config_providers.h"
+#include "base/problems.h"
 #include "client/config_hints.h"
+#include "client/librdkafka_keys.h"
 #include "client/serdes_keys.h"
 #include "client/stderr_log.h"
 
@@ -33,6 +38,7 @@ std::string_view clientName(ClientKind client) noexcept {
 }
 
 Status checkUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
+  if (isLibrdkafkaKey(name) || name == kExpandedKeys) return {};
   // The key may be for another type of client, because programs often share one file.
   if (findConfig(name) != nullptr || findSerdesKey(name) != nullptr || name.starts_with(kRegistryPrefix)) {
     log.debug("configuration {} has no effect on the {}", name, clientName(client));
@@ -80,7 +86,6 @@ constexpr ClassKey kClassKeys[] = {
      "pass a Partitioner object in ProducerOptions::partitioner"},
     {"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "metrics reporters are not supported"},
     {"interceptor.classes", "", "pass objects in ProducerOptions::interceptors or ConsumerOptions::interceptors"},
-    {"config.providers", "", "configuration providers are not supported: set the values directly"},
     {"security.providers", "", "Java's security providers are not supported"},
     {"ssl.engine.factory.class", "", "Klamm always uses OpenSSL for TLS"},
     {"sasl.login.class", "", "Java's login modules are not supported"},
@@ -110,19 +115,29 @@ const ConfigRow* findConfig(std::string_view name, ClientKind client) noexcept {
   return nullptr;
 }
 
+Status validateSetting(std::string_view name, std::string_view value) {
+  if (name.empty()) return fail(ErrorCode::InvalidClientConfig, "a configuration key is empty");
+  const ConfigRow* row = findConfig(name);
+  Status valid = row == nullptr ? Status() : validateValue(*row, value, ErrorCode::InvalidClientConfig);
+  const std::string_view use = valid ? std::string_view() : kafkaValue(name, value);
+  if (use.empty()) return valid;
+  return fail(ErrorCode::InvalidClientConfig, fmt::format("{}={} is librdkafka's spelling; use {}", name, value, use));
+}
+
 Log logOf(const Config& config) {
   return config.hasLogger() ? Log(config.logSink(), config.logThreshold()) : stderrLog();
 }
 
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {
+  Problems problems;
   for (const auto& [name, value] : config.properties()) {
-    if (findConfig(name, client) == nullptr) KLAMM_TRY(checkUnknown(config, name, client, log));
+    if (findConfig(name, client) == nullptr) problems.add(checkUnknown(config, name, client, log));
   }
   for (const ClassKey& key : kClassKeys) {
     if (findConfig(key.name, client) == nullptr) continue;
-    if (const auto value = config.find(key.name)) KLAMM_TRY(checkClass(key, *value));
+    if (const auto value = config.find(key.name)) problems.add(checkClass(key, *value));
   }
-  return {};
+  return problems.status();
 }
 
 }  // namespace klamm::client

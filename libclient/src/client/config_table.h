@@ -29,6 +29,9 @@ struct ConfigRow : ConfigSpec {
 [[nodiscard]] const ConfigRow* findConfig(std::string_view name) noexcept;
 [[nodiscard]] const ConfigRow* findConfig(std::string_view name, ClientKind client) noexcept;
 
+/// Fails with InvalidClientConfig if the key is empty, or is known and does not take the value.
+[[nodiscard]] Status validateSetting(std::string_view name, std::string_view value);
+
 /// Returns the configured log.
 [[nodiscard]] Log logOf(const Config& config);
 

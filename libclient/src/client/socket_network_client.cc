@@ -7,6 +7,7 @@
 
 #include "client/direct_node.h"
 #include "client/reaction.h"
+#include "client/tls_reloader.h"
 #include "security/login_manager.h"
 
 namespace klamm::client {
@@ -68,6 +69,7 @@ SocketNetworkClient::SocketNetworkClient(const ClientSettings& settings, net::Tr
       log_(std::move(log)),
       logins_(settings.sasl ? std::make_unique<security::LoginManager>(settings.sasl, transport.loop(), random, log_)
                             : nullptr),
+      tlsReloader_(TlsReloader::of(settings.tls, transport.loop(), log_)),
       names_(settings.bootstrap.size(), settings.bootstrapResolveTimeout) {
   MutexLock lock(mutex_);
   addBootstrapLocked();
@@ -386,6 +388,7 @@ void SocketNetworkClient::shutDown(const Error& reason) {
     }
   }
   if (logins_) logins_->shutDown();
+  if (tlsReloader_) tlsReloader_->shutDown();
 }
 
 }  // namespace klamm::client

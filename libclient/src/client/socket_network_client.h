@@ -55,6 +55,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] Random& random() override { return random_; }
   [[nodiscard]] ConnectionCounters& counters() override { return counters_; }
   [[nodiscard]] security::LoginManager* logins() override { return logins_.get(); }
+  [[nodiscard]] TlsReloader* tlsReloader() override { return tlsReloader_.get(); }
   [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
   void connectionLost(NodeId node, const Error& reason) override;
@@ -95,6 +96,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   std::function<void(NodeId)> onLost_;
   const std::unique_ptr<security::LoginManager> logins_;
   ConnectionCounters counters_;
+  const std::unique_ptr<TlsReloader> tlsReloader_;
 
   mutable Mutex mutex_;
   std::map<NodeId, Broker> brokers_ KLAMM_GUARDED_BY(mutex_);

@@ -6,6 +6,7 @@
 #include <set>
 #include <utility>
 
+#include "base/problems.h"
 #include "client/client_config.h"
 #include "client/config_table.h"
 #include "consumer/assignors/built_in.h"
@@ -61,35 +62,33 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
     if (!group.remoteAssignor) return {};
     return klamm::fail(ErrorCode::InvalidClientConfig, "group.remote.assignor requires group.protocol=consumer");
   }
-  const auto refuse = [](std::string_view what, const char* instead) {
-    return klamm::fail(ErrorCode::InvalidClientConfig,
-                       std::string(what) + " cannot be set with group.protocol=consumer: use " + instead);
+  Problems problems;
+  const auto refuse = [&](std::string_view what, const char* instead) {
+    problems.add(std::string(what) + " cannot be set with group.protocol=consumer: use " + instead);
   };
-  if (!own.empty()) return refuse("your own assignors", "group.protocol=classic");
+  if (!own.empty()) refuse("your own assignors", "group.protocol=classic");
   if (config.has(key::partitionAssignmentStrategy.name) &&
       !config.get(key::partitionAssignmentStrategy, kConsumer).empty())
-    return refuse(key::partitionAssignmentStrategy.name, "group.remote.assignor");
+    refuse(key::partitionAssignmentStrategy.name, "group.remote.assignor");
   if (config.has(key::heartbeatIntervalMs.name))
-    return refuse(key::heartbeatIntervalMs.name, "the group's setting consumer.heartbeat.interval.ms");
+    refuse(key::heartbeatIntervalMs.name, "the group's setting consumer.heartbeat.interval.ms");
   if (config.has(key::sessionTimeoutMs.name))
-    return refuse(key::sessionTimeoutMs.name, "the group's setting consumer.session.timeout.ms");
-  return {};
+    refuse(key::sessionTimeoutMs.name, "the group's setting consumer.session.timeout.ms");
+  return problems.status();
 }
 
 // When it inlines this function, GCC 12 wrongly warns that a message exceeds its string.
 [[gnu::noinline]] Status checkGroup(const Config& config, const ConsumerSettings& settings) {
+  Problems problems;
   if (config.has(key::shareAcknowledgementMode.name))
-    return klamm::fail(ErrorCode::InvalidClientConfig, "share.acknowledgement.mode is only for share consumers");
+    problems.add("share.acknowledgement.mode is only for share consumers");
   if (settings.hasGroup && settings.group.groupId.empty())
-    return klamm::fail(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it");
-  if (settings.group.instanceId && !isLegalName(*settings.group.instanceId)) {
-    return klamm::fail(ErrorCode::InvalidClientConfig,
-                       "group.instance.id must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'");
-  }
-  if (settings.group.heartbeatInterval >= settings.group.sessionTimeout) {
-    return klamm::fail(ErrorCode::InvalidClientConfig, "heartbeat.interval.ms must be lower than session.timeout.ms");
-  }
-  return {};
+    problems.add(Error(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it"));
+  if (settings.group.instanceId && !isLegalName(*settings.group.instanceId))
+    problems.add("group.instance.id must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'");
+  if (settings.group.heartbeatInterval >= settings.group.sessionTimeout)
+    problems.add("heartbeat.interval.ms must be lower than session.timeout.ms");
+  return problems.status();
 }
 
 }  // namespace
@@ -101,7 +100,8 @@ bool isLegalName(std::string_view name) noexcept {
 
 Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assignors& own) {
   ConsumerSettings settings;
-  KLAMM_TRY_ASSIGN(settings.client, client::clientSettings(config, kConsumer, "klamm-consumer"));
+  Problems problems;
+  problems.take(client::clientSettings(config, kConsumer, "klamm-consumer"), settings.client);
   settings.hasGroup = config.has(key::groupId.name);
   settings.group.groupId = config.get(key::groupId, kConsumer);
   if (config.has(key::groupInstanceId.name)) settings.group.instanceId = config.get(key::groupInstanceId, kConsumer);
@@ -117,12 +117,10 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
     settings.group.protocol = GroupProtocol::Consumer;
   if (std::string name = config.get(key::groupRemoteAssignor, kConsumer); !name.empty())
     settings.group.remoteAssignor = std::move(name);
-  KLAMM_TRY(checkProtocol(config, settings.group, own));
-  KLAMM_TRY(checkGroup(config, settings));
-  if (settings.group.protocol == GroupProtocol::Classic) {
-    KLAMM_TRY_ASSIGN(settings.assignors, assignorsOf(config, own));
-  }
-  KLAMM_TRY_ASSIGN(settings.reset, ResetPolicy::parse(config.get(key::autoOffsetReset, kConsumer)));
+  problems.add(checkProtocol(config, settings.group, own));
+  problems.add(checkGroup(config, settings));
+  if (settings.group.protocol == GroupProtocol::Classic) problems.take(assignorsOf(config, own), settings.assignors);
+  problems.take(ResetPolicy::parse(config.get(key::autoOffsetReset, kConsumer)), settings.reset);
   settings.fetch.minBytes = config.get(key::fetchMinBytes, kConsumer);
   settings.fetch.maxBytes = config.get(key::fetchMaxBytes, kConsumer);
   settings.fetch.partitionMaxBytes = config.get(key::maxPartitionFetchBytes, kConsumer);
@@ -134,16 +132,15 @@ Result<ConsumerSettings> ConsumerSettings::from(const Config& config, const Assi
   settings.fetch.metadataMaxAge = settings.client.metadataMaxAge;
   settings.autoCommit = config.get(key::enableAutoCommit, kConsumer);
   if (settings.autoCommit && !settings.hasGroup) {
-    if (config.has(key::enableAutoCommit.name)) {
-      return klamm::fail(ErrorCode::InvalidClientConfig,
-                         "enable.auto.commit cannot be set to true when default group id (null) is used.");
-    }
+    if (config.has(key::enableAutoCommit.name))
+      problems.add("enable.auto.commit cannot be set to true when default group id (null) is used.");
     settings.autoCommit = false;
   }
   settings.autoCommitInterval = config.get(key::autoCommitIntervalMs, kConsumer);
   settings.maxPollRecords = static_cast<std::size_t>(config.get(key::maxPollRecords, kConsumer));
   settings.apiTimeout = settings.client.apiTimeout;
   settings.excludeInternalTopics = config.get(key::excludeInternalTopics, kConsumer);
+  KLAMM_TRY(problems.status());
   return settings;
 }
 

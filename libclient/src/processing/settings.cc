@@ -8,7 +8,9 @@
 #include <utility>
 
 #include "base/time_limit.h"
+#include "client/checked_config.h"
 #include "client/config_table.h"
+#include "client/librdkafka_keys.h"
 #include "consumer/settings.h"
 #include "processing/error_headers.h"
 
@@ -77,7 +79,9 @@ Config consumerConfig(const Config& given) {
 Config producerConfig(const Config& given) {
   Config config{{"linger.ms", 0}, {"batch.size", 16384}, {"max.request.size", kMaxForwardedBytes}};
   for (const auto& [name, value] : given.properties()) {
-    if (client::findConfig(name) != nullptr) config.set(name, value);  // the consumer warns about the others
+    // The consumer warns about the others.
+    if (client::findConfig(name) != nullptr || client::isLibrdkafkaKey(name) || name == kExpandedKeys)
+      config.setUnchecked(name, value);
   }
   if (given.hasLogger()) config.setLogger(given.logSink(), given.logThreshold());
   return config.setOAuthBearerTokenCallback(given.oauthBearerTokenCallback());
@@ -86,12 +90,14 @@ Config producerConfig(const Config& given) {
 }  // namespace
 
 Result<Settings> Settings::from(const Config& given, Options options) {
-  KLAMM_TRY(checkDurations(options));
-  KLAMM_TRY(checkOptions(options));
+  client::CheckedConfig checked(given);
+  const Config& valid = checked.config();
+  checked.add(checkDurations(options));
+  checked.add(checkOptions(options));
   if (options.threads == 0) options.threads = options.concurrency;
   Settings settings{.options = std::move(options)};
-  settings.consumer = consumerConfig(given);
-  settings.producer = producerConfig(given);
+  settings.consumer = consumerConfig(valid);
+  settings.producer = producerConfig(valid);
   const auto get = [&](auto key) { return settings.consumer.get(key, ClientKind::Consumer); };
   settings.group = get(config::groupId);
   settings.commitInterval = get(config::autoCommitIntervalMs);
@@ -100,12 +106,14 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   const bool isClassic = ::strcasecmp(get(config::groupProtocol).c_str(), "classic") == 0;
   settings.sessionTimeout = isClassic ? get(config::sessionTimeoutMs) : settings.options.sessionTimeout;
   settings.fetchMaxBytes = get(config::fetchMaxBytes);
-  KLAMM_TRY(require(!settings.group.empty(), "a ParallelConsumer needs a group.id"));
-  KLAMM_TRY(require(!get(config::enableAutoCommit),
-                    "enable.auto.commit=true would commit unfinished records: remove it from a ParallelConsumer"));
-  KLAMM_TRY(require(!given.has("transactional.id"), "a ParallelConsumer has no transactions: remove transactional.id"));
-  KLAMM_TRY(require(!settings.forwards() || given.get(config::acks, ClientKind::Producer) != Acks::None,
-                    "acks=0 could lose retries and dead letters: remove it"));
+  checked.add(require(!settings.group.empty(), "a ParallelConsumer needs a group.id"));
+  checked.add(require(!get(config::enableAutoCommit),
+                      "enable.auto.commit=true would commit unfinished records: remove it from a ParallelConsumer"));
+  checked.add(
+      require(!valid.has("transactional.id"), "a ParallelConsumer has no transactions: remove transactional.id"));
+  checked.add(require(!settings.forwards() || valid.get(config::acks, ClientKind::Producer) != Acks::None,
+                      "acks=0 could lose retries and dead letters: remove it"));
+  KLAMM_TRY(checked.status());
   return settings;
 }
 

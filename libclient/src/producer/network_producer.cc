@@ -13,6 +13,7 @@
 #include "base/murmur2.h"
 #include "base/time_limit.h"
 #include "client/cause.h"
+#include "client/checked_config.h"
 #include "client/client_config.h"
 #include "client/config_table.h"
 
@@ -34,9 +35,12 @@ std::int64_t backpressureBytes(const ProducerSettings& settings, std::size_t bro
   return std::max(kBackpressureBytes, static_cast<std::int64_t>(std::min(grown, settings.bufferMemory / 4 * 3)));
 }
 
-/// Returns Kafka's default partition for a keyed record.
-std::int32_t partitionOfKey(BytesView key, const PartitionTable& table) noexcept {
-  return toPositive(murmur2(key)) % static_cast<std::int32_t>(table.queues.size());
+/// Returns -1 for the sticky partition, which the accumulator chooses. Kafka's default needs no further call.
+std::int32_t builtInPartition(KeyPartitioner partitioner, const std::optional<BytesView>& key,
+                              const PartitionTable& table) noexcept {
+  if (partitioner != KeyPartitioner::Murmur2Random) [[unlikely]]
+    return partitionOfKey(partitioner, key, table.queues.size());
+  return key ? toPositive(murmur2(*key)) % static_cast<std::int32_t>(table.queues.size()) : -1;
 }
 
 /// Metadata arrives on the I/O thread, so a callback cannot wait for it.
@@ -137,8 +141,8 @@ RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRec
   if (record.partition) {
     partition = *record.partition;
     if (partition < 0 || static_cast<std::size_t>(partition) >= table->queues.size()) return {};
-  } else if (record.key && !settings_.ignoreKeys) {
-    partition = partitionOfKey(*record.key, *table);
+  } else {
+    partition = builtInPartition(settings_.keyPartitioner, record.key, *table);
   }
   return accumulator_.appendToOpen(*topic, partition, record, callback);
 }
@@ -315,11 +319,9 @@ Status NetworkProducer::checkSize(const detail::BytesRecord& record) const {
 
 Result<std::int32_t> NetworkProducer::choosePartition(const Topic& topic, const detail::BytesRecord& record) const {
   if (record.partition) return *record.partition;
-  if (partitioner_ == nullptr) [[likely]] {
-    if (!record.key || settings_.ignoreKeys) return -1;  // sticky; the accumulator chooses it
-    return partitionOfKey(*record.key, *topic.table.load(std::memory_order_acquire));
-  }
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
+  if (partitioner_ == nullptr) [[likely]]
+    return builtInPartition(settings_.keyPartitioner, record.key, table);
   detail::ThreadSpare<std::vector<std::int32_t>> spare;
   const auto count = static_cast<std::int32_t>(table.queues.size());
   const std::int32_t chosen = partitioner_->partition({.topic = record.topic,
@@ -528,13 +530,14 @@ void logUnobservedFailure(const Config& config, std::string_view topic, const Er
 Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
                           std::unique_ptr<ProducerBackend>& backend) {
   const Log log = client::logOf(config);
-  if (const Status status = client::checkConfig(config, ClientKind::Producer, log); !status) return status.error();
-  auto settings = producer::producerSettings(config, log);
-  if (!settings) return settings.error();
+  client::CheckedConfig checked(config, ClientKind::Producer);
+  auto settings = producer::producerSettings(checked.config(), log);
+  checked.add(settings);
   const std::string clientId =
-      settings->transactionalId ? "producer-" + *settings->transactionalId : producer::nextClientId();
-  auto common = client::clientSettings(config, ClientKind::Producer, clientId);
-  if (!common) return common.error();
+      settings && settings->transactionalId ? "producer-" + *settings->transactionalId : producer::nextClientId();
+  auto common = client::clientSettings(checked.config(), ClientKind::Producer, clientId);
+  checked.add(common);
+  if (const Status valid = checked.status(); !valid) return valid.error();
   // The sender limits Produce requests. Leave spare slots so that they do not block metadata requests.
   common->maxInFlight = settings->maxInFlight + 2;
   if (partitioner == nullptr && settings->roundRobin) partitioner = std::make_shared<RoundRobinPartitioner>();

@@ -1,8 +1,13 @@
 #include "producer/settings.h"
 
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
 #include <algorithm>
+#include <iterator>
 #include <limits>
 
+#include "base/problems.h"
 #include "base/text.h"
 #include "client/client_config.h"
 
@@ -23,9 +28,9 @@ struct Conflict {
 Status resolveIdempotence(const Config& config, ProducerSettings& settings, const Log& log) {
   settings.idempotent = config.get(key::enableIdempotence, kProducer);
   if (!settings.idempotent) return {};
+  Problems problems;
   if (settings.maxInFlight > kMaxInFlightWithIdempotence) {
-    return fail(ErrorCode::InvalidClientConfig,
-                "max.in.flight.requests.per.connection must be at most 5, unless you set enable.idempotence=false");
+    problems.add("max.in.flight.requests.per.connection must be at most 5, unless you set enable.idempotence=false");
   }
   const bool requested = config.has(key::enableIdempotence.name);
   const Conflict conflicts[] = {
@@ -34,12 +39,15 @@ Status resolveIdempotence(const Config& config, ProducerSettings& settings, cons
   };
   for (const Conflict& conflict : conflicts) {
     if (!conflict.holds) continue;
-    if (requested) return fail(ErrorCode::InvalidClientConfig, conflict.requested);
+    if (requested) {
+      problems.add(conflict.requested);
+      continue;
+    }
     log.info("idempotence is off because {}", conflict.what);
     settings.idempotent = false;
     break;
   }
-  return {};
+  return problems.status();
 }
 
 Status readTransactions(const Config& config, ProducerSettings& settings) {
@@ -65,6 +73,24 @@ Status readRack(const Config& config, ProducerSettings& settings) {
   settings.rack = config.get(key::clientRack, kProducer);
   if (!settings.rack.empty()) return {};
   return fail(ErrorCode::InvalidClientConfig, "partitioner.rack.aware=true requires client.rack");
+}
+
+Status readPartitioner(const Config& config, ProducerSettings& settings) {
+  settings.roundRobin = !config.get(key::partitionerClass, kProducer).empty();
+  if (config.get(key::partitionerIgnoreKeys, kProducer)) settings.keyPartitioner = KeyPartitioner::Random;
+  const std::string name(trimmed(config.find("partitioner").value_or("")));
+  if (name.empty()) return {};
+  const auto* const found = std::find(std::begin(kKeyPartitionerNames), std::end(kKeyPartitionerNames), name);
+  if (found == std::end(kKeyPartitionerNames)) {
+    return fail(ErrorCode::InvalidClientConfig, fmt::format("partitioner={} is invalid: the value must be one of: {}",
+                                                            name, fmt::join(kKeyPartitionerNames, ", ")));
+  }
+  if (settings.roundRobin || (settings.keyPartitioner == KeyPartitioner::Random && name != "random")) {
+    return fail(ErrorCode::InvalidClientConfig, fmt::format("partitioner conflicts with partitioner.{}: remove one",
+                                                            settings.roundRobin ? "class" : "ignore.keys"));
+  }
+  settings.keyPartitioner = static_cast<KeyPartitioner>(found - std::begin(kKeyPartitionerNames));
+  return {};
 }
 
 Status resolveDeliveryTimeout(const Config& config, ProducerSettings& settings, const Log& log) {
@@ -130,13 +156,14 @@ Result<ProducerSettings> producerSettings(const Config& config, const Log& log) 
   settings.compression = compressionOf(config);
   settings.metricsWindow = client::metricsWindow(config, kProducer);
   settings.adaptivePartitioning = config.get(key::partitionerAdaptivePartitioningEnable, kProducer);
-  KLAMM_TRY(readRack(config, settings));
-  settings.ignoreKeys = config.get(key::partitionerIgnoreKeys, kProducer);
   settings.availabilityTimeout = config.get(key::partitionerAvailabilityTimeoutMs, kProducer);
-  settings.roundRobin = !config.get(key::partitionerClass, kProducer).empty();
-  KLAMM_TRY(resolveIdempotence(config, settings, log));
-  if (const Status read = readTransactions(config, settings); !read) return fail(read.error());
-  KLAMM_TRY(resolveDeliveryTimeout(config, settings, log));
+  Problems problems;
+  problems.add(readRack(config, settings));
+  problems.add(readPartitioner(config, settings));
+  problems.add(resolveIdempotence(config, settings, log));
+  problems.add(readTransactions(config, settings));
+  problems.add(resolveDeliveryTimeout(config, settings, log));
+  KLAMM_TRY(problems.status());
   return settings;
 }
 

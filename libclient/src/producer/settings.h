@@ -13,6 +13,7 @@
 #include "base/result.h"
 #include "client/windowed_stat.h"
 #include "compress/codec.h"
+#include "producer/key_partitioner.h"
 
 namespace klamm::producer {
 
@@ -46,7 +47,7 @@ struct ProducerSettings {
   compress::Compression compression = {};
   bool adaptivePartitioning = true;
   std::string rack = {};  ///< client.rack if partitioner.rack.aware is set; leaders in this rack are preferred
-  bool ignoreKeys = false;
+  KeyPartitioner keyPartitioner = KeyPartitioner::Murmur2Random;
   Duration availabilityTimeout = {};  ///< if zero, slow brokers are never skipped
   bool roundRobin = false;            ///< partitioner.class named Kafka's RoundRobinPartitioner
   client::MetricsWindow metricsWindow = {};

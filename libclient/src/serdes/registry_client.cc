@@ -6,6 +6,7 @@
 #include <map>
 
 #include "base/peer_text.h"
+#include "client/checked_config.h"
 #include "http/client.h"
 
 namespace klamm::serdes {
@@ -157,9 +158,11 @@ struct RegistryClient::Query {
 };
 
 Result<std::shared_ptr<RegistryClient>> RegistryClient::create(const Config& config, RegistrySeams seams) {
-  KLAMM_TRY_ASSIGN(RegistrySettings settings, RegistrySettings::from(config));
+  KLAMM_TRY_ASSIGN(const Config expanded, client::withVariablesExpanded(config));
+  auto settings = RegistrySettings::from(expanded);
+  if (!settings) return fail(hideExpanded(expanded.properties(), settings.error()));
   if (seams.http.target<decltype(&sendHttp)>() != nullptr) KLAMM_TRY(loadCurl());
-  return std::make_shared<RegistryClient>(std::move(settings), std::move(seams));
+  return std::make_shared<RegistryClient>(*std::move(settings), std::move(seams));
 }
 
 RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "base/encoding.h"
+#include "client/checked_config.h"
 #include "serdes/registry_state.h"
 
 namespace klamm {
@@ -19,8 +20,9 @@ void serdes::throwRegistryError(const Error& error, const RegistryCall* call) {
 
 SchemaRegistry RegistryState::connect(const Config& config, serdes::RegistrySeams seams) {
   SchemaRegistry registry;
-  auto client = serdes::orThrow(serdes::RegistryClient::create(config, std::move(seams)));
-  registry.state_ = std::make_shared<RegistryState>(RegistryState{config, std::move(client)});
+  const Config expanded = serdes::orThrow(client::withVariablesExpanded(config));
+  auto client = serdes::orThrow(serdes::RegistryClient::create(expanded, std::move(seams)));
+  registry.state_ = std::make_shared<RegistryState>(RegistryState{expanded, std::move(client)});
   return registry;
 }
 

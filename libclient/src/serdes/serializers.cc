@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/encoding.h"
+#include "client/checked_config.h"
 #include "client/config_table.h"
 #include "client/serdes_keys.h"
 #include "serdes/message_check.h"
@@ -212,13 +213,14 @@ class RegistryDeserializer final : public detail::UntypedDeserializer {
 Config serializerConfig(const SchemaRegistry& registry, const Config& overrides) {
   const Config& base = RegistryState::of(registry).config;
   const auto keys = client::serializerKeys();
-  for (const auto& setting : overrides.properties()) {
-    if (orThrow(checkFixedKey(setting.first, setting.second))) continue;
+  const Config expanded = orThrow(client::withVariablesExpanded(overrides));
+  for (const auto& setting : expanded.properties()) {
+    if (setting.first == kExpandedKeys || orThrow(checkFixedKey(setting.first, setting.second))) continue;
     const auto matches = [&](const ConfigSpec& key) { return key.name == setting.first; };
     if (std::none_of(keys.begin(), keys.end(), matches) && base.find(setting.first) != setting.second)
       throwError({ErrorCode::InvalidClientConfig, setting.first + " is not a key that a serializer can override"});
   }
-  return Config(base).merge(overrides);
+  return Config(base).merge(expanded);
 }
 
 std::unique_ptr<detail::UntypedSerializer> makeSerializer(const SchemaRegistry& registry, const Config& overrides,

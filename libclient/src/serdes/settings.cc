@@ -7,10 +7,13 @@
 #include <initializer_list>
 #include <utility>
 
+#include "base/config_providers.h"
 #include "base/encoding.h"
+#include "base/problems.h"
 #include "base/text.h"
 #include "client/config_table.h"
 #include "client/serdes_keys.h"
+#include "security/jaas_config.h"
 
 namespace klamm::serdes {
 namespace {
@@ -53,7 +56,8 @@ struct Keys {
       if (value == lowerCase(javaName) || value == shortName) return index;
       known += fmt::format("{}{} ({})", index++ == 0 ? "" : ", ", shortName, javaName);
     }
-    return badSetting("{}={} is invalid: the value must be one of {}", name, text(name), known);
+    return badSetting("{}={} is invalid: the value must be one of {}", name,
+                      hideExpanded(config.properties(), text(name)), known);
   }
 
   const Config& config;
@@ -81,26 +85,29 @@ constexpr FixedKey kFixedKeys[] = {
     {"context.name.strategy", "io.confluent.kafka.serializers.context.", "NullContextNameStrategy"}};
 
 Status checkKeys(const Config& config) {
+  Problems problems;
   std::vector<std::string_view> known;
   for (const auto table : {client::registryKeys(), client::serializerKeys()}) {
     for (const ConfigSpec& key : table) known.push_back(key.name);
   }
   for (const auto& [name, value] : config.properties()) {
     if (const ConfigSpec* key = client::findSerdesKey(name)) {
-      KLAMM_TRY(validateValue(*key, value, ErrorCode::InvalidClientConfig));
+      problems.add(validateValue(*key, value, ErrorCode::InvalidClientConfig));
       continue;
     }
-    KLAMM_TRY_ASSIGN(const bool isFixed, checkFixedKey(name, value));
+    bool isFixed = true;
+    problems.take(checkFixedKey(name, value), isFixed);
     if (isFixed || client::findConfig(name) != nullptr || isRegistryTlsKey(name)) continue;
     const std::string_view nearest = nearestKey(name, known);
     const std::string hint = nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest);
     if (startsWithAny(name, {kRegistryPrefix, "basic.auth.", "bearer.auth.", "proxy.host", "proxy.port",
                              "rule.executors", "rule.actions", "context.name.strategy", "use.latest.", "use.schema.",
                              "skip.known.types", "reference.subject.", "key.schema.id.", "value.schema.id."}))
-      return badSetting("the schema registry client does not support {}{}", name, hint);
-    if (!hint.empty()) client::logOf(config).warn("unknown configuration key {} is ignored{}", name, hint);
+      problems.add(fmt::format("the schema registry client does not support {}{}", name, hint));
+    else if (!hint.empty())
+      client::logOf(config).warn("unknown configuration key {} is ignored{}", name, hint);
   }
-  return {};
+  return problems.status();
 }
 
 /// Removes "user:password@" from a URL and returns it decoded.
@@ -128,6 +135,9 @@ Result<std::string> basicCredentials(const Keys& keys, const std::string& inUrl)
     return userInfo;
   }
   if (source != "sasl_inherit") return inUrl.empty() || inUrl.find(':') != std::string::npos ? inUrl : inUrl + ':';
+  const auto user = keys.config.find("sasl.username");
+  const auto password = keys.config.find("sasl.password");
+  if (inUrl.empty() && user && password) return *user + ':' + *password;
   const auto jaas = security::JaasConfig::parse(keys.config.find("sasl.jaas.config").value_or(""));
   if (!inUrl.empty() || !jaas || !jaas->option("username") || !jaas->option("password"))
     return badSetting("SASL_INHERIT needs a username and a password in sasl.jaas.config, and a URL without a user");
@@ -223,7 +233,9 @@ Result<RegistrySettings> RegistrySettings::from(const Config& config) {
 
 Result<WriterSettings> WriterSettings::from(const Config& config, SerializationRole role) {
   for (const ConfigSpec& key : client::serializerKeys()) {
-    if (const auto value = config.find(key.name)) KLAMM_TRY(validateValue(key, *value, ErrorCode::InvalidClientConfig));
+    const auto value = config.find(key.name);
+    const Status valid = value ? validateValue(key, *value, ErrorCode::InvalidClientConfig) : Status();
+    if (!valid) return fail(hideExpanded(config.properties(), valid.error()));
   }
   const Keys keys{config};
   const std::string part = role == SerializationRole::Key ? "key" : "value";

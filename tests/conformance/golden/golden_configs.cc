@@ -2,6 +2,7 @@
 //
 //     golden_configs < configs.txt       prints each difference as a line, then "N keys, M values, K differences"
 //     golden_configs FILE...             prints "accepted", "warned" or "rejected" for each server.properties
+//     golden_configs --expand FILE...    prints each file's values after the config providers have run, or "rejected"
 //
 // The input comes from java/ConfigRows.java. test_configs.py decides whether a difference is intended.
 
@@ -14,6 +15,7 @@
 #include <set>
 
 #include "base/properties.h"
+#include "client/checked_config.h"
 #include "client/config_table.h"
 #include "config/config_table.h"
 #include "config/file_check.h"
@@ -172,9 +174,25 @@ std::string verdictOn(const std::string& file) {
   return warnings.empty() ? "accepted" : "warned\t" + warnings.front();
 }
 
+std::string expandedValuesOf(const std::string& file) {
+  const auto config = client::withVariablesExpanded(Config::fromFile(file).setLogger(nullptr));
+  if (!config) return "\trejected";
+  std::string text;
+  for (const auto& [key, value] : config->properties()) {
+    if (key.starts_with("config.providers")) continue;
+    text += "\t" + key + "=";
+    for (const char c : value) text += c == '\n' ? '|' : c;
+  }
+  return text;
+}
+
 }  // namespace
 
 int main(int argc, char** argv) {
+  if (argc > 1 && std::string_view(argv[1]) == "--expand") {
+    for (int i = 2; i < argc; ++i) std::cout << "values" << expandedValuesOf(argv[i]) << "\n";
+    return 0;
+  }
   for (int i = 1; i < argc; ++i) std::cout << verdictOn(argv[i]) << "\n";
   if (argc > 1) return 0;
   Comparison comparison;

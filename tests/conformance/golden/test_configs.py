@@ -5,10 +5,12 @@ Covers names, types, defaults, accepted values, importance, update modes and top
 lists the deliberate differences. Any other difference fails the test, and so does a stale line.
 server_files.txt lists whole files, to compare the rules that span several keys.
 """
+import os
 import pathlib
 import re
 import subprocess
 import tempfile
+from unittest import mock
 
 import golden
 
@@ -40,6 +42,44 @@ def server_file(line):
     for key, equals, value in (change.partition("=") for change in changes):
         settings[key] = value if equals else None
     return "".join(f"{key}={value}\n" for key, value in settings.items() if value is not None)
+
+
+# The provider p: its class and its parameter. Then the values, in which @ is the folder of make_secrets().
+PROVIDER_FILES = [
+    ("EnvVar", "", "${p:A_1} <${p:A_1}${p:B}> ${p:EMPTY}. ${p:NONE} ${q:A_1} ${p::A_1} ${p} ${${p:A_1}} $${p:B} ${p:B"),
+    ("EnvVar", "allowlist.pattern=A_[0-9]|EMP", "${p:A_1} ${p:B} ${p:EMPTY}."),
+    ("EnvVar", "allowlist.pattern=(", "${p:A_1}"),
+    ("EnvVar", "", "${p:path:A_1}"),
+    ("File", "", "${p:@/in/a:k} ${p:@/in/a:none} ${p:@/in/a:x:y} ${p:k} ${p:@/in/../inner/a:k} ${p:@/in/out:k}"),
+    ("File", "", "${p:@/none:k}"),
+    ("File", "allowed.paths=@/in", "${p:@/in/a:k} ${p:@/in/same:k} ${p:@/inner/a:k} ${p:@/in/../inner/a:k}"),
+    ("File", "allowed.paths=@/in", "${p:@/in/out:k} ${p:@/in/away/a:k}"),
+    ("File", "allowed.paths=@/in/a,@/inner", "${p:@/in/a:k} ${p:@/inner/a:k}"),
+    ("File", "allowed.paths=.", "plain"),
+    ("File", "allowed.paths=@/none", "plain"),
+    ("Directory", "", "${p:@/in:a} ${p:@/in:none} ${p:@/in:../inner/a} ${p:@:in} ${p:@/none:a} ${p:a} ${p:@/in:out}"),
+    ("Directory", "allowed.paths=@/in", "${p:@/in:a} ${p:@/in:same} ${p:@/inner:a} ${p:@/in/../inner:a}"),
+    ("Directory", "allowed.paths=@/in", "${p:@/in/away:a}"),
+    ("Vault", "", "plain"),
+    ("Directory", "allowed.paths=@/in", "${p:@/in:out}"),  # only Java follows this link; see docs/deviations.md
+]
+
+
+def make_secrets(folder):
+    for name, text in {"in": "k = inside ${p:A_1}\nx\\:y=colon\n", "inner": "k=OUTSIDE"}.items():
+        (folder / name).mkdir()
+        (folder / name / "a").write_text(text)
+    for link, target in {"same": "a", "out": "../inner/a", "away": "../inner"}.items():
+        (folder / "in" / link).symlink_to(target)
+
+
+def provider_file(name, parameter, values):
+    lines = [
+        "config.providers=p",
+        f"config.providers.p.class=org.apache.kafka.common.config.provider.{name}ConfigProvider",
+    ]
+    lines += [f"config.providers.p.param.{parameter}"] if parameter else []
+    return "\n".join(lines + [f"key{number}={value}" for number, value in enumerate(values.split())])
 
 
 def accepted():
@@ -83,6 +123,22 @@ class Configs(golden.KafkaAgrees):
             if differs != line.startswith("!"):
                 wrong.append(f"{line}\n    Kafka: {kafka}\n    Klamm: {klamm}")
         self.assertFalse(wrong, "\n" + "\n".join(wrong))
+
+    def test_config_providers_give_the_same_values_as_in_kafka(self):
+        variables = {"A_1": "one ${p:B}", "B": "$1\\", "EMPTY": ""}
+        with tempfile.TemporaryDirectory() as directory, mock.patch.dict(os.environ, variables):
+            folder = pathlib.Path(directory).resolve()
+            make_secrets(folder)
+            files = [folder / str(number) for number in range(len(PROVIDER_FILES))]
+            for file, case in zip(files, PROVIDER_FILES):
+                file.write_text(provider_file(*case).replace("@", str(folder)))
+            theirs = re.findall(r"^values.*", self.pipe(self.java("expand-files", *files)), re.M)
+            ours = self.pipe(self.ours("golden_configs", "--expand", *files)).splitlines()
+        self.assertIn("OUTSIDE", theirs.pop())
+        self.assertEqual(ours.pop(), f"values\tkey0=${{p:{folder}/in:out}}")
+        for case, kafka, klamm in zip(PROVIDER_FILES[:-1], theirs, ours, strict=True):
+            with self.subTest(case):
+                self.assertEqual(klamm, kafka)
 
     def test_an_undocumented_difference_and_a_missing_key_are_detected(self):
         lines = self.pipe(self.java("write-configs")).splitlines()

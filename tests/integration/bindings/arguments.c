@@ -194,6 +194,12 @@ void test_config(void) {
   FAILS(KLAMM_INVALID_CLIENT_CONFIG, klamm_config_load(config, "/no/such/file", &error));
   FAILS(KLAMM_INVALID_CLIENT_CONFIG, klamm_producer_new(config, NULL, &producer, &error)); /* no bootstrap.servers */
   CHECK(producer == NULL);
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_config_set_unchecked(config, NULL, "soon", &error));
+  OK(klamm_config_set_unchecked(config, "linger.ms", "soon", &error));
+  klamm_error_t* both = NULL;
+  CHECK(klamm_producer_new(config, NULL, &producer, &both) == KLAMM_INVALID_CLIENT_CONFIG);
+  CHECK(strstr(klamm_error_message(both), "linger.ms=soon") && strstr(klamm_error_message(both), "bootstrap.servers"));
+  klamm_error_free(both);
   klamm_config_free(config);
 }
 

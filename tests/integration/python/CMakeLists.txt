@@ -23,6 +23,7 @@ klamm_pytest(admin)
 klamm_pytest_options(test_admin.py)  # starts its own Kafka, because the shared one has no authorizer
 klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAMM_TEST_CLUSTER=kafka
            PROPERTIES RESOURCE_LOCK private_kafka ${pytest_options})
+klamm_pytest(config TARGETS klamm-test-certificates)
 klamm_pytest(kit)
 klamm_pytest(plugin)
 foreach(name producer consumer aio process arguments metrics)

@@ -118,6 +118,9 @@ class ManagedClusters(harness.SystemTest):
         idp = oidc.OidcServer(self.addCleanup)
         at = self.start_broker(idp)
         self.make_java_stores(idp.folder)
+        key, start, certificate = (idp.folder / "client.pem").read_text().partition("-----BEGIN CERTIFICATE-----")
+        (idp.folder / "service.key").write_text(key)
+        (idp.folder / "service.cert").write_text(start + certificate)
         values = dict.fromkeys(["API_SECRET", "CLIENT_SECRET", "PASSWORD"], oidc.SECRET)
         values |= dict.fromkeys(["CLIENT_ID", "SCOPE", "CLUSTER_ID", "POOL_ID", "NAMESPACE"], "shop")
         values |= {"BOOTSTRAP": at["SASL"], "TOKEN_URL": f"{idp.tls_url}/token", "STORE_PASSWORD": "changeit"}
@@ -128,7 +131,7 @@ class ManagedClusters(harness.SystemTest):
             "AWS_REGION": "eu-west-1",
             "AWS_EC2_METADATA_SERVICE_ENDPOINT": f"http://127.0.0.1:{self.serve(InstanceMetadata).server_address[1]}",
         }
-        self.assertEqual(len(FILES), 10)
+        self.assertEqual(len(FILES), 17)
         for name, text in FILES.items():
             with self.subTest(name):
                 (idp.folder / name).write_text(re.sub(r"\{\{(\w+)}}", lambda match: values[match[1]], text))

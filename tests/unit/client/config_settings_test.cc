@@ -85,7 +85,7 @@ void add(Fields& fields, const producer::ProducerSettings& producer) {
   fields["producer.codec"] = std::to_string(static_cast<int>(producer.compression.type));
   fields["producer.level"] = producer.compression.level ? std::to_string(*producer.compression.level) : "default";
   FIELD(producer, adaptivePartitioning);
-  FIELD(producer, ignoreKeys);
+  fields["producer.keyPartitioner"] = std::to_string(static_cast<int>(producer.keyPartitioner));
   FIELD(producer, availabilityTimeout);
   FIELD(producer, roundRobin);
   FIELD(producer, rack);
@@ -261,7 +261,7 @@ const std::vector<Wire> kWires = {
     {kProducer, "partitioner.adaptive.partitioning.enable", "false", {"producer.adaptivePartitioning"}},
     {kProducer, "transactional.id", "t", {"producer.transactionalId"}},
     {kProducer, "transaction.timeout.ms", "1", {"producer.transactionTimeout"}, {{"transactional.id", "t"}}},
-    {kProducer, "partitioner.ignore.keys", "true", {"producer.ignoreKeys"}},
+    {kProducer, "partitioner.ignore.keys", "true", {"producer.keyPartitioner"}},
     {kProducer, "partitioner.availability.timeout.ms", "1", {"producer.availabilityTimeout"}},
     {kProducer,
      "partitioner.class",
@@ -294,7 +294,7 @@ const std::vector<Wire> kWires = {
 /// Keys that only affect validation, change how another key is read, or substitute for another key.
 const std::set<std::string> kCheckedElsewhere = {
     "ssl.keystore.location",   "ssl.keystore.password", "ssl.keystore.type",     "ssl.truststore.location",
-    "ssl.truststore.password", "ssl.truststore.type",   "bootstrap.controllers",
+    "ssl.truststore.password", "ssl.truststore.type",   "bootstrap.controllers", "config.providers",
 };
 
 constexpr std::string_view kNoEffect[] = {"no effect", "without effect", "not supported"};

@@ -126,12 +126,13 @@ TEST(Config, ReadsAPropertiesFileAndNamesTheLineOfABadValue) {
   const std::string path = ::testing::TempDir() + "klamm_config_test_" + std::to_string(::getpid());
   std::ofstream(path) << "# comment\nbootstrap.servers = localhost:9092\nacks=1\n";
   EXPECT_EQ(Config::fromFile(path).find("acks"), "1");
-  std::ofstream(path) << "acks=all\nlinger.ms=x\n";
+  std::ofstream(path) << "acks=all\nlinger.ms=x\n=y\n";
   try {
     static_cast<void>(Config::fromFile(path));
     FAIL() << "a bad value was accepted";
   } catch (const ConfigException& e) {
-    EXPECT_EQ(e.error().context(), path + ":2: linger.ms=x is invalid: the value must be an integer, 0 or more");
+    EXPECT_EQ(e.error().context(), path + ":2: linger.ms=x is invalid: the value must be an integer, 0 or more\n" +
+                                       path + ":3: a configuration key is empty");
   }
   EXPECT_THROW(static_cast<void>(Config::fromFile("/no/such/file")), ConfigException);
 }
@@ -156,25 +157,25 @@ TEST_F(CheckConfig, SuggestsClosestMatchForUnknownKey) {
 }
 
 TEST_F(CheckConfig, SuggestsReplacementForObsoleteKey) {
-  EXPECT_EQ(linesFor({{"metadata.broker.list", "x"}}),
-            "unknown configuration key metadata.broker.list is ignored; use bootstrap.servers\n");
+  EXPECT_EQ(linesFor({{"broker.list", "x"}}),
+            "unknown configuration key broker.list is ignored; use bootstrap.servers\n");
 }
 
 TEST_F(CheckConfig, RefusesLibrdkafkaKeysThatChangeDeliveryOrSecurity) {
   EXPECT_EQ(linesFor({{"request.required.acks", "1"}}),
             "refused: request.required.acks is a librdkafka key that cannot be ignored safely; use acks");
-  for (const char* key : {"message.timeout.ms", "partitioner", "ssl.ca.location", "ssl.crl.location", "sasl.password"})
+  for (const char* key : {"message.timeout.ms", "ssl.crl.location", "sasl.oauthbearer.config"})
     EXPECT_THAT(linesFor({{key, "secret"}}), AllOf(StartsWith("refused: "), Not(HasSubstr("secret"))));
   EXPECT_THAT(linesFor({{"enable.auto.offset.store", "false"}}, ClientKind::Consumer), StartsWith("refused: "));
   EXPECT_THAT(linesFor({{"enable.auto.offset.store", false}, {"enable.auto.commit", false}}, ClientKind::Consumer),
               testing::Not(StartsWith("refused: ")));
-  EXPECT_THAT(linesFor({{"ssl.key.location", "key.pem"}}, ClientKind::Admin), StartsWith("refused: "));
+  EXPECT_THAT(linesFor({{"ssl.engine.location", "hsm.so"}}, ClientKind::Admin), StartsWith("refused: "));
 }
 
 TEST_F(CheckConfig, OnlyWarnsAboutLibrdkafkaKeysThatChangeNothing) {
   for (const Config& config :
-       {Config{{"queue.buffering.max.kbytes", "1"}}, Config{{"partitioner", "murmur2_random"}},
-        Config{{"request.required.acks", "1"}, {"acks", "1"}}, Config{{"enable.auto.offset.store", "false"}}})
+       {Config{{"queue.buffering.max.kbytes", "1"}}, Config{{"request.required.acks", "1"}, {"acks", "1"}},
+        Config{{"enable.auto.offset.store", "false"}}})
     EXPECT_THAT(linesFor(config), AllOf(StartsWith("unknown configuration key "), HasSubstr(" is ignored; ")));
 }
 

@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "config/broker_config.h"
+#include "config/provided_values.h"
 
 namespace klamm::broker::config {
 namespace {
@@ -122,8 +123,14 @@ TEST(BrokerConfig, ReturnsConfiguredValuesAndDefaults) {
   EXPECT_EQ(config->list("process.roles").size(), 0U);
 }
 
-TEST(BrokerConfig, RejectsAPlaceholderOfAConfigProvider) {
-  EXPECT_FALSE(BrokerConfig::make({{"config.providers", "env"}, {"log.dirs", "${env:DATA}"}}));
+TEST(BrokerConfig, ExpandsVariablesOnlyOnRequestAndHidesTheirValues) {
+  ::setenv("KLAMM_TEST_SECRET", "hunter2", 1);
+  const BrokerConfig::Entries entries{
+      {"config.providers", "env"},
+      {"config.providers.env.class", "org.apache.kafka.common.config.provider.EnvVarConfigProvider"},
+      {"num.partitions", "${env:KLAMM_TEST_SECRET}"}};
+  EXPECT_TRUE(BrokerConfig::make(entries).error().context().starts_with("num.partitions=${env:"));
+  EXPECT_TRUE(makeExpanded(entries).error().context().starts_with("num.partitions=[hidden] is invalid"));
 }
 
 TEST(BrokerConfig, InvalidValueErrorNamesKeyValueAndRange) {

@@ -6,6 +6,7 @@
 #include <filesystem>
 
 #include "base/clock.h"
+#include "base/config_providers.h"
 #include "base/uuid.h"
 #include "common/client_config.h"
 #include "common/server_config.h"
@@ -60,7 +61,7 @@ void checkDescribe(const Arguments& arguments) {
 /// A client needs only the connection settings from a node's file. The other keys would cause useless warnings.
 bool isForClients(std::string_view key) {
   return key.starts_with("ssl.") || key.starts_with("sasl.") || key == "security.protocol" || key == "client.id" ||
-         key.ends_with("timeout.ms");
+         key.ends_with("timeout.ms") || key == kExpandedKeys;
 }
 
 /// A controller's details, read from its server.properties and metadata directory.

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/checked_config.h"
 #include "client/client.h"
 #include "client/config_table.h"
 #include "consumer/application/network_consumer.h"
@@ -52,13 +53,11 @@ class ClientThread final : public EngineThread {
 
 std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error, const Assignors& assignors) {
   const Log log = client::logOf(config);
-  if (auto checked = client::checkConfig(config, ClientKind::Consumer, log); !checked) {
-    error = checked.error();
-    return nullptr;
-  }
-  auto settings = ConsumerSettings::from(config, assignors);
-  if (!settings) {
-    error = settings.error();
+  client::CheckedConfig checked(config, ClientKind::Consumer);
+  auto settings = ConsumerSettings::from(checked.config(), assignors);
+  checked.add(settings);
+  if (const Status valid = checked.status(); !valid) {
+    error = valid.error();
     return nullptr;
   }
   auto client = client::Client::start(settings->client, log);

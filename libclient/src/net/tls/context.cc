@@ -208,23 +208,25 @@ class Builder {
 
 }  // namespace
 
-TlsContext::TlsContext(SSL_CTX* context, TlsRole role, const TlsSettings& settings)
+TlsContext::TlsContext(SSL_CTX* context, TlsRole role, const TlsSettings& settings, TlsSource source)
     : context_(context),
       role_(role),
       checkHost_(settings.checkHost),
       hasCertificate_(settings.privateKey.has_value()),
       versions_(settings.tls12 && settings.tls13 ? "TLSv1.2, TLSv1.3"
                 : settings.tls12                 ? "TLSv1.2"
-                                                 : "TLSv1.3") {}
+                                                 : "TLSv1.3"),
+      source_(std::move(source)) {}
 
 TlsContext::~TlsContext() { SSL_CTX_free(context_); }
 
-Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings, TlsRole role, ErrorCode code) {
+Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings, TlsRole role, ErrorCode code,
+                                                           TlsSource source) {
   ERR_clear_error();
   ContextOwner context(SSL_CTX_new(role == TlsRole::Server ? TLS_server_method() : TLS_client_method()));
   if (!context) return fail(code, "OpenSSL cannot be used: " + opensslMessage());
   KLAMM_TRY(Builder(context.get(), settings, role, code).build());
-  return std::shared_ptr<const TlsContext>(new TlsContext(context.release(), role, settings));
+  return std::shared_ptr<const TlsContext>(new TlsContext(context.release(), role, settings, std::move(source)));
 }
 
 CertificateNames TlsContext::names() const {

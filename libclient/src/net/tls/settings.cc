@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "base/problems.h"
 #include "base/read_file.h"
 #include "base/text.h"
 #include "net/tls/java_store.h"
@@ -58,9 +59,11 @@ class Reader {
 
   [[nodiscard]] Result<TlsSettings> read() {
     TlsSettings settings;
-    KLAMM_TRY(readVersions(settings));
-    KLAMM_TRY(readTrustStore(settings));
-    KLAMM_TRY(readKeyStore(settings));
+    Problems problems;
+    problems.add(readVersions(settings));
+    problems.add(readTrustStore(settings));
+    problems.add(readKeyStore(settings));
+    KLAMM_TRY(problems.status());
     settings.cipherSuites = list("ssl.cipher.suites");
     settings.keyPassword = text("ssl.key.password");
     return role_ == TlsRole::Server ? readServer(std::move(settings)) : readClient(std::move(settings));

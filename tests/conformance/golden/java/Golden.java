@@ -16,6 +16,7 @@ import org.apache.kafka.server.EvictionRows;
  *     java -cp CLASSES:'LIBS/*' Golden read-batches < batches.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-configs > configs.txt
  *     java -cp CLASSES:'LIBS/*' Golden check-files FILE... > verdicts.txt
+ *     java -cp CLASSES:'LIBS/*' Golden expand-files FILE... > values.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-errors > errors.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-evictions SEQUENCES SEED > evictions.txt
  *     java -cp CLASSES:'LIBS/*' Golden write-assignments GROUPS SEED > groups.txt
@@ -37,6 +38,7 @@ public final class Golden {
             case "read-batches" -> differences = BatchPairs.read(in, out);
             case "write-configs" -> ConfigRows.write(out);
             case "check-files" -> ServerFiles.write(out, List.of(args).subList(1, args.length));
+            case "expand-files" -> ProvidedValues.write(out, List.of(args).subList(1, args.length));
             case "write-errors" -> ErrorRows.write(out);
             case "write-evictions" -> EvictionRows.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));
             case "write-assignments" -> AssignorRows.write(out, Integer.parseInt(args[1]), Long.parseLong(args[2]));

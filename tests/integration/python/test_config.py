@@ -1,0 +1,138 @@
+"""Renewed certificates, config providers and librdkafka's keys, with real brokers and the real librdkafka."""
+import random
+import shutil
+import sys
+
+import confluent_kafka
+import pytest
+from klammtest.broker import KlammCluster
+from klammtest.run import BIN, ROOT, klamm as tool, properties_text, repeated, run, wait_until
+
+import klamm
+from klamm import errors
+
+sys.path.append(str(ROOT / "tests" / "system" / "security"))
+import logins  # noqa: E402
+
+ENV = {
+    "config.providers": "env",
+    "config.providers.env.class": "org.apache.kafka.common.config.provider.EnvVarConfigProvider",
+}
+
+
+@pytest.fixture(scope="module")
+def issued(tmp_path_factory):
+    folder = tmp_path_factory.mktemp("certificates")
+    run(BIN / "klamm-test-certificates", folder)
+    return folder
+
+
+@pytest.fixture(scope="module")
+def mutual_tls(issued):
+    stores = {"ssl.keystore.location": issued / "server.pem", "ssl.truststore.location": issued / "ca.pem"}
+    with KlammCluster(settings=properties_text(stores)) as cluster:
+        address = logins.add_listeners(cluster, {"MUTUAL": {"ssl.client.auth": "required"}}, "SSL")["MUTUAL"]
+        cluster.start()
+        yield {"bootstrap.servers": f"SSL://{address}", "security.protocol": "ssl", "retries": 0}
+
+
+def mount(folder, issued, key, certificate, authority):
+    """Replaces the files below folder/data as Kubernetes does: by swapping a link."""
+    version = folder / f"{key}-{certificate}-{authority}"
+    (version / "hashed").mkdir(parents=True)
+    for name, source in {
+        "key": key,
+        "certificate": certificate,
+        "ca": authority,
+        "hashed/0123abcd.0": authority,
+    }.items():
+        shutil.copy(issued / f"{source}.pem", version / name)
+    (folder / "next").symlink_to(version)
+    (folder / "next").rename(folder / "data")
+
+
+STORES = {"ssl.keystore.location": "key", "ssl.truststore.location": "ca"}
+SEPARATE = {"ssl.key.location": "key", "ssl.certificate.location": "certificate", "ssl.ca.location": "hashed"}
+
+
+@pytest.mark.parametrize("files", [STORES, SEPARATE])
+def test_a_refused_producer_uses_renewed_files_at_once(mutual_tls, issued, tmp_path, files):
+    mount(tmp_path, issued, "client", "client", "stranger")
+    with klamm.Producer(mutual_tls | {key: tmp_path / "data" / name for key, name in files.items()}) as producer:
+        with pytest.raises(errors.KafkaError, match="not in the trust store"):
+            producer.send_and_wait("orders", b"tea")
+        mount(tmp_path, issued, "strange-client", "strange-client", "ca")
+        with pytest.raises(errors.KafkaError, match="rejected the certificate"):
+            producer.send_and_wait("orders", b"tea")
+        mount(tmp_path, issued, "client", "client", "ca")
+        producer.send_and_wait("orders", b"tea")
+
+
+def test_mismatched_files_cost_one_warning_and_no_record(mutual_tls, issued, tmp_path, caplog):
+    mount(tmp_path, issued, "client", "client", "ca")
+    config = {key: tmp_path / "data" / name for key, name in SEPARATE.items()} | {"connections.max.idle.ms": 10}
+    with klamm.Producer(mutual_tls | config | {"retries": 5}) as producer:
+        mount(tmp_path, issued, "strange-client", "client", "ca")
+        wait_until(lambda: producer.send_and_wait("orders", b"tea") and "does not match" in caplog.text, "a warning")
+        producer.send_and_wait("orders", b"tea")
+    assert caplog.text.count("cannot reload the TLS files") == 1
+
+
+def partitions_of(config, keys):
+    found = {}
+    with klamm.Producer(config) as producer:
+        for n, key in enumerate(keys):
+            producer.send("t", b"", key=key, on_delivery=lambda stored, _, n=n: found.update({n: stored.partition}))
+    return [found[n] for n in range(len(keys))]
+
+
+def test_10000_keys_go_to_the_same_partitions_as_with_librdkafka(kafka):
+    rng = random.Random(1)
+    keys = [rng.randbytes(rng.randint(1, 40)) for _ in range(10_000)]
+    kafka.create_topic("t", partitions=13)
+    for hash_name in ("consistent", "murmur2", "fnv1a"):
+        extras = {hash_name: [None, b""], f"{hash_name}_random": [] if hash_name == "consistent" else [b""]}
+        for name, extra in extras.items():
+            config, expected = kafka.client_config() | {"partitioner": name}, {}
+            theirs = confluent_kafka.Producer(config)
+            theirs.list_topics("t", 60)
+            for key in keys + extra:
+                theirs.produce(
+                    "t", b"", key, on_delivery=lambda _, one, key=key: expected.update({key: one.partition()})
+                )
+            assert theirs.flush(60) == 0
+            assert partitions_of(config, keys + extra) == [expected[key] for key in keys + extra], name
+
+
+@pytest.mark.parametrize("name, key", [("consistent_random", b""), ("murmur2_random", None), ("random", b"k")])
+def test_records_without_a_hashed_key_spread_out(kafka, name, key):
+    kafka.create_topic("t", partitions=13)
+    assert len(set(partitions_of(kafka.client_config() | {"partitioner": name, "batch.size": 100}, [key] * 1000))) > 1
+
+
+def test_python_and_the_tools_report_all_problems_in_one_error(monkeypatch):
+    monkeypatch.setenv("SECRET", "hunter2")
+    config = ENV | {"bootstrap.servers": "localhost:1", "linger.ms": "${env:SECRET}", "acks": "most"}
+    config |= {"ssl.crl.location": "crl.pem", "partitioner.rack.aware": "true"}
+    with pytest.raises(errors.ConfigError) as raised:
+        klamm.Producer(config)
+    options = repeated("-X", *(f"{key}={value}" for key, value in config.items()))
+    for text in (str(raised.value), tool("send", "t", *options, data=b"tea", check=False).stderr.decode()):
+        for part in ("linger.ms=[hidden] is invalid", "acks=most", "ssl.crl.location", "requires client.rack"):
+            assert part in text
+
+
+def test_a_broker_expands_and_hides_its_file_but_nothing_from_the_network(monkeypatch):
+    monkeypatch.setenv("PARTITIONS", "7")
+    with KlammCluster(settings=properties_text(ENV | {"num.partitions": "${env:PARTITIONS}"})) as cluster:
+        cluster.start()
+        monkeypatch.setenv("SERVERS", cluster.bootstrap)
+        config = ENV | {"metadata.broker.list": "${env:SERVERS}"}
+        tool("send", "t", *repeated("-X", *(f"{key}={value}" for key, value in config.items())), data=b"tea")
+        with klamm.Consumer(config) as consumer:
+            assert len(consumer.partitions_for("t")) == 7
+        broker = ["--bootstrap-server", cluster.bootstrap, "--entity-type", "brokers", "--entity-name", "1"]
+        described = tool("configs", *broker, "--describe", "--all").stdout.decode()
+        assert "num.partitions=null sensitive=true" in described and "num.partitions=7" not in described
+        altered = tool("configs", *broker, "--alter", "--add-config", "log.retention.ms=${env:PARTITIONS}", check=False)
+        assert altered.returncode != 0 and b"${env:PARTITIONS}" in altered.stderr + altered.stdout
