@@ -108,6 +108,22 @@ function(klamm_protobuf_sources target directory)
   target_link_libraries(${target} PRIVATE klamm_dep::protobuf)
 endfunction()
 
+# klamm_use_opentelemetry(TARGET): links a program with OpenTelemetry's SDK. Building it downloads the SDK, which is for Linux on
+# x86-64, so its tests need FEATURES OPENTELEMETRY.
+if(LINUX AND CMAKE_SYSTEM_PROCESSOR STREQUAL x86_64 AND NOT CMAKE_CROSSCOMPILING)
+  set(KLAMM_HAS_OPENTELEMETRY ON)
+endif()
+add_custom_target(opentelemetry_sdk COMMAND ${CMAKE_COMMAND} -E env PYTHONPATH=${PROJECT_SOURCE_DIR}/tests/support/python
+                                            ${python} -m klammtest.peers otelcpp)
+function(klamm_use_opentelemetry target)
+  set(sdk ${PROJECT_SOURCE_DIR}/build/peers/otel-cpp)
+  set_target_properties(${target} PROPERTIES EXCLUDE_FROM_ALL ON)
+  add_dependencies(${target} opentelemetry_sdk)
+  target_include_directories(${target} SYSTEM PRIVATE ${sdk}/include)
+  target_link_directories(${target} PRIVATE ${sdk}/lib)
+  target_link_libraries(${target} PRIVATE opentelemetry_exporter_ostream_span opentelemetry_trace opentelemetry_resources opentelemetry_common)
+endfunction()
+
 add_subdirectory(support)
 
 foreach(layer base compress record protocol security producer consumer admin processing)

@@ -15,6 +15,11 @@ if(KLAMM_BUILD_SERDES)
   target_link_libraries(bench-avro PRIVATE klamm::serdes)
 endif()
 
+add_executable(bench-tracing clients/tracing_client.cc)
+klamm_compile_settings(bench-tracing)
+klamm_use_opentelemetry(bench-tracing)
+target_link_libraries(bench-tracing PRIVATE klamm::klamm)
+
 # Compares the producer's hand-optimized code with a plain version.
 add_executable(bench-producer-forms micro/producer_forms.cc)
 klamm_compile_settings(bench-producer-forms)
@@ -50,6 +55,8 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/processing.py --quick)
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
+  klamm_test(bench.tracing TIER bench FEATURES OPENTELEMETRY TARGETS programs bench-tracing klamm-python NEEDS otelpython
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tracing.py --quick)
   klamm_test(bench.serdes TIER bench TARGETS programs bench-avro NEEDS avro libavro TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/serdes.py --quick)
   klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates TIMEOUT 120

@@ -52,6 +52,13 @@ target_compile_definitions(boost_asio_tests PRIVATE KLAMM_USE_BOOST_ASIO)
 klamm_test(event_loops.asio TIER full SANITIZED TARGETS asio_tests COMMAND asio_tests)
 klamm_test(event_loops.boost_asio TIER full TARGETS boost_asio_tests COMMAND boost_asio_tests)
 
+add_executable(opentelemetry_tests tracing/opentelemetry_test.cc)
+klamm_compile_settings(opentelemetry_tests)
+klamm_use_opentelemetry(opentelemetry_tests)
+target_compile_options(opentelemetry_tests PRIVATE -O0)
+target_link_libraries(opentelemetry_tests PRIVATE klamm::klamm klamm::broker GTest::gtest GTest::gmock GTest::gtest_main)
+klamm_test(tracing.cpp TIER full FEATURES OPENTELEMETRY TARGETS opentelemetry_tests COMMAND opentelemetry_tests)
+
 if(KLAMM_BUILD_BINDINGS AND KLAMM_BUILD_TOOLS)
   add_subdirectory(python)
 endif()

@@ -20,7 +20,10 @@ ROOT = ROOT if ROOT.is_dir() else ROOT.parents[2]
 HERE = ROOT / "tests" / "lint"
 MAX_FILE, MAX_FUNCTION, MAX_BROKER = 600, 60, 40_000
 # The only public headers that include another library. They are optional, and use the application's version of it.
-ADAPTERS = [f"libclient/include/klamm/{name}.h" for name in ("detail/asio_operations", "json_codec", "serdes/protobuf")]
+ADAPTERS = [
+    f"libclient/include/klamm/{name}.h"
+    for name in ("detail/asio_operations", "detail/otel_spans", "json_codec", "serdes/protobuf")
+]
 
 INCLUDE = re.compile(r'^ *#include *[<"]([^>"]+)[>"]', re.M)
 PLATFORM = "libclient/src/base/platform/"

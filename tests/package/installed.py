@@ -15,6 +15,8 @@ import subprocess
 import sys
 import tempfile
 
+from klammtest.run import PEERS
+
 import installed_tools
 from commands import Failure, expect, run
 
@@ -221,7 +223,7 @@ def check_headers(installed, work):
         if "detail" not in header.parts:
             expect_one_error_before_cxx20(installed, source)
     together = work / "all_headers.cc"
-    adapters = [source for source in sources if re.search("asio|json|protobuf", source.name)]
+    adapters = [source for source in sources if re.search("asio|json|protobuf|opentelemetry|otel_", source.name)]
     together.write_text("".join(source.read_text() for source in sources if source not in adapters))
 
     def compiled(source):
@@ -237,6 +239,7 @@ def check_headers(installed, work):
             "-MF",
             f"{source}.d",
             f"-I{installed.prefix}/include",
+            f"-isystem{PEERS}/otel-cpp/include",
             "-fsyntax-only",
             source,
         )

@@ -77,6 +77,7 @@ klamm_system_test(client_metrics TIER full TARGETS programs klamm-python health-
 klamm_system_test(processing TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(processing_kafka STARTS_KAFKA TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(spring TIER full TARGETS programs klamm-peer klamm-processing-peer NEEDS kafka spring kcat)
+klamm_system_test(tracing TIER full FEATURES OPENTELEMETRY TARGETS programs klamm-tracing-peer klamm-python NEEDS kafka oteljava otelpython kotel)
 klamm_system_test(redrive TIER full TARGETS programs klamm-peer klamm-processing-peer klamm-transaction-peer NEEDS kcat)
 klamm_system_test(tail TIER full TARGETS programs klamm-transaction-peer NEEDS kcat jq)
 klamm_on_kafka(system.tail kafka COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quick/test_tail.py TARGETS programs klamm-transaction-peer NEEDS kcat jq)

@@ -3,7 +3,8 @@
     with klamm.Producer({"bootstrap.servers": "localhost:9092"}) as producer:
         producer.send("orders", b"tea", key=b"alice")
 
-klamm.aio has the clients for asyncio, klamm.errors the exceptions, and klamm.testing a cluster for tests.
+klamm.aio has the clients for asyncio, klamm.errors the exceptions, klamm.otel tracing, and klamm.testing a cluster for
+tests.
 """
 from . import aio, errors
 from ._admin import Admin

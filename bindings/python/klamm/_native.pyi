@@ -101,6 +101,20 @@ class RecordMetadata:
         """Milliseconds since the Unix epoch."""
 
 @final
+class ObservedHeaders:
+    """Headers to send. The mailbox calls observer(partition, offset, time_ns, error) before the record's receiver.
+
+    The time is that of the result. An observer does not count as a receiver, so flush() still raises the error.
+    """
+
+    def __new__(
+        cls, headers: Headers, observer: Callable[[int, int, int, KafkaError | None], None], /
+    ) -> ObservedHeaders: ...
+    @property
+    def is_queued(self) -> bool:
+        """Whether the producer has accepted the record, so that the observer will be called."""
+
+@final
 class Owner:
     """When it is released, calls the C function at `free` with the pointer at `slot`, except after a fork or at exit."""
 

@@ -1,6 +1,7 @@
 /* Carries log lines and delivery reports from a client's I/O thread, which never takes the GIL, to Python. */
 #include <pthread.h>
 #include <stdatomic.h>
+#include <time.h>
 #include <unistd.h>
 
 #include "native.h"
@@ -18,14 +19,20 @@ typedef struct {
   int partition;
 } Metadata;
 
+/* The `user` of a record that has an observer. Its address is marked with the lowest bit. */
+typedef struct {
+  PyObject *receiver, *observer;
+} Observed;
+
 /* A delivery report, or a log line if it has no receiver. */
 typedef struct {
   PyObject* receiver;
   int64_t offset, timestamp;
   Failure failure;
   int32_t number; /* the partition, or the log level */
-  uint32_t size;
-  char text[]; /* the topic, or the line */
+  uint32_t size : 31;
+  uint32_t is_for_observer : 1; /* the timestamp is then the time of the result, in nanoseconds */
+  char text[];                  /* the topic, or the line */
 } Message;
 
 /* Messages are contiguous, because one CPU core writes them and another reads them. A linked list costs 100 ns more
@@ -94,10 +101,27 @@ static Message* post(Mail* mail, const Message* message, const char* text) {
   return posted;
 }
 
+/* Posts a separate report for the observer. Returns the record's receiver. */
+static PyObject* report_to_observer(Mailbox* self, const klamm_delivery_t* delivery) {
+  Observed* observed = (Observed*)((char*)delivery->user - 1);
+  PyObject* receiver = observed->receiver;
+  struct timespec now;
+  clock_gettime(CLOCK_REALTIME, &now);
+  const Message report = {observed->observer, delivery->offset, (int64_t)now.tv_sec * 1000000000 + now.tv_nsec,
+                          .number = delivery->partition, .is_for_observer = 1};
+  free(observed);
+  pthread_mutex_lock(&self->mutex);
+  Message* posted = post(&self->posted, &report, "");
+  if (posted != NULL && delivery->error != NULL) posted->failure = copy_failure(delivery->error);
+  signal_and_unlock(self);
+  return receiver;
+}
+
 static void on_delivery(const klamm_delivery_t* delivery, void* mailbox) {
-  if (delivery->user == NULL && delivery->error == NULL) return;
   Mailbox* self = mailbox;
-  const Message report = {delivery->user, delivery->offset, delivery->timestamp, .number = delivery->partition};
+  PyObject* receiver = (uintptr_t)delivery->user & 1 ? report_to_observer(self, delivery) : delivery->user;
+  if (receiver == NULL && delivery->error == NULL) return;
+  const Message report = {receiver, delivery->offset, delivery->timestamp, .number = delivery->partition};
   pthread_mutex_lock(&self->mutex);
   Message* posted = report.receiver != NULL ? post(&self->posted, &report, delivery->topic) : NULL;
   if (posted != NULL && delivery->error != NULL) posted->failure = copy_failure(delivery->error);
@@ -155,10 +179,25 @@ static PyObject* metadata_of(Mailbox* self, const Message* report) {
   return (PyObject*)result;
 }
 
+static bool run_observer(const Message* report) {
+  PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
+  free((char*)report->failure.message);
+  const bool ok =
+      error != NULL && discard(PyObject_CallFunction(report->receiver, "iLLO", report->number,
+                                                     (long long)report->offset, (long long)report->timestamp, error));
+  Py_XDECREF(error);
+  Py_DECREF(report->receiver);
+  return ok;
+}
+
 /* Removes the message before any Python code runs, because that code may dispatch too. */
 static bool dispatch_message(Mailbox* self) {
   const Message* stored = (Message*)(self->taken.bytes + self->taken.begin);
   const Message message = *stored;
+  if (message.is_for_observer) {
+    self->taken.begin += message.size;
+    return run_observer(&message);
+  }
   PyObject* content = message.receiver != NULL ? metadata_of(self, stored) : text_of(stored->text);
   if (content == NULL) return false;
   self->taken.begin += message.size;
@@ -224,13 +263,21 @@ int mailbox_prepare_send(Mailbox* self) {
   return has_room || self->dispatcher == PyThread_get_thread_ident();
 }
 
-int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* receiver) {
+int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* receiver, PyObject* observer) {
   if (self->producer == NULL) return 0;
-  if (receiver != Py_None) record->user = Py_NewRef(receiver);
+  Observed* observed = NULL;
+  if (observer != NULL && (observed = malloc(sizeof *observed)) == NULL) return PyErr_NoMemory(), -1;
+  record->user = receiver = receiver != Py_None ? Py_NewRef(receiver) : NULL;
+  if (observed != NULL) {
+    *observed = (Observed){receiver, Py_NewRef(observer)};
+    record->user = (char*)observed + 1;
+  }
   klamm_error_t* error = NULL;
   const int32_t code = klamm_producer_try_send(self->producer, record, 1, NULL, &error);
   if (code == KLAMM_OK) return 1;
-  Py_XDECREF((PyObject*)record->user);
+  Py_XDECREF(receiver);
+  Py_XDECREF(observer);
+  free(observed);
   if (code != KLAMM_WOULD_BLOCK) return raise_error(error), -1;
   klamm_error_free(error);
   return 0;

@@ -59,5 +59,6 @@ extern unsigned forks; /* one more in a child than in its parent */
 
 /* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
 int mailbox_prepare_send(Mailbox* mailbox);
-/* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above. */
-int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* receiver);
+/* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above.
+ * An observer, unless it is NULL, also gets the result. It does not count as a receiver. */
+int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* receiver, PyObject* observer);

@@ -12,6 +12,14 @@ typedef struct {
   PyObject* temporaries; /* a list, or NULL */
 } Outgoing;
 
+/* Headers with an observer of their record's result. Tracing passes them through every form of send(). */
+typedef struct {
+  PyObject ob_base;
+  PyObject *headers, *observer;
+  char is_queued;
+} ObservedHeaders;
+static PyTypeObject* observed_headers_type;
+
 static bool wrong_type(const char* name, const char* expected, PyObject* given) {
   PyObject* type = PyType_GetName(Py_TYPE(given));
   if (type != NULL) PyErr_Format(PyExc_TypeError, "%s must be %s, not %U", name, expected, type);
@@ -83,7 +91,7 @@ static bool read_headers(Outgoing* out, PyObject* given) {
   return true;
 }
 
-static bool read_record(Outgoing* out, PyObject* const* given) {
+static bool read_record(Outgoing* out, PyObject* const* given, PyObject* headers) {
   klamm_producer_record_t* record = &out->record;
   size_t size;
   int64_t partition = 0;
@@ -92,7 +100,7 @@ static bool read_record(Outgoing* out, PyObject* const* given) {
   if (!read_number("partition", given[PARTITION], INT32_MAX, &record->has_partition, &partition)) return false;
   record->partition = (int32_t)partition;
   return read_bytes(out, "value", given[VALUE], &record->value, &record->value_size) &&
-         read_bytes(out, "key", given[KEY], &record->key, &record->key_size) && read_headers(out, given[HEADERS]) &&
+         read_bytes(out, "key", given[KEY], &record->key, &record->key_size) && read_headers(out, headers) &&
          read_number("timestamp", given[TIMESTAMP], INT64_MAX, &record->has_timestamp, &record->timestamp);
 }
 
@@ -101,8 +109,13 @@ static int send_through(PyObject* mailbox, PyObject* const* given) {
   if (mailbox == NULL || Py_TYPE(mailbox) != mailbox_type) return 0;
   Py_INCREF(mailbox); /* a callback may replace it */
   Outgoing out = {.record.struct_size = sizeof out.record};
-  int result = read_record(&out, given) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
-  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[RECEIVER]);
+  ObservedHeaders* observed =
+      Py_TYPE(given[HEADERS]) == observed_headers_type ? (ObservedHeaders*)given[HEADERS] : NULL;
+  PyObject* headers = observed != NULL ? observed->headers : given[HEADERS];
+  PyObject* observer = observed != NULL ? observed->observer : NULL;
+  int result = read_record(&out, given, headers) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
+  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[RECEIVER], observer);
+  if (observed != NULL) observed->is_queued = result > 0;
   if (out.record.headers != NULL) PyMem_Free((void*)out.record.headers);
   Py_XDECREF(out.temporaries);
   Py_DECREF(mailbox);
@@ -159,6 +172,28 @@ static void sender_free(Sender* self) {
   Py_DECREF((PyObject*)type);
 }
 
+static PyObject* observed_headers_new(PyTypeObject* type, PyObject* arguments, PyObject* Py_UNUSED(keywords)) {
+  PyObject *headers, *observer;
+  if (!PyArg_ParseTuple(arguments, "OO", &headers, &observer)) return NULL;
+  ObservedHeaders* self = PyObject_New(ObservedHeaders, type);
+  if (self != NULL) *self = (ObservedHeaders){self->ob_base, Py_NewRef(headers), Py_NewRef(observer), false};
+  return (PyObject*)self;
+}
+
+static void observed_headers_free(ObservedHeaders* self) {
+  Py_DECREF(self->headers);
+  Py_DECREF(self->observer);
+  free_object(self);
+}
+
+static bool add_observed_headers(PyObject* module) {
+  static PyMemberDef members[] = {{"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL}, {0}};
+  static PyType_Slot slots[] = {
+      {Py_tp_new, observed_headers_new}, {Py_tp_dealloc, observed_headers_free}, {Py_tp_members, members}, {0}};
+  static PyType_Spec spec = {"klamm._native.ObservedHeaders", sizeof(ObservedHeaders), 0, FINAL_TYPE, slots};
+  return (observed_headers_type = add_type(module, &spec)) != NULL;
+}
+
 bool add_sender(PyObject* module) {
   static const char documentation[] =
       "send($self, /, topic, value, *, key=None, headers=None, partition=None, timestamp=None, "
@@ -175,5 +210,6 @@ bool add_sender(PyObject* module) {
   for (int i = 0; i < ARGUMENTS; i++) {
     if ((interned[i] = PyUnicode_InternFromString(names[i])) == NULL) return false;
   }
-  return add_type(module, &spec) != NULL && PyModule_AddFunctions(module, functions) == 0;
+  return add_observed_headers(module) && add_type(module, &spec) != NULL &&
+         PyModule_AddFunctions(module, functions) == 0;
 }

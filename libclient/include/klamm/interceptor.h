@@ -15,6 +15,7 @@
 #include <klamm/record.h>
 
 #include <forward_list>
+#include <functional>
 #include <optional>
 #include <span>
 #include <string>
@@ -27,6 +28,11 @@ namespace klamm {
 template <class K, class V>
 struct ConsumerRecord;
 
+namespace detail {
+template <class K, class V>
+class ProducerInterceptors;
+}  // namespace detail
+
 /// Owns the text that an interceptor puts into a record's views, which must not point to its local variables.
 /// Threading: use it only during the call that receives it.
 class RecordStorage {
@@ -34,8 +40,18 @@ class RecordStorage {
   /// Stores `data` and returns a view that is valid as long as the record.
   [[nodiscard]] std::string_view keep(std::string data) { return kept_.emplace_front(std::move(data)); }
 
+  /// Calls `callback` with this record's result, before onAcknowledgement() and on the same thread. Use it in onSend()
+  /// for state that must travel with the record, such as a span. A consumer never calls it.
+  void whenAcknowledged(std::function<void(const RecordMetadata&, const Error&)> callback) {
+    callbacks_.push_back(std::move(callback));
+  }
+
  private:
+  template <class K, class V>
+  friend class detail::ProducerInterceptors;
+
   std::forward_list<std::string> kept_;
+  std::vector<std::function<void(const RecordMetadata&, const Error&)>> callbacks_;
 };
 
 /// Observes or changes the records that a producer sends. Pass it in ProducerOptions::interceptors.

@@ -1,6 +1,8 @@
 """Runs one case of python.py, and prints the CPU time of all threads in ns per record.
 
-usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT
+usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT [off|unsampled|sampled]
+
+The last word is for tracing.py.
 """
 import asyncio
 import inspect
@@ -70,6 +72,13 @@ class Klamm:
                 size += len(record.value)
                 if size >= total:
                     return count
+
+    def read_traced(self):
+        with klamm.Consumer(READING, [topic]) as consumer:
+            for record in itertools.islice(consumer, count):
+                with klamm.otel.process(record):
+                    len(record.value)
+        return count
 
     async def read_batches_asyncio(self, size=0):
         async with klamm.aio.Consumer(READING, [topic]) as consumer:
@@ -147,7 +156,17 @@ class Confluent:
         return size // 100
 
 
+def start_tracing(is_sampled):
+    from opentelemetry.sdk.trace import TracerProvider, sampling
+
+    from klamm import otel
+
+    otel.instrument(tracer_provider=TracerProvider(sampling.DEFAULT_ON if is_sampled else sampling.DEFAULT_OFF))
+
+
 def measure():
+    if sys.argv[6:] not in ([], ["off"]):
+        start_tracing(sys.argv[6] == "sampled")
     if case == "cluster":  # in seconds of wall time
         begin = time.monotonic()
         with klamm.testing.Cluster(nodes=3) as cluster:

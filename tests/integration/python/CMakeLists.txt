@@ -26,7 +26,11 @@ klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAM
 klamm_pytest(config TARGETS klamm-test-certificates)
 klamm_pytest(kit)
 klamm_pytest(plugin)
-foreach(name producer consumer aio process arguments metrics)
+foreach(name producer consumer aio process metrics)
   klamm_pytest(${name})
 endforeach()
+klamm_pytest(arguments NEEDS otelpython)
+klamm_pytest_options(test_otel.py)  # only this Python has OpenTelemetry, so the other tests show that it is optional
+list(TRANSFORM pytest_options REPLACE /peers/pytest/ /peers/otel-python/)
+klamm_test(python.otel TIER full NEEDS otelpython ${pytest_options})
 klamm_pytest_on_both(interop NEEDS kafka)

@@ -8,6 +8,7 @@ import subprocess
 import sys
 
 import pytest
+from klammtest import peers
 
 import klamm
 from klamm import errors
@@ -84,4 +85,5 @@ def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
     ]
     (tmp_path / "use.py").write_text("\n".join(lines))
     package = pathlib.Path(klamm.__file__).resolve().parent
-    subprocess.run([sys.executable, "-m", "mypy", "--strict", package, "use.py"], cwd=tmp_path, check=True)
+    mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable", peers.otel_python()]
+    subprocess.run([*mypy, package, "use.py"], cwd=tmp_path, check=True)

@@ -15,6 +15,7 @@ set(options_guide_c klamm-c)
 set(options_guide_quick NEEDS jq FEATURES CURL)
 set(options_guide_examples example_programs NEEDS curl FEATURES SQLITE)
 set(options_guide_schemas evolving-schema FEATURES CURL)
+set(options_guide_tracing NEEDS otelpython FEATURES OPENTELEMETRY)
 set(options_guide_transactions exactly-once)
 
 set(programs "")
@@ -46,6 +47,9 @@ foreach(line ${listed})  # the pages come last
   target_compile_options(docs_${name} PRIVATE ${compile_quickly})
   target_compile_options(docs_${name} PRIVATE -Wno-unused)  # snippets often leave their results unused
   target_link_libraries(docs_${name} PRIVATE klamm::serdes klamm::broker klamm::registry)
+  if(name MATCHES "^guide_tracing")
+    klamm_use_opentelemetry(docs_${name})
+  endif()
   if(kind STREQUAL "test")
     target_link_libraries(docs_${name} PRIVATE GTest::gtest GTest::gtest_main)
   endif()

@@ -18,6 +18,7 @@ EXPECTED = {
     "namespaceklamm.html": ["TopicAlreadyExists", "TopicExistsException", "the topic already exists"],
     "namespaceklamm_1_1config.html": ["lingerMs", "linger.ms"],
     "asio_8h.html": ["asyncSend", "asyncPoll"],
+    "namespaceklamm_1_1otel.html": ["sendSpans", "traced"],
     "klamm_8h.html": ["klamm_producer_"],
 }
 

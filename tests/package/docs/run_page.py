@@ -105,7 +105,8 @@ class Page:
     run_test = run_c = run_program
 
     def run_python(self, block):
-        self.expect([peers.pytest(), self.python_file(block)], block.output)
+        python = peers.otel_python() if "klamm.otel" in block.code else peers.pytest()
+        self.expect([python, self.python_file(block)], block.output)
 
     def run_pytest(self, block):
         pytest = [peers.pytest(), "-m", "pytest", "-q", "-p", "klamm.pytest_plugin", "--strict-markers"]

@@ -8,6 +8,7 @@
 
 #include <atomic>
 #include <forward_list>
+#include <functional>
 #include <memory>
 #include <optional>
 #include <string_view>
@@ -54,6 +55,7 @@ class ProducerInterceptors {
     std::shared_ptr<const Chain> chain;
     SendCallback callback;
     HeaderList headers;
+    std::vector<std::function<void(const RecordMetadata&, const Error&)>> whenAcknowledged;
   };
 
   std::shared_ptr<const Chain> owner_;
@@ -86,6 +88,7 @@ void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callb
   chain->forEach("onSend", [&](Interceptor& interceptor) {
     if (auto changed = interceptor.onSend(*record, storage)) record = &versions.emplace_front(std::move(*changed));
   });
+  delivery->whenAcknowledged = std::move(storage.callbacks_);
   try {
     delivery->headers = record->headers;
     enqueue(*record, delivery->headers, [delivery](const RecordMetadata& sent, const Error& error) {
@@ -109,6 +112,13 @@ void ProducerInterceptors<K, V>::close() noexcept {
 template <class K, class V>
 void ProducerInterceptors<K, V>::Delivery::acknowledge(const RecordMetadata& sent, const Error& error) noexcept {
   if (!chain) return;  // the callback already ran inside send() and threw
+  for (const auto& one : std::exchange(whenAcknowledged, {})) {
+    try {
+      one(sent, error);
+    } catch (...) {
+      logInterceptorException(chain->logging(), "whenAcknowledged");
+    }
+  }
   chain->forEach("onAcknowledgement", [&](Interceptor& one) { one.onAcknowledgement(sent, error, headers); });
   chain.reset();
 }

@@ -1,11 +1,13 @@
 """Fetches and builds other people's programs in build/peers. A peer that is already there is not fetched again."""
 import argparse
+import hashlib
 import os
 import re
 import shutil
 import signal
 import subprocess
 import sys
+import urllib.request
 import zlib
 from unittest import mock
 
@@ -17,6 +19,12 @@ CONFLUENT = "confluent-kafka==2.16.1"
 SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0"
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
+OTEL_PYTHON = "pytest==9.2.0 opentelemetry-sdk==1.45.1 opentelemetry-instrumentation-confluent-kafka==0.66b1"
+# conda-forge's later builds need a newer libstdc++ than Debian 12 has.
+OTEL_CPP = {
+    "headers-1.21.0-ha770c72_0": "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17",
+    "1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
+}
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
 PLAYWRIGHT = "playwright==1.66.1"
@@ -79,6 +87,11 @@ def kafka_python():
 def pytest():
     """Returns a Python that has pytest, the other Python clients and what else the Python package's tests use."""
     return install("pytest", f"{PYTEST} {CONFLUENT} {AIOKAFKA} {KAFKA_PYTHON}") / "python3"
+
+
+def otel_python():
+    """Returns a Python that has OpenTelemetry's SDK, pytest, and confluent-kafka with its instrumentation."""
+    return install("otel-python", f"{OTEL_PYTHON} {CONFLUENT}") / "python3"
 
 
 def packers():
@@ -162,6 +175,10 @@ def maven_libraries(name):
 
 def spring():
     return compile_java("spring-peer", "spring", maven_libraries("spring"))
+
+
+def otel_java():
+    return compile_java("otel-peer", "otel", maven_libraries("otel"))
 
 
 def parallel_consumer():
@@ -287,6 +304,29 @@ def franz_sr():
     return go_program("franz_sr")
 
 
+def kotel():
+    """Returns the program that has franz-go's OpenTelemetry plugin."""
+    return go_program("kotel")
+
+
+def otel_cpp():
+    """Unpacks OpenTelemetry's C++ headers, and its libraries for Linux on x86-64."""
+
+    def fetch(folder):
+        for build, pinned in OTEL_CPP.items():
+            package = f"libopentelemetry-cpp-{build}"
+            url = f"https://conda.anaconda.org/conda-forge/linux-64/{package}.conda"
+            with urllib.request.urlopen(url, timeout=60) as response:
+                archive = response.read()
+            if hashlib.sha256(archive).hexdigest() != pinned:
+                sys.exit(f"peers: the SHA-256 of {url} is not {pinned}")
+            (folder / "archive").write_bytes(archive)
+            for layer in ("archive", f"pkg-{package}.tar.zst"):
+                run("cmake", "-E", "tar", "xf", layer, cwd=folder)
+
+    return fetch_once("otel-cpp", f"OpenTelemetry for C++ ({', '.join(OTEL_CPP)})", fetch)
+
+
 def boost():
     """Unpacks Debian's newest Boost headers. Installing them on Debian 12 would remove Boost 1.74 and matplotlib."""
 
@@ -328,6 +368,10 @@ FETCHERS = {
     "platformatic": platformatic,
     "oidc": oidc,
     "chromium": playwright,
+    "otelcpp": otel_cpp,
+    "oteljava": otel_java,
+    "otelpython": otel_python,
+    "kotel": kotel,
     "boost": boost,
     "headers": header_archives,
     "linters": formatters,
