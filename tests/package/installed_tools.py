@@ -158,6 +158,7 @@ def check_completion(installed, work):
         "status",
         "top",
         "lag",
+        "doctor",
         "e2e-latency",
         "server-start",
         "server-stop",

@@ -14,6 +14,7 @@
 #include "client/client.h"
 #include "client/config_table.h"
 #include "client/librdkafka_keys.h"
+#include "client/routing.h"
 #include "common/lists.h"
 #include "common/terminal.h"
 #include "net/address.h"
@@ -23,16 +24,19 @@ namespace {
 
 /// Fails if no bootstrap server resolves, as Kafka's clients do on construction. Klamm's client would keep trying until
 /// its timeout.
-void requireAddress(std::string_view servers, const PropertyMap& properties) {
-  const auto endpoints = client::parseBootstrap(servers);
-  if (!endpoints) return;  // the client reports it
+void requireAddress(const Config& config, std::string_view key) {
+  const auto endpoints = client::parseBootstrap(config.find(key).value_or(""));
+  const auto route = client::routeOf(config);
+  if (!endpoints || !route) return;                    // the client reports it
+  if (*route && (*route)->proxy() != nullptr) return;  // the proxy resolves the names
   std::vector<std::string> failures;
-  for (const net::Endpoint& endpoint : *endpoints) {
+  for (const net::Endpoint& given : *endpoints) {
+    const net::Endpoint endpoint = *route ? (*route)->destination(given) : given;
     const auto found = net::systemLookUp(endpoint.host, endpoint.port);
     if (found) return;
     failures.push_back("cannot resolve " + found.error().context());
   }
-  throw std::runtime_error(hideExpanded(properties, joinList(failures, "; ")));
+  throw std::runtime_error(hideExpanded(config.properties(), joinList(failures, "; ")));
 }
 
 /// Kafka's tools replace an application's serializers with their own, and do not check the keys of other clients.
@@ -103,15 +107,28 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
 }
 
 Config clientConfig(PropertyMap properties, ClientKind kind) {
+  Config config = unresolvedConfig(std::move(properties), kind);
+  for (const std::string_view key : {"bootstrap.servers", "bootstrap.controllers"}) requireAddress(config, key);
+  return config;
+}
+
+std::vector<std::string> bootstrapAddresses(const Config& config) {
+  const std::string servers = config.find("bootstrap.servers").value_or("");
+  client::ClientSettings settings{.bootstrap = client::parseBootstrap(servers).value_or(std::vector<net::Endpoint>()),
+                                  .route = client::routeOf(config).value_or(nullptr),
+                                  .canonicalBootstrap = client::usesCanonicalNames(config)};
+  if (!settings.canonicalBootstrap || !client::applyCanonicalNames(settings)) return splitDistinct(servers);
+  std::vector<std::string> addresses;
+  for (const net::Endpoint& endpoint : settings.bootstrap) addresses.push_back(endpoint.toString());
+  return addresses;
+}
+
+Config unresolvedConfig(PropertyMap properties, ClientKind kind) {
   std::erase_if(properties, [kind](const auto& property) { return isIgnored(property.first, kind); });
   Config given;
   for (const auto& [key, value] : properties) given.setUnchecked(key, value);
   const client::CheckedConfig checked(given);
   if (!checked.status()) throwAllProblems(given.setLogger(nullptr), kind);
-  properties = checked.config().properties();
-  for (const std::string_view key : {"bootstrap.servers", "bootstrap.controllers"})
-    if (const auto servers = properties.find(key); servers != properties.end())
-      requireAddress(servers->second, properties);
   return checked.config();
 }
 

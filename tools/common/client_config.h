@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "common/arguments.h"
 #include "net/transport.h"
@@ -38,6 +39,10 @@ using PropertyMap = std::map<std::string, std::string, std::less<>>;
 
 /// Builds a client configuration that prints warnings to standard error. Throws if no bootstrap server resolves.
 [[nodiscard]] Config clientConfig(PropertyMap properties, ClientKind kind);
+/// The same, without looking up any name.
+[[nodiscard]] Config unresolvedConfig(PropertyMap properties, ClientKind kind);
+/// Returns the addresses that a client with this configuration starts with, after client.dns.lookup.
+[[nodiscard]] std::vector<std::string> bootstrapAddresses(const Config& config);
 
 /// Sets bootstrap.servers from --bootstrap-server. Without that option, KLAMM_BOOTSTRAP applies unless `properties`
 /// has the key. Throws UsageError if there is no address.

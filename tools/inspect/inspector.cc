@@ -7,6 +7,7 @@
 #include <atomic>
 #include <utility>
 
+#include "common/client_config.h"
 #include "common/client_log.h"
 #include "common/lists.h"
 #include "common/terminal.h"
@@ -101,7 +102,7 @@ class Inspector::State {
       : admin_(quietAdmin(config, timeout, true)),
         coordinatorAdmin_(quietAdmin(config, timeout, false)),
         timeout_(timeout),
-        nodes_(admin_, splitDistinct(config.find("bootstrap.servers").value_or("")), timeout) {}
+        nodes_(admin_, bootstrapAddresses(config), timeout) {}
 
   Snapshot take(const Scope& scope) {
     std::string error = isClosed_ ? "" : read(scope);

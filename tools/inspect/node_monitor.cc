@@ -7,6 +7,7 @@
 #include <thread>
 #include <utility>
 
+#include "client/advertised_address.h"
 #include "common/lists.h"
 
 namespace klamm::tools::inspect {
@@ -247,6 +248,9 @@ void NodeMonitor::describe(Snapshot& snapshot) {
     node.rack = broker.rack;
     node.state = !broker.isActive ? State::Down : link.responds() ? State::Up : State::Unreachable;
     if (link.error) node.error = causeAt(broker.address, link.error);
+    const bool isBootstrap = std::find(bootstrap_.begin(), bootstrap_.end(), broker.address) != bootstrap_.end();
+    if (broker.isActive && !link.heardAt && !isBootstrap && client::suggestsWrongAddress(link.error))
+      node.error = client::explainAdvertised(source_, broker.address, link.error);
   }
   for (auto& [id, node] : nodes) {
     node.id = id;

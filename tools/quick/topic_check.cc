@@ -27,7 +27,7 @@ void sayWarning(LogLevel level, std::string_view line) {
 class RefusalProbe {
  public:
   explicit RefusalProbe(const Config& config)
-      : addresses_(splitDistinct(config.find("bootstrap.servers").value_or("")).size()),
+      : addresses_(bootstrapAddresses(config).size()),
         consumer(withWarnings(config, [this](LogLevel level, auto line) { log(level, line); })) {}
   ~RefusalProbe() {
     const std::lock_guard lock(mutex_);
@@ -36,8 +36,10 @@ class RefusalProbe {
 
  private:
   void log(LogLevel level, std::string_view line) {
-    if (!line.starts_with("cannot reach") || lowerCase(line).find("connection refused") == std::string::npos)
-      return sayWarning(level, line);
+    const auto has = [text = lowerCase(line)](std::string_view part) { return text.find(part) != std::string::npos; };
+    // Starting a broker does not help if the refusal comes from another address than the one that the user gave.
+    const bool isElsewhere = has(" advertises ") || has(": proxy ") || has(": mapped to ");
+    if (!line.starts_with("cannot reach") || !has("connection refused") || isElsewhere) return sayWarning(level, line);
     const std::lock_guard lock(mutex_);
     refusals_.emplace(line);
     if (refusals_.size() == addresses_ && !isClosing_) consumer.wakeup();

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "client/advertised_address.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "protocol/field_versions.h"
@@ -67,13 +68,8 @@ std::string BrokerConnection::name() const {
       node_ < 0 ? "bootstrap" : fmt::format("node {}, {}", node_, kChannelNames[static_cast<std::size_t>(channel_)]));
 }
 
-/// Returns the cause without the address, which the caller already prints: "Connection refused".
 std::string BrokerConnection::whyUnreachable(const Error& reason) const {
-  std::string why = causeOf(reason);
-  for (const std::string& prefix : {std::string("connecting to "), address() + ": "}) {
-    if (why.starts_with(prefix)) why.erase(0, prefix.size());
-  }
-  return why;
+  return causeWithoutAddress(address(), reason);
 }
 
 // ---- From any thread -----------------------------------------------------------------------------------------------
@@ -299,6 +295,7 @@ void BrokerConnection::startConnecting(Endings& endings) {
   options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion};
   options.maxFrame = kMaxFrameBeforeReady;
   options.tls = settings.tls;
+  options.route = settings.route;
   options.firstAddress = state_.failures();
   const TimePoint deadline = owner_.loop().now() + state_.connecting(owner_.random());
   socket_ = owner_.transport().connect(*endpoint, options, deadline, shared_from_this());
@@ -475,6 +472,7 @@ void BrokerConnection::logLoss(const Error& reason, bool wasReady, bool wasLoggi
 }
 
 void BrokerConnection::lost(Error reason, bool keepsWaiting) {
+  reason = owner_.explainFailure(node_, std::move(reason));
   Endings endings;
   std::vector<Submission> elsewhere;
   bool wasReady = false;

@@ -70,6 +70,8 @@ class ConnectionOwner {
   virtual void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
   /// Called when a different broker responds at the node's address.
   virtual void rebootstrap() = 0;
+  /// Returns `reason`, or an error that points to the advertised address if the node has never responded there.
+  [[nodiscard]] virtual Error explainFailure(NodeId node, Error reason) = 0;
   /// Called when a connection fails or is lost, before submitElsewhere() reroutes its unsent requests.
   virtual void connectionLost(NodeId node, const Error& reason) = 0;
   /// Called for a retriable error that another node might not give, before the call completes.

@@ -15,6 +15,7 @@
 #include "client/cause.h"
 #include "client/coordinator_driver.h"
 #include "client/metadata_driver.h"
+#include "client/routing.h"
 #include "client/socket_network_client.h"
 
 namespace klamm::client {
@@ -25,6 +26,7 @@ class IoClient final : public Client {
  public:
   IoClient(ClientSettings settings, Log log) : settings_(std::move(settings)), log_(std::move(log)) {
     network_.onLost([this](NodeId) { metadata_.requestUpdate("a connection was lost"); });
+    network_.explainAdvertisedAddresses();
   }
   ~IoClient() override { IoClient::close(); }
 
@@ -113,6 +115,7 @@ class IoClient final : public Client {
 }  // namespace
 
 Result<std::unique_ptr<Client>> Client::start(ClientSettings settings, Log log) {
+  KLAMM_TRY(applyCanonicalNames(settings, log));
   auto client = std::make_unique<IoClient>(std::move(settings), std::move(log));
   KLAMM_TRY(client->start());
   return client;

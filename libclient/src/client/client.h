@@ -51,6 +51,8 @@ struct ClientSettings {
   std::size_t maxResponse = std::size_t{1} << 30;           ///< largest response accepted
   std::shared_ptr<const net::TlsContext> tls = {};          ///< built from ssl.* for SSL and SASL_SSL
   std::shared_ptr<const security::SaslSettings> sasl = {};  ///< built from sasl.* for SASL_PLAINTEXT and SASL_SSL
+  std::shared_ptr<const net::Route> route = {};             ///< klamm.address.map and klamm.proxy
+  bool canonicalBootstrap = false;  ///< client.dns.lookup = resolve_canonical_bootstrap_servers_only
   /// See net::SocketOptions. Avoids BBR, which is the default on some systems and halves loopback throughput.
   std::string loopbackCongestion = "cubic";
   MetricsWindow metricsWindow = {};
@@ -65,7 +67,7 @@ struct ClientSettings {
 /// Threading: one thread creates and closes it. Each part documents its own rules.
 class Client {
  public:
-  /// Starts the I/O thread. Connects on first use.
+  /// Starts the I/O thread. Connects on first use. With `canonicalBootstrap`, it first waits for DNS, as Java does.
   [[nodiscard]] static Result<std::unique_ptr<Client>> start(ClientSettings settings, Log log = {});
   /// Calls close() without waiting for pending requests.
   virtual ~Client() = default;

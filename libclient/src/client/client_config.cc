@@ -7,6 +7,7 @@
 #include "base/problems.h"
 #include "base/text.h"
 #include "client/config_table.h"
+#include "client/routing.h"
 #include "client/tls_files.h"
 #include "security/sasl_settings.h"
 
@@ -87,6 +88,8 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   ClientSettings settings;
   Problems problems;
   problems.add(configureBootstrap(config, client, settings));
+  problems.take(routeOf(config), settings.route);
+  settings.canonicalBootstrap = usesCanonicalNames(config);
   settings.clientId = config.get(key::clientId, client);
   if (settings.clientId.empty()) settings.clientId = defaultClientId;
   settings.threadName = fmt::format("klamm-{}-{}", threadKind(client), settings.clientId);

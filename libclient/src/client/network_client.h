@@ -37,6 +37,7 @@ struct ConnectionStatus {
   TimePoint retryAt = {};    ///< end of the reconnect backoff; may be in the past
   TimePoint throttledUntil = {};  ///< end of the broker's throttle (KIP-219)
   Error lastFailure = {};         ///< why the last connection attempt failed; cleared on success
+  Error unreachedBroker = {};     ///< for kAnyNode: why some broker has never responded at its advertised address
 };
 
 /// The state and the totals of all of a client's connections. Bytes include Kafka's framing, but not that of TLS.
@@ -79,7 +80,7 @@ class NetworkClient {
   virtual void rebootstrap() = 0;
   [[nodiscard]] virtual std::optional<Node> node(NodeId id) const = 0;
 
-  /// Returns a connection's status. For kAnyNode, sets only lastFailure, to the latest failure of any broker.
+  /// Returns a connection's status. For kAnyNode, sets only the errors: lastFailure is the latest of any broker.
   [[nodiscard]] virtual ConnectionStatus status(NodeId node, Channel channel) const = 0;
   [[nodiscard]] virtual NetworkStats stats() const { return {}; }
   /// Opens the connection if it is neither open nor in back-off.

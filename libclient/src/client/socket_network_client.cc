@@ -5,8 +5,10 @@
 #include <tuple>
 #include <utility>
 
+#include "client/advertised_address.h"
 #include "client/direct_node.h"
 #include "client/reaction.h"
+#include "client/routing.h"
 #include "client/tls_reloader.h"
 #include "security/login_manager.h"
 
@@ -17,6 +19,8 @@ bool isReachable(const Node& node) noexcept { return !node.host.empty() && node.
 
 /// Negative ids are reserved for bootstrap addresses.
 bool canBeBroker(const Node& node) noexcept { return node.id >= 0 && isReachable(node); }
+
+net::Endpoint endpointIn(const Node& node) { return {node.host, static_cast<std::uint16_t>(node.port)}; }
 
 /// How long a timeout or refusal counts against a node. A lasting fault keeps renewing it.
 constexpr std::chrono::minutes kFailureMemory{1};
@@ -97,6 +101,8 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
       if (broker.address.host != node.host || broker.address.port != node.port) {
         append(outdated, broker.connections);  // another broker may have taken over the old address
         broker.health = {};
+        broker.hasResponded = false;
+        broker.unreached = {};
       }
       broker.address = node;
     }
@@ -108,6 +114,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
 void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
   // learn() ignores invalid addresses. If all of them are invalid, keep the current brokers, or none would be left.
   if (std::none_of(nodes.begin(), nodes.end(), canBeBroker)) return;
+  checkAddressMap(nodes);
   std::vector<std::shared_ptr<BrokerConnection>> gone;
   {
     MutexLock lock(mutex_);
@@ -169,7 +176,33 @@ std::optional<Node> SocketNetworkClient::node(NodeId id) const {
 std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
   const auto found = node(id);
   if (!found || !isReachable(*found)) return std::nullopt;
-  return net::Endpoint{found->host, static_cast<std::uint16_t>(found->port)};
+  return endpointIn(*found);
+}
+
+void SocketNetworkClient::checkAddressMap(const std::vector<Node>& nodes) {
+  const std::string warning = sharedAddressWarning(settings_, nodes);
+  {
+    MutexLock lock(mutex_);
+    if (std::exchange(mapWarning_, warning) == warning) return;
+  }
+  if (!warning.empty()) log_.warn("{}", warning);
+}
+
+Error SocketNetworkClient::explainFailure(NodeId node, Error reason) {
+  if (!explainsAddresses_ || !suggestsWrongAddress(reason)) return reason;
+  MutexLock lock(mutex_);
+  const auto at = brokers_.find(node);
+  if (at == brokers_.end()) return reason;
+  Broker& broker = at->second;
+  const net::Endpoint endpoint = endpointIn(broker.address);
+  const bool isAnotherBroker = reason.code() == ErrorCode::RebootstrapRequired;
+  if (!isAnotherBroker && broker.isAddressSuspect) return reason;  // rebootstrap() may have closed the connection
+  if (!isAnotherBroker && endpoint.toString() == responder_) responder_.clear();
+  const auto& bootstrap = settings_.bootstrap;
+  const bool isBootstrap = std::find(bootstrap.begin(), bootstrap.end(), endpoint) != bootstrap.end();
+  if (node < 0 || broker.hasResponded || responder_.empty() || (isBootstrap && !isAnotherBroker)) return reason;
+  const ErrorCode code = reason.code() == ErrorCode::RequestTimedOut ? reason.code() : ErrorCode::NetworkException;
+  return broker.unreached = Error(code, explainAdvertised(responder_, endpoint.toString(), reason));
 }
 
 NetworkStats SocketNetworkClient::stats() const {
@@ -236,6 +269,9 @@ void SocketNetworkClient::versionsLearned(NodeId node, std::shared_ptr<const Nod
   if (at == brokers_.end()) return;
   at->second.versions = std::move(versions);
   at->second.health.timedOutAt.reset();
+  at->second.hasResponded = true;
+  at->second.unreached = {};
+  responder_ = endpointIn(at->second.address).toString();
 }
 
 std::optional<Result<std::int16_t>> SocketNetworkClient::version(NodeId node, protocol::ApiKey key) const {
@@ -324,6 +360,9 @@ ConnectionStatus SocketNetworkClient::status(NodeId node, Channel channel) const
     MutexLock lock(mutex_);
     ConnectionStatus any;
     any.lastFailure = lastFailure_;
+    for (const auto& [id, broker] : brokers_) {
+      if (!any.unreachedBroker) any.unreachedBroker = broker.unreached;
+    }
     return any;
   }
   const auto connection = existing(node, channel);

@@ -43,6 +43,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   /// Sets a hook for failed or lost connections to known brokers, which suggest stale metadata. With acks=0, closing
   /// the connection is a broker's only way to signal that it is not the leader. Set it before the loop runs.
   void onLost(std::function<void(NodeId)> lost) { onLost_ = std::move(lost); }
+  /// Turns on explainFailure(), whose advice does not fit a broker's own connections. Call it before the loop runs.
+  void explainAdvertisedAddresses() { explainsAddresses_ = true; }
 
   /// Fails all calls with `reason` before returning, and closes the connections. Later calls fail immediately.
   void shutDown(const Error& reason = ErrorCode::Closed);
@@ -58,6 +60,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] TlsReloader* tlsReloader() override { return tlsReloader_.get(); }
   [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
+  [[nodiscard]] Error explainFailure(NodeId node, Error reason) override;
   void connectionLost(NodeId node, const Error& reason) override;
   void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) override;
   void requestRefused(NodeId node) override;
@@ -75,6 +78,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
     Health health = {};
     bool isAddressSuspect = false;  ///< set by rebootstrap(): the address may now belong to another broker
+    bool hasResponded = false;      ///< at this address
+    Error unreached = {};           ///< why it has not, with advice
   };
 
   [[nodiscard]] std::shared_ptr<BrokerConnection> connectionTo(NodeId node, Channel channel);
@@ -82,6 +87,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   struct Candidate;
   [[nodiscard]] std::vector<Candidate> candidates() const;
   void onTimeout(NodeId node);
+  void checkAddressMap(const std::vector<Node>& nodes);
   [[nodiscard]] NodeId leastLoaded();
   [[nodiscard]] std::shared_ptr<BrokerConnection> anyConnection();
   /// Returns the reason for shutDown(), or no error before it.
@@ -94,6 +100,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   const Log log_;
   ConnectionLog connectionLog_{log_, settings_};
   std::function<void(NodeId)> onLost_;
+  bool explainsAddresses_ = false;
   const std::unique_ptr<security::LoginManager> logins_;
   ConnectionCounters counters_;
   const std::unique_ptr<TlsReloader> tlsReloader_;
@@ -103,6 +110,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   /// Connections to removed brokers that still have pending calls.
   std::vector<std::weak_ptr<BrokerConnection>> retired_ KLAMM_GUARDED_BY(mutex_);
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
+  std::string responder_ KLAMM_GUARDED_BY(mutex_);  ///< the last address that responded, until it fails
+  std::string mapWarning_ KLAMM_GUARDED_BY(mutex_);
   std::string clusterId_ KLAMM_GUARDED_BY(mutex_);
   BootstrapNames names_ KLAMM_GUARDED_BY(mutex_);
   Error closed_ KLAMM_GUARDED_BY(mutex_);

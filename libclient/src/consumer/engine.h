@@ -68,7 +68,8 @@ class Engine {
   /// Returns why the last attempt to reach a broker failed, or no error once a connection succeeds. Any thread may call
   /// it.
   [[nodiscard]] Error lastConnectionFailure() const {
-    return parts_.network.status(client::kAnyNode, client::Channel::General).lastFailure;
+    const client::ConnectionStatus any = parts_.network.status(client::kAnyNode, client::Channel::General);
+    return any.lastFailure ? any.lastFailure : any.unreachedBroker;
   }
   /// Any thread may call it.
   [[nodiscard]] client::NetworkStats networkStats() const { return parts_.network.stats(); }

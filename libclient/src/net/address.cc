@@ -83,4 +83,16 @@ Result<std::vector<SocketAddress>> systemLookUp(const std::string& host, std::ui
   return found;
 }
 
+std::string canonicalName(const SocketAddress& address) {
+  const Endpoint numeric = address.toEndpoint();
+  char name[NI_MAXHOST] = "";
+  std::vector<SocketAddress> found;
+  if (::getnameinfo(address.get(), address.length, name, sizeof(name), nullptr, 0, NI_NAMEREQD) == 0)
+    (void)lookUp(name, numeric.port, 0, found);
+  for (const SocketAddress& one : found) {
+    if (one.toEndpoint() == numeric) return name;
+  }
+  return numeric.host;
+}
+
 }  // namespace klamm::net

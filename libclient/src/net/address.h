@@ -33,5 +33,8 @@ using LookUp = std::function<Result<std::vector<SocketAddress>>(const std::strin
 [[nodiscard]] std::vector<SocketAddress> numericAddress(const std::string& host, std::uint16_t port);
 /// Resolves a host with the system resolver. Blocks.
 [[nodiscard]] Result<std::vector<SocketAddress>> systemLookUp(const std::string& host, std::uint16_t port);
+/// Returns the name from a reverse lookup if it resolves to `address` again, and otherwise the numeric address, like
+/// Java's getCanonicalHostName(). Blocks.
+[[nodiscard]] std::string canonicalName(const SocketAddress& address);
 
 }  // namespace klamm::net

@@ -4,6 +4,7 @@
 
 #include "base/never_destroyed.h"
 #include "net/listener.h"
+#include "net/route.h"
 
 namespace klamm::net {
 
@@ -49,9 +50,8 @@ std::shared_ptr<Connection> SocketTransport::connect(const Endpoint& to, const C
                                                      TimePoint deadline, std::shared_ptr<ConnectionHandler> handler) {
   auto connection = make(options, std::move(handler));
   connection->setTarget(to);
-  loop_.post([this, connection, what = std::make_shared<const Endpoint>(to), deadline] {
-    resolve(connection, what, deadline);
-  });
+  auto hop = std::make_shared<const Endpoint>(options.route ? options.route->firstHop(to) : to);
+  loop_.post([this, connection, what = std::move(hop), deadline] { resolve(connection, what, deadline); });
   return connection;
 }
 
@@ -60,7 +60,7 @@ void SocketTransport::resolve(const std::weak_ptr<SocketConnection>& weak, const
   // A weak pointer keeps a slow lookup from holding an abandoned connection. The deadline also covers the lookup.
   const TimerId timer = loop_.schedule(deadline, [weak, what] {
     if (const auto alive = weak.lock()) {
-      alive->close(Error(ErrorCode::ResolveFailed, what->host + ": the lookup timed out"));
+      alive->failToConnect(ErrorCode::ResolveFailed, what->host + ": the lookup timed out");
     }
   });
   resolver_.resolve(what->host, what->port,
@@ -68,7 +68,7 @@ void SocketTransport::resolve(const std::weak_ptr<SocketConnection>& weak, const
                       loop_.cancel(timer);
                       const auto alive = weak.lock();
                       if (!alive) return;
-                      if (!found) return alive->close(found.error());
+                      if (!found) return alive->failToConnect(found.error().code(), found.error().context());
                       alive->startConnecting(*std::move(found), deadline);
                     });
 }

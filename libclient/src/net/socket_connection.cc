@@ -87,15 +87,25 @@ void SocketConnection::tryNextAddress() {
     const TimePoint now = loop_.now();
     const TimePoint deadline = now + (connectDeadline_ - now) / static_cast<int>(left);
     timer_ = loop_.schedule(deadline, [this] {
-      attemptFailed("no response in time");
-      releaseSocket();
-      tryNextAddress();
+      abandonAttempt(tunnel_ ? tunnel_->stoppedText("did not respond in time") : "no response in time");
     });
     watcher_->wantWrite();
     return;
   }
   const bool late = loop_.now() >= connectDeadline_;
-  close(Error(late ? ErrorCode::RequestTimedOut : ErrorCode::NetworkException, "connecting to " + attempts_));
+  failToConnect(late ? ErrorCode::RequestTimedOut : ErrorCode::NetworkException, attempts_);
+}
+
+void SocketConnection::failToConnect(ErrorCode code, const std::string& cause) {
+  if (options_.route && !options_.route->isDirect(target_)) return close(options_.route->failure(target_, code, cause));
+  close(Error(code, code == ErrorCode::ResolveFailed ? cause : "connecting to " + cause));
+}
+
+void SocketConnection::abandonAttempt(const std::string& why) {
+  loop_.cancel(timer_);
+  attemptFailed(why);
+  releaseSocket();
+  tryNextAddress();
 }
 
 void SocketConnection::attemptFailed(const std::string& why) {
@@ -113,13 +123,9 @@ void SocketConnection::connectEnded() {
   int error = 0;
   socklen_t length = sizeof(error);
   if (::getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
+  if (error != 0) return abandonAttempt(systemMessage(error));
+  if (const Proxy* proxy = options_.route ? options_.route->proxy() : nullptr) return startTunnel(*proxy);
   loop_.cancel(timer_);
-  if (error != 0) {
-    attemptFailed(systemMessage(error));
-    releaseSocket();
-    tryNextAddress();
-    return;
-  }
   open();
 }
 
@@ -182,6 +188,7 @@ void SocketConnection::opened() {
     queued = unsentLocked();
     waitingToWrite_ = queued;
     if (tls_) peerSubject_ = tls_->engine().peerSubject();
+    if (tls_) peerExpiry_ = tls_->engine().peerExpiry();
   }
   if (queued) startWriting();
   watcher_->wantRead();
@@ -202,6 +209,7 @@ Status SocketConnection::takeSocket(int socket) {
 
 void SocketConnection::releaseSocket() noexcept {
   watcher_.reset();
+  tunnel_.reset();
   MutexLock lock(mutex_);
   if (socket_ < 0) return;
   // Shut down explicitly, because a forked child holds copies of our descriptors until it calls exec.
@@ -214,6 +222,7 @@ void SocketConnection::releaseSocket() noexcept {
 
 void SocketConnection::onReadable() {
   const auto self = shared_from_this();  // a frame's handler may release the last reference
+  if (tunnel_) return continueTunnel();
   try {
     readSome();
   } catch (const NoMemoryForFrame&) {
@@ -414,7 +423,7 @@ void SocketConnection::writeSome() {
       if (sentLocked() && phase_ == Phase::Draining) return closeLocked(reason_);
     }
   }
-  if (!connected_) return connectEnded();
+  if (!connected_) return tunnel_ ? continueTunnel() : connectEnded();
   if (handshaking_ && drained) return;
   if (drained)
     handler_->onDrained(*this);

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <vector>
 
 #include "base/mutex.h"
@@ -12,6 +13,7 @@
 #include "net/asio_loop.h"
 #include "net/frame_reader.h"
 #include "net/output_queue.h"
+#include "net/proxy_handshake.h"
 #include "net/tls/stream.h"
 #include "net/transport.h"
 #include "net/watcher.h"
@@ -62,6 +64,8 @@ class SocketConnection final : public Connection,
   void startConnecting(std::vector<SocketAddress> addresses, TimePoint deadline);
   /// Sets the endpoint for TLS host verification and errors. Call it before sharing the connection.
   void setTarget(Endpoint target) { target_ = std::move(target); }
+  /// Closes a connection that never opened. `cause` starts with the host or the address that was dialled.
+  void failToConnect(ErrorCode code, const std::string& cause);
   /// Takes ownership of an accepted socket. Set the handler next, then call open().
   [[nodiscard]] Status adopt(int socket);
   void setHandler(std::shared_ptr<ConnectionHandler> handler) { handler_ = std::move(handler); }
@@ -80,6 +84,7 @@ class SocketConnection final : public Connection,
   [[nodiscard]] TimePoint lastActive() const override;
   [[nodiscard]] bool hasPeerEnded() const override;
   [[nodiscard]] const std::string& peerSubject() const override { return peerSubject_; }
+  [[nodiscard]] std::optional<std::int64_t> peerExpiry() const override { return peerExpiry_; }
   [[nodiscard]] const Endpoint& remote() const override { return remote_; }
   [[nodiscard]] const Endpoint& local() const override { return local_; }
 
@@ -98,6 +103,10 @@ class SocketConnection final : public Connection,
   void tryNextAddress();
   void connectEnded();
   void attemptFailed(const std::string& why);
+  /// Gives up the current address, and tries the next.
+  void abandonAttempt(const std::string& why);
+  void startTunnel(const Proxy& proxy);
+  void continueTunnel();
   /// Closes the socket if it cannot be watched.
   [[nodiscard]] Status takeSocket(int socket);
   void releaseSocket() noexcept;
@@ -134,7 +143,8 @@ class SocketConnection final : public Connection,
   TimePoint connectDeadline_ = {};
   TimerId timer_ = 0;  ///< connect timeout, and later the drain timeout
   TimerId handshakeTimer_ = 0;
-  bool connected_ = false;  ///< TCP is connected; a TLS handshake may follow
+  std::unique_ptr<ProxyHandshake> tunnel_;  ///< set until the proxy has opened the tunnel
+  bool connected_ = false;                  ///< TCP and any tunnel are connected; a TLS handshake may follow
   bool handshaking_ = false;
   bool paused_ = false;
   bool reading_ = false;  ///< readSome() is on the stack
@@ -143,6 +153,7 @@ class SocketConnection final : public Connection,
   Endpoint remote_;
   Endpoint local_;
   std::string peerSubject_;
+  std::optional<std::int64_t> peerExpiry_;
 
   mutable Mutex mutex_;
   Phase phase_ KLAMM_GUARDED_BY(mutex_) = Phase::Connecting;

@@ -50,7 +50,7 @@ Keys ourKeys() {
                                       {"consumer", ClientKind::Consumer},
                                       {"admin", ClientKind::Admin}}) {
     for (const client::ConfigRow& row : client::configRows()) {
-      if ((row.clients & static_cast<unsigned>(client)) == 0) continue;
+      if ((row.clients & static_cast<unsigned>(client)) == 0 || row.name.starts_with("klamm.")) continue;
       keys[scope][std::string(row.name)] = {.type = typeName(row.type),
                                             .defaultValue = defaultText(row.defaultValue),
                                             .importance = kImportances[static_cast<std::size_t>(row.importance)]};

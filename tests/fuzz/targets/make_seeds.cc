@@ -159,6 +159,8 @@ void writeTexts(Seeds& seeds) {
   seeds.write("properties", "broker",
               "process.roles=broker,controller\nnode.id=1\nlisteners=PLAINTEXT://:9092,CONTROLLER://:9093\n"
               "log.dirs=/tmp/x\nlog.retention.hours=168\nunknown.key=1\n! other comment\nkey\\ with\\=signs = v\n");
+  seeds.write("proxy", "socks", std::string("\2\5\2\1\0\5\0\0\3\2hhpp", 14));
+  seeds.write("proxy", "http", "\3HTTP/1.1 100 Continue\r\n\r\nHTTP/1.0 200 OK\r\nVia: x\r\n\r\n");
   seeds.write("sasl", "jaas", "a.b.Module required /* c */ username=\"a\\101\" password='b' // d\n useKeyTab=true;");
   seeds.write("sasl", "plain", std::string("user\0user\0secret", 16));
   seeds.write("sasl", "scram-client", "n,a=user,n=user,r=a,x=1\nc=biws,r=ab,p=" + std::string(43, 'A') + "=");

@@ -29,6 +29,7 @@ debian_packages() {
     libavro) echo libavro-dev gcc=gcc ;;
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
+    proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
     doxygen) echo python3=python3 doxygen=doxygen ;;
     headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;

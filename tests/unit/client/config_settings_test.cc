@@ -56,6 +56,8 @@ void add(Fields& fields, const client::ClientSettings& client) {
   FIELD(client, rebootstrapTrigger);
   FIELD(client, bootstrapResolveTimeout);
   FIELD(client, checkCluster);
+  FIELD(client, canonicalBootstrap);
+  fields["client.route"] = client.route ? "routed" : "direct";
   FIELD(client, apiTimeout);
   FIELD(client, retries);
   FIELD(client, allowAutoTopicCreation);
@@ -214,6 +216,9 @@ const std::vector<Wire> kWires = {
     {kAll, "metadata.recovery.rebootstrap.trigger.ms", "1", {"client.rebootstrapTrigger"}},
     {kAll, "bootstrap.resolve.timeout.ms", "1", {"client.bootstrapResolveTimeout"}},
     {kAll, "metadata.cluster.check.enable", "false", {"client.checkCluster"}},
+    {kAll, "client.dns.lookup", "resolve_canonical_bootstrap_servers_only", {"client.canonicalBootstrap"}},
+    {kAll, "klamm.address.map", "a:1=b:1", {"client.route"}},
+    {kAll, "klamm.proxy", "socks5://b:1", {"client.route"}},
     {kAll, "send.buffer.bytes", "1", {"client.sendBuffer"}},
     {kAll, "receive.buffer.bytes", "1", {"client.receiveBuffer"}},
     {kAll, "security.protocol", "SSL", {"client.tls"}},

@@ -4,6 +4,7 @@
 #include <openssl/x509v3.h>
 
 #include <algorithm>
+#include <ctime>
 #include <utility>
 
 #include "net/tls/failure.h"
@@ -212,6 +213,13 @@ std::string TlsEngine::peerSubject() const {
   if (!certificate) return {};
   std::string subject = subjectOf(X509_get_subject_name(certificate.get()));
   return subject.empty() ? kEmptySubject : subject;
+}
+
+std::optional<std::int64_t> TlsEngine::peerExpiry() const {
+  const CertificateOwner certificate(SSL_get1_peer_certificate(session_->ssl.get()));
+  std::tm time = {};
+  if (!certificate || ASN1_TIME_to_tm(X509_get0_notAfter(certificate.get()), &time) != 1) return std::nullopt;
+  return std::int64_t{::timegm(&time)} * 1000;
 }
 
 }  // namespace klamm::net

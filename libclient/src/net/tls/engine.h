@@ -4,7 +4,9 @@
 #include <klamm/bytes.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <memory>
+#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -71,6 +73,8 @@ class TlsEngine {
   [[nodiscard]] Error endOfStream() const;
   /// Returns the peer certificate's subject in Java's RFC 2253 format, or an empty string if there is no certificate.
   [[nodiscard]] std::string peerSubject() const;
+  /// Returns when the peer's certificate expires, in milliseconds since the Unix epoch.
+  [[nodiscard]] std::optional<std::int64_t> peerExpiry() const;
 
  private:
   struct Session;
