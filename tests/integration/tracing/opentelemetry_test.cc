@@ -69,7 +69,9 @@ class OpenTelemetry : public testing::Test {
   }
 
   Producer<Text, Text> producer(const otel::Options& options) {
-    return {broker_.clientConfig(), {.interceptors = {otel::sendSpans<Text, Text>(options)}}};
+    ProducerOptions<Text, Text> traced;  // GCC 12 crashes on designated initializers in the return statement
+    traced.interceptors = {otel::sendSpans<Text, Text>(options)};
+    return {broker_.clientConfig(), traced};
   }
 
   void sendUntraced(const HeaderList& headers) {
