@@ -295,7 +295,7 @@ KLAMM_API void klamm_deliveries_free(klamm_deliveries_t* deliveries);
 
 /* ---- Consumer ---------------------------------------------------------------------------------------------------- */
 
-enum { KLAMM_CREATE_TIME = 0, KLAMM_LOG_APPEND_TIME = 1 };
+enum { KLAMM_NO_TIMESTAMP_TYPE = -1, KLAMM_CREATE_TIME = 0, KLAMM_LOG_APPEND_TIME = 1 };
 
 /* A consumed record. Nothing is copied: the pointers are valid until you free the klamm_records_t. */
 typedef struct klamm_consumer_record {
@@ -312,7 +312,7 @@ typedef struct klamm_consumer_record {
   size_t header_count;
   int32_t partition;
   int32_t leader_epoch;   /* -1 if unknown */
-  int32_t timestamp_type; /* KLAMM_CREATE_TIME or KLAMM_LOG_APPEND_TIME */
+  int32_t timestamp_type; /* KLAMM_CREATE_TIME, KLAMM_LOG_APPEND_TIME, or KLAMM_NO_TIMESTAMP_TYPE in format v0 */
   int32_t reserved;
 } klamm_consumer_record_t;
 

@@ -43,7 +43,7 @@ klamm_consumer_record_t klamm_records::next() noexcept {
   row.header_count = static_cast<std::size_t>(raw.headerCount);
   row.partition = of.partition;
   row.leader_epoch = from.leaderEpoch;
-  row.timestamp_type = from.logAppendTime ? KLAMM_LOG_APPEND_TIME : KLAMM_CREATE_TIME;
+  row.timestamp_type = static_cast<std::int32_t>(from.timestampType);
   row.reserved = 0;
   return row;
 }

@@ -2,6 +2,7 @@
 // The raw result of poll(): runs of validated, encoded records and the memory that holds them.
 
 #include <klamm/bytes.h>
+#include <klamm/consumer_record.h>
 #include <klamm/detail/export.h>
 #include <klamm/record.h>
 
@@ -24,8 +25,8 @@ struct RecordRun {
   std::int32_t leaderEpoch = -1;
   std::int64_t baseOffset = 0;
   std::int64_t baseTimestamp = 0;
-  bool logAppendTime = false;  ///< all records have baseTimestamp
-  std::uint32_t owner = 0;     ///< index into FetchedRecords::owners
+  TimestampType timestampType = TimestampType::CreateTime;  ///< with LogAppendTime, all records have baseTimestamp
+  std::uint32_t owner = 0;                                  ///< index into FetchedRecords::owners
 };
 
 /// One partition's progress in a poll. It has no records if the position only passed markers or aborted records.
@@ -119,7 +120,7 @@ struct RawRecord {
   record.end = at + length;
   ++at;  // attributes: none are defined
   const auto timestampDelta = static_cast<std::uint64_t>(trustedInt64(at));
-  record.timestamp = run.logAppendTime
+  record.timestamp = run.timestampType == TimestampType::LogAppendTime
                          ? run.baseTimestamp
                          : static_cast<std::int64_t>(static_cast<std::uint64_t>(run.baseTimestamp) + timestampDelta);
   record.offset = run.baseOffset + trustedInt32(at);

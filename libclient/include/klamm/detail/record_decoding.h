@@ -50,7 +50,7 @@ template <class K, class V, class Key, class Value>
            .partition = partition.partition,
            .offset = raw.offset,
            .timestamp = raw.timestamp,
-           .timestampType = run.logAppendTime ? TimestampType::LogAppendTime : TimestampType::CreateTime,
+           .timestampType = run.timestampType,
            .serializedKeySize = raw.keySize,
            .serializedValueSize = raw.valueSize,
            .key = key(),

@@ -5,6 +5,8 @@
 #include <string>
 #include <utility>
 
+#include "record/message_set.h"
+
 namespace klamm::consumer {
 
 FetchedPartition::FetchedPartition(FetchedSource source)
@@ -34,6 +36,12 @@ void FetchedPartition::inspect(const Buffer& records) {
   record::BatchReader reader(records);
   std::size_t sound = 0;
   for (;;) {
+    if (record::startsWithMessage(reader.rest())) [[unlikely]] {
+      if (!inspectMessage(reader.rest())) break;
+      sound += lastBatchBytes_;
+      reader = record::BatchReader(records.slice(sound));
+      continue;
+    }
     auto batch = reader.next();
     if (!batch) {
       error_ = batch.error();
@@ -65,8 +73,20 @@ void FetchedPartition::inspect(const Buffer& records) {
   batches_ = record::BatchReader(records.slice(0, sound));
 }
 
+bool FetchedPartition::inspectMessage(BytesView bytes) {
+  const auto read = record::readMessage(bytes, source_.checkCrcs);
+  if (!read) error_ = read.error();
+  const auto message = read.value_or(std::nullopt);
+  if (!message) return false;
+  lastBatchBytes_ = message->sizeInBytes;
+  nextFetch_ = std::max(nextFetch_, message->offset + 1);
+  lastBatch_ = BatchMark{message->offset, message->crc};
+  return true;
+}
+
 std::size_t FetchedPartition::memoryInBytes() const noexcept {
-  return sizeInBytes_ + (inBatch_ && header_.isCompressed() ? records_.bytes().size() : 0);
+  const bool isCopy = header_.isCompressed() || header_.magic != record::BatchHeader::kMagic;
+  return sizeInBytes_ + (inBatch_ && isCopy ? records_.bytes().size() : 0);
 }
 
 Status FetchedPartition::damage() const {
@@ -111,7 +131,29 @@ Result<record::RecordReader> FetchedPartition::recordsOf(const record::RecordBat
   return batch.records(kMaxDecompressedBatch);
 }
 
+void FetchedPartition::nextMessages() {
+  const Buffer rest = batches_.rest();
+  const auto first = record::readMessage(rest, /*checkCrc=*/false).value_or(std::nullopt);
+  if (first && first->offset < position_) {  // a seek past a damaged wrapper must not open it again
+    batches_ = record::BatchReader(rest.slice(first->sizeInBytes));
+    return;
+  }
+  auto converted = record::convertMessages(rest, source_.checkCrcs, kMaxDecompressedBatch);
+  if (!converted) {
+    damage_ = converted.error();
+    return;
+  }
+  header_ = converted->header;
+  batches_ = record::BatchReader(rest.slice(header_.sizeInBytes()));
+  records_ = record::RecordReader(header_, std::move(converted->records));
+  position_ = std::max(position_, header_.baseOffset);
+  epoch_.reset();  // the epoch of an earlier batch would look like a truncated log
+  inBatch_ = true;
+}
+
 void FetchedPartition::nextBatch(DecompressionHelper* helper) {
+  if (record::startsWithMessage(batches_.rest())) [[unlikely]]
+    return nextMessages();
   auto batch = batches_.next();
   if (!batch || !*batch) {  // inspect() checked these batches, so any error comes after them
     drained_ = true;
@@ -138,12 +180,13 @@ detail::RecordRun FetchedPartition::describe(const record::RecordReader::Run& pa
   if (!memory_ || memory_->bytes != bytes) memory_ = std::make_shared<const Memory>(Memory{bytes, source_.partition});
   if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
   const bool logAppendTime = header_.timestampType() == record::TimestampType::LogAppendTime;
+  const auto type = logAppendTime ? TimestampType::LogAppendTime : TimestampType::CreateTime;
   return {.first = passed.first,
           .count = passed.count,
           .leaderEpoch = header_.partitionLeaderEpoch,
           .baseOffset = header_.baseOffset,
           .baseTimestamp = logAppendTime ? header_.maxTimestamp : header_.baseTimestamp,
-          .logAppendTime = logAppendTime,
+          .timestampType = header_.magic == 0 ? TimestampType::NoTimestampType : type,
           .owner = static_cast<std::uint32_t>(out.owners.size() - 1)};
 }
 

@@ -81,6 +81,10 @@ class FetchedPartition {
  private:
   explicit FetchedPartition(FetchedSource source);
   void inspect(const Buffer& records);
+  /// Notes a message in format v0 or v1. Returns false if it is truncated or damaged.
+  [[nodiscard]] bool inspectMessage(BytesView bytes);
+  /// Opens such messages as one batch.
+  void nextMessages();
   void nextBatch(DecompressionHelper* helper);
   [[nodiscard]] Result<record::RecordReader> recordsOf(const record::RecordBatchView& batch,
                                                        DecompressionHelper* helper);

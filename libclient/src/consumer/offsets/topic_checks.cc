@@ -8,6 +8,7 @@
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
 #include "record/batch.h"
+#include "record/message_set.h"
 
 namespace klamm::consumer {
 namespace {
@@ -42,6 +43,10 @@ Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const Bat
   if (data.errorCode == ErrorCode::OffsetOutOfRange) return false;
   if (data.errorCode != ErrorCode::None) return klamm::fail(Error(data.errorCode));
   record::BatchReader batches(data.records ? data.records->buffer() : Buffer());
+  if (record::startsWithMessage(batches.rest())) {
+    const auto message = record::readMessage(batches.rest(), /*checkCrc=*/false).value_or(std::nullopt);
+    return message && BatchMark{message->offset, message->crc} == wanted;
+  }
   const auto first = batches.next();
   return first && *first && BatchMark{(*first)->header().lastOffset(), (*first)->header().crc} == wanted;
 }
