@@ -203,12 +203,21 @@ std::string NodeMonitor::refreshQuorum() {
     quorumHeardAt_ = systemClock().now();
     return {};
   }
+  // With ZooKeeper there is no quorum, but the brokers name the real controller. With KRaft they name any broker.
+  const bool hasQuorum = quorumError_.code() != ErrorCode::UnsupportedVersion;
+  if (const auto& controller = links_.at(source_).cluster.controller; !hasQuorum && controller) {
+    quorum_ = {};
+    quorum_.leaderId = controller->id;
+    quorumError_ = {};
+    return {};
+  }
   if (!quorumError_) {
     quorumError_ = silence();
     quorum_.leaderEpoch = -1;  // a cluster that is formatted again restarts its epochs
   }
-  return quorumError_.retriable() ? "no controller responds, so leaders and in-sync replicas may be out of date"
-                                  : kNoControllerWarning + causeText(quorumError_);
+  return quorumError_.retriable() || !hasQuorum
+             ? "no controller responds, so leaders and in-sync replicas may be out of date"
+             : kNoControllerWarning + causeText(quorumError_);
 }
 
 std::string NodeMonitor::addressOf(std::int32_t node) const {

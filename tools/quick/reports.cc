@@ -115,7 +115,8 @@ Block nodeTable(const Snapshot& snapshot, const ReportOptions& options) {
        ranked(snapshot.nodes, [&](const NodeStatus& one) { return styleOf(one) == Style::Red; })) {
     std::vector<std::string> roles;
     if (node->isBroker) roles.emplace_back("broker");
-    if (node->isVoter) roles.emplace_back(node->id == snapshot.controller ? "controller" : "voter");
+    const bool isController = node->id == snapshot.controller;
+    if (isController || node->isVoter) roles.emplace_back(isController ? "controller" : "voter");
     if (node->rack) table.columns[3] = 'l';
     table.rows.push_back({numberCell(node->id), textCell(toString(node->state), styleOf(*node)),
                           textCell(node->address), textCell(node->rack.value_or("")), textCell(joinList(roles)),

@@ -228,7 +228,10 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
 }
 
-/// Brokers support filters only since v4 and v5, so we always filter the response too.
+/// The type of every group on a broker that reports no types.
+constexpr const char* kOnlyOldType = "classic";
+
+/// Only brokers with v5 get the filters, because v4 minds the case of a state. So we always filter the response too.
 bool chosen(const std::vector<std::string>& wanted, const std::string& actual) {
   return wanted.empty() || std::any_of(wanted.begin(), wanted.end(),
                                        [&](const std::string& one) { return lowerCase(one) == lowerCase(actual); });
@@ -252,7 +255,8 @@ class GroupList {
   void take(const ListGroupsResponse& response, const ListGroupsOptions& options) {
     if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
     for (const auto& from : response.groups) {
-      if (!chosen(options.groupStates, from.groupState) || !chosen(options.groupTypes, from.groupType)) continue;
+      if (!chosen(options.groupStates, from.groupState)) continue;
+      if (!chosen(options.groupTypes, from.groupType.empty() ? kOnlyOldType : from.groupType)) continue;
       std::string type = from.groupType;  // brokers send it in lower case
       if (!type.empty()) type.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(type.front())));
       groups_[from.groupId] = {from.groupId, from.protocolType, from.groupState, std::move(type)};
@@ -276,14 +280,15 @@ void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<
       CallSpec<ListGroupsRequest> spec{.name = "listGroups", .route = route, .deadline = deadline};
       spec.build = [options](std::int16_t version) -> Result<ListGroupsRequest> {
         ListGroupsRequest request;
-        if (protocol::versions::list_groups_request::kStatesFilter.contains(version))
+        if (protocol::versions::list_groups_request::kTypesFilter.contains(version)) {
           request.statesFilter = options.groupStates;
-        else if (!options.groupStates.empty())
-          return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by state");
-        if (protocol::versions::list_groups_request::kTypesFilter.contains(version))
           request.typesFilter = options.groupTypes;
-        else if (!options.groupTypes.empty())
+        } else if (!chosen(options.groupTypes, kOnlyOldType)) {
           return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by type");
+        } else if (!options.groupStates.empty() &&
+                   !protocol::versions::list_groups_request::kStatesFilter.contains(version)) {
+          return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by state");
+        }
         return request;
       };
       spec.retriableError = [](const auto& response) {

@@ -149,7 +149,7 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   if (!version) return endings.push_back({std::move(submission.call), version.error()});
   const std::int32_t id = nextCorrelationId_;
   auto frame = encode(call, *version, id, owner_.settings().clientId);
-  if (!frame) return endings.push_back({std::move(submission.call), frame.error()});
+  if (!frame) return endings.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   const bool expectsResponse = call.options().expectsResponse;
   auto kept = std::move(submission.call);

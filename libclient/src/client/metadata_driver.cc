@@ -8,6 +8,19 @@
 #include "protocol/field_versions.h"
 
 namespace klamm::client {
+namespace {
+
+/// Before Kafka 2.4, brokers report an old leader epoch throughout a reassignment. The leader would reject every
+/// request that has it (KAFKA-9212).
+constexpr std::int16_t kFirstWithReliableEpochs = 9;
+
+void dropLeaderEpochs(protocol::MetadataResponse& response) noexcept {
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) partition.leaderEpoch = -1;
+  }
+}
+
+}  // namespace
 
 MetadataDriver::MetadataDriver(const ClientSettings& settings, net::Loop& loop, NetworkClient& network, Random& random,
                                Log log)
@@ -118,8 +131,16 @@ void MetadataDriver::run() {
 
 void MetadataDriver::send(protocol::MetadataRequest request) {
   if (settings_.toControllers) return sendDescribeCluster();
-  network_.send(kAnyNode, Channel::General, std::move(request), {.timeout = settings_.requestTimeout},
-                [this](Result<protocol::MetadataResponse> response) { onResponse(std::move(response)); });
+  auto build = [this, request = std::move(request)](std::int16_t version) -> Result<protocol::MetadataRequest> {
+    requestVersion_ = version;
+    return request;
+  };
+  auto done = [this](Result<protocol::MetadataResponse> response) {
+    if (response && requestVersion_ < kFirstWithReliableEpochs) dropLeaderEpochs(*response);
+    onResponse(std::move(response));
+  };
+  network_.sendBuilt<protocol::MetadataRequest>(kAnyNode, Channel::General, std::move(build),
+                                                {.timeout = settings_.requestTimeout}, std::move(done));
 }
 
 /// Controllers do not serve Metadata, so list them with DescribeCluster (KIP-919).

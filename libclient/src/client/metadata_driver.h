@@ -73,6 +73,7 @@ class MetadataDriver final : public Metadata {
   Error closed_ KLAMM_GUARDED_BY(mutex_);
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
   std::atomic<std::uint64_t> version_ = 0;
+  std::atomic<std::int16_t> requestVersion_ = 0;  ///< of the last Metadata request
 
   StallLog updates_{log_, {.activity = "update"}};
   StallLog topics_{log_, {.activity = "find topic", .advice = "check the name, or create the topic"}};

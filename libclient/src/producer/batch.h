@@ -117,8 +117,9 @@ struct Batch {
   Error lastFailure = {};          ///< the reason for the last retry
   TimePoint drainedAt = {};
   TimePoint retryAt = {};
-  std::int32_t attemptedLeaderEpoch = -1;
-  Uuid topicId = {};  ///< the topic id used in the last attempt
+  std::int32_t attemptedLeader = -1;
+  std::int32_t attemptedLeaderEpoch = -1;  ///< always -1 before Kafka 2.4
+  Uuid topicId = {};                       ///< the topic id used in the last attempt
 
   [[nodiscard]] bool is(BatchState state) const noexcept { return state_.load(std::memory_order_relaxed) == state; }
   void moveTo(BatchState state) noexcept { kBatchStates.check(state_.exchange(state), state); }

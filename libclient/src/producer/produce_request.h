@@ -9,6 +9,8 @@
 
 namespace klamm::producer {
 
+inline constexpr std::int16_t kFirstVersionWithZstd = 7;
+
 /// Compresses a batch and writes its header. For a retry, rewrites the header only if the sequence has changed.
 /// Threading: the thread that drives the sender, with no locks held.
 [[nodiscard]] Status encodeBatch(Batch& batch, RecordAccumulator& accumulator);

@@ -6,6 +6,7 @@
 #include "base/simulation.h"
 #include "client/cause.h"
 #include "client/reaction.h"
+#include "producer/produce_request.h"
 #include "producer/sender.h"
 #include "protocol/field_versions.h"
 
@@ -205,6 +206,7 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
   bool allHaveIds = true;
   for (const auto& batch : request->batches) allHaveIds = allHaveIds && !batch->topicId.isZero();
   request->maxVersion = allHaveIds ? protocol::ProduceRequest::kVersions.last : kLastVersionByName;
+  if (settings_.compression.type == compress::CompressionType::Zstd) request->minVersion = kFirstVersionWithZstd;
   if (permit_.v2)
     request->minVersion = kFirstVersionOfV2;
   else if (transactions_ != nullptr)
@@ -305,6 +307,7 @@ void Sender::onDrained(Batch& batch, TimePoint now) {
   state.isLastAlone = goesAlone(batch, now);
   if (settings_.idempotent) idempotence_.onDrain(state.sequences, batch);
   batch.drainedAt = now;
+  batch.attemptedLeader = state.leader;
   batch.attemptedLeaderEpoch = state.leaderEpoch;
   batch.topicId = batch.queue.topic.id;
 }

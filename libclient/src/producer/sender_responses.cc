@@ -11,7 +11,9 @@
 #include "base/simulation.h"
 #include "client/cause.h"
 #include "client/reaction.h"
+#include "producer/produce_request.h"
 #include "producer/sender.h"
+#include "protocol/releases.h"
 #include "record/batch_header.h"
 
 namespace klamm::producer {
@@ -31,6 +33,21 @@ Error transportError(const Error& error) {
     default:
       return error;
   }
+}
+
+Error withAdviceForOldBrokers(const Error& error, const ProducerSettings& settings) {
+  if (error.code() == ErrorCode::UnsupportedForMessageFormat && settings.idempotent) {
+    return {error.code(),
+            "idempotence and transactions need message.format.version 0.11 or later; raise it for the topic, or set "
+            "enable.idempotence=false"};
+  }
+  if (error.code() == ErrorCode::UnsupportedCompressionType && error.context().empty() &&
+      settings.compression.type == compress::CompressionType::Zstd) {
+    return {error.code(), "compression.type=zstd needs " +
+                              protocol::releasesWith(protocol::ApiKey::Produce, kFirstVersionWithZstd) +
+                              ", also in the broker's inter.broker.protocol.version"};
+  }
+  return error;
 }
 
 bool hasUnfinishedBatchBefore(const PartitionSendState& state, std::uint64_t order) {
@@ -229,7 +246,7 @@ void Sender::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
   if (!sends_.isEmpty()) sends_.succeed(subjectOf(batch.queue), clock_.now());
   if (settings_.idempotent) {
-    idempotence_.onSuccess(stateOf(batch.queue).sequences, batch);
+    idempotence_.onSuccess(stateOf(batch.queue).sequences, batch, baseOffset);
     if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
   }
   Completions& list = hasUnfinishedBatchBefore(stateOf(batch.queue), batch.order) ? held_ : actions.completions;
@@ -279,7 +296,8 @@ Completion Sender::finishWith(Batch& batch, Error error) noexcept {
 }
 
 Error Sender::describe(const Batch& batch, const Error& error) const {
-  return client::errorAbout(error, fmt::format("{}-{}", batch.queue.topic.name, batch.queue.partition));
+  return client::errorAbout(withAdviceForOldBrokers(error, settings_),
+                            fmt::format("{}-{}", batch.queue.topic.name, batch.queue.partition));
 }
 
 Duration Sender::backoff(std::int32_t attempts) {

@@ -191,7 +191,7 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
   part->maybeWritten = true;
   const AcknowledgedEnd& earlier = state.acknowledgedEnd;
   const bool hadElection = earlier.leader != state.leader || earlier.leaderEpoch != state.leaderEpoch;
-  if (state.leader >= 0 && state.leaderEpoch == part->attemptedLeaderEpoch) {
+  if (state.leader >= 0 && state.leader == part->attemptedLeader && state.leaderEpoch == part->attemptedLeaderEpoch) {
     state.wait = {.order = part->order,
                   .leader = state.leader,
                   .leaderEpoch = state.leaderEpoch,

@@ -79,8 +79,11 @@ void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
   if (stored != client::Stored::NotThisTime) batch.maybeWritten = stored == client::Stored::Maybe;
 }
 
-void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch) {
+void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t baseOffset) {
   remove(partition, batch);
+  constexpr std::int64_t kUnknown = std::numeric_limits<std::int64_t>::max();
+  partition.lastAckedOffset =
+      baseOffset < 0 || baseOffset > kUnknown - batch.count ? kUnknown : baseOffset + batch.count - 1;
   if (batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence) {
     requestBump(partition);  // written under an outdated sequence
     return;
@@ -97,8 +100,12 @@ bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch
     if (error == ErrorCode::UnknownProducerId && logStartOffset == -1) return true;
     if (error != ErrorCode::OutOfOrderSequenceNumber && error != ErrorCode::UnknownProducerId)
       return client::isRetriableFailure(protocol::ApiKey::Produce, error);
-    return partition.inFlight.front() != &batch ||
-           batch.is(BatchState::Recalled);  // the retry of an earlier batch closes the gap
+    if (partition.inFlight.front() != &batch || batch.is(BatchState::Recalled))
+      return true;  // the retry of an earlier batch closes the gap
+    // If our last record is not below the log start offset, the broker has lost it instead of deleting it.
+    if (error != ErrorCode::UnknownProducerId || partition.lastAckedOffset >= logStartOffset) return false;
+    requestBump(partition);
+    return true;
   }
   // False if the batch got a new sequence or epoch after this attempt was sent. Compare with the partition's epoch, not
   // the producer's, which another partition may have bumped.
@@ -227,8 +234,8 @@ void IdempotentState::settle() {
       std::partition(rewrites_.begin(), rewrites_.end(), [](const auto* p) { return !mayRestart(*p); });
   if (firstReady == rewrites_.end()) return;
   // Partitions that are still on an old epoch can use the current one without another bump.
-  const bool fresh =
-      std::all_of(firstReady, rewrites_.end(), [this](const auto* p) { return p->identity != identity_; });
+  const bool fresh = transactional_ || std::all_of(firstReady, rewrites_.end(),
+                                                   [this](const auto* p) { return p->identity != identity_; });
   if (!fresh && identity_.epoch == std::numeric_limits<std::int16_t>::max()) {
     identity_ = {};  // out of epochs; the partitions restart once we have a new id
     return;

@@ -21,14 +21,15 @@ struct PartitionSequences {
   ProducerIdentity identity = {};
   std::int32_t next = 0;
   std::int32_t lastAcked = -1;
+  std::int64_t lastAckedOffset = -1;  ///< -1 before the first acknowledgement; the maximum if that had no offset
   std::vector<Batch*> inFlight = {};  ///< in sequence order
   std::uint64_t numbered = 0;         ///< number of batches that were assigned a sequence
   /// The sequence that follows an abandoned batch. No new batch is sent until we know whether the broker wrote the
   /// abandoned one.
   std::optional<std::int32_t> unresolved = {};
   std::int64_t ackedProducerId = record::kNoProducerId;  ///< producer id of the last acknowledged batch, in any epoch
-  bool rewrite = false;                                  ///< restart the sequences at the next epoch
-  bool isRecreated = false;                              ///< the rewrite is due to a new topic with the same name
+  bool rewrite = false;      ///< restart the sequences; without transactions, at the next epoch
+  bool isRecreated = false;  ///< the rewrite is due to a new topic with the same name
 
   /// Returns true if `sequence` directly follows the last acknowledged one.
   [[nodiscard]] bool isNext(std::int32_t sequence) const noexcept;
@@ -62,6 +63,9 @@ struct PartitionSequences {
 /// next epoch. Its very first batch to a partition is sent alone. Later epochs do not need this, because a broker that
 /// knows the producer id requires each new epoch to start at sequence 0.
 ///
+/// Before Kafka 2.5, a broker forgets a producer when it deletes the producer's last record. The partition then
+/// restarts at sequence 0, and a transactional producer keeps its epoch.
+///
 /// Source: org.apache.kafka.clients.producer.internals.TransactionManager, TxnPartitionMap.
 /// Threading: guarded by the sender's lock.
 class IdempotentState {
@@ -78,7 +82,8 @@ class IdempotentState {
   /// Records whether the batch may have been written, in which case it keeps its sequence.
   void onReturn(Batch& batch, ErrorCode response) noexcept;
   /// Records that the broker stored the batch. Requests an epoch bump if it was stored under an outdated sequence.
-  void onSuccess(PartitionSequences& partition, Batch& batch);
+  /// `baseOffset` is -1 if it is unknown.
+  void onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t baseOffset);
   /// Returns true if the batch should be retried after `error`. Requests an epoch bump if necessary.
   [[nodiscard]] bool mayRetry(PartitionSequences& partition, const Batch& batch, ErrorCode error,
                               std::int64_t logStartOffset);

@@ -8,6 +8,8 @@
 #include "base/backoff.h"
 #include "client/cause.h"
 #include "client/reaction.h"
+#include "protocol/field_versions.h"
+#include "protocol/releases.h"
 
 namespace klamm::producer {
 namespace {
@@ -161,9 +163,10 @@ void TransactionCore::onRecordFailed(const Error& error, bool leavesGap) {
   if ((error.fatal() && !client::isAuthenticationFailure(error)) || isUnauthorized(error))
     return failPermanently(error);
   if (leavesGap && !canBumpEpoch_) {
-    return failPermanently(
-        {ErrorCode::UnsupportedVersion,
-         "recovery from a failed batch needs Kafka 2.5 or later; the failure was " + error.message()});
+    const std::string releases = protocol::releasesWith(
+        protocol::ApiKey::InitProducerId, protocol::versions::init_producer_id_request::kProducerEpoch.first);
+    return failPermanently({ErrorCode::UnsupportedVersion,
+                            "recovery from a failed batch needs " + releases + "; the failure was " + error.message()});
   }
   transaction_.taintsEpoch |= leavesGap;
   // Once the commit request is sent, a failure does not affect the transaction. It comes from a send() that was still

@@ -290,6 +290,18 @@ TEST_F(MetadataDriverTest, NotifiesListenersFirstAndThenWaiters) {
                                                 "v1"}));  // answered immediately, without notifying listeners
 }
 
+TEST_F(MetadataDriverTest, IgnoresTheLeaderEpochsOfBrokersBeforeVersion9) {
+  MetadataResponse response = clusterOf({1});
+  addTopic(response, "t", kIdA, {{1, 7}});
+  for (const auto& [version, epoch] : {std::pair(8, -1), std::pair(9, 7)}) {
+    network_.setVersion(kAnyNode, protocol::ApiKey::Metadata, static_cast<std::int16_t>(version));
+    metadata_.requestUpdate("test");
+    loop_.advance(std::chrono::seconds(1));
+    network_.take<MetadataRequest>().respond(response);
+    EXPECT_EQ(metadata_.snapshot()->partition("t", 0)->leaderEpoch, epoch);
+  }
+}
+
 TEST_F(MetadataDriverTest, TimeoutReportsLastFailure) {
   metadata_.await(0, in(std::chrono::seconds(1)), note());
   loop_.runPosted();

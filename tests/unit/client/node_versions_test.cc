@@ -16,8 +16,9 @@ TEST(NodeVersions, ChoosesHighestCommonVersion) {
   const NodeVersions versions(response);
   EXPECT_EQ(*versions.choose(protocol::ApiKey::Metadata), 7);
   EXPECT_EQ(*versions.choose(protocol::ApiKey::Metadata, 0, 5), 5);
-  EXPECT_EQ(versions.choose(protocol::ApiKey::Metadata, 8, 13).error().context(),
-            "the broker supports Metadata versions 2 to 7, but the client needs 8 to 13");
+  EXPECT_EQ(
+      versions.choose(protocol::ApiKey::Metadata, 8, 13).error().context(),
+      "the broker supports Metadata versions 2 to 7, but the client needs 8 to 13; this needs Kafka 2.3 or later");
   EXPECT_EQ(versions.choose(protocol::ApiKey::Metadata, 0, 1).error().code(), ErrorCode::UnsupportedVersion);
   EXPECT_EQ(versions.choose(protocol::ApiKey::Fetch).error().context(), "the broker does not support Fetch");
 }

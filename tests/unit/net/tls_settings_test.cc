@@ -210,6 +210,8 @@ TEST(TlsSettings, ChoosesVersionsAsKafkaDoes) {
   EXPECT_EQ((*made({{"ssl.protocol", "TLSv1.2"}}))->versions(), "TLSv1.2");
   EXPECT_HAS(refusal({{"ssl.enabled.protocols", "TLSv1.3"}, {"ssl.protocol", "TLSv1.2"}}), "allows only TLSv1.3");
   EXPECT_EQ((*made({{"ssl.enabled.protocols", ""}, {"ssl.protocol", "TLSv1.2"}}))->versions(), "TLSv1.2");
+  EXPECT_EQ((*made({{"ssl.enabled.protocols", "TLSv1.2,TLSv1.1,TLSv1"}}))->versions(), "TLSv1.2");
+  EXPECT_HAS(refusal({{"ssl.enabled.protocols", "TLSv1.2,TLS1.3"}}), "Invalid value TLS1.3");
   EXPECT_HAS(refusal({{"ssl.enabled.protocols", "TLSv1.1"}}),
              "Invalid value TLSv1.1 for configuration ssl.enabled.protocols");
   EXPECT_HAS(refusal({{"ssl.protocol", "TLSv1"}}), "Invalid value TLSv1 for configuration ssl.protocol");

@@ -516,5 +516,28 @@ TEST_F(Transactions, UpgradesToV2BetweenTransactionsWithANewEpoch) {
   EXPECT_EQ(respondToProduce(), "7/6/0");
 }
 
+TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
+  const auto forget = [this](Taken taken, std::int64_t logStartOffset) {
+    auto response = responseFor(taken, ErrorCode::UnknownProducerId);
+    response.responses[0].partitionResponses[0].logStartOffset = logStartOffset;
+    taken.respond(response);
+    advance(300ms);
+  };
+  open(0, 1);
+  EXPECT_EQ(produce(true), "7/5/0");  // at offset 0, like every batch here
+  send("b");
+  Taken first = take();
+  send("c");
+  Taken second = take();
+  forget(std::move(first), 1);
+  EXPECT_FALSE(network.find<protocol::ProduceRequest>()) << "a batch on the wire must keep its sequence";
+  forget(std::move(second), 1);
+  EXPECT_EQ(respondToProduce(), "7/5/0");
+  EXPECT_EQ(respondToProduce(), "7/5/1");
+  send("d");
+  forget(take(), 0);
+  EXPECT_EQ(call(Call::Commit), ErrorCode::UnsupportedVersion);
+}
+
 }  // namespace
 }  // namespace klamm::producer

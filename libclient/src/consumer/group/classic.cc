@@ -182,7 +182,8 @@ void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result
 
 void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
   if (!response) {
-    if (response.error().code() == ErrorCode::UnsupportedVersion) return failFatally(response.error());
+    if (response.error().code() == ErrorCode::UnsupportedVersion)
+      return failFatally(client::errorAbout(response.error(), settings_.instanceId ? "group.instance.id" : "joining"));
     reportFailure(response.error());
     backOff(now);
     return;

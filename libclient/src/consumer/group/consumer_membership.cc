@@ -6,6 +6,7 @@
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
+#include "protocol/releases.h"
 
 namespace klamm::consumer {
 namespace {
@@ -111,7 +112,9 @@ void ConsumerMembership::refused(const Error& error, TimePoint now) {
   const Error described = client::errorAbout(error, "heartbeat in group '" + settings_.groupId + "'");
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::ConsumerGroupHeartbeat, code);
   if (code == ErrorCode::UnsupportedVersion) {
-    return failFatally(Error(code, "the cluster does not offer group.protocol=consumer; use group.protocol=classic"));
+    const std::string releases = protocol::releasesWith(protocol::ApiKey::ConsumerGroupHeartbeat, 1);
+    return failFatally(Error(code, "the cluster does not offer group.protocol=consumer, which needs " + releases +
+                                       " and group.version 1; use group.protocol=classic"));
   }
   // A group that was deleted or converted after it removed this member is not found. Joining it again may work.
   if (reaction == client::Reaction::LoseMember || (code == ErrorCode::GroupIdNotFound && epoch_ > 0)) {

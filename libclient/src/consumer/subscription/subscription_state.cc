@@ -324,7 +324,8 @@ void SubscriptionState::startAt(PartitionState& state, const Position& position,
 }
 
 void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate) {
-  if (leaderEpoch < 0 || leaderEpoch == state.position.leaderEpoch || !state.hasPosition()) return;
+  if (leaderEpoch < 0) state.position.leaderEpoch = -1;  // nothing would replace it, and the next leader would fence it
+  if (leaderEpoch == state.position.leaderEpoch || !state.hasPosition()) return;
   // A topic's epochs never decrease, so a lower epoch means that the topic was recreated.
   if (leaderEpoch < state.position.leaderEpoch) state.position.offsetEpoch.reset();
   state.position.leaderEpoch = leaderEpoch;
@@ -342,8 +343,8 @@ void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leader
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
   KLAMM_CHECK(state.position.offset <= next && !state.isInDoubt);
+  if (epoch || next > state.position.offset) state.position.offsetEpoch = epoch;  // formats v0 and v1 have none
   state.position.offset = next;
-  if (epoch) state.position.offsetEpoch = epoch;
 }
 
 void SubscriptionState::holdResets(bool holds) {

@@ -12,6 +12,11 @@
 namespace klamm::net {
 namespace {
 
+/// Old settings list these beside TLSv1.2. As in Java, they stay off.
+bool isRetiredProtocol(std::string_view name) noexcept {
+  return name == "TLSv1.1" || name == "TLSv1" || name == "SSLv3" || name == "SSLv2" || name == "SSLv2Hello";
+}
+
 /// A larger file cannot be a real store.
 constexpr std::size_t kMaxStoreMiB = 16;
 
@@ -92,16 +97,18 @@ class Reader {
       settings.tls13 = protocol != "TLSv1.2";
       return {};
     }
+    constexpr std::string_view kBadProtocols =
+        "Invalid value {} for configuration ssl.enabled.protocols: TLSv1.3 and TLSv1.2 are supported";
     settings.tls12 = settings.tls13 = false;
     for (const std::string& name : enabled) {
       if (name == "TLSv1.2")
         settings.tls12 = true;
       else if (name == "TLSv1.3")
         settings.tls13 = true;
-      else
-        return refuse("Invalid value {} for configuration ssl.enabled.protocols: TLSv1.3 and TLSv1.2 are supported",
-                      name);
+      else if (!isRetiredProtocol(name))
+        return refuse(kBadProtocols, name);
     }
+    if (!settings.tls12 && !settings.tls13) return refuse(kBadProtocols, text("ssl.enabled.protocols"));
     if (role_ == TlsRole::Server || protocol != "TLSv1.2") return {};
     if (!settings.tls12)
       return refuse("ssl.protocol is TLSv1.2, but ssl.enabled.protocols allows only TLSv1.3: change one of them");
