@@ -49,11 +49,18 @@ target_compile_definitions(klamm_test_cluster PRIVATE KLAMM_SOURCE_DIR="${PROJEC
 # Apache Kafka starts once for all entries that need it, and is killed after the last one. Clusters and their entries run one at
 # a time, to suit small machines. This long chain starts first, and other tests run in parallel with it.
 set(previous_cluster "")
-foreach(nodes 1 3)
-  string(REPLACE kafka1 kafka kind kafka${nodes})
+foreach(kind kafka kafka-2.8.2 kafka-3.9.1 kafka3)
+  set(options 1)
+  set(needs kafka)
+  if(kind STREQUAL kafka3)
+    set(options 3)
+  elseif(kind MATCHES "-(.+)")
+    set(options 1 --version ${CMAKE_MATCH_1})
+    set(needs olderkafka)
+  endif()
   set(home ${CMAKE_BINARY_DIR}/peers/${kind})
   set(script ${python} -m klammtest.kafka)
-  klamm_test(peers.${kind}.up TIER full NEEDS kafka PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${nodes} --home ${home}
+  klamm_test(peers.${kind}.up TIER full NEEDS ${needs} PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${options} --home ${home}
              PROPERTIES RESOURCE_LOCK kafka ${previous_cluster})
   klamm_test(peers.${kind}.down TIER full COMMAND ${script} down --home ${home} PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
   set(previous_cluster DEPENDS peers.${kind}.down)
@@ -61,6 +68,7 @@ endforeach()
 
 # klamm_on_kafka(NAME KIND options...): adds the suite NAME.KIND, which runs against that kind of Apache Kafka cluster.
 function(klamm_on_kafka name kind)
+  string(REGEX REPLACE "-.*" "" without_version ${kind})
   klamm_test(${name}.${kind} TIER full REQUIRES ${kind} TIMEOUT 600 PROPERTIES RESOURCE_LOCK kafka
-             ENVIRONMENT KLAMM_TEST_CLUSTER=${kind} KLAMM_TEST_KAFKA_HOME=${CMAKE_BINARY_DIR}/peers/${kind} ${ARGN})
+             ENVIRONMENT KLAMM_TEST_CLUSTER=${without_version} KLAMM_TEST_KAFKA_HOME=${CMAKE_BINARY_DIR}/peers/${kind} ${ARGN})
 endfunction()

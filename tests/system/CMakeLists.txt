@@ -89,6 +89,7 @@ klamm_system_test(schema_tools TIER full FEATURES CURL PROTOBUF TARGETS programs
 klamm_system_test(top TIER full TARGETS programs NEEDS jq tmux)
 set(status TARGETS programs klamm-transaction-peer NEEDS kafka jq)
 klamm_system_test(status TIER full ${status})
+klamm_on_kafka(system.zookeeper kafka-2.8.2 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/older/test_zookeeper.py TARGETS programs)
 klamm_on_kafka(system.status kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tools/test_status.py ${status})
 klamm_system_test(retention TIER full TARGETS programs)
 klamm_system_test(edge_settings TIER full TARGETS programs)

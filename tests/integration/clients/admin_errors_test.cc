@@ -8,6 +8,7 @@ namespace {
 class AdminErrorsList : public ClientTest {};
 
 TEST_F(AdminErrorsList, CreateTopicsReturnsAResultPerTopic) {
+  if (isBefore("2.8")) GTEST_SKIP() << "needs topic ids";
   const std::string good = uniqueName("good");
   const std::string odd = uniqueName("odd");
   const auto made =
@@ -29,9 +30,10 @@ TEST_F(AdminErrorsList, CreateTopicsReturnsAResultPerTopic) {
 
 TEST_F(AdminErrorsList, ValidateOnlyChangesNothing) {
   const std::string topic = uniqueName("validated");
-  admin().createTopics({{.name = topic, .partitions = 3}}, {.validateOnly = true}).all.get();
+  admin().createTopics({newTopic(topic, 3)}, {.validateOnly = true}).all.get();
   EXPECT_FALSE(admin().listTopics().get().contains(topic));
-  EXPECT_THROW(admin().createTopics({{.name = "in/valid"}}, {.validateOnly = true}).all.get(), InvalidTopicException);
+  EXPECT_THROW(admin().createTopics({newTopic("in/valid", 1)}, {.validateOnly = true}).all.get(),
+               InvalidTopicException);
   const std::string existing = makeTopic("there");
   admin().createPartitions({{existing, {.totalCount = 4}}}, {.validateOnly = true}).all.get();
   EXPECT_EQ(admin().describeTopics({existing}).values.at(existing).get().partitions.size(), 1U);
@@ -43,6 +45,7 @@ TEST_F(AdminErrorsList, SupportsManualReplicaAssignment) {
   admin().createTopics({{.name = topic, .assignments = {{0, {broker}}, {1, {broker}}}}}).all.get();
   awaitLeaders(topic, 2);
   EXPECT_EQ(admin().describeTopics({topic}).values.at(topic).get().partitions.at(1).replicas.at(0).id, broker);
+  if (TestCluster::get().hasZooKeeper()) return;  // its controller accepts unknown brokers
   EXPECT_THROW(admin().createTopics({{.name = topic + "x", .assignments = {{0, {4711}}}}}).all.get(),
                InvalidReplicaAssignmentException);
   EXPECT_THROW(admin().createTopics({{.name = topic + "x", .assignments = {{1, {broker}}}}}).all.get(),
@@ -64,13 +67,21 @@ TEST_F(AdminErrorsList, PartitionsOnlyGrow) {
 TEST_F(AdminErrorsList, AMissingTopicCannotBeDescribedOrDeleted) {
   const std::string nowhere = uniqueName("nowhere");
   EXPECT_THROW(admin().describeTopics({nowhere}).all.get(), UnknownTopicOrPartitionException);
-  EXPECT_THROW(admin().describeTopics({"in/valid"}).all.get(), InvalidTopicException);
+  if (!isBefore("2.8")) {
+    EXPECT_THROW(admin().describeTopics({"in/valid"}).all.get(), InvalidTopicException);
+  }
   EXPECT_THROW(admin().describeTopics({""}).all.get(), InvalidTopicException);
   EXPECT_THROW(admin().deleteTopics({""}).all.get(), InvalidTopicException);
   EXPECT_THROW(admin().createTopics({{.name = ""}}).all.get(), InvalidTopicException);
-  EXPECT_THROW(admin().describeTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ"}).all.get(), UnknownTopicIdException);
+  const auto describeById = [&] { admin().describeTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ"}).all.get(); };
+  if (!isRefusedBefore("3.1", describeById)) {
+    EXPECT_THROW(describeById(), UnknownTopicIdException);
+  }
   EXPECT_THROW(admin().deleteTopics({nowhere}).all.get(), UnknownTopicOrPartitionException);
-  EXPECT_THROW(admin().deleteTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ"}).all.get(), UnknownTopicIdException);
+  const auto deleteById = [&] { admin().deleteTopicsById({"AAAAAAAAAAAAAAAAAAAAAQ"}).all.get(); };
+  if (!isRefusedBefore("2.8", deleteById)) {
+    EXPECT_THROW(deleteById(), UnknownTopicIdException);
+  }
   EXPECT_THROW(admin().describeConfigs({{ConfigResource::Type::Topic, nowhere}}).all.get(),
                UnknownTopicOrPartitionException);
   EXPECT_FALSE(admin().listTopics().get().contains(nowhere)) << "these calls should not create the topic";
@@ -79,7 +90,7 @@ TEST_F(AdminErrorsList, AMissingTopicCannotBeDescribedOrDeleted) {
 
 TEST_F(AdminErrorsList, ADuplicateTopicIsReportedWithoutRepeatingTheMessage) {
   const std::string topic = makeTopic("twice");
-  EXPECT_EQ(thrownBy([&] { admin().createTopics({{.name = topic, .partitions = 1}}).all.get(); }),
+  EXPECT_EQ(thrownBy([&] { admin().createTopics({newTopic(topic, 1)}).all.get(); }),
             "Topic '" + topic + "' already exists. (TOPIC_ALREADY_EXISTS)");
 }
 
@@ -109,6 +120,7 @@ TEST_F(AdminErrorsList, DescribeConfigsReturnsValueSourceAndDocumentation) {
   EXPECT_EQ(find("segment.bytes").value, "1073741824");
   EXPECT_TRUE(find("segment.bytes").isDefault());
   EXPECT_FALSE(find("segment.bytes").isReadOnly);
+  if (isBefore("2.6")) return;  // it sends no documentation
   EXPECT_TRUE(find("segment.bytes").documentation && !find("segment.bytes").documentation->empty());
 }
 
@@ -124,17 +136,22 @@ TEST_F(AdminErrorsList, ListOffsetsSupportsEveryOffsetSpec) {
   const auto listOffset = [&](OffsetSpec spec) { return admin().listOffsets({{tp, spec}}).values.at(tp).get(); };
   EXPECT_EQ(listOffset(OffsetSpec::earliest()).offset, 0);
   EXPECT_EQ(listOffset(OffsetSpec::latest()).offset, 12);
-  EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).offset, 10);
-  EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).timestamp, firstTimestamp() + 500);
+  if (!isRefusedBefore("3.0", [&] { listOffset(OffsetSpec::maxTimestamp()); })) {
+    EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).offset, 10);
+    EXPECT_EQ(listOffset(OffsetSpec::maxTimestamp()).timestamp, firstTimestamp() + 500);
+  }
   EXPECT_EQ(listOffset(OffsetSpec::forTimestamp(firstTimestamp() + 4)).offset, 4);
   EXPECT_EQ(listOffset(OffsetSpec::forTimestamp(firstTimestamp() + 501)).offset, -1);
-  EXPECT_EQ(listOffset(OffsetSpec::earliestLocal()).offset, 0);
+  if (!isRefusedBefore("3.5", [&] { listOffset(OffsetSpec::earliestLocal()); })) {
+    EXPECT_EQ(listOffset(OffsetSpec::earliestLocal()).offset, 0);
+  }
   EXPECT_EQ(admin().listOffsets({{tp, OffsetSpec::latest()}}, {.readCommitted = true}).values.at(tp).get().offset, 12);
   const auto missing = admin().listOffsets({{{uniqueName("nowhere"), 0}, OffsetSpec::latest()}});
   EXPECT_THROW(missing.all.get(), UnknownTopicOrPartitionException);
 }
 
 TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
+  if (isBefore("2.6")) GTEST_SKIP() << "needs static members and group states";
   const std::string topic = makeTopic("members", 3);
   const std::string group = uniqueName("members");
   TextConsumer first(reading(group, {{"client.id", "first"}}));
@@ -171,13 +188,14 @@ TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
                UnknownMemberIdException);
   const auto listed = admin().listGroups({.groupStates = {"Stable"}, .groupTypes = {"Classic"}}).get();
   EXPECT_TRUE(std::any_of(listed.begin(), listed.end(), [&](const GroupListing& one) {
-    return one.groupId == group && one.protocolType == "consumer" && one.type == "Classic";
+    return one.groupId == group && one.protocolType == "consumer" && one.type == (isBefore("3.8") ? "" : "Classic");
   }));
   const auto empty = admin().listGroups({.groupStates = {"Empty"}}).get();
   EXPECT_FALSE(std::any_of(empty.begin(), empty.end(), [&](const GroupListing& one) { return one.groupId == group; }));
 }
 
 TEST_F(AdminErrorsList, RemovesMembersThatHaveStopped) {
+  if (isBefore("2.4")) GTEST_SKIP() << "needs static members that an admin can remove";
   const std::string topic = makeTopic("stopped");
   const std::string group = uniqueName("stopped");
   const auto describe = [&] { return admin().describeClassicGroups({group}).values.at(group).get(); };
@@ -207,10 +225,16 @@ TEST_F(AdminErrorsList, RemovesMembersThatHaveStopped) {
 TEST_F(AdminErrorsList, AMissingGroupIsReported) {
   const std::string topic = makeTopic("lonely");
   const std::string group = uniqueName("nobody");
-  EXPECT_THROW(admin().describeConsumerGroups({group}).all.get(), GroupIdNotFoundException);
-  EXPECT_THROW(admin().describeClassicGroups({group}).all.get(), GroupIdNotFoundException);
-  EXPECT_THROW(admin().removeAllMembersFromConsumerGroup(group).get(), GroupIdNotFoundException);
-  EXPECT_THROW(admin().removeMembersFromConsumerGroup(group, {"static"}).all.get(), UnknownMemberIdException);
+  if (isBefore("4.0")) {
+    EXPECT_EQ(admin().describeConsumerGroups({group}).values.at(group).get().state, "Dead");
+  } else {
+    EXPECT_THROW(admin().describeConsumerGroups({group}).all.get(), GroupIdNotFoundException);
+    EXPECT_THROW(admin().describeClassicGroups({group}).all.get(), GroupIdNotFoundException);
+    EXPECT_THROW(admin().removeAllMembersFromConsumerGroup(group).get(), GroupIdNotFoundException);
+  }
+  const auto removeMember = [&] { admin().removeMembersFromConsumerGroup(group, {"static"}).all.get(); };
+  if (isRefusedBefore("2.4", removeMember)) return;
+  EXPECT_THROW(removeMember(), UnknownMemberIdException);
   EXPECT_THROW(admin().deleteConsumerGroups({group}).all.get(), GroupIdNotFoundException);
   EXPECT_THROW(admin().deleteConsumerGroupOffsets(group, {{topic, 0}}).all.get(), GroupIdNotFoundException);
   EXPECT_TRUE(admin().listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get().empty());
@@ -223,7 +247,7 @@ TEST_F(AdminErrorsList, ManyConcurrentCallsAllComplete) {
   std::vector<std::string> names;
   for (int i = 0; i < 20; ++i) {
     names.push_back(uniqueName("many"));
-    made.push_back(admin().createTopics({{.name = names.back(), .partitions = 1}}));
+    made.push_back(admin().createTopics({newTopic(names.back(), 1)}));
   }
   for (auto& one : made) one.all.get();
   for (const std::string& name : names) awaitLeaders(name, 1);

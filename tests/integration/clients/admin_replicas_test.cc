@@ -46,6 +46,7 @@ class AdminReplicas : public ClientTest {
 TEST_F(AdminReplicas, ElectionsReportEachPartition) {
   const TopicPartition led = createOn({1});
   const TopicPartition missing{led.topic, 1};
+  if (isRefusedBefore("2.4", [&] { admin().electLeaders(ElectionType::Unclean, std::nullopt).get(); })) return;
   for (const ElectionType type : {ElectionType::Preferred, ElectionType::Unclean}) {
     const auto results = admin().electLeaders(type, TopicPartitions{led, missing}).get();
     EXPECT_EQ(results.at(led).code(), ErrorCode::ElectionNotNeeded);
@@ -56,6 +57,7 @@ TEST_F(AdminReplicas, ElectionsReportEachPartition) {
 
 TEST_F(AdminReplicas, BadReassignmentsAreRejected) {
   const TopicPartition partition = createOn({1});
+  if (isRefusedBefore("2.4", [&] { cancel(partition); })) return;
   EXPECT_THROW(reassign(partition, {}), InvalidReplicaAssignmentException);
   EXPECT_THROW(reassign(partition, {1, 1}), InvalidReplicaAssignmentException);
   EXPECT_THROW(reassign(partition, {99}), InvalidReplicaAssignmentException);
@@ -69,7 +71,10 @@ TEST_F(AdminReplicas, APartitionMovesWithItsRecords) {
   if (TestCluster::get().nodes() < 3) GTEST_SKIP() << "needs three brokers";
   const TopicPartition partition = createOn({1});
   fill(partition.topic, 100);
-  EXPECT_THROW(reassign(partition, {2, 3}, {.allowReplicationFactorChange = false}), InvalidReplicationFactorException);
+  const auto grow = [&] { reassign(partition, {2, 3}, {.allowReplicationFactorChange = false}); };
+  if (!isRefusedBefore("4.1", grow)) {
+    EXPECT_THROW(grow(), InvalidReplicationFactorException);
+  }
   reassign(partition, {2, 3});
   awaitState(partition, 2, {2, 3});
   reassign(partition, {3, 2});
@@ -92,7 +97,8 @@ TEST_F(AdminReplicas, LogDirectoriesShowAReplica) {
   const std::string path = located.values.at(replica).get().currentLogDir.value();
   const LogDirDescription logDir = admin().describeLogDirs({1}).values.at(1).get().at(path);
   EXPECT_GT(logDir.replicaInfos.at(partition).size, 1000);
-  EXPECT_GE(logDir.totalBytes.value(), logDir.usableBytes.value());
+  EXPECT_EQ(logDir.usableBytes.has_value(), !isBefore("3.3"));
+  EXPECT_GE(logDir.totalBytes, logDir.usableBytes);
   EXPECT_THROW(admin().describeLogDirs({99}, {.timeout = 200ms}).all.get(), TimeoutException);
 
   const auto moved = admin().alterReplicaLogDirs({{replica, path}, {missing, path}});
@@ -104,13 +110,15 @@ TEST_F(AdminReplicas, LogDirectoriesShowAReplica) {
 TEST_F(AdminReplicas, AltersConfigsIncrementally) {
   using Type = AlterConfigOp::Type;
   const ConfigResource topic{.name = makeTopic("altered", 1, {{"retention.bytes", "5000000"}})};
+  if (isRefusedBefore("2.3", [&] { alter(topic, {{"retention.bytes", "1"}}); })) return;
   alter(topic, {{"retention.bytes", "1"}}, {.validateOnly = true});
   alter(topic, {{"cleanup.policy", "compact", Type::Append}});
   eventually("the list has grown", [&] { return valueOf(topic, "cleanup.policy") == "delete,compact"; });
   EXPECT_EQ(valueOf(topic, "retention.bytes"), "5000000");
   alter(topic, {{"retention.bytes", {}, Type::Delete}});
   eventually("the default is back", [&] { return valueOf(topic, "retention.bytes") == "-1"; });
-  EXPECT_THROW(alter(topic, {{"retention.bytes", "many"}}), InvalidConfigurationException);
+  EXPECT_THAT(thrownBy([&] { alter(topic, {{"retention.bytes", "many"}}); }),
+              ::testing::HasSubstr(TestCluster::get().hasZooKeeper() ? "INVALID_REQUEST" : "INVALID_CONFIG"));
 }
 
 }  // namespace

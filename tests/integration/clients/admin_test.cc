@@ -25,10 +25,13 @@ TEST_F(AdminList, CreatesDescribesGrowsAndDeletesATopic) {
   const std::string name = makeTopic("life", 3);
   const auto description = admin().describeTopics({name}).values.at(name).get();
   EXPECT_EQ(description.partitions.size(), 3U);
-  EXPECT_EQ(description.topicId.size(), 22U);
+  EXPECT_EQ(description.topicId.size(), isBefore("2.8") ? 0U : 22U);
   EXPECT_FALSE(description.partitions[1].leader->isEmpty());
-  const auto byId = admin().describeTopicsById({description.topicId}).values.at(description.topicId).get();
-  EXPECT_EQ(byId.name, name);
+  if (!isBefore("3.1")) {
+    const auto byId = admin().describeTopicsById({description.topicId}).values.at(description.topicId).get();
+    EXPECT_EQ(byId.name, name);
+  }
+  if (isRefusedBefore("2.4", [&] { admin().createTopics({{.name = name}}).all.get(); })) return;
   EXPECT_THROW(admin().createTopics({{.name = name}}).all.get(), TopicExistsException);
   admin().createPartitions({{name, {.totalCount = 5}}}).all.get();
   const auto grown = until([&] { return admin().describeTopics({name}).values.at(name).get(); },
@@ -64,6 +67,10 @@ TEST_F(AdminList, DescribesConfigurationsOfTopicsAndBrokers) {
 }
 
 TEST_F(AdminList, DescribesTheMetadataQuorumAndTheFeatures) {
+  if (TestCluster::get().hasZooKeeper()) {
+    EXPECT_THAT(thrownBy([&] { admin().describeMetadataQuorum().get(); }), testing::HasSubstr("or later, with KRaft"));
+    return;
+  }
   const QuorumInfo quorum = admin().describeMetadataQuorum().get();
   EXPECT_GE(quorum.leaderEpoch, 1);
   EXPECT_GT(quorum.highWatermark, 0);
@@ -73,7 +80,7 @@ TEST_F(AdminList, DescribesTheMetadataQuorumAndTheFeatures) {
   const FeatureMetadata features = admin().describeFeatures({.nodeId = node}).get();
   const VersionRange finalized = features.finalizedFeatures.at("metadata.version");
   EXPECT_LE(finalized.max, features.supportedFeatures.at("metadata.version").max);
-  EXPECT_GE(features.apiVersions.at(3).max, 13) << "should support Metadata v13";
+  EXPECT_GE(features.apiVersions.at(3).max, isBefore("4.0") ? 12 : 13) << "the version of Metadata";
 }
 
 TEST_F(AdminList, AsksAChosenReplicaOrAddress) {
@@ -102,6 +109,7 @@ TEST_F(AdminList, AsksAChosenReplicaOrAddress) {
     EXPECT_NO_THROW(direct.describeTopics({name}, there).all.get());
     EXPECT_NO_THROW(
         direct.describeConfigs({{ConfigResource::Type::Topic, name}}, {.address = there.address}).all.get());
+    if (TestCluster::get().hasZooKeeper()) continue;
     EXPECT_GE(direct.describeMetadataQuorum(there).get().leaderId, 0);
   }
   EXPECT_THROW(admin().listGroups({.address = "127.0.0.1:1"}).get(), NetworkException);
@@ -141,6 +149,7 @@ TEST_F(AdminList, ListsConfigResourcesByType) {
   using Type = ConfigResource::Type;
   const ConfigResource topic{Type::Topic, makeTopic("listed")};
   const ConfigResource broker{Type::Broker, std::to_string(admin().describeCluster().get().nodes.front().id)};
+  if (isRefusedBefore("4.1", [&] { admin().listConfigResources().get(); })) return;
   const auto all = admin().listConfigResources().get();
   EXPECT_TRUE(std::is_sorted(all.begin(), all.end()));
   EXPECT_EQ(std::count(all.begin(), all.end(), topic), 1);
@@ -163,6 +172,7 @@ TEST_F(AdminList, StoresListsAndDeletesOffsetsOfAGroup) {
   const auto some =
       admin().listConsumerGroupOffsets({{group, TopicPartitions{{name, 1}, {name, 5}}}}).values.at(group).get();
   EXPECT_EQ(some, (OffsetMap{{{name, 1}, {.offset = 9}}}));
+  if (isRefusedBefore("2.6", [&] { admin().listConsumerGroups({.groupStates = {"empty"}}).get(); })) return;
   const auto groups = admin().listConsumerGroups({.groupStates = {"empty"}}).get();
   EXPECT_TRUE(std::any_of(groups.begin(), groups.end(),
                           [&](const GroupListing& one) { return one.groupId == group && one.state == "Empty"; }));
@@ -174,6 +184,7 @@ TEST_F(AdminList, StoresListsAndDeletesOffsetsOfAGroup) {
   EXPECT_EQ(admin().listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get().size(), 1U);
   admin().deleteConsumerGroups({group}).all.get();
   EXPECT_THROW(admin().deleteConsumerGroups({group}).all.get(), GroupIdNotFoundException);
+  if (isBefore("4.0")) return;  // it describes a missing group as dead
   EXPECT_THROW(admin().describeConsumerGroups({group}).all.get(), GroupIdNotFoundException);
 }
 

@@ -24,6 +24,7 @@ class AdminTransactions : public ClientTest {
 };
 
 TEST_F(AdminTransactions, ListsDescribesAndTerminatesATransaction) {
+  if (isRefusedBefore("3.0", [&] { describe(name_); })) return;
   const TransactionDescription open = describe(name_);
   EXPECT_EQ(open.state, "Ongoing");
   EXPECT_EQ(open.partitions, TopicPartitions{partition_});
@@ -33,9 +34,11 @@ TEST_F(AdminTransactions, ListsDescribesAndTerminatesATransaction) {
   const auto listed = admin().listTransactions({.states = {"Ongoing"}, .producerIds = {open.producerId}}).get();
   EXPECT_EQ(listed.at(0).transactionalId, name_);
   EXPECT_EQ(listed.at(0).coordinatorId, open.coordinatorId);
-  EXPECT_TRUE(admin().listTransactions({.longerThan = 1h, .transactionalIdPattern = name_}).get().empty());
   EXPECT_THROW(admin().listTransactions({.states = {"Open"}}).get(), InvalidRequestException);
-  EXPECT_THROW(admin().listTransactions({.transactionalIdPattern = "("}).get(), InvalidRegularExpressionException);
+  if (!isRefusedBefore("4.1", [&] { admin().listTransactions({.transactionalIdPattern = name_}).get(); })) {
+    EXPECT_TRUE(admin().listTransactions({.longerThan = 1h, .transactionalIdPattern = name_}).get().empty());
+    EXPECT_THROW(admin().listTransactions({.transactionalIdPattern = "("}).get(), InvalidRegularExpressionException);
+  }
 
   admin().forceTerminateTransaction(name_).get();
   EXPECT_EQ(producerState().currentTransactionStartOffset, std::nullopt);
@@ -46,6 +49,7 @@ TEST_F(AdminTransactions, ListsDescribesAndTerminatesATransaction) {
 }
 
 TEST_F(AdminTransactions, AbortsATransactionOnOnePartition) {
+  if (isRefusedBefore("2.8", [&] { producerState(); })) return;
   const ProducerState open = producerState();
   EXPECT_EQ(open.currentTransactionStartOffset, 0);
   admin().abortTransaction({partition_, open.producerId, open.producerEpoch}).get();

@@ -35,6 +35,28 @@ inline std::int64_t firstTimestamp() {
 /// How long to wait for an expected event.
 inline constexpr auto kTestTimeout = 60s;
 
+/// Returns the message of the exception that a call throws, or "nothing". Use EXPECT_THROW to check its type.
+template <class Call>
+std::string thrownBy(Call call) {
+  try {
+    call();
+  } catch (const KafkaException& error) {
+    return error.what();
+  }
+  return "nothing";
+}
+
+/// Returns true if the broker is an Apache Kafka from before this release, such as "2.4".
+inline bool isBefore(const std::string& release) { return TestCluster::get().isBefore(release); }
+
+/// Like isBefore(). On such a broker it also checks that `call` fails, and that its error names the release.
+inline bool isRefusedBefore(const std::string& release, const std::function<void()>& call) {
+  if (!isBefore(release)) return false;
+  EXPECT_THAT(thrownBy(call), ::testing::AllOf(::testing::HasSubstr("needs Kafka " + release + " or later"),
+                                               ::testing::HasSubstr("UNSUPPORTED_VERSION")));
+  return true;
+}
+
 /// Fixture for a test on this run's cluster. Its topics and groups have unique names. Threading: one thread.
 class ClientTest : public ::testing::Test {
  protected:
@@ -61,11 +83,18 @@ class ClientTest : public ::testing::Test {
     if (!admin_) admin_ = std::make_unique<Admin>(config());
     return *admin_;
   }
+  /// Describes a topic with the broker's default replication factor, which is unavailable before Kafka 2.4.
+  static NewTopic newTopic(const std::string& name, std::int32_t partitions,
+                           std::map<std::string, std::string> configs = {}) {
+    NewTopic topic{.name = name, .partitions = partitions, .configs = std::move(configs)};
+    if (isBefore("2.4")) topic.replicationFactor = static_cast<std::int16_t>(TestCluster::get().nodes());
+    return topic;
+  }
   /// Creates a topic and waits until clients see a leader for every partition.
   std::string makeTopic(const std::string& what, std::int32_t partitions = 1,
                         std::map<std::string, std::string> configs = {}) {
     const std::string name = uniqueName(what);
-    admin().createTopics({{.name = name, .partitions = partitions, .configs = std::move(configs)}}).all.get();
+    admin().createTopics({newTopic(name, partitions, std::move(configs))}).all.get();
     awaitLeaders(name, partitions);
     return name;
   }
@@ -151,16 +180,5 @@ class ClientTest : public ::testing::Test {
  private:
   std::unique_ptr<Admin> admin_;
 };
-
-/// Returns the message of the exception that a call throws, or "nothing". Use EXPECT_THROW to check its type.
-template <class Call>
-std::string thrownBy(Call call) {
-  try {
-    call();
-  } catch (const KafkaException& error) {
-    return error.what();
-  }
-  return "nothing";
-}
 
 }  // namespace klamm::test

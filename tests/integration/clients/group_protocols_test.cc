@@ -28,6 +28,7 @@ class GroupProtocols : public ClientTest {
  protected:
   /// Apache Kafka's default interval would make each handover take ten seconds.
   void SetUp() override {
+    if (isBefore("4.0")) return;
     const ConfigResource group{ConfigResource::Type::Group, group_};
     admin().incrementalAlterConfigs({{group, {{.name = "consumer.heartbeat.interval.ms", .value = "500"}}}}).all.get();
   }
@@ -74,7 +75,10 @@ class GroupProtocols : public ClientTest {
 
 TEST_F(GroupProtocols, ACooperativeRebalanceMovesOnlyWhatItMust) { movesOnlyWhatItMust(cooperative()); }
 
-TEST_F(GroupProtocols, AConsumerGroupMovesOnlyWhatItMust) { movesOnlyWhatItMust(modern()); }
+TEST_F(GroupProtocols, AConsumerGroupMovesOnlyWhatItMust) {
+  if (isRefusedBefore("4.0", [&] { movesOnlyWhatItMust(modern()); })) return;
+  movesOnlyWhatItMust(modern());
+}
 
 TEST_F(GroupProtocols, AGroupMovesFromEagerToCooperativeToConsumerAndBack) {
   const std::string topic = makeTopic("rolling", 4);
@@ -83,7 +87,8 @@ TEST_F(GroupProtocols, AGroupMovesFromEagerToCooperativeToConsumerAndBack) {
   };
   std::deque<Recorded> members;
   for (int i = 0; i < 2; ++i) members.emplace_back(withStrategy("range"), topic);
-  for (const Config& next : {withStrategy("cooperative-sticky,range"), cooperative(), modern(), cooperative()}) {
+  for (const Config& next : {withStrategy("cooperative-sticky,range"), cooperative(),
+                             isBefore("4.0") ? cooperative() : modern(), cooperative()}) {
     for (int i = 0; i < 2; ++i) {
       settle({&members[0], &members[1]}, {2, 2});
       EXPECT_THAT(members[0].events, ::testing::Not(::testing::Contains(::testing::StartsWith("lost"))));
@@ -95,6 +100,7 @@ TEST_F(GroupProtocols, AGroupMovesFromEagerToCooperativeToConsumerAndBack) {
 }
 
 TEST_F(GroupProtocols, AStaticMemberKeepsItsPartitionsUntilItLeavesOnPurpose) {
+  if (isBefore("4.0")) GTEST_SKIP() << "needs group.protocol=consumer";
   const std::string topic = makeTopic("static", 2);
   const Config restarting = modern().set("group.instance.id", "restarting");
   Recorded other(modern(), topic);
@@ -114,6 +120,7 @@ TEST_F(GroupProtocols, AStaticMemberKeepsItsPartitionsUntilItLeavesOnPurpose) {
 }
 
 TEST_F(GroupProtocols, TheBrokerResolvesAPattern) {
+  if (isBefore("4.0")) GTEST_SKIP() << "needs group.protocol=consumer";
   const std::string prefix = uniqueName("pattern");
   const std::string topic = makeTopic(prefix);
   fill(topic, 3);
@@ -130,6 +137,7 @@ TEST_F(GroupProtocols, TheBrokerResolvesAPattern) {
 }
 
 TEST_F(GroupProtocols, AnUnknownRemoteAssignorIsReportedWithTheKnownOnes) {
+  if (isBefore("4.0")) GTEST_SKIP() << "needs group.protocol=consumer";
   TextConsumer consumer(modern().set("group.remote.assignor", "fair"));
   consumer.subscribe({makeTopic("assignor")});
   EXPECT_THAT(thrownBy([&] { awaitAssignment(consumer, 1); }),

@@ -169,6 +169,7 @@ TEST_F(GroupsList, AStaticMemberRejoinsWithoutARebalance) {
   };
   TextConsumer first(settings("one"));
   first.subscribe({topic});
+  if (isRefusedBefore("2.3", [&] { awaitAssignment(first, 2); })) return;
   awaitAssignment(first, 2);
   auto second = std::make_unique<TextConsumer>(settings("two"));
   second->subscribe({topic});
@@ -191,6 +192,7 @@ TEST_F(GroupsList, AStaticMemberRejoinsWithoutARebalance) {
 }
 
 TEST_F(GroupsList, ADuplicateInstanceIdFencesTheOlderMember) {
+  if (isBefore("2.3")) GTEST_SKIP() << "needs static members";
   const std::string topic = makeTopic("fenced");
   const Config settings = reading(group_, {{"group.instance.id", "same"}, {"heartbeat.interval.ms", "200"}});
   TextConsumer older(settings);
@@ -239,7 +241,7 @@ TEST_F(GroupsList, AChangedSubscriptionChangesTheAssignment) {
 TEST_F(GroupsList, APatternMatchesTopicsCreatedLater) {
   const std::string prefix = uniqueName("pattern");
   const auto make = [&](const std::string& end) {
-    admin().createTopics({{.name = prefix + end, .partitions = 1}}).all.get();
+    admin().createTopics({newTopic(prefix + end, 1)}).all.get();
     awaitLeaders(prefix + end, 1);
   };
   make("-a");
@@ -275,7 +277,7 @@ TEST_F(GroupsList, ASubscribedTopicIsAssignedOnceItIsCreated) {
   EXPECT_TRUE(consumer.poll(500ms).isEmpty());
   EXPECT_TRUE(consumer.assignment().empty());
   EXPECT_FALSE(admin().listTopics().get().contains(topic));
-  admin().createTopics({{.name = topic, .partitions = 1}}).all.get();
+  admin().createTopics({newTopic(topic, 1)}).all.get();
   awaitAssignment(consumer, 1);
 }
 

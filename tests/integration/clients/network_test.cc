@@ -47,7 +47,8 @@ TEST_F(NetworkClientList, NegotiatesVersionsAndGetsResponsesOnEveryChannel) {
     const auto response = call(node, channel, request);
     ASSERT_TRUE(response) << response.error().message();
     EXPECT_FALSE(response->brokers.empty());
-    EXPECT_EQ(client_->network().version(node, protocol::ApiKey::Metadata)->value(), 13);
+    const std::int16_t version = client_->network().version(node, protocol::ApiKey::Metadata)->value();
+    EXPECT_EQ(version == 13, !test::TestCluster::get().isBefore("4.0")) << version;
   }
 }
 
@@ -80,7 +81,7 @@ TEST_F(NetworkClientList, DiscoversANewlyCreatedTopic) {
   auto& wanted = creation.topics.emplace_back();
   wanted.name = topic;
   wanted.numPartitions = 3;
-  wanted.replicationFactor = -1;
+  wanted.replicationFactor = test::TestCluster::get().isBefore("2.4") ? 1 : -1;
   creation.timeoutMs = 10'000;
   const auto made = call(kAnyNode, Channel::General, creation);
   ASSERT_TRUE(made) << made.error().message();

@@ -182,6 +182,7 @@ TEST_F(PositionsList, PartitionsForReportsMissingAndInvalidTopicsToAPatternSubsc
   consumer.subscribePattern(topic);
   eventually("the pattern matches", [&] { return consumer.poll(10ms).isEmpty() && !consumer.assignment().empty(); });
   EXPECT_TRUE(consumer.partitionsFor(uniqueName("nowhere"), 10s).empty());
+  if (isBefore("2.8")) return;  // it reports an invalid name as unknown
   EXPECT_THROW((void)consumer.partitionsFor("in/valid", 10s), InvalidTopicException);
 }
 
@@ -194,7 +195,9 @@ TEST_F(PositionsList, TopicsAndTheirPartitionsAreReported) {
   ASSERT_TRUE(partitions[0].leader);
   EXPECT_EQ(partitions[0].replicas.size(), static_cast<std::size_t>(std::min(3, TestCluster::get().nodes())));
   EXPECT_TRUE(consumer.partitionsFor(uniqueName("nowhere")).empty());
-  EXPECT_THROW((void)consumer.partitionsFor("in/valid"), InvalidTopicException);
+  if (!isBefore("2.8")) {
+    EXPECT_THROW((void)consumer.partitionsFor("in/valid"), InvalidTopicException);
+  }
   const auto all = consumer.listTopics();
   ASSERT_TRUE(all.contains(topic));
   EXPECT_EQ(all.at(topic).size(), 3U);

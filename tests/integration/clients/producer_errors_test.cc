@@ -25,6 +25,7 @@ TEST_F(ProducerErrorsList, AnOversizedBatchOfSmallRecordsIsSplit) {
 }
 
 TEST_F(ProducerErrorsList, ACompactedTopicRejectsRecordsWithoutAKey) {
+  if (isBefore("2.4")) GTEST_SKIP() << "the broker returns CORRUPT_MESSAGE, which is retried";
   const std::string topic = makeTopic("compacted", 1, {{"cleanup.policy", "compact"}});
   TextProducer producer(config());
   EXPECT_THROW(producer.send({.topic = topic, .value = "x"}).get(), InvalidRecordException);
@@ -32,7 +33,8 @@ TEST_F(ProducerErrorsList, ACompactedTopicRejectsRecordsWithoutAKey) {
 }
 
 TEST_F(ProducerErrorsList, ATimestampOutsideTheTopicsRangeIsRejected) {
-  const std::string topic = makeTopic("stamped", 1, {{"message.timestamp.before.max.ms", "60000"}});
+  const char* key = isBefore("3.6") ? "message.timestamp.difference.max.ms" : "message.timestamp.before.max.ms";
+  const std::string topic = makeTopic("stamped", 1, {{key, "60000"}});
   TextProducer producer(config());
   EXPECT_THROW(producer.send({.topic = topic, .timestamp = firstTimestamp(), .value = "x"}).get(),
                InvalidTimestampException);
@@ -67,6 +69,7 @@ TEST_F(ProducerErrorsList, ATopicIsCreatedWhenARecordIsSentToIt) {
 }
 
 TEST_F(ProducerErrorsList, SendingToADeletedTopicRecreatesIt) {
+  if (isBefore("2.8")) GTEST_SKIP() << "needs topic ids";
   const std::string topic = makeTopic("deleted");
   TextProducer producer(config({{"metadata.max.age.ms", "500"}}));
   EXPECT_EQ(producer.send({.topic = topic, .value = "x"}).get().offset, 0);

@@ -59,6 +59,23 @@ TEST_F(ProducerTransactions, ReadCommittedSkipsExactlyTheAbortedRecords) {
   EXPECT_THAT(readAll(0, "read_uncommitted"), ElementsAre("a", "aborted", "b", "d", "aborted"));
 }
 
+/// Before Kafka 2.5, the broker forgets the producer together with its records.
+TEST_F(ProducerTransactions, ContinuesAfterAllItsRecordsWereDeleted) {
+  TextProducer producer = begin();
+  write(producer, "deleted");
+  producer.commitTransaction();
+  const TopicPartition partition{topic_, 0};
+  eventually("the record and its marker are deleted", [&] {
+    const auto deleted = admin().deleteRecords({{partition, RecordsToDelete::beforeOffset(-1)}});
+    return deleted.values.at(partition).get().lowWatermark == 2;
+  });
+  producer.beginTransaction();
+  write(producer, "a");
+  write(producer, "b");
+  producer.commitTransaction();
+  EXPECT_THAT(readAll(), ElementsAre("a", "b"));
+}
+
 TEST_F(ProducerTransactions, ANewProducerFencesTheOldOne) {
   TextProducer old = begin();
   write(old, "old");
@@ -76,6 +93,7 @@ TEST_F(ProducerTransactions, AFailedRecordPreventsTheCommit) {
        {1'500'000U, 2'500'000U}) {  // the broker rejects the first size, and the client the second
     write(producer, "aborted");
     producer.send({.topic = topic_, .partition = 0, .value = std::string(size, 'x')}, nullptr);
+    if (isRefusedBefore("2.5", [&] { producer.commitTransaction(); })) return;
     EXPECT_THAT(thrownBy([&] { producer.commitTransaction(); }), HasSubstr("MESSAGE_TOO_LARGE"));
     EXPECT_THROW(write(producer, "refused"), TransactionAbortableException);
     producer.abortTransaction();
@@ -93,7 +111,11 @@ TEST_F(ProducerTransactions, OffsetsAreUnstableUntilTheTransactionEnds) {
   consumer.subscribe({topic_});
   awaitAssignment(consumer, 2);
   TextProducer producer = begin();
-  producer.sendOffsetsToTransaction({{partition, {.offset = 3}}}, consumer.groupMetadata());
+  const auto sendOffsets = [&] {
+    producer.sendOffsetsToTransaction({{partition, {.offset = 3}}}, consumer.groupMetadata());
+  };
+  if (isRefusedBefore("2.5", sendOffsets)) return;
+  sendOffsets();
   EXPECT_THROW((void)consumer.committed({partition}, 300ms), TimeoutException);
   producer.commitTransaction();
   EXPECT_EQ(consumer.committed({partition}).at(partition).offset, 3);

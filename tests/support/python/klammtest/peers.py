@@ -239,6 +239,11 @@ def apache_kafka():
         print(f"peers: Java programs will start slowly without a class archive: {error}", file=sys.stderr)
 
 
+def older_kafka():
+    """Fetches the older brokers that CI runs. `./dev kafka up` fetches any other."""
+    return [kafka.older_jars(version) for version in ("2.8.2", "3.9.1")]
+
+
 def clang_format():
     return install("format", CLANG_FORMAT) / "clang-format"
 
@@ -351,6 +356,7 @@ def header_archives():
 
 FETCHERS = {
     "kafka": apache_kafka,
+    "olderkafka": older_kafka,
     "confluent": confluent,
     "schemas": schemas,
     "avro": avro,
