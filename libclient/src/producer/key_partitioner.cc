@@ -1,18 +1,10 @@
 #include "producer/key_partitioner.h"
 
 #include "base/murmur2.h"
+#include "compress/legacy.h"
 
 namespace klamm::producer {
 namespace {
-
-std::uint32_t ieeeCrc32(BytesView bytes) noexcept {
-  std::uint32_t crc = ~0U;
-  for (const std::byte byte : bytes) {
-    crc ^= static_cast<std::uint32_t>(byte);
-    for (int bit = 0; bit < 8; ++bit) crc = (crc >> 1U) ^ (0xEDB88320U & (0U - (crc & 1U)));
-  }
-  return ~crc;
-}
 
 /// Like sarama, librdkafka takes the absolute value of the hash as a signed number.
 std::uint32_t absoluteFnv1a(BytesView bytes) noexcept {
@@ -34,7 +26,7 @@ std::int32_t partitionOfKey(KeyPartitioner partitioner, std::optional<BytesView>
     case KeyPartitioner::ConsistentRandom:
     case KeyPartitioner::Consistent:
       if (bytes.empty() && partitioner == KeyPartitioner::ConsistentRandom) return -1;
-      return among(ieeeCrc32(bytes));
+      return among(compress::ieeeCrc32(bytes));
     case KeyPartitioner::Fnv1aRandom:
     case KeyPartitioner::Fnv1a:
       if (!key && partitioner == KeyPartitioner::Fnv1aRandom) return -1;
