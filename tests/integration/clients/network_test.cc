@@ -48,7 +48,7 @@ TEST_F(NetworkClientList, NegotiatesVersionsAndGetsResponsesOnEveryChannel) {
     ASSERT_TRUE(response) << response.error().message();
     EXPECT_FALSE(response->brokers.empty());
     const std::int16_t version = client_->network().version(node, protocol::ApiKey::Metadata)->value();
-    EXPECT_EQ(version == 13, !test::TestCluster::get().isBefore("4.0")) << version;
+    EXPECT_EQ(version == 13, !test::isBefore("4.0")) << version;
   }
 }
 
@@ -81,7 +81,7 @@ TEST_F(NetworkClientList, DiscoversANewlyCreatedTopic) {
   auto& wanted = creation.topics.emplace_back();
   wanted.name = topic;
   wanted.numPartitions = 3;
-  wanted.replicationFactor = test::TestCluster::get().isBefore("2.4") ? 1 : -1;
+  wanted.replicationFactor = test::isBefore("2.4") ? 1 : -1;
   creation.timeoutMs = 10'000;
   const auto made = call(kAnyNode, Channel::General, creation);
   ASSERT_TRUE(made) << made.error().message();
@@ -97,6 +97,7 @@ TEST_F(NetworkClientList, DiscoversANewlyCreatedTopic) {
   } while (snapshot->topic(topic) == nullptr || snapshot->topic(topic)->error != ErrorCode::None);
   EXPECT_EQ(snapshot->topic(topic)->partitions.size(), 3U);
   EXPECT_NE(snapshot->node(snapshot->partition(topic, 2)->leader), nullptr);
+  if (test::isBefore("2.8")) return;  // topics have no ids
   EXPECT_EQ(snapshot->topic(snapshot->topic(topic)->id)->name, topic);
   EXPECT_TRUE(call(kAnyNode, Channel::General, deletion));
 }
