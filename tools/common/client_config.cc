@@ -7,6 +7,7 @@
 
 #include <algorithm>
 #include <cstdlib>
+#include <functional>
 #include <stdexcept>
 
 #include "base/properties.h"
@@ -57,6 +58,18 @@ bool isIgnored(std::string_view key, ClientKind kind) {
   throwError(error);
 }
 
+/// The client translates the keys for TLS and logins, because its checks and defaults depend on librdkafka's names.
+void renameAllButSecurityKeys(PropertyMap& properties) {
+  PropertyMap others = properties;
+  const auto isForSecurity = [](const auto& entry) {
+    return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
+  };
+  std::erase_if(others, isForSecurity);
+  std::erase_if(properties, std::not_fn(isForSecurity));
+  client::renameLibrdkafkaKeys(others);
+  properties.merge(others);
+}
+
 void warnDeprecated(const Arguments& arguments, std::string_view old, std::string_view current) {
   if (old.empty() || !arguments.has(old)) return;
   say(fmt::format("Warning: --{} is deprecated and will be removed in a future version. Use --{} instead.", old,
@@ -102,7 +115,7 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
   if (const Status expanded = expandVariables(properties, warnings, ErrorCode::InvalidClientConfig); !expanded)
     throwError(expanded.error());
   for (const std::string& warning : warnings) client::logOf({}).warn("{}", warning);
-  client::renameLibrdkafkaKeys(properties);
+  renameAllButSecurityKeys(properties);
   return properties;
 }
 

@@ -60,9 +60,14 @@ class Backend(abc.ABC):
     """A client's state and operations, for its blocking and its asyncio form. It stays alive until it is closed."""
 
     kind: ClassVar[str]  # as in klamm_KIND_new
+    timeout_keys: ClassVar[tuple[str, ...]] = ()  # for seconds_of(); only the library expands variables
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
         self.config = {key: setting(key, value) for key, value in _arguments.pairs("config", config)}
+        if provided := [key for key in self.timeout_keys if "${" in self.config.get(key, "")]:
+            raise errors.ConfigError(
+                f"in Python, {', '.join(provided)} cannot come from a config provider: set a number"
+            )
         self.token_provider = _arguments.function("token_provider", token_provider)
         self.is_closing = False
         self.blocks = blocks

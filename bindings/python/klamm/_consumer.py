@@ -43,6 +43,7 @@ class GroupMetadata:
 
 class ConsumerBackend(Backend):
     kind = "consumer"
+    timeout_keys = ("default.api.timeout.ms", "max.poll.interval.ms", "retry.backoff.ms")
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
         self.progress = Progress()

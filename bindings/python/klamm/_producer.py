@@ -38,6 +38,7 @@ class _Waiter:
 
 class ProducerBackend(Backend):
     kind = "producer"
+    timeout_keys = ("max.block.ms",)
 
     def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic

@@ -122,6 +122,19 @@ def test_python_and_the_tools_report_all_problems_in_one_error(monkeypatch):
             assert part in text
 
 
+def test_the_tools_refuse_librdkafkas_security_keys_without_a_protocol():
+    options = repeated("-X", "sasl.mechanisms=GSSAPI", "ssl.ca.pem=text")
+    refused = tool("doctor", "-b", "localhost:1", *options, check=False)
+    assert b"security.protocol is not set, so sasl.mechanisms, ssl.ca.pem would be ignored" in refused.stderr
+
+
+@pytest.mark.parametrize("client, key", [(klamm.Producer, "max.block.ms"), (klamm.Consumer, "default.api.timeout.ms")])
+def test_python_refuses_a_variable_in_a_timeout_that_it_reads_itself(monkeypatch, client, key):
+    monkeypatch.setenv("TIMEOUT", "5000")
+    with pytest.raises(errors.ConfigError, match=f"{key} cannot come from a config provider"):
+        client(ENV | {"bootstrap.servers": "localhost:1", key: "${env:TIMEOUT}"})
+
+
 def test_a_broker_expands_and_hides_its_file_but_nothing_from_the_network(monkeypatch):
     monkeypatch.setenv("PARTITIONS", "7")
     with KlammCluster(settings=properties_text(ENV | {"num.partitions": "${env:PARTITIONS}"})) as cluster:

@@ -61,7 +61,8 @@ void checkDescribe(const Arguments& arguments) {
 /// A client needs only the connection settings from a node's file. The other keys would cause useless warnings.
 bool isForClients(std::string_view key) {
   return key.starts_with("ssl.") || key.starts_with("sasl.") || key == "security.protocol" || key == "client.id" ||
-         key.ends_with("timeout.ms") || key == kExpandedKeys;
+         key.ends_with("timeout.ms") || key == "klamm.proxy" || key == "klamm.address.map" ||
+         key == "client.dns.lookup" || key == kExpandedKeys;
 }
 
 /// A controller's details, read from its server.properties and metadata directory.
