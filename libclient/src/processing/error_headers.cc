@@ -64,12 +64,22 @@ void addOrigin(HeaderList& headers, std::string_view prefix, const ErrorHeaders&
   if (origin.offset) headers.add(headerName(prefix, "original-offset"), bigEndianBytes(*origin.offset, 8));
 }
 
+std::string_view springNameOf(TimestampType type) noexcept {
+  if (type == TimestampType::NoTimestampType) return "NoTimestampType";
+  return type == TimestampType::LogAppendTime ? "LogAppendTime" : "CreateTime";
+}
+
+TimestampType timestampTypeNamed(std::string_view name) noexcept {
+  if (name == "NoTimestampType") return TimestampType::NoTimestampType;
+  return name == "LogAppendTime" ? TimestampType::LogAppendTime : TimestampType::CreateTime;
+}
+
 void addSpringHeaders(HeaderList& headers, std::string_view prefix, const BytesRecord& record,
                       const FailureReport& failure) {
   const auto add = [&](std::string_view name, std::string_view value) { headers.add(headerName(prefix, name), value); };
   addOrigin(headers, prefix, {.topic = record.topic, .partition = record.partition, .offset = record.offset});
   add("original-timestamp", bigEndianBytes(record.timestamp, 8));
-  add("original-timestamp-type", record.timestampType == TimestampType::LogAppendTime ? "LogAppendTime" : "CreateTime");
+  add("original-timestamp-type", springNameOf(record.timestampType));
   headers.add(kSpringGroup, failure.group);
   add("exception-fqcn", truncatedMessage(failure.exceptionType));
   add("exception-message", truncatedMessage(failure.message));
@@ -85,8 +95,7 @@ ErrorHeaders readSpringHeaders(const HeadersView& headers, std::string_view pref
                       .group = firstValue(headers, kSpringGroup),
                       .message = lastValue(headers, headerName(prefix, "exception-message"))};
   if (!result.message) result.message = lastValue(headers, headerName(prefix, "key-exception-message"));
-  if (const auto type = first("original-timestamp-type"))
-    result.timestampType = *type == "LogAppendTime" ? TimestampType::LogAppendTime : TimestampType::CreateTime;
+  if (const auto type = first("original-timestamp-type")) result.timestampType = timestampTypeNamed(*type);
   return result;
 }
 
