@@ -25,6 +25,9 @@ using Fields = std::map<std::string, std::string>;
 std::string text(const std::string& value) { return value; }
 std::string text(Duration value) { return fmt::format("{} ms", std::chrono::duration_cast<Millis>(value).count()); }
 std::string text(Acks value) { return std::to_string(static_cast<int>(value)); }
+std::string text(client::MetricsWindow value) {
+  return fmt::format("{} x {}", value.samples, text(value.sampleLength));
+}
 template <class T>
   requires std::is_arithmetic_v<T>
 std::string text(T value) {
@@ -63,6 +66,7 @@ void add(Fields& fields, const client::ClientSettings& client) {
   FIELD(client, allowAutoTopicCreation);
   FIELD(client, sendBuffer);
   FIELD(client, receiveBuffer);
+  FIELD(client, metricsWindow);
   fields["client.tls"] = client.tls ? "TLS" : "plain text";
 }
 
@@ -91,6 +95,7 @@ void add(Fields& fields, const producer::ProducerSettings& producer) {
   FIELD(producer, availabilityTimeout);
   FIELD(producer, roundRobin);
   FIELD(producer, rack);
+  FIELD(producer, metricsWindow);
 }
 
 void add(Fields& fields, const consumer::ConsumerSettings& consumer) {
@@ -221,6 +226,10 @@ const std::vector<Wire> kWires = {
     {kAll, "klamm.proxy", "socks5://b:1", {"client.route"}},
     {kAll, "send.buffer.bytes", "1", {"client.sendBuffer"}},
     {kAll, "receive.buffer.bytes", "1", {"client.receiveBuffer"}},
+    {kProducer, "metrics.num.samples", "3", {"client.metricsWindow", "producer.metricsWindow"}},
+    {kConsumer | kAdmin, "metrics.num.samples", "3", {"client.metricsWindow"}},
+    {kProducer, "metrics.sample.window.ms", "1", {"client.metricsWindow", "producer.metricsWindow"}},
+    {kConsumer | kAdmin, "metrics.sample.window.ms", "1", {"client.metricsWindow"}},
     {kAll, "security.protocol", "SSL", {"client.tls"}},
     {kAdmin, "default.api.timeout.ms", "1", {"client.apiTimeout"}},
     {kConsumer, "default.api.timeout.ms", "1", {"client.apiTimeout", "consumer.apiTimeout"}},
