@@ -90,7 +90,7 @@ def process(record: Record, *, group: str | None = None) -> Iterator[trace.Span]
         with _Active(span, active):
             yield span
     finally:
-        span.end()
+        _end_process(span)
 
 
 def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Callable[[Record], T]:
@@ -101,7 +101,7 @@ def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Calla
             with _Active(span, active):
                 return await result
         finally:
-            span.end()
+            _end_process(span)
 
     async def run_async(record: Record) -> object:
         with process(record, group=group):
@@ -115,7 +115,7 @@ def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Calla
                 result = handler(record)
         finally:
             if not inspect.isawaitable(result):
-                span.end()
+                _end_process(span)
         return finish(result, span, active) if inspect.isawaitable(result) else result
 
     wrapper = run_async if inspect.iscoroutinefunction(handler) else run
@@ -173,12 +173,24 @@ def _set_position(span: trace.Span, partition: int, offset: int) -> None:
 
 
 def _start_process(record: Record, group: str | None) -> tuple[trace.Span, context.Context]:
-    span, active = _start(trace.SpanKind.CONSUMER, record.topic, _extract(record.headers))
+    parent = _extract(record.headers)
+    try:
+        span, active = _start(trace.SpanKind.CONSUMER, record.topic, parent)
+    except Exception:  # the SDK passes on what a sampler or a span processor raises
+        log.exception("cannot start the span of a record")
+        return trace.INVALID_SPAN, parent
     if span.is_recording():
         _set_position(span, record.partition, record.offset)
         if group:
             span.set_attribute(_GROUP, group)
     return span, active
+
+
+def _end_process(span: trace.Span) -> None:
+    try:
+        span.end()
+    except Exception:
+        log.exception("cannot end the span of a record")
 
 
 def _end_send(span: trace.Span, partition: int, offset: int, time_ns: int | None, error: BaseException | None) -> None:

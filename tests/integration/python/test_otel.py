@@ -6,7 +6,7 @@ import time
 import pytest
 from opentelemetry import trace
 from opentelemetry.propagators.textmap import TextMapPropagator
-from opentelemetry.sdk.trace import TracerProvider
+from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
 from opentelemetry.sdk.trace.export.in_memory_span_exporter import InMemorySpanExporter
 
@@ -172,3 +172,19 @@ def test_a_failing_propagator_costs_no_record(producer, spans):
     otel.instrument(propagator=Broken())
     with otel.process(received()):
         assert producer.send_and_wait("t", b"v").offset == 0
+
+
+@pytest.mark.parametrize("hook", ["on_start", "on_end"])
+async def test_a_failing_span_processor_changes_no_result_of_a_handler(spans, caplog, hook):
+    async def fail(record):
+        raise KeyError
+
+    provider = TracerProvider()
+    provider.add_span_processor(type("Broken", (SpanProcessor,), {hook: None})())
+    otel.instrument(tracer_provider=provider)
+    with otel.process(received()) as span:
+        span.set_attribute("a", "b")
+    assert otel.traced(lambda record: record.offset)(received()) == 7
+    with pytest.raises(KeyError):
+        await otel.traced(lambda record: fail(record))(received())
+    assert len(caplog.records) == 3
