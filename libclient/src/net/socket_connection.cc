@@ -13,6 +13,8 @@
 #include <utility>
 
 #include "base/platform/sockets.h"
+#include "net/route.h"
+#include "net/tls/failure.h"
 
 namespace klamm::net {
 namespace {
@@ -26,6 +28,15 @@ constexpr std::uint64_t kWritePerTurn = (1024 + 64) * 1024;
 constexpr std::size_t kWakeThreshold = std::size_t{128} * 1024;
 
 std::string systemMessage(int error) { return std::strerror(error); }
+
+/// A broker without TLS closes the connection. Plaintext in a tunnel is the proxy's, so it must not fail any record.
+Error readFailure(const Error& error, const ConnectionOptions& options) {
+  const Proxy* const proxy = options.route ? options.route->proxy() : nullptr;
+  if (proxy == nullptr || !error.context().ends_with(notTls("", TlsRole::Client))) return error;
+  return {ErrorCode::NetworkException,
+          fmt::format("proxy {}: it accepted the tunnel, but then sent something other than TLS",
+                      proxy->address.toString())};
+}
 
 }  // namespace
 
@@ -291,7 +302,7 @@ SocketConnection::Read SocketConnection::readTls() {
     const bool before = tls_->engine().established();
     const auto taken = tls_->read(socket_, reader_);
     if (!taken) {
-      closeLocked(taken.error());
+      closeLocked(readFailure(taken.error(), options_));
       return Read::Ended;
     }
     if (taken->ended && !handshaking_ && reader_.pending() == 0) return Read::PeerEnded;

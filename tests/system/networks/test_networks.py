@@ -264,6 +264,15 @@ class OnKlamm(Networks, SystemTest):
         code, output = quick("tail", self.plain, [], "faulty", "--from-beginning", "--format", "%s\\n")
         self.assertEqual((code, output), (0, text.decode()))
 
+    def test_a_page_in_place_of_the_tunnel_costs_no_record(self):
+        harness.create_served_topic(self.plain, "portal")
+        pages = iter([responding(b"HTTP/1.1 200 OK\r\n\r\n<html>Please log in</html>")] * 2)
+        proxy = self.enterContext(
+            serving(lambda client: next(pages, lambda one: forward(one, self.proxy_ports["http"]))(client))
+        )
+        code, output = quick("send", self.at["TLS"], [*self.tls, f"klamm.proxy=http://{proxy}"], "portal", "tea")
+        self.assertEqual(code, 0, output)
+
     def test_two_nodes_mapped_to_one_broker_are_reported(self):
         cluster = self.enterContext(KlammCluster(2)).start()
         first, second = cluster.address(1), cluster.address(2)
