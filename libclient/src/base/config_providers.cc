@@ -101,6 +101,8 @@ class ConfigProvider {
 
   [[nodiscard]] Result<Value> fromEnvironment(const std::string& path, const std::string& name) const {
     if (!path.empty()) return fail(ErrorCode::InvalidConfig, "EnvVarConfigProvider takes no path");
+    // getenv() would read another variable than the one that the pattern has matched.
+    if (name.find('\0') != std::string::npos || name.find('=') != std::string::npos) return Value();
     const char* const value = std::getenv(name.c_str());
     if (value == nullptr || (allowedNames_ && !std::regex_match(name, *allowedNames_))) return Value();
     return Value(value);

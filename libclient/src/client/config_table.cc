@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <utility>
 #include <vector>
 
 #include "base/config_providers.h"
@@ -37,6 +38,24 @@ std::string_view clientName(ClientKind client) noexcept {
   return "client";
 }
 
+/// A line may quote a broker's text, which must not forge another line or control a terminal.
+Log logWithoutControls(LogSink sink, LogLevel threshold) {
+  if (!sink) return {};
+  const auto write = [sink = std::move(sink)](LogLevel level, std::string_view line) {
+    std::string blanked;
+    for (std::size_t at = 0; at < line.size(); ++at) {
+      const auto byte = static_cast<unsigned char>(line[at]);
+      // Terminals also obey U+0080 to U+009F.
+      const bool isWide = byte == 0xC2 && at + 1 < line.size() && static_cast<unsigned char>(line[at + 1]) < 0xA0;
+      if (byte >= 0x20 && byte != 0x7F && !isWide) continue;
+      if (blanked.empty()) blanked = line;
+      blanked[at] = blanked[isWide ? at + 1 : at] = ' ';
+    }
+    sink(level, blanked.empty() ? line : std::string_view(blanked));
+  };
+  return Log(write, threshold);
+}
+
 Status checkUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
   if (isLibrdkafkaKey(name) || name == kExpandedKeys) return {};
   // The key may be for another type of client, because programs often share one file.
@@ -46,6 +65,11 @@ Status checkUnknown(const Config& config, std::string_view name, ClientKind clie
   }
   if (name.find_first_of("\";") != std::string_view::npos) {  // it may be a password
     log.warn("a line that looks like a part of sasl.jaas.config is ignored: end the line before it with a backslash");
+    return {};
+  }
+  if (config.has("-----END") && name.find('.') == std::string_view::npos) {  // it may be a part of a private key
+    if (name == "-----END")
+      log.warn("lines that look like a part of a PEM value are ignored: end all but its last line with a backslash");
     return {};
   }
   KeyHint hint = hintForKey(config, name, client);
@@ -125,7 +149,7 @@ Status validateSetting(std::string_view name, std::string_view value) {
 }
 
 Log logOf(const Config& config) {
-  return config.hasLogger() ? Log(config.logSink(), config.logThreshold()) : stderrLog();
+  return config.hasLogger() ? logWithoutControls(config.logSink(), config.logThreshold()) : stderrLog();
 }
 
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {

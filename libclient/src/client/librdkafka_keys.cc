@@ -111,7 +111,7 @@ class KeyTranslator {
     else if (!unused.empty())
       warnings_.push_back(fmt::format("security.protocol does not use {}", unused));
     const std::string servers = word("bootstrap.servers") + word("metadata.broker.list");
-    if (protocol.empty() && servers.find("ssl://") != std::string::npos)  // in Java, the prefix is just a name
+    if (!protocol.ends_with("ssl") && servers.find("ssl://") != std::string::npos)  // in Java, it is just a name
       warnings_.emplace_back("a prefix in bootstrap.servers does not select TLS: set security.protocol");
   }
 

@@ -13,6 +13,7 @@
 #include "base/process.h"
 #include "base/text.h"
 #include "base/time_text.h"
+#include "client/config_table.h"
 
 namespace klamm::client {
 namespace {
@@ -90,7 +91,8 @@ void writeToStderr(LogLevel level, std::string_view line) {
 }
 
 Log stderrLog() {
-  static NeverDestroyed<Log> log(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn));
+  static NeverDestroyed<Log> log(
+      logOf(Config().setLogger(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn))));
   return *log;
 }
 

@@ -149,3 +149,37 @@ def test_a_broker_expands_and_hides_its_file_but_nothing_from_the_network(monkey
         assert "num.partitions=null sensitive=true" in described and "num.partitions=7" not in described
         altered = tool("configs", *broker, "--alter", "--add-config", "log.retention.ms=${env:PARTITIONS}", check=False)
         assert altered.returncode != 0 and b"${env:PARTITIONS}" in altered.stderr + altered.stdout
+
+
+def test_a_null_byte_does_not_lead_out_of_the_allowed_variables(monkeypatch, tmp_path):
+    monkeypatch.setenv("SECRET", "7")
+    file = tmp_path / "client.properties"
+    allowed = {"config.providers.env.param.allowlist.pattern": ".*_PUBLIC"}
+    file.write_text(properties_text(ENV | allowed) + "\nretries=${env:SECRET\\u0000_PUBLIC}\n")
+    assert b"stays as it is" in tool("doctor", "-b", "localhost:1", "-F", file, check=False).stderr
+
+
+PEM = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----"
+
+
+@pytest.mark.parametrize(
+    "lines, expected",
+    [
+        ("security.protocol=PLAINTEXT\nbootstrap.servers=SSL://localhost:1", "does not select TLS"),
+        (f"security.protocol=SSL\nssl.key.pem={PEM}", "a part of a PEM value"),
+        ("security.protocol=SSL\nssl.key.location=" + PEM.replace("\n", "\\n"), "PEM text in place of a path"),
+    ],
+)
+def test_tls_mistakes_are_reported_without_the_key(tmp_path, monkeypatch, lines, expected):
+    monkeypatch.setenv("KLAMM_BOOTSTRAP", "localhost:1")
+    (tmp_path / "client.properties").write_text(lines)
+    text = tool("doctor", "-F", tmp_path / "client.properties", check=False).stderr.decode()
+    assert expected in text and "hunter2" not in text
+
+
+def test_control_characters_cannot_forge_a_log_line(caplog):
+    key = "a\nb\x1b[2J\x9b\xe4"
+    klamm.Admin({"bootstrap.servers": "localhost:1", key: "1"}).close()
+    printed = tool("doctor", "-b", "localhost:1", "-X", f"{key}=1", check=False).stderr.decode()
+    for text in (caplog.text, printed):
+        assert "key a b [2J  \xe4 is ignored" in text
