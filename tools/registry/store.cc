@@ -3,13 +3,13 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <cstdlib>
 #include <future>
 #include <memory>
 #include <thread>
 #include <utility>
 
 #include "base/random.h"
-#include "common/client_log.h"
 
 namespace klamm::registry {
 namespace {
@@ -86,7 +86,7 @@ Store::Store(const Config& config, std::string topic, History::Apply apply)
   for (const auto& [key, value] : kClientSettings) config_.set(key, value);
   config_.set("transactional.id", topic_).set("linger.ms", 0).set("fetch.max.wait.ms", 100);
   // Fencing is routine, and responses report the failures.
-  if (!config.hasLogger()) config_ = tools::withWarnings(config_, nullptr);
+  if (!config.hasLogger() && std::getenv("KLAMM_LOG") == nullptr) config_.setLogger(nullptr);
 }
 
 Store::~Store() {
