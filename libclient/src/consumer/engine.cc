@@ -367,7 +367,8 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
   if (const Error error = lost ? response.error() : Error(response->errorCode)) {
     const MutexLock lock(shared_.mutex);
-    log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
+    // A failed catch-up says nothing about the session's idle partitions, and no response would end their stall.
+    if (&fetcher == &fetcher_) log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
     if (lost && needsReport(error)) shared_.raise(error);
   }
   Fetcher::Digest digest = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock

@@ -18,6 +18,8 @@ using Step = QueuedRecords::Step;
 
 /// How often a queued record checks for memory, because the socket may release a batch's memory after its response.
 constexpr Millis kMemoryPollInterval{2};
+/// Shorter waits for memory are the normal backpressure of a fast producer.
+constexpr Millis kLongMemoryWait{500};
 
 Error noMemoryFor(std::size_t bytes) {
   return {ErrorCode::BufferExhausted,
@@ -102,12 +104,23 @@ void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, Ti
   const auto isFree = [hasMemory, &topic] { return hasMemory() && !topic.isHeld(topic.partitionCount()); };
   const auto hurry = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   const auto since = hasMemory() ? std::nullopt : std::optional(clock_.now());
-  const auto report = [this, then, bytes, since](bool isMet) {
+  const client::StallLog::Subject subject(topic.name);
+  // This wait takes no place in the pool's line, so BufferWatch does not see it.
+  const auto check = [this, isFree, hasMemory, hurry, since, subject] {
+    if (isFree()) return true;
+    if (const TimePoint now = clock_.now(); since && now - *since >= kLongMemoryWait && !hasMemory()) {
+      partitionLog_.fail(subject, {ErrorCode::None, "buffer.memory is full, because the brokers do not keep up"}, now,
+                         {.since = since});
+    }
+    return false;
+  };
+  const auto report = [this, then, bytes, since, subject](bool isMet) {
     if (since) accumulator_.pool().addWaitTime(clock_.now() - *since);
+    if (since && isMet) partitionLog_.succeed(subject, clock_.now());
     then(isMet ? Error() : noMemoryFor(bytes));
   };
   // Polled, because the socket may release a batch's memory after its response.
-  waits_.add({[isFree, hurry] { return isFree(); }, deadline, report, /*isPolled=*/true});
+  waits_.add({check, deadline, report, /*isPolled=*/true});
   if (hurry) sender_.drive();
 }
 

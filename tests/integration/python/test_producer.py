@@ -3,6 +3,7 @@ import asyncio
 import concurrent.futures
 import os
 import pickle
+import re
 
 import pytest
 
@@ -67,6 +68,19 @@ def test_threads_share_a_small_buffer_without_polling(kafka):
     with klamm.Producer(kafka.client_config() | {"buffer.memory": 40_000}) as producer:
         with concurrent.futures.ThreadPoolExecutor(4) as pool:
             assert sorted(sum(pool.map(send_many, "abcd"), [])) == list(range(4 * 3001))
+
+
+def test_a_long_wait_for_buffer_space_causes_one_warning(kafka, caplog):
+    kafka.create_topic("t")
+    producer = klamm.Producer(kafka.client_config() | {"buffer.memory": 40_000, "max.block.ms": 5500})
+    producer.send_and_wait("t", b"")
+    kafka.pause(1)
+    with pytest.raises(errors.KafkaError, match="buffer"):
+        for _ in range(1000):
+            producer.send("t", b"x" * 1000)
+    with pytest.raises(errors.ClosedError):
+        producer.close(0)
+    assert len(re.findall(r"cannot send to t for \d+ s: buffer.memory is full", caplog.text)) == 1
 
 
 def test_timeouts(kafka):
