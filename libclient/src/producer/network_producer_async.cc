@@ -64,7 +64,11 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
   }
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
-    const auto start = [=, this](bool) { need.topic.empty() ? done({}) : whenSatisfied(need, deadline, done); };
+    const DoneCallback report = [this, done](const Error& error) {
+      if (error) ++unbatchedErrors_;  // where send() would have failed the record
+      done(error);
+    };
+    const auto start = [=, this](bool) { need.topic.empty() ? done({}) : whenSatisfied(need, deadline, report); };
     waits_.add({[] { return true; }, deadline, start});  // moves to the I/O thread
   });
 }

@@ -52,6 +52,13 @@ async def test_another_thread_reads_while_the_loop_is_stuck(member):
         polling.cancel()
 
 
+def test_send_that_times_out_counts_as_an_error():
+    with klamm.Producer({"bootstrap.servers": "127.0.0.1:1", "max.block.ms": 50}) as producer:
+        with pytest.raises(errors.KafkaTimeoutError):
+            producer.send("t", b"v")
+        await_values(producer, lambda found: found["record-error-total"] == 1)
+
+
 @pytest.mark.parametrize("kind", [klamm.Consumer, klamm.Producer, klamm.Admin])
 def test_reading_may_race_with_close(kafka, kind):
     def scrape(client, started):
