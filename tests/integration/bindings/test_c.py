@@ -13,12 +13,13 @@ class CTest(harness.SystemTest):
             os.environ.get("C_CLIENT", BIN / "c_client"), cluster.bootstrap, *cluster.properties.split(), timeout=300
         )
         print(done.stdout.decode(), end="", flush=True)
-        # The library may log unusable topics and slow brokers here, but nothing else.
+        # The library may log unusable topics and patterns and slow brokers here, but nothing else.
         surprises = [
             line
             for line in done.stderr.splitlines()
             if not line.startswith((b"klamm: topic '", b"klamm: cannot find topic", b"klamm: closing the consumer"))
             and b"(COORDINATOR_LOAD_IN_PROGRESS)" not in line  # a new Kafka has no producer ids yet
+            and b"(INVALID_REGULAR_EXPRESSION)" not in line
         ]
         self.assertEqual(surprises, [])
 
