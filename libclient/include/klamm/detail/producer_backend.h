@@ -52,7 +52,7 @@ class SendCallback : public detail::InlineFunction<void(const RecordMetadata&, c
       return [held = std::make_unique<Given>(std::forward<F>(callable))](const RecordMetadata& sent,
                                                                          const Error& error) { (*held)(sent, error); };
     }
-  }
+  }  // NOLINT(clang-analyzer-cplusplus.NewDeleteLeaks): the wrapper owns it
 };
 
 namespace detail {
