@@ -48,7 +48,7 @@ bool isIgnored(std::string_view key, ClientKind kind) {
          (client::findConfig(key) != nullptr && client::findConfig(key, kind) == nullptr);
 }
 
-/// Only a client knows all of its rules, so one is asked to start with a configuration that it must refuse.
+/// Only a client knows all of its rules, so this creates one with a configuration that it must refuse.
 [[noreturn]] void throwAllProblems(const Config& invalid, ClientKind kind) {
   Error error;
   std::unique_ptr<detail::ProducerBackend> producer;

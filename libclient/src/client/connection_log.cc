@@ -10,7 +10,7 @@ namespace klamm::client {
 namespace {
 
 /// A healthy rebalance waits for group.initial.rebalance.delay.ms, perhaps twice, and for every member's heartbeat.
-constexpr Duration kRebalancePatience = std::chrono::seconds(20);
+constexpr Duration kRebalanceWarnAfter = std::chrono::seconds(20);
 
 bool waitsForGroup(protocol::ApiKey api) noexcept {
   return api == protocol::ApiKey::JoinGroup || api == protocol::ApiKey::SyncGroup;
@@ -29,10 +29,10 @@ ConnectionLog::ConnectionLog(const Log& log, const ClientSettings& settings)
                                      std::min<Duration>(settings.reconnectBackoffMax, std::chrono::hours(1)))}),
       responses_(log, {.activity = "get a response to", .memory = 2 * kCheckInterval}),
       rebalances_(
-          log, {.activity = "finish the rebalance at", .patience = kRebalancePatience, .memory = 2 * kCheckInterval}),
+          log, {.activity = "finish the rebalance at", .warnAfter = kRebalanceWarnAfter, .memory = 2 * kCheckInterval}),
       throttles_(log, {.activity = "use the full speed of",
                        .advice = "raise its producer_byte_rate, consumer_byte_rate or request_percentage",
-                       .memory = StallLog::kPatience}) {}
+                       .memory = StallLog::kWarnAfter}) {}
 
 void ConnectionLog::unreachable(const std::string& address, const std::string& why, TimePoint now, bool isStillTrying) {
   if (hasReachedBroker_) return connects_.fail(StallLog::Subject(address), {ErrorCode::None, why}, now);
@@ -69,7 +69,7 @@ void ConnectionLog::responded(const std::string& address, protocol::ApiKey api, 
   if (throttle > Millis(0)) {
     throttledUntil_ = std::max(throttledUntil_, now + throttle);
     throttles_.fail(broker, {ErrorCode::None, "the client exceeds its quota"}, now + throttle, {.since = now});
-  } else if (now > throttledUntil_ + StallLog::kPatience) {  // even a throttled client gets some responses at once
+  } else if (now > throttledUntil_ + StallLog::kWarnAfter) {  // even a throttled client gets some responses at once
     throttles_.succeed(broker, now);
   }
 }

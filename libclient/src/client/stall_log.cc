@@ -80,7 +80,7 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   // A brief wait at an offset is normal.
   if (hasNewError && details.offset < 0 && log_.enabled(LogLevel::Debug))
     log_.debug("cannot {} {} yet: {}", options_.activity, subjectText(subject, -1), stallCause(error, details.node));
-  if (now - stall.since < options_.patience) return;
+  if (now - stall.since < options_.warnAfter) return;
   TimePoint& quietUntil = quietUntil_[stall.code];
   if (now < quietUntil) return;
   quietUntil = now + kRepeatInterval;
@@ -94,7 +94,7 @@ std::string StallLog::summarize(const Stall& stall) {
   std::size_t count = 0;
   for (auto& [key, other] : stalls_) {
     // Subjects that began to fail together reach their limit at slightly different times.
-    if (other.code != stall.code || other.last - other.since < options_.patience / 2) continue;
+    if (other.code != stall.code || other.last - other.since < options_.warnAfter / 2) continue;
     if (!std::exchange(other.wasReported, true)) ++reported_;
     if (++count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
   }

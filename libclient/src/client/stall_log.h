@@ -22,7 +22,7 @@ namespace klamm::client {
 /// Follows one activity, such as fetching, for any number of subjects, such as partitions:
 ///
 ///     the first failure, or a new error    Debug  cannot fetch t-0 yet: broker 1: ...
-///     still failing after `patience`       Warn   cannot fetch t-0, t-1, t-2 and 9 more for 5 s: broker 1: ...
+///     still failing after `warnAfter`      Warn   cannot fetch t-0, t-1, t-2 and 9 more for 5 s: broker 1: ...
 ///     every minute, for each error code    Warn   the same
 ///     the last such subject succeeds       Info   can fetch t-0 again after 80 s
 ///
@@ -30,7 +30,7 @@ namespace klamm::client {
 /// Threading: any thread. A call that runs out of memory is ignored.
 class StallLog {
  public:
-  static constexpr Duration kPatience = std::chrono::seconds(5);
+  static constexpr Duration kWarnAfter = std::chrono::seconds(5);
   static constexpr Duration kRepeatInterval = std::chrono::minutes(1);
   /// Further subjects are ignored until some of these have ended.
   static constexpr std::size_t kMaxSubjects = 10'000;
@@ -38,7 +38,7 @@ class StallLog {
   struct Options {
     std::string_view activity = {};  ///< a literal that completes "cannot ... SUBJECT"
     std::string_view advice = {};    ///< a literal that ends each warning
-    Duration patience = kPatience;
+    Duration warnAfter = kWarnAfter;
     /// Failures that are further apart are unrelated. The default exceeds that of request.timeout.ms.
     Duration memory = std::chrono::seconds(45);
   };
@@ -52,7 +52,7 @@ class StallLog {
     std::int32_t partition;
   };
   struct Details {
-    std::int32_t node = -1;               ///< the broker that was asked, if it is known
+    std::int32_t node = -1;               ///< the broker that got the request, if it is known
     std::optional<TimePoint> since = {};  ///< when the failure began, if that was before the call
     std::int64_t offset = -1;             ///< where the subject waits; another offset counts as a success
   };

@@ -8,7 +8,7 @@ namespace {
 
 constexpr Duration kTransactionCheckInterval = std::chrono::seconds(10);
 /// The default of transaction.timeout.ms.
-constexpr Duration kTransactionPatience = std::chrono::minutes(1);
+constexpr Duration kTransactionWarnAfter = std::chrono::minutes(1);
 
 }  // namespace
 
@@ -18,7 +18,7 @@ EngineLog::EngineLog(const Log& log, const std::string& groupId)
       fetches_(log, {.activity = "fetch"}),
       transactions_(log, {.activity = "read",
                           .advice = "it ends at the latest after its producer's transaction.timeout.ms",
-                          .patience = kTransactionPatience}),
+                          .warnAfter = kTransactionWarnAfter}),
       joins_(log, {.activity = "join"}),
       heartbeats_(log, {.activity = "send heartbeats to",
                         .advice = "the coordinator removes a member after session.timeout.ms, or after the broker's "

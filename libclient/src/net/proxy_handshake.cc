@@ -152,7 +152,7 @@ Status ProxyHandshake::loginRefused() const {
 std::string ProxyHandshake::stoppedText(std::string_view event) const {
   if (awaited_ == Awaited::SocksMethod)
     return fmt::format("it {} before the SOCKS5 handshake: check the scheme and the port in klamm.proxy", event);
-  return fmt::format("it {} when asked to connect to {}", event, destination_.toString());
+  return fmt::format("it {} after the request to connect to {}", event, destination_.toString());
 }
 
 }  // namespace klamm::net

@@ -72,7 +72,7 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   client::StallLog handlers_{log_,
                              {.activity = "process",
                               .advice = "give the handler's calls a timeout",
-                              .patience = std::chrono::minutes(1),
+                              .warnAfter = std::chrono::minutes(1),
                               .memory = std::chrono::hours(1)}};
   TimePoint nextHandlerCheck_ = {};
   bool hasSession_ = false;

@@ -1,5 +1,5 @@
 #pragma once
-// Reads message formats v0 and v1, which Kafka wrote before 0.11, and up to 3.x for topics that asked for them.
+// Reads message formats v0 and v1, which Kafka wrote before 0.11, and up to 3.x for topics that were set to them.
 // A log can mix them with record batches. Both have their offset, length and magic in the same places:
 //
 //      0  offset      int64   of the message; for a wrapper, of its last inner message
