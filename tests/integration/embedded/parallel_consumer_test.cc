@@ -256,5 +256,16 @@ TEST_F(ParallelRun, UnsafeSettingsAreRefused) {
   EXPECT_THROW(Parallel(config, {.deadLetterTopic = "jobs"}).run({"jobs"}, [](const auto&) {}), ConfigException);
 }
 
+TEST_F(ParallelRun, OneErrorListsItsOwnProblemsAndThoseOfItsClients) {
+  config.set("transactional.id", "a").set("heartbeat.interval.ms", 50'000).set("delivery.timeout.ms", 1);
+  try {
+    const Parallel refused(config, {.concurrency = 0, .retry = {.attempts = 0}, .deadLetterTopic = "dead"});
+    FAIL();
+  } catch (const ConfigException& error) {
+    for (const char* key : {"transactional.id", "heartbeat.interval.ms", "delivery.timeout.ms", "concurrency", "attempts"})
+      EXPECT_NE(std::string_view(error.what()).find(key), std::string_view::npos) << key << ": " << error.what();
+  }
+}
+
 }  // namespace
 }  // namespace klamm::parallel_test

@@ -168,6 +168,7 @@ PEM = "-----BEGIN PRIVATE KEY-----\nhunter2\n-----END PRIVATE KEY-----"
         ("security.protocol=PLAINTEXT\nbootstrap.servers=SSL://localhost:1", "does not select TLS"),
         (f"security.protocol=SSL\nssl.key.pem={PEM}", "a part of a PEM value"),
         ("security.protocol=SSL\nssl.key.location=" + PEM.replace("\n", "\\n"), "PEM text in place of a path"),
+        ("security.protocol=SSL\nssl.keystore.location=" + PEM.replace("\n", "\\n"), "PEM text in place of a path"),
     ],
 )
 def test_tls_mistakes_are_reported_without_the_key(tmp_path, monkeypatch, lines, expected):

@@ -5,6 +5,7 @@ import time
 
 import pytest
 from opentelemetry import trace
+from opentelemetry.instrumentation.utils import suppress_instrumentation
 from opentelemetry.propagators.textmap import TextMapPropagator
 from opentelemetry.sdk.trace import SpanProcessor, TracerProvider
 from opentelemetry.sdk.trace.export import SimpleSpanProcessor
@@ -42,6 +43,12 @@ def received(*headers):
 
 def error_types(spans):
     return [span.attributes.get("error.type") for span in spans()]
+
+
+def test_an_exporter_can_send_without_causing_spans(producer, spans):
+    with suppress_instrumentation():
+        producer.send_and_wait("t", b"a span")
+    assert not spans()
 
 
 def test_a_send_continues_the_trace_of_the_record_in_process(kafka, producer, spans):

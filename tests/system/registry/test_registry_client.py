@@ -3,6 +3,7 @@ import base64
 import http.server
 import json
 import pathlib
+import shutil
 import socket
 import ssl
 import subprocess
@@ -39,6 +40,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         names = ["Authorization", "target-sr-cluster", "Confluent-Identity-Pool-Id"]
         kind = self.path.split("/")[1]
+        if kind == "renew":
+            shutil.copy(self.server.home / "client.pem", self.server.home / "expired.pem")
+            return self.respond(503, {})
         wanted = {"basic": [BASIC, None, None], "bearer": ["Bearer opaque", "lsrc-1", "pool-1"]}.get(kind, 3 * [None])
         if [self.headers[name] for name in names] != wanted:
             return self.respond(401, {"error_code": 401, "message": f"wrong: {self.headers['Authorization']}"})
@@ -77,6 +81,7 @@ class RegistryClient(harness.SystemTest):
 
     def serve(self, certificate=None, verify=ssl.CERT_NONE, host="127.0.0.1"):
         server = self.enterContext(Server((host, 0), Handler))
+        server.home = self.home
         if certificate:
             server.tls = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             server.tls.load_cert_chain(self.home / certificate)
@@ -105,6 +110,12 @@ class RegistryClient(harness.SystemTest):
             self.assertRegex(client(url, *settings), "alert.*" + DENIED)
             settings.append(f"schema.registry.ssl.keystore.location={self.home / 'client.pem'}")
             self.assertEqual(client(url, *settings), "ok")
+
+    def test_a_renewed_certificate_is_used(self):
+        url = self.serve("server.pem", ssl.CERT_REQUIRED)
+        settings = [self.trust, f"schema.registry.ssl.keystore.location={self.home / 'expired.pem'}", "max.retries=1"]
+        self.assertRegex(client(url, *settings), DENIED)
+        self.assertEqual(client(f"{self.serve()}/renew,{url}", *settings), "ok")
 
     def test_basic_authentication(self):
         url = self.serve() + "/basic"

@@ -232,6 +232,16 @@ TEST(NetworkConsumer, WithoutAResetPolicyReportsTruncationOnlyBelowThePosition) 
   }
 }
 
+TEST(NetworkConsumer, DoesNotValidateAPositionWithoutTheLeadersEpoch) {
+  ConsumerFixture fixture(earliest(), false);
+  fixture.metadata.setTopic("t", 4, ErrorCode::None, -1);  // as with Kafka 2.3
+  fixture.broker.append(kT0, 5);
+  fixture.broker.epochEnd = 1;  // a former leader would not be fenced
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 3, .leaderEpoch = 5}));
+  EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
+}
+
 // ---- groups ---------------------------------------------------------------------------------------------------------
 
 TEST(NetworkConsumer, JoinsResumesFromCommittedOffsetAndCommitsPosition) {
