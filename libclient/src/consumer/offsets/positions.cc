@@ -270,7 +270,8 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
         leaderMissing = true;  // the next snapshot calls this again
         continue;
       }
-      if (!canValidate(known->leader) || !state.position.offsetEpoch) {
+      // Without the current epoch, a former leader could report a truncation that has not happened.
+      if (!canValidate(known->leader) || known->leaderEpoch < 0 || !state.position.offsetEpoch) {
         shared_.subscriptions.validated(state);
         shared_.notify();
         continue;
