@@ -7,12 +7,14 @@
 #include <set>
 #include <utility>
 
+#include "base/problems.h"
 #include "base/time_limit.h"
 #include "client/checked_config.h"
 #include "client/config_table.h"
 #include "client/librdkafka_keys.h"
 #include "consumer/settings.h"
 #include "processing/error_headers.h"
+#include "producer/settings.h"
 
 namespace klamm::processing {
 namespace {
@@ -34,35 +36,38 @@ Status limitDuration(Millis& time, const char* name) {
 }
 
 Status checkDurations(Options& options) {
-  KLAMM_TRY(limitDuration(options.retry.backoff, "retry.backoff"));
-  KLAMM_TRY(limitDuration(options.retry.maxBackoff, "retry.maxBackoff"));
-  KLAMM_TRY(limitDuration(options.delay, "delay"));
-  KLAMM_TRY(limitDuration(options.drainTimeout, "drainTimeout"));
-  KLAMM_TRY(require(options.sessionTimeout > Millis(0), "sessionTimeout must be 1 ms or more"));
+  Problems problems;
+  problems.add(limitDuration(options.retry.backoff, "retry.backoff"));
+  problems.add(limitDuration(options.retry.maxBackoff, "retry.maxBackoff"));
+  problems.add(limitDuration(options.delay, "delay"));
+  problems.add(limitDuration(options.drainTimeout, "drainTimeout"));
+  problems.add(require(options.sessionTimeout > Millis(0), "sessionTimeout must be 1 ms or more"));
   options.sessionTimeout = withinLimit(options.sessionTimeout);
-  for (Millis& delay : options.retryTopics) KLAMM_TRY(limitDuration(delay, "a delay in retryTopics"));
-  for (auto& [topic, delay] : options.topicDelays) KLAMM_TRY(limitDuration(delay, "a delay in topicDelays"));
-  return require(
-      options.retry.backoff <= options.retry.maxBackoff,
-      fmt::format("retry.backoff exceeds retry.maxBackoff, which is {} ms", options.retry.maxBackoff.count()));
+  for (Millis& delay : options.retryTopics) problems.add(limitDuration(delay, "a delay in retryTopics"));
+  for (auto& [topic, delay] : options.topicDelays) problems.add(limitDuration(delay, "a delay in topicDelays"));
+  problems.add(
+      require(options.retry.backoff <= options.retry.maxBackoff,
+              fmt::format("retry.backoff exceeds retry.maxBackoff, which is {} ms", options.retry.maxBackoff.count())));
+  return problems.status();
 }
 
 Status checkOptions(const Options& options) {
-  KLAMM_TRY(require(options.concurrency > 0, "concurrency must be 1 or more"));
-  KLAMM_TRY(require(options.threads >= 0 && options.threads <= options.concurrency,
-                    fmt::format("threads must be between 0 and concurrency, which is {}", options.concurrency)));
-  KLAMM_TRY(require(options.maxBufferedBytes > 0, "maxBufferedBytes must be 1 or more"));
-  KLAMM_TRY(require(options.maxUncommittedRecords > 0, "maxUncommittedRecords must be 1 or more"));
-  KLAMM_TRY(require(options.retry.attempts > 0, "retry.attempts counts the first attempt, so it must be 1 or more"));
+  Problems problems;
+  problems.add(require(options.concurrency > 0, "concurrency must be 1 or more"));
+  problems.add(require(options.threads == 0 || (options.threads > 0 && options.threads <= options.concurrency),
+                       fmt::format("threads must be between 0 and concurrency, which is {}", options.concurrency)));
+  problems.add(require(options.maxBufferedBytes > 0, "maxBufferedBytes must be 1 or more"));
+  problems.add(require(options.maxUncommittedRecords > 0, "maxUncommittedRecords must be 1 or more"));
+  problems.add(require(options.retry.attempts > 0, "retry.attempts counts the first attempt, so it must be 1 or more"));
   const std::vector<Millis>& delays = options.retryTopics;
-  KLAMM_TRY(require(delays.empty() || options.ordering == Ordering::None,
-                    "retry topics let later records pass a failed one: set .ordering = klamm::Ordering::None"));
-  KLAMM_TRY(require(std::set(delays.begin(), delays.end()).size() == delays.size(),
-                    "the delays in retryTopics must differ, because each names a topic"));
-  KLAMM_TRY(
+  problems.add(require(delays.empty() || options.ordering == Ordering::None,
+                       "retry topics let later records pass a failed one: set .ordering = klamm::Ordering::None"));
+  problems.add(require(std::set(delays.begin(), delays.end()).size() == delays.size(),
+                       "the delays in retryTopics must differ, because each names a topic"));
+  problems.add(
       require(!options.springHeaders || !options.deadLetterTopic.empty(), "springHeaders needs a deadLetterTopic"));
-  if (options.deadLetterTopic.empty()) return {};
-  return requireTopicName(options.deadLetterTopic, "deadLetterTopic");
+  if (!options.deadLetterTopic.empty()) problems.add(requireTopicName(options.deadLetterTopic, "deadLetterTopic"));
+  return problems.status();
 }
 
 /// Small fetches, because those in flight come on top of maxBufferedBytes. Large polls, because each wakes the workers.
@@ -113,8 +118,11 @@ Result<Settings> Settings::from(const Config& given, Options options) {
       require(!valid.has("transactional.id"), "a ParallelConsumer has no transactions: remove transactional.id"));
   checked.add(require(!settings.forwards() || valid.get(config::acks, ClientKind::Producer) != Acks::None,
                       "acks=0 could lose retries and dead letters: remove it"));
-  KLAMM_TRY(checked.status());
-  return settings;
+  if (settings.forwards()) checked.add(producer::producerSettings(settings.producer, {}));
+  if (checked.status()) return settings;  // the consumer then reports its own problems
+  checked.add(client::checkConfig(settings.consumer, ClientKind::Consumer, client::logOf(valid)));
+  checked.add(consumer::ConsumerSettings::from(settings.consumer, {}));
+  return fail(checked.status().error());
 }
 
 Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const {
