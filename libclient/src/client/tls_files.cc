@@ -54,9 +54,7 @@ Result<std::string> readHashedDirectory(const std::string& path) {
 }
 
 Result<std::string> readLocation(std::string_view key, const std::string& path) {
-  if (path.find("-----BEGIN ") != std::string::npos) {  // it may be a private key
-    return fail(ErrorCode::InvalidClientConfig, fmt::format("{} has PEM text in place of a path", key));
-  }
+  KLAMM_TRY(net::refusePemAsPath(key, path, ErrorCode::InvalidClientConfig));
   std::error_code error;
   auto text = key == kCaLocation && std::filesystem::is_directory(path, error)
                   ? readHashedDirectory(path)

@@ -124,6 +124,7 @@ class Reader {
   }
 
   [[nodiscard]] Result<std::string> contents(std::string_view key) const {
+    KLAMM_TRY(refusePemAsPath(key, text(key), code_));
     auto bytes = readFile(text(key), ErrorCode::IoFailed, kMaxStoreMiB);
     if (!bytes) return refuse("{}: {}", key, bytes.error().context());
     return bytes;
@@ -234,6 +235,11 @@ class Reader {
 };
 
 }  // namespace
+
+Status refusePemAsPath(std::string_view key, std::string_view path, ErrorCode code) {
+  if (path.find("-----BEGIN ") == std::string_view::npos) return {};
+  return fail(code, fmt::format("{} has PEM text in place of a path", key));
+}
 
 Result<TlsSettings> tlsSettings(const TlsLookUp& lookUp, TlsRole role, ErrorCode code) {
   return Reader(lookUp, role, code).read();

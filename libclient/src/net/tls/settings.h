@@ -38,4 +38,7 @@ using TlsLookUp = std::function<std::optional<std::string>(std::string_view key)
 /// bytes decide whether it is read as PEM, PKCS12 or JKS.
 [[nodiscard]] Result<TlsSettings> tlsSettings(const TlsLookUp& lookUp, TlsRole role, ErrorCode code);
 
+/// Fails without quoting `path` if it is PEM text, which may be a private key.
+[[nodiscard]] Status refusePemAsPath(std::string_view key, std::string_view path, ErrorCode code);
+
 }  // namespace klamm::net
