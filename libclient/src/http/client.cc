@@ -10,14 +10,18 @@
 #include <curl/curl.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <new>
 #include <string>
+#include <system_error>
 #include <utility>
 
 #include "base/never_destroyed.h"
 #include "base/process.h"
 #include "base/shared_library.h"
+#include "base/text.h"
 #include "base/time_limit.h"
+#include "net/tls/context.h"
 
 namespace klamm {
 namespace {
@@ -52,11 +56,28 @@ const Result<Curl>& loadedCurl() {
   return *curl;
 }
 
+/// Returns the stores as they are on disk now, unless they are unusable, as in the middle of a renewal.
+net::TlsSettings currentTls(const HttpRequest& request) {
+  if (!request.tlsKeys) return request.tls;
+  bool hasFile = false;
+  for (const std::string_view key : {"ssl.truststore.location", "ssl.keystore.location"}) {
+    const std::string path(trimmed(request.tlsKeys(key).value_or("")));
+    std::error_code error;
+    if (!path.empty() && !std::filesystem::is_regular_file(path, error)) return request.tls;  // a pipe would block
+    hasFile = hasFile || !path.empty();
+  }
+  if (!hasFile) return request.tls;
+  auto tls = net::tlsSettings(request.tlsKeys, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
+  if (!tls || !net::TlsContext::make(*tls, net::TlsRole::Client, ErrorCode::InvalidClientConfig)) return request.tls;
+  tls->checkHost = request.tls.checkHost;
+  return *std::move(tls);
+}
+
 /// One request. It uses the multi interface, which can be left at any time. Threading: one thread.
 class Transfer {
  public:
   Transfer(const Curl& curl, const HttpRequest& request)
-      : curl_(curl), request_(request), easy_(curl.easy_init()), multi_(curl.multi_init()) {}
+      : curl_(curl), request_(request), tls_(currentTls(request)), easy_(curl.easy_init()), multi_(curl.multi_init()) {}
   ~Transfer() {
     curl_.multi_remove_handle(multi_, easy_);
     curl_.easy_cleanup(easy_);
@@ -118,7 +139,7 @@ class Transfer {
   }
 
   void setTlsOptions() {
-    const net::TlsSettings& tls = request_.tls;
+    const net::TlsSettings& tls = tls_;
     const long lowest = tls.tls12 ? CURL_SSLVERSION_TLSv1_2 : CURL_SSLVERSION_TLSv1_3;
     const long highest = tls.tls13 ? CURL_SSLVERSION_MAX_DEFAULT : CURL_SSLVERSION_MAX_TLSv1_2;
     set(CURLOPT_SSLVERSION, lowest | highest);
@@ -189,6 +210,7 @@ class Transfer {
 
   const Curl& curl_;
   const HttpRequest& request_;
+  const net::TlsSettings tls_;
   CURL* const easy_;
   CURLM* const multi_;
   curl_slist* headers_ = nullptr;

@@ -29,7 +29,8 @@ struct HttpRequest {
   Millis readTimeout{10'000};  ///< for the whole response, once connected
   bool useProxy = true;        ///< honours https_proxy and similar variables
   net::TlsSettings tls = {};
-  Millis totalTimeout{0};  ///< for connecting and reading together; 0 is no limit
+  net::TlsLookUp tlsKeys = {};  ///< if set, each attempt reads the stores again, and uses `tls` only if that fails
+  Millis totalTimeout{0};       ///< for connecting and reading together; 0 is no limit
   std::size_t maxResponseBytes = std::size_t{1} << 20U;
   std::function<bool()> isInterrupted = {};  ///< ends this one request, as sendHttp()'s `cancelled` does
 };

@@ -16,7 +16,7 @@ Result<HttpRequest> requestFor(std::string_view key, const std::string& url, con
   KLAMM_TRY(loadCurl());
   HttpRequest request{.url = url};
   if (!isHttps) return request;
-  const auto option = [&](std::string_view name) {
+  const auto option = [jaas](std::string_view name) {
     return name.ends_with("store.type") ? jaas.option(name).value_or("JKS") : jaas.option(name);
   };
   auto tls = net::tlsSettings(option, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
@@ -27,6 +27,7 @@ Result<HttpRequest> requestFor(std::string_view key, const std::string& url, con
   }
   request.tls = *std::move(tls);
   request.tls.checkHost = true;
+  request.tlsKeys = option;
   return request;
 }
 

@@ -216,12 +216,15 @@ Result<RegistrySettings> RegistrySettings::from(const Config& config) {
       .cacheSize = static_cast<std::size_t>(keys.number("max.schemas.per.subject")),
       .missCacheSize = static_cast<std::size_t>(keys.number("missing.cache.size")),
       .missTtl = std::chrono::seconds(keys.number("missing.id.cache.ttl.sec"))};
-  const auto prefixed = [&](std::string_view name) { return config.find(std::string(kRegistryPrefix).append(name)); };
+  const auto prefixed = [config](std::string_view name) {
+    return config.find(std::string(kRegistryPrefix).append(name));
+  };
   auto tls = net::tlsSettings(prefixed, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
   if (!tls) return badSetting("schema.registry.ssl.*: {}", tls.error().context());
   HttpRequest request{.connectTimeout = Millis(keys.number("http.connect.timeout.ms")),
                       .readTimeout = Millis(keys.number("http.read.timeout.ms")),
-                      .tls = *std::move(tls)};
+                      .tls = *std::move(tls),
+                      .tlsKeys = prefixed};
   KLAMM_TRY(readOAuth(keys, request, settings));
   for (std::string& url : splitDistinct(keys.text("schema.registry.url"))) {
     request.url = std::move(url);
