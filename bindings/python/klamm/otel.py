@@ -23,6 +23,14 @@ from ._native import Record
 from ._producer import Producer
 from .errors import KafkaError
 
+try:
+    from opentelemetry.instrumentation.utils import is_instrumentation_enabled
+except ImportError:  # only that package offers a way to suppress spans
+
+    def is_instrumentation_enabled() -> bool:
+        return True
+
+
 __all__ = ["Instrumentor", "instrument", "process", "traced", "uninstrument"]
 T = TypeVar("T")
 
@@ -54,6 +62,7 @@ def instrument(
     The parent is the span that is active in send(). Without one, it is the context in the record's headers, if any.
     The span has the record's result and the time when it arrived. It is exported when a delivery callback would run.
     The arguments default to the global ones, and also apply to process(). A second call only replaces them.
+    A send inside OpenTelemetry's suppress_instrumentation() gets no span and no header.
     """
     global _tracer, _propagator
     _tracer, _propagator = trace.get_tracer("klamm", _native.version, tracer_provider), propagator
@@ -212,9 +221,8 @@ class _Send:
     def __init__(self, topic: str, headers: Any) -> None:
         self._headers = headers
         self._span: trace.Span = trace.INVALID_SPAN
-        if isinstance(topic, str) and (
-            headers is None or isinstance(headers, list | tuple) or hasattr(headers, "items")
-        ):
+        has_pairs = headers is None or isinstance(headers, list | tuple) or hasattr(headers, "items")
+        if isinstance(topic, str) and has_pairs and is_instrumentation_enabled():
             try:
                 self._start(topic, list(headers.items() if hasattr(headers, "items") else headers or ()))
             except Exception as error:  # if an argument is wrong, send() says which
