@@ -131,7 +131,8 @@ void explainMembership(GroupStatus& group, Duration rebalancingFor) {
     group.findings.push_back({"rebalancing", std::move(text)});
   } else if (group.error.empty() && group.members.empty() && !(group.rate > 0)) {
     group.findings.push_back(
-        {"no-members", "The group has no members. Its consumers have stopped, or they assign partitions themselves."});
+        {"no-members",
+         "The group has no members. Its consumers have stopped, were evicted, or assign partitions themselves."});
   }
 }
 

@@ -37,6 +37,7 @@ constexpr Option kDoctorOptions[] = {
 
 constexpr const char* kStepNames[] = {"DNS", "TCP", "PROXY", "TLS", "KAFKA", "LOGIN", "NODE"};
 constexpr std::size_t kParallelProbes = 64;
+constexpr std::size_t kMostBrokers = 1000;
 constexpr std::int64_t kMillisPerDay = kSecondsPerDay * 1000;
 constexpr std::int64_t kDaysToRenew = 14;
 /// Stands for the authorized operations if a broker does not list them.
@@ -119,8 +120,9 @@ class Doctor {
   }
 
   /// Returns the exit code.
-  int printReport() {
-    if (!hasFailed_) findings_.rows.push_back({{"All checks passed.", Style::Green}});
+  int printReport(bool hasResource) {
+    const char* hint = hasResource ? "" : " Add --topic and --group to check their permissions.";
+    if (!hasFailed_) findings_.rows.push_back({{fmt::format("All checks passed.{}", hint), Style::Green}});
     Canvas canvas = outputCanvas();
     canvas.height = Canvas::kUnlimited;
     // The tables are never cut, because every cell matters.
@@ -149,6 +151,10 @@ class Doctor {
   void probeAdvertised() {
     std::vector<Node>& brokers = source_.brokers;
     std::sort(brokers.begin(), brokers.end(), [](const Node& a, const Node& b) { return a.id < b.id; });
+    if (brokers.size() > kMostBrokers) {
+      addWarning(fmt::format("only {} of the {} brokers were checked", kMostBrokers, brokers.size()));
+      brokers.resize(kMostBrokers);
+    }
     const std::size_t first = probes_.size();
     for (const Node& broker : brokers)
       add({.address = {broker.host, static_cast<std::uint16_t>(broker.port)}, .advertisedFor = broker.id});
@@ -165,9 +171,8 @@ class Doctor {
       const char* step = kStepNames[static_cast<std::size_t>(probe.reached)];
       addError(fmt::format("{} step of {} ({}): {}", step, address, roleOf(probe), why));
     } else if (probe.expiry && *probe.expiry < systemClock().wallMillis() + kDaysToRenew * kMillisPerDay) {
-      const std::string text =
-          fmt::format("the certificate of {} ({}) expires on {}", address, roleOf(probe), expiryDate(*probe.expiry));
-      findings_.rows.push_back({{"warning:", Style::Yellow}, {text}});
+      addWarning(
+          fmt::format("the certificate of {} ({}) expires on {}", address, roleOf(probe), expiryDate(*probe.expiry)));
     }
   }
 
@@ -277,6 +282,8 @@ class Doctor {
     permissions_.rows.push_back({{std::move(resource)}, {std::move(operations)}});
   }
 
+  void addWarning(std::string text) { findings_.rows.push_back({{"warning:", Style::Yellow}, {std::move(text)}}); }
+
   void addError(std::string text) {
     hasFailed_ = true;
     findings_.rows.push_back({{"error:", Style::Red}, {std::move(text)}});
@@ -298,7 +305,7 @@ int runDoctor(const Arguments& arguments) {
     doctor.checkClusterAndTopic(arguments.text("topic"), group.has_value());
     if (group) doctor.checkGroup(*group);
   }
-  return doctor.printReport();
+  return doctor.printReport(arguments.has("topic") || arguments.has("group"));
 }
 
 }  // namespace
