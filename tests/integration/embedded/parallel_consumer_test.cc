@@ -262,7 +262,8 @@ TEST_F(ParallelRun, OneErrorListsItsOwnProblemsAndThoseOfItsClients) {
     const Parallel refused(config, {.concurrency = 0, .retry = {.attempts = 0}, .deadLetterTopic = "dead"});
     FAIL();
   } catch (const ConfigException& error) {
-    for (const char* key : {"transactional.id", "heartbeat.interval.ms", "delivery.timeout.ms", "concurrency", "attempts"})
+    for (const char* key :
+         {"transactional.id", "heartbeat.interval.ms", "delivery.timeout.ms", "concurrency", "attempts"})
       EXPECT_NE(std::string_view(error.what()).find(key), std::string_view::npos) << key << ": " << error.what();
   }
 }
