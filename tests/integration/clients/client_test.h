@@ -132,7 +132,7 @@ class ClientTest : public ::testing::Test {
     producer.flush();
     for (auto& one : sent) one.get();
   }
-  /// Polls until the condition holds. Fails the test after kPatience.
+  /// Polls until the condition holds. Fails the test after kTestTimeout.
   static void eventually(const std::string& what, const std::function<bool()>& holds) {
     const auto end = std::chrono::steady_clock::now() + kTestTimeout;
     while (!holds()) {

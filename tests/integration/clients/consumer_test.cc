@@ -1,7 +1,10 @@
 // The consumer's public calls.
 
+#include <atomic>
+#include <future>
 #include <map>
 #include <set>
+#include <thread>
 
 #include "integration/clients/client_test.h"
 
@@ -22,7 +25,7 @@ class ConsumerList : public ClientTest {
            config({{"compression.type", codecs[static_cast<std::size_t>(partition)]}}));
     }
   }
-  /// Polls until `done` or kPatience, checking order and values.
+  /// Polls until `done` or kTestTimeout, checking order and values.
   template <class Done>
   void pollUntil(TextConsumer& consumer, std::map<std::int32_t, std::int64_t>& next, Done done) {
     const auto deadline = std::chrono::steady_clock::now() + kTestTimeout;
@@ -64,6 +67,39 @@ TEST_F(ConsumerList, ReadsEveryCodecAndContinuesFromItsCommitsAfterARestart) {
   consumer.subscribe({name_});
   pollUntil(consumer, next, [&] { return sum(next) == total; });
   EXPECT_TRUE(consumer.poll(300ms).isEmpty()) << "no record should be returned twice";
+}
+
+TEST_F(ConsumerList, AnotherThreadReadsTheMetricsOfAllClientsUntilTheyHaveClosed) {
+  constexpr std::int64_t total = kPartitions * kRecordsPerPartition;
+  const std::string copies = makeTopic("copies");
+  TextConsumer consumer(reading(name_, {{"max.poll.records", "100"}}));
+  TextProducer producer(config());
+  const auto sumOfAll = [&](std::string_view group, std::string_view name) {
+    double result = 0;
+    for (const Metrics& metrics : {consumer.metrics(), producer.metrics(), admin().metrics()}) {
+      for (const Metric& one : metrics) result += one.group == group && one.name == name ? one.value : 0;
+    }
+    return result;
+  };
+  std::atomic<bool> isDone = false;
+  auto monitor = std::async(std::launch::async, [&] {
+    while (!isDone) {
+      sumOfAll("", "");
+      std::this_thread::yield();
+    }
+    return sumOfAll("producer-topic-metrics", "record-send-total");
+  });
+  EXPECT_NO_THROW({
+    consumer.subscribe({name_});
+    for (const std::string& value : take(consumer, total)) (void)producer.send({.topic = copies, .value = value});
+    consumer.commitSync();
+    consumer.close();
+    producer.close();
+    admin().close();
+  });
+  isDone = true;
+  EXPECT_GE(monitor.get(), total) << "retries count too";
+  EXPECT_GE(sumOfAll("consumer-coordinator-metrics", "commit-total"), 1);
 }
 
 TEST_F(ConsumerList, TwoMembersShareATopicAndOneTakesOverWhenTheOtherLeaves) {
