@@ -68,7 +68,9 @@ net::TlsSettings currentTls(const HttpRequest& request) {
   }
   if (!hasFile) return request.tls;
   auto tls = net::tlsSettings(request.tlsKeys, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
-  if (!tls || !net::TlsContext::make(*tls, net::TlsRole::Client, ErrorCode::InvalidClientConfig)) return request.tls;
+  if (!tls) return request.tls;
+  tls->cipherSuites.clear();  // they have no effect here, so an unknown one must not block a renewal
+  if (!net::TlsContext::make(*tls, net::TlsRole::Client, ErrorCode::InvalidClientConfig)) return request.tls;
   tls->checkHost = request.tls.checkHost;
   return *std::move(tls);
 }

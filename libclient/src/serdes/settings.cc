@@ -216,9 +216,11 @@ Result<RegistrySettings> RegistrySettings::from(const Config& config) {
       .cacheSize = static_cast<std::size_t>(keys.number("max.schemas.per.subject")),
       .missCacheSize = static_cast<std::size_t>(keys.number("missing.cache.size")),
       .missTtl = std::chrono::seconds(keys.number("missing.id.cache.ttl.sec"))};
-  const auto prefixed = [config](std::string_view name) {
-    return config.find(std::string(kRegistryPrefix).append(name));
-  };
+  Config tlsKeys;  // every request copies these, so they exclude the application's callbacks
+  for (const auto& [name, value] : config.properties()) {
+    if (name.starts_with(kRegistryPrefix)) tlsKeys.setUnchecked(name.substr(kRegistryPrefix.size()), value);
+  }
+  const auto prefixed = [tlsKeys](std::string_view name) { return tlsKeys.find(name); };
   auto tls = net::tlsSettings(prefixed, net::TlsRole::Client, ErrorCode::InvalidClientConfig);
   if (!tls) return badSetting("schema.registry.ssl.*: {}", tls.error().context());
   HttpRequest request{.connectTimeout = Millis(keys.number("http.connect.timeout.ms")),
