@@ -49,6 +49,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Error partitionsFor(std::string_view topic, std::vector<PartitionInfo>& partitions) override;
   [[nodiscard]] Metrics metrics() const override;
   [[nodiscard]] Error trySend(const detail::BytesRecord& record, SendCallback&& callback) override;
+  [[nodiscard]] Error tryPartitionCount(std::string_view name, std::int32_t& count) override;
   [[nodiscard]] Error whenWritable(DoneCallback callback) override;
   [[nodiscard]] Error sendOrQueue(const detail::BytesRecord& record, SendCallback&& callback) override;
   [[nodiscard]] Error sendWhenRoom(const detail::BytesRecord& record, SendCallback&& callback) override;
@@ -67,7 +68,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   struct Need {
     std::string topic = {};
     std::int32_t partition = -1;
-    std::size_t bytes = 0;
+    std::size_t bytes = 0;  ///< 0 for tryPartitionCount()
     TimePoint refusedAt = {};
   };
 

@@ -55,6 +55,23 @@ Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, Se
   return error;
 }
 
+Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& count) {
+  if (Error error = checkUsable("partitionsFor()")) return error;
+  if (name.empty()) return {ErrorCode::InvalidTopicException, "the topic's name is empty"};
+  TimePoint deadline = RecordAccumulator::kNeverWait;
+  const Result<Topic*> topic = usableTopic({.topic = name}, deadline);
+  if (!topic && topic.error().code() != ErrorCode::WouldBlock) return topic.error();
+  // A topic that was idle for metadata.max.idle.ms keeps its queues, but their number may be out of date.
+  if (topic && client_->metadata().snapshot()->topic(name) != nullptr) {
+    touch(**topic);
+    count = static_cast<std::int32_t>((*topic)->partitionCount());
+    return {};
+  }
+  const MutexLock lock(refusedMutex_);
+  refused_[std::this_thread::get_id()] = {std::string(name), -1, 0, clock_.now()};
+  return {ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name)};
+}
+
 Error NetworkProducer::whenWritable(DoneCallback callback) {
   if (Error error = checkUsable("whenWritable()")) return error;
   Need need;
@@ -92,7 +109,8 @@ void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const 
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
   if (!topic) return then(topic.error());
-  if (*topic != nullptr) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
+  if (*topic != nullptr && need.bytes > 0) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
+  if (*topic != nullptr && snapshot->topic(need.topic) != nullptr) return then({});
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
     if (next) return whenSatisfied(need, deadline, then);
     if (next.error().code() != ErrorCode::RequestTimedOut) return then(next.error());

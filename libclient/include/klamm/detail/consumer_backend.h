@@ -14,6 +14,7 @@
 #include <klamm/record.h>
 
 #include <chrono>
+#include <cstddef>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -68,6 +69,9 @@ struct PollOptions {
   /// destroyed while its receipt is Unread, those calls first restore the positions.
   bool isAsync = false;
   Millis readyWithin = Millis::max();  ///< makes the descriptor readable after this time at the latest
+  std::size_t maxRecords = SIZE_MAX;   ///< applies in addition to max.poll.records
+  /// The caller waits for the descriptor only after a poll without records, so the others need not set its timer.
+  bool repeatsUntilEmpty = false;
 };
 
 #pragma GCC diagnostic push

@@ -106,6 +106,10 @@ class KLAMM_EXPORT ProducerBackend {
   [[nodiscard]] virtual Error trySend(const BytesRecord& record, SendCallback&& callback) {
     return notImplemented("trySend");
   }
+  /// Fails with WouldBlock until the topic's metadata has arrived. As after trySend(), whenWritable() waits for that.
+  [[nodiscard]] virtual Error tryPartitionCount(std::string_view topic, std::int32_t& count) {
+    return notImplemented("tryPartitionCount");
+  }
   [[nodiscard]] virtual Error whenWritable(DoneCallback callback) { return notImplemented("whenWritable"); }
   [[nodiscard]] virtual Error sendOrQueue(const BytesRecord& record, SendCallback&& callback) {
     return notImplemented("sendOrQueue");

@@ -1,6 +1,8 @@
 #pragma once
 // Detects the use of a consumer by a second thread, in a forked child, or after close().
 
+#include <utility>
+
 #include "consumer/application/network_consumer.h"
 
 namespace klamm::consumer {
@@ -29,7 +31,8 @@ class NetworkConsumer::Guard {
   }
   ~Guard() {
     if (!entered_ || --backend_.depth_ != 0) return;
-    if (backend_.ready_) backend_.rearm();  // any call may have made work for poll(), or left some
+    // Any call may have made work for poll(), or left some.
+    if (!std::exchange(backend_.skipsRearm_, false) && backend_.ready_) backend_.rearm();
     backend_.user_.store({}, std::memory_order_release);
   }
   Guard(const Guard&) = delete;

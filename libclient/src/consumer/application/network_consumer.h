@@ -159,7 +159,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Duration idlePollInterval() const noexcept;
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
   [[nodiscard]] Error drain(detail::FetchedRecords& out, const detail::PollOptions& options);
-  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
+  [[nodiscard]] Error takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
                                   FetchedPartition*& fetched);
   void putBack(const std::vector<detail::PartitionRun>& unseen, const FetchedPartition* interrupted) noexcept;
   /// Puts back the result of the last asyncPoll() if it was destroyed unread. Call it before reading a position.
@@ -207,6 +207,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks
   bool draining_ = false;       ///< poll() is reading from the buffer, so a deserializer must not clear it
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
+  bool skipsRearm_ = false;     ///< for the current call; see PollOptions::repeatsUntilEmpty
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
   bool resetsToEarliest_ = false;

@@ -230,9 +230,10 @@ Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOpti
   });
   FetchedPartition* fetched = nullptr;
   try {
-    Error error = takeFetched(out, decoder, fetched);
+    Error error = takeFetched(out, options, fetched);
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
     if (options.isAsync) unfinished_.track(out);
+    skipsRearm_ = options.repeatsUntilEmpty && out.count > 0 && depth_ == 1;
     // The record stays buffered. If it is really bad, the next poll says so.
     if (error.code() == ErrorCode::SerializationFailed && call.isInterrupted()) error = link_.takeWakeup();
     return error;
@@ -266,14 +267,15 @@ void NetworkConsumer::putBackDropped() noexcept {
   if (const auto dropped = unfinished_.takeDropped(); !dropped.empty()) putBack(dropped, nullptr);
 }
 
-Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDecoder* decoder,
+Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, const detail::PollOptions& options,
                                    FetchedPartition*& fetched) {
   // A grown response is handed out in pieces. A slow application could otherwise exceed max.poll.interval.ms.
   const FetchSettings& fetch = settings_.fetch;
   const std::size_t maxBytes = fetch.growthBudget > 0 ? static_cast<std::size_t>(fetch.partitionMaxBytes) : SIZE_MAX;
+  const std::size_t limit = std::min(settings_.maxPollRecords, options.maxRecords);
   bool freed = false;
   Error error;
-  for (bool isCut = false; out.count < settings_.maxPollRecords && !error && !isCut;) {
+  for (bool isCut = false; out.count < limit && !error && !isCut;) {
     {
       const MutexLock lock(shared_->mutex);
       fetched = pickFetched(freed);
@@ -289,7 +291,7 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, detail::RecordDe
     const std::size_t partitions = out.partitions.size();
     const std::size_t count = out.count;
     const std::uint64_t bytes = taken.bytesTaken();
-    const Status status = taken.take(settings_.maxPollRecords - count, out, decoder, maxBytes, &helper_);
+    const Status status = taken.take(limit - count, out, options.decoder, maxBytes, &helper_);
     bool current = false;
     {
       const MutexLock lock(shared_->mutex);
