@@ -36,6 +36,7 @@ from ._library import to_prometheus
 from ._native import Record, RecordMetadata
 from ._native import version as __version__
 from ._producer import Producer
+from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._transform import consume_transform_produce
 from ._types import Metric, OffsetAndMetadata, OffsetAndTimestamp, Token, TopicPartition
 from .errors import KafkaError
@@ -54,6 +55,7 @@ __all__ = [
     "ConfigResourceType",
     "ConfigSource",
     "Consumer",
+    "Deserializer",
     "GroupDescription",
     "GroupListing",
     "GroupMetadata",
@@ -70,10 +72,13 @@ __all__ = [
     "Record",
     "RecordMetadata",
     "ResourceType",
+    "SerializationContext",
+    "Serializer",
     "Token",
     "TopicDescription",
     "TopicPartition",
     "TopicPartitionInfo",
+    "WouldBlock",
     "__version__",
     "aio",
     "consume_transform_produce",

@@ -1,7 +1,11 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
 import re
 from collections.abc import Mapping
-from typing import Any
+from typing import TYPE_CHECKING, Any
+
+if TYPE_CHECKING:
+    from ._native import Record
+    from ._types import TopicPartition
 
 
 class KafkaError(Exception):
@@ -154,10 +158,43 @@ class TransactionAbortedError(KafkaError):
     code, name = -1018, "TRANSACTION_ABORTED"
 
 
+class SerializationError(KafkaError):
+    """A key or value does not fit its serializer or deserializer."""
+
+    code, name = -1007, "SERIALIZATION_FAILED"
+
+
+class RecordDeserializationError(SerializationError):
+    """A consumer cannot deserialize a record. The deserializer's exception is the `__cause__`.
+
+    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1).
+    """
+
+    partition: "TopicPartition"
+    offset: int
+    record: "Record"
+    """The record, with its key and value as bytes."""
+    is_key: bool
+    """Whether the key has failed, and not the value."""
+
+
+class RegistryUnavailableError(KafkaError):
+    """The schema registry did not respond, or has failed. The record may be good, and a consumer keeps its position."""
+
+    code, name = -1021, "REGISTRY_UNAVAILABLE"
+    retriable = True
+
+
+class RegistryAccessError(KafkaError):
+    """The schema registry refuses the login, or its address is wrong. A consumer keeps its position."""
+
+    code, name = -1022, "REGISTRY_ACCESS_FAILED"
+
+
 _CLASSES = {
     name: kind
     for kind in list(globals().values())
-    if isinstance(kind, type) and issubclass(kind, KafkaError)
+    if isinstance(kind, type) and issubclass(kind, KafkaError) and "name" in vars(kind)
     for name in (kind.name, *kind._other_names)
 }
 
