@@ -70,8 +70,8 @@ struct PollOptions {
   bool isAsync = false;
   Millis readyWithin = Millis::max();  ///< makes the descriptor readable after this time at the latest
   std::size_t maxRecords = SIZE_MAX;   ///< applies in addition to max.poll.records
-  /// The caller waits for the descriptor only after a poll without records, so the others need not set its timer.
-  bool repeatsUntilEmpty = false;
+  /// Runs no listener or callback, and returns no records while one is due. Does not wait, or update the descriptor.
+  bool onlyTakes = false;
 };
 
 #pragma GCC diagnostic push

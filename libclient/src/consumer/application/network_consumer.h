@@ -207,7 +207,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   int depth_ = 0;               ///< nesting depth of calls from listeners and callbacks
   bool draining_ = false;       ///< poll() is reading from the buffer, so a deserializer must not clear it
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
-  bool skipsRearm_ = false;     ///< for the current call; see PollOptions::repeatsUntilEmpty
+  bool skipsRearm_ = false;     ///< for the current call; see PollOptions::onlyTakes
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
   bool resetsToEarliest_ = false;

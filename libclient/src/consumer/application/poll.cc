@@ -115,11 +115,13 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
   putBackDropped();
   unfinished_.forget();
-  const TimePoint begun = ready_ ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
-  if (ready_) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
+  skipsRearm_ = options.onlyTakes && depth_ == 1;
+  const bool rearms = ready_ && !options.onlyTakes;
+  const TimePoint begun = rearms ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
+  if (rearms) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
   if (closing_.needsPoll()) {
     notePoll(clock_.now());
-    closing_.run(deadlineOf(timeout));
+    if (!options.onlyTakes) closing_.run(deadlineOf(timeout));
     return {};
   }
   if (options.stop.stop_requested()) return {};
@@ -130,6 +132,7 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   PollWork work = beginPass(begun, changes);
   if (!work.isPollable)
     return Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics or assigned any partitions");
+  if (options.onlyTakes) return work.runsEvents ? Error() : perform(work, out, options);
   // The fast path uses the coarse clock, because reading the precise one takes a sixth of the time of a single-record
   // poll. We need the precise time if listeners or callbacks will run.
   if (work.runsEvents) notePoll(work.now = clock_.now());
@@ -233,7 +236,6 @@ Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOpti
     Error error = takeFetched(out, options, fetched);
     KLAMM_CHECK(!error || out.partitions.empty());  // the caller would lose the records
     if (options.isAsync) unfinished_.track(out);
-    skipsRearm_ = options.repeatsUntilEmpty && out.count > 0 && depth_ == 1;
     // The record stays buffered. If it is really bad, the next poll says so.
     if (error.code() == ErrorCode::SerializationFailed && call.isInterrupted()) error = link_.takeWakeup();
     return error;
