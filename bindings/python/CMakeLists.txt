@@ -12,8 +12,15 @@ target_link_libraries(klamm-python PRIVATE klamm::c klamm_dep::python Threads::T
 set_target_properties(klamm-python PROPERTIES C_STANDARD 11 C_VISIBILITY_PRESET hidden OUTPUT_NAME _native PREFIX "" SUFFIX .abi3.so
                                               LIBRARY_OUTPUT_DIRECTORY ${package})
 
+file(GLOB headers CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/bindings/c/include/*.h)
+set(generated ${package}/_c.py ${package}/_constants.py)
+add_custom_command(OUTPUT ${generated} DEPENDS generate.py ${headers} VERBATIM
+                   COMMAND ${Python3_EXECUTABLE} ${CMAKE_CURRENT_SOURCE_DIR}/generate.py ${package} ${headers})
+target_sources(klamm-python PRIVATE ${generated})
+
 file(GLOB modules CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR}/klamm klamm/*.py klamm/*.pyi klamm/py.typed)
 file(GLOB stale ${package}/*.py ${package}/*.pyi)
+list(REMOVE_ITEM stale ${generated})
 file(REMOVE ${stale} ${package}/py.typed)
 file(MAKE_DIRECTORY ${package}/bin)
 foreach(module ${modules})

@@ -23,6 +23,7 @@ TOOLS = pathlib.Path(sys.executable).parent
 PROGRAMS = ["bin/klamm", "bin/klamm-broker"]
 C_LIBRARY = "lib/libklamm-c.so.1"
 EXTENSION = "_native.abi3.so"
+GENERATED = ["_c.py", "_constants.py"]
 CONDA = ROOT / "build" / "env" / "dist"
 NOT_BUNDLED = re.compile(r"(ld-linux.*|lib(c|m|dl|rt|pthread|gcc_s|stdc\+\+|klamm.*))\.so")
 
@@ -168,6 +169,8 @@ def main():
         package.mkdir(parents=True)
         install(tree, top)
         bundle(tree, top, package / EXTENSION)
+        for name in GENERATED:
+            shutil.copy(tree / "python" / "klamm" / name, package)
         with contextlib.redirect_stdout(None):
             info = package.parent / prepare_metadata_for_build_wheel(str(package.parent))
         write_licences(tree, info / "licenses")

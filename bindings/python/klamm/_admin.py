@@ -1,12 +1,13 @@
 """The admin client."""
 import copy
 from collections.abc import Callable, Iterable, Mapping, Sequence
-from ctypes import byref, c_char_p, c_int32
+from ctypes import c_int32
 from typing import Any, TypeAlias, TypeVar
 
 from . import _admin_structs as structs
 from . import _admin_types as types
-from . import _arguments, _library, _native, errors
+from . import _arguments, _native, errors
+from . import _c as c
 from ._client import BlockingClient, Backend, blocking
 from ._driver import Call
 from ._library import Handle, partition_list
@@ -14,19 +15,20 @@ from ._types import Config, OffsetAndMetadata, OffsetAndTimestamp, Offsets, Part
 
 K = TypeVar("K")
 T = TypeVar("T")
+Function: TypeAlias = Callable[..., None]
 AclFilter: TypeAlias = types.AclBindingFilter | types.AclBinding
 
 
 class Request:
-    """One call of klamm_admin_NAME(). `arguments` precede its options, and `flags` are fields of those."""
+    """One call of an admin function. `arguments` precede its options, and `flags` are fields of those."""
 
     def __init__(
-        self, backend: "AdminBackend", name: str, timeout: float | None, *arguments: object, **flags: bool
+        self, backend: "AdminBackend", function: Function, timeout: float | None, *arguments: object, **flags: bool
     ) -> None:
-        self._backend, self._function, self._arguments = backend, f"klamm_admin_{name}", arguments
-        self._options = structs.Options(**{key: _arguments.instance(key, flag, bool) for key, flag in flags.items()})
+        self._backend, self._function, self._arguments = backend, function, arguments
+        self._options = c.AdminOptions(**{key: _arguments.instance(key, flag, bool) for key, flag in flags.items()})
         if timeout is not None:
-            self._options.timeout_ms = max(_arguments.millis("timeout", timeout).value, 1)  # 0 means the default
+            self._options.timeout_ms = max(_arguments.millis("timeout", timeout), 1)  # 0 means the default
 
     async def outcome(self, *outputs: object) -> errors.KafkaError | None:
         """Makes the call. The driver keeps the outputs until the library has written them, even after Ctrl-C."""
@@ -40,7 +42,7 @@ class Request:
         pointers = [output.out if isinstance(output, Handle) else output for output in outputs]
         try:
             backend.awaited.add(call)
-            driver.begin(call, self._function, backend.handle, *self._arguments, byref(options), *pointers)
+            driver.begin(call, self._function, *[backend.handle, *self._arguments, options, *pointers])
             await driver.until(call.is_done)
         finally:
             backend.awaited.discard(call)
@@ -55,13 +57,13 @@ class Request:
         """Returns the items of the output, which is a klamm_KIND_t."""
         output = Handle(kind)
         await self.run(output)
-        return list(structs.rows(f"{kind}_at", output))
+        return list(structs.rows(getattr(c, f"{kind}_at"), output))
 
     async def each(self, kind: str, keys: Iterable[K], convert: Callable[[structs.Row], T]) -> dict[K, T]:
         """Like items(), for a call whose items can fail separately."""
         output = Handle(kind)
         error = await self.outcome(output)
-        items = list(zip(keys, structs.rows(f"{kind}_at", output)))
+        items = list(zip(keys, structs.rows(getattr(c, f"{kind}_at"), output)))
         results = {key: convert(item) for key, item in items if not item.error}
         if error:
             raise _itemized(
@@ -85,7 +87,7 @@ def _itemized(error: errors.KafkaError, results: dict[K, T], failures: dict[K, e
 
 def _member_error(code: int, first: errors.KafkaError) -> errors.KafkaError:
     """The library describes only the first error of a removal, and has codes for the rest."""
-    name = _library.get(c_char_p, "klamm_error_code_name", code).decode()
+    name = c.error_code_name(code).decode()
     return copy.copy(first) if code == first.code else errors._exception(name, code, name, False, False, False)
 
 
@@ -113,7 +115,7 @@ class AdminBackend(Backend):
         await super().close(timeout)
 
     async def _by_name(
-        self, function: str, kind: str, given: object, timeout: float | None, convert: Callable[[structs.Row], T]
+        self, function: Function, kind: str, given: object, timeout: float | None, convert: Callable[[structs.Row], T]
     ) -> dict[str, T]:
         argument = "group_ids" if kind == "groups" else "topics"
         names = _arguments.items(argument, given)
@@ -121,37 +123,39 @@ class AdminBackend(Backend):
 
     async def describe_cluster(self, *, timeout: float | None = None) -> types.ClusterDescription:
         """Returns the cluster's id and its brokers."""
-        return structs.cluster_in(*await Request(self, "describe_cluster", timeout).items("results"))
+        return structs.cluster_in(*await Request(self, c.admin_describe_cluster, timeout).items("results"))
 
     async def create_topics(
         self, topics: Iterable[types.NewTopic], *, validate_only: bool = False, timeout: float | None = None
     ) -> None:
         """Creates topics. Raises TopicExistsError if one exists."""
         topics = _arguments.items("topics", topics)
-        request = Request(self, "create_topics", timeout, *structs.new_topics(topics), validate_only=validate_only)
+        request = Request(
+            self, c.admin_create_topics, timeout, *structs.new_topics(topics), validate_only=validate_only
+        )
         await request.each("topics", [topic.name for topic in topics], _nothing)
 
     async def list_topics(self, *, list_internal: bool = False, timeout: float | None = None) -> list[str]:
         """Returns the names of the topics, in order."""
-        request = Request(self, "list_topics", timeout, list_internal=list_internal)
+        request = Request(self, c.admin_list_topics, timeout, list_internal=list_internal)
         return [item.name for item in await request.items("topics")]
 
     async def describe_topics(
         self, topics: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.TopicDescription]:
         """Returns the partitions of each topic. Never creates a topic."""
-        return await self._by_name("describe_topics", "topics", topics, timeout, structs.topic_in)
+        return await self._by_name(c.admin_describe_topics, "topics", topics, timeout, structs.topic_in)
 
     async def delete_topics(self, topics: Iterable[str], *, timeout: float | None = None) -> None:
         """Deletes topics and their records."""
-        await self._by_name("delete_topics", "topics", topics, timeout, _nothing)
+        await self._by_name(c.admin_delete_topics, "topics", topics, timeout, _nothing)
 
     async def create_partitions(
         self, topic: str, total_count: int, *, validate_only: bool = False, timeout: float | None = None
     ) -> None:
         """Increases a topic's number of partitions to `total_count`."""
         arguments = _arguments.text("topic", topic), _arguments.integer("total_count", total_count, least=1)
-        await Request(self, "create_partitions", timeout, *arguments, validate_only=validate_only).run()
+        await Request(self, c.admin_create_partitions, timeout, *arguments, validate_only=validate_only).run()
 
     async def describe_configs(
         self, resources: Iterable[types.ConfigResource], *, timeout: float | None = None
@@ -159,7 +163,9 @@ class AdminBackend(Backend):
         """Returns the settings of each resource, by name."""
         resources = _arguments.items("resources", resources)
         array = structs.resources("each of resources", [(resource, ()) for resource in resources])
-        return await Request(self, "describe_configs", timeout, *array).each("results", resources, structs.configs_in)
+        return await Request(self, c.admin_describe_configs, timeout, *array).each(
+            "results", resources, structs.configs_in
+        )
 
     async def incremental_alter_configs(
         self,
@@ -171,29 +177,29 @@ class AdminBackend(Backend):
         """Changes the named settings and keeps the others. The changes to one resource are atomic."""
         changes = _arguments.pairs("configs", configs)
         array = structs.resources("a key in configs", changes)
-        request = Request(self, "incremental_alter_configs", timeout, *array, validate_only=validate_only)
+        request = Request(self, c.admin_incremental_alter_configs, timeout, *array, validate_only=validate_only)
         await request.each("results", dict(changes), _nothing)
 
     async def list_groups(self, *, timeout: float | None = None) -> list[types.GroupListing]:
         """Returns the groups of all types, ordered by id."""
-        items = await Request(self, "list_groups", timeout).items("groups")
+        items = await Request(self, c.admin_list_groups, timeout).items("groups")
         return [types.GroupListing(item.group_id, item.type, item.state, item.protocol) for item in items]
 
     async def describe_consumer_groups(
         self, group_ids: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.GroupDescription]:
         """Describes consumer groups of both types. A missing group fails with GROUP_ID_NOT_FOUND."""
-        return await self._by_name("describe_consumer_groups", "groups", group_ids, timeout, structs.group_in)
+        return await self._by_name(c.admin_describe_consumer_groups, "groups", group_ids, timeout, structs.group_in)
 
     async def describe_classic_groups(
         self, group_ids: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.GroupDescription]:
         """Describes classic groups of any protocol, such as those of Kafka Connect."""
-        return await self._by_name("describe_classic_groups", "groups", group_ids, timeout, structs.group_in)
+        return await self._by_name(c.admin_describe_classic_groups, "groups", group_ids, timeout, structs.group_in)
 
     async def delete_consumer_groups(self, group_ids: Iterable[str], *, timeout: float | None = None) -> None:
         """Deletes groups and their offsets. A group that has members fails with NON_EMPTY_GROUP."""
-        await self._by_name("delete_consumer_groups", "groups", group_ids, timeout, _nothing)
+        await self._by_name(c.admin_delete_consumer_groups, "groups", group_ids, timeout, _nothing)
 
     async def remove_members_from_consumer_group(
         self, group_id: str, instance_ids: Iterable[str], *, reason: str = "", timeout: float | None = None
@@ -202,7 +208,7 @@ class AdminBackend(Backend):
         ids = _arguments.items("instance_ids", instance_ids)
         codes = (c_int32 * len(ids))()
         arguments = _removal(group_id, reason, structs.names("instance_ids", ids))
-        if error := await Request(self, "remove_members", timeout, *arguments).outcome(codes):
+        if error := await Request(self, c.admin_remove_members, timeout, *arguments).outcome(codes):
             failures = {one: _member_error(code, error) for one, code in zip(ids, codes) if code}
             raise _itemized(error, {one: None for one in ids if failures and one not in failures}, failures)
 
@@ -210,7 +216,7 @@ class AdminBackend(Backend):
         self, group_id: str, *, reason: str = "", timeout: float | None = None
     ) -> None:
         """Removes all members, static or not. A member that is still running joins again."""
-        await Request(self, "remove_all_members", timeout, *_removal(group_id, reason)).run()
+        await Request(self, c.admin_remove_all_members, timeout, *_removal(group_id, reason)).run()
 
     async def list_consumer_group_offsets(
         self,
@@ -226,7 +232,9 @@ class AdminBackend(Backend):
         """
         group = _arguments.text("group_id", group_id)
         chosen = None if partitions is None else partition_list(_arguments.partitions("partitions", partitions))
-        request = Request(self, "list_consumer_group_offsets", timeout, group, chosen, require_stable=require_stable)
+        request = Request(
+            self, c.admin_list_consumer_group_offsets, timeout, group, chosen, require_stable=require_stable
+        )
         return structs.committed_in(*await request.items("results"))
 
     async def alter_consumer_group_offsets(
@@ -234,7 +242,7 @@ class AdminBackend(Backend):
     ) -> None:
         """Sets a group's committed offsets. A group that has members fails with UNKNOWN_MEMBER_ID."""
         group, checked = _arguments.text("group_id", group_id), _arguments.offsets("offsets", offsets)
-        request = Request(self, "alter_consumer_group_offsets", timeout, group, partition_list(checked))
+        request = Request(self, c.admin_alter_consumer_group_offsets, timeout, group, partition_list(checked))
         await request.each("results", checked, _nothing)
 
     async def delete_consumer_group_offsets(
@@ -242,7 +250,7 @@ class AdminBackend(Backend):
     ) -> None:
         """Deletes a group's committed offsets. A topic that it still reads fails with GROUP_SUBSCRIBED_TO_TOPIC."""
         group, checked = _arguments.text("group_id", group_id), _arguments.partitions("partitions", partitions)
-        request = Request(self, "delete_consumer_group_offsets", timeout, group, partition_list(checked))
+        request = Request(self, c.admin_delete_consumer_group_offsets, timeout, group, partition_list(checked))
         await request.each("results", checked, _nothing)
 
     async def list_offsets(
@@ -259,7 +267,7 @@ class AdminBackend(Backend):
                 spec.value if isinstance(spec, types.OffsetSpec) else _arguments.integer("a value in specs", spec, 64)
             )
             times[_arguments.partition("a key in specs", key)] = time
-        request = Request(self, "list_offsets", timeout, partition_list(times), read_committed=read_committed)
+        request = Request(self, c.admin_list_offsets, timeout, partition_list(times), read_committed=read_committed)
         return await request.each("results", times, structs.offset_in)
 
     async def delete_records(
@@ -270,21 +278,21 @@ class AdminBackend(Backend):
         for key, value in _arguments.pairs("offsets", offsets):
             offset = _arguments.integer("a value in offsets", value, 64, least=-1)
             checked[_arguments.partition("a key in offsets", key)] = OffsetAndMetadata(offset)
-        request = Request(self, "delete_records", timeout, partition_list(checked))
+        request = Request(self, c.admin_delete_records, timeout, partition_list(checked))
         return await request.each("results", checked, lambda item: structs.offset_in(item).offset)
 
     async def create_acls(self, acls: Iterable[types.AclBinding], *, timeout: float | None = None) -> None:
         """Creates ACLs, unless they exist. A cluster without an authorizer fails with SECURITY_DISABLED."""
         acls = _arguments.items("acls", acls)
         array = structs.acls("each of acls", acls, types.AclBinding)
-        await Request(self, "create_acls", timeout, *array).each("results", acls, _nothing)
+        await Request(self, c.admin_create_acls, timeout, *array).each("results", acls, _nothing)
 
     async def describe_acls(
         self, filter: AclFilter = types.AclBindingFilter(), *, timeout: float | None = None
     ) -> list[types.AclBinding]:
         """Returns the ACLs that the filter selects."""
         array, _ = structs.acls("filter", [filter], types.AclBindingFilter)
-        return structs.acls_in(*await Request(self, "describe_acls", timeout, array).items("results"))
+        return structs.acls_in(*await Request(self, c.admin_describe_acls, timeout, array).items("results"))
 
     async def delete_acls(
         self, filters: Iterable[AclFilter], *, timeout: float | None = None
@@ -292,7 +300,7 @@ class AdminBackend(Backend):
         """Deletes the ACLs that each filter selects, and returns them."""
         filters = _arguments.items("filters", filters)
         array = structs.acls("each of filters", filters, types.AclBindingFilter)
-        return await Request(self, "delete_acls", timeout, *array).each("results", filters, structs.acls_in)
+        return await Request(self, c.admin_delete_acls, timeout, *array).each("results", filters, structs.acls_in)
 
 
 class Admin(BlockingClient[AdminBackend]):

@@ -1,20 +1,14 @@
-"""The structs of klamm_admin.h, and their conversions from and to Python's values."""
+"""Converts between the structs of klamm_admin.h and Python's values."""
 import itertools
-from collections.abc import Iterator, Sequence
-from ctypes import POINTER, c_char_p, c_int32, c_int64, c_size_t, c_void_p
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import _admin_types as types
 from . import _arguments, _library, _native
+from . import _c as c
 from ._client import setting
-from ._library import Handle, Property, Sized
+from ._library import Handle
 from ._types import OffsetAndMetadata, OffsetAndTimestamp, TopicPartition
-
-
-def _struct(*groups: tuple[Any, str]) -> Any:
-    """Defines a struct. Each group is a type, and the names of consecutive fields that have it."""
-    return type("Struct", (Sized,), {"_fields_": [(name, kind) for kind, names in groups for name in names.split()]})
-
 
 _ACL_TEXTS = ("resource_name", "principal", "host")
 _ACL_ENUMS: dict[str, Any] = {
@@ -23,98 +17,57 @@ _ACL_ENUMS: dict[str, Any] = {
     "operation": types.AclOperation,
     "permission_type": types.AclPermissionType,
 }
-Options = _struct(
-    (c_int64, "timeout_ms"),
-    (c_int32, "validate_only list_internal read_committed require_stable"),
-    (c_void_p, "queue done user"),
-)
-_NewTopic = _struct(
-    (c_char_p, "name"),
-    (c_int32, "partitions replication_factor"),
-    (POINTER(Property), "configs"),
-    (c_size_t, "config_count"),
-)
-_Change = _struct((c_char_p, "name value"), (c_int32, "operation reserved"))
-_Resource = _struct(
-    (c_char_p, "name"), (c_int32, "type reserved"), (POINTER(_Change), "changes"), (c_size_t, "change_count")
-)
-_Acl = _struct((c_char_p, " ".join(_ACL_TEXTS)), (c_int32, " ".join(_ACL_ENUMS)))
-_Cluster = _struct((c_char_p, "cluster_id"), (c_int32, "controller"))
-# The struct that each klamm_NAME() returns, up to the last field that is needed here.
-_ROWS = {
-    "topics_at": _struct((c_char_p, "name topic_id"), (c_void_p, "error"), (c_int32, "error_code is_internal")),
-    "topics_partition": _struct(
-        (POINTER(c_int32), "replicas"),
-        (c_size_t, "replica_count"),
-        (POINTER(c_int32), "in_sync_replicas"),
-        (c_size_t, "in_sync_count"),
-        (c_int32, "partition leader"),
-    ),
-    "groups_at": _struct(
-        (c_char_p, "group_id type state protocol assignor"),
-        (c_void_p, "error"),
-        (c_size_t, "member_count"),
-        (c_int32, "error_code coordinator"),
-    ),
-    "groups_member": _struct((c_char_p, "member_id group_instance_id client_id host"), (c_void_p, "assignment")),
-    "results_at": _struct((c_void_p, "error")),
-    "results_offset": _library.PartitionRow,
-    "results_config": _struct((c_char_p, "name value source"), (c_int32, "is_read_only is_sensitive")),
-    "results_acl": _Acl,
-    "results_node": _struct((c_char_p, "host rack"), (c_int32, "id port")),
-}
-_POINTERS = {name: POINTER(struct) for name, struct in _ROWS.items()}
 
 
-def _array(kind: Any, values: Sequence[object]) -> tuple[object, c_size_t]:
+def _array(kind: Any, values: Sequence[object]) -> tuple[object, int]:
     """Returns an array and its length. The array keeps alive what its elements point to."""
-    return (kind * len(values))(*values), c_size_t(len(values))
+    return (kind * len(values))(*values), len(values)
 
 
-def names(name: str, values: Sequence[object]) -> tuple[object, c_size_t]:
-    return _arguments.texts(name, values), c_size_t(len(values))
+def names(name: str, values: Sequence[object]) -> tuple[object, int]:
+    return _arguments.texts(name, values), len(values)
 
 
 def _property(key: Any, value: object) -> tuple[bytes, bytes]:
     return _arguments.text("the name of a setting", key), _arguments.text(key, setting(key, value))
 
 
-def new_topics(topics: Sequence[object]) -> tuple[object, c_size_t]:
+def new_topics(topics: Sequence[object]) -> tuple[object, int]:
     structs = []
     for one in topics:
         topic = _arguments.instance("each of topics", one, types.NewTopic)
-        struct = _NewTopic(name=_arguments.text("name", topic.name))
+        struct = c.NewTopic(name=_arguments.text("name", topic.name))
         if topic.partitions is not None:
             struct.partitions = _arguments.integer("partitions", topic.partitions, least=1)
         if topic.replication_factor is not None:
             struct.replication_factor = _arguments.integer("replication_factor", topic.replication_factor, 16, least=1)
         if topic.configs is not None:
             configs = [_property(*pair) for pair in _arguments.pairs("configs", topic.configs)]
-            struct.configs, struct.config_count = _array(Property, configs)
+            struct.configs, struct.config_count = _array(c.Property, configs)
         structs.append(struct)
-    return _array(_NewTopic, structs)
+    return _array(c.NewTopic, structs)
 
 
 def _change(given: object) -> object:
     change = _arguments.instance("each change in configs", given, types.AlterConfigOp)
     operation = _arguments.instance("type", change.type, types.AlterConfigOpType)
     name, value = _property(change.name, "" if operation.name == "DELETE" else change.value)
-    return _Change(name=name, value=value, operation=operation.value)
+    return c.ConfigChange(name=name, value=value, operation=operation.value)
 
 
-def resources(name: str, changes: Sequence[tuple[object, object]]) -> tuple[object, c_size_t]:
+def resources(name: str, changes: Sequence[tuple[object, object]]) -> tuple[object, int]:
     structs = []
     for key, values in changes:
         resource = _arguments.instance(name, key, types.ConfigResource)
         kind = _arguments.instance("type", resource.type, types.ConfigResourceType)
-        struct = _Resource(name=_arguments.text("name", resource.name), type=kind.value)
+        struct = c.ConfigResource(name=_arguments.text("name", resource.name), type=kind.value)
         converted = [_change(one) for one in _arguments.items("a value in configs", values)]
-        struct.changes, struct.change_count = _array(_Change, converted)
+        struct.changes, struct.change_count = _array(c.ConfigChange, converted)
         structs.append(struct)
-    return _array(_Resource, structs)
+    return _array(c.ConfigResource, structs)
 
 
-def acls(name: str, values: Sequence[object], kind: type[object]) -> tuple[object, c_size_t]:
+def acls(name: str, values: Sequence[object], kind: type[object]) -> tuple[object, int]:
     """Converts values of the type `kind` or AclBinding."""
     structs = []
     for acl in values:
@@ -125,8 +78,8 @@ def acls(name: str, values: Sequence[object], kind: type[object]) -> tuple[objec
         for key in _ACL_TEXTS:
             if is_binding or getattr(acl, key) is not None:
                 fields[key] = _arguments.text(key, getattr(acl, key))
-        structs.append(_Acl(**fields))
-    return _array(_Acl, structs)
+        structs.append(c.Acl(**fields))
+    return _array(c.Acl, structs)
 
 
 class Row:
@@ -139,13 +92,13 @@ class Row:
         value = getattr(self._struct, name)
         return value.decode(errors="replace") if isinstance(value, bytes) else value
 
-    def rows(self, function: str) -> Iterator["Row"]:
-        return rows(function, self._output, c_size_t(self._index))
+    def rows(self, function: Callable[..., Any]) -> Iterator["Row"]:
+        return rows(function, self._output, self._index)
 
 
-def rows(function: str, output: Handle, *parent: c_size_t) -> Iterator[Row]:
+def rows(function: Callable[..., Any], output: Handle, *parent: int) -> Iterator[Row]:
     for index in itertools.count():
-        pointer = _library.get(_POINTERS[function], f"klamm_{function}", output, *parent, c_size_t(index))
+        pointer = function(output, *parent, index)
         if not pointer:
             return
         yield Row(output, index, pointer.contents)
@@ -167,7 +120,7 @@ def topic_in(item: Row) -> types.TopicDescription:
             tuple(row.replicas[: row.replica_count]),
             tuple(row.in_sync_replicas[: row.in_sync_count]),
         )
-        for row in item.rows("topics_partition")
+        for row in item.rows(c.topics_partition)
     )
     return types.TopicDescription(item.name, item.topic_id, bool(item.is_internal), tuple(partitions))
 
@@ -178,7 +131,7 @@ def _member_in(row: Row) -> types.MemberDescription:
 
 
 def group_in(item: Row) -> types.GroupDescription:
-    members = tuple(map(_member_in, item.rows("groups_member")))
+    members = tuple(map(_member_in, item.rows(c.groups_member)))
     return types.GroupDescription(
         item.group_id, item.type, item.state, item.protocol, item.assignor, item.coordinator, members
     )
@@ -187,12 +140,12 @@ def group_in(item: Row) -> types.GroupDescription:
 def committed_in(item: Row) -> dict[TopicPartition, OffsetAndMetadata]:
     return {
         TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, row.metadata, _epoch(row))
-        for row in item.rows("results_offset")
+        for row in item.rows(c.results_offset)
     }
 
 
 def offset_in(item: Row) -> OffsetAndTimestamp:
-    (row,) = item.rows("results_offset")
+    (row,) = item.rows(c.results_offset)
     return OffsetAndTimestamp(row.offset, row.timestamp, _epoch(row))
 
 
@@ -201,7 +154,7 @@ def configs_in(item: Row) -> dict[str, types.ConfigEntry]:
         row.name: types.ConfigEntry(
             row.name, row.value, types.ConfigSource[row.source], bool(row.is_read_only), bool(row.is_sensitive)
         )
-        for row in item.rows("results_config")
+        for row in item.rows(c.results_config)
     }
 
 
@@ -209,13 +162,13 @@ def acls_in(item: Row) -> list[types.AclBinding]:
     kinds: dict[str, Any] = dict.fromkeys(_ACL_TEXTS, str) | _ACL_ENUMS
     return [
         types.AclBinding(**{key: kind(getattr(row, key)) for key, kind in kinds.items()})
-        for row in item.rows("results_acl")
+        for row in item.rows(c.results_acl)
     ]
 
 
 def cluster_in(item: Row) -> types.ClusterDescription:
-    cluster = Row(item._output, 0, _library.get(POINTER(_Cluster), "klamm_results_cluster", item._output).contents)
-    nodes = (types.Node(row.id, row.host, row.port, row.rack) for row in item.rows("results_node"))
+    cluster = Row(item._output, 0, c.results_cluster(item._output).contents)
+    nodes = (types.Node(row.id, row.host, row.port, row.rack) for row in item.rows(c.results_node))
     return types.ClusterDescription(
         cluster.cluster_id, _broker(cluster.controller), tuple(sorted(nodes, key=lambda node: node.id))
     )

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from . import _c as c
 from ._types import TopicPartition
 
 
@@ -59,11 +60,11 @@ class ClusterDescription:
 class ConfigResourceType(enum.Enum):
     """The kinds of things that have settings."""
 
-    TOPIC = 2
-    BROKER = 4
-    BROKER_LOGGER = 8
-    CLIENT_METRICS = 16
-    GROUP = 32
+    TOPIC = c.CONFIG_TOPIC
+    BROKER = c.CONFIG_BROKER
+    BROKER_LOGGER = c.CONFIG_BROKER_LOGGER
+    CLIENT_METRICS = c.CONFIG_CLIENT_METRICS
+    GROUP = c.CONFIG_GROUP
 
 
 @dataclass(frozen=True)
@@ -107,10 +108,10 @@ class ConfigEntry:
 class AlterConfigOpType(enum.Enum):
     """DELETE restores the default. APPEND and SUBTRACT change a list."""
 
-    SET = 0
-    DELETE = 1
-    APPEND = 2
-    SUBTRACT = 3
+    SET = c.ALTER_SET
+    DELETE = c.ALTER_DELETE
+    APPEND = c.ALTER_APPEND
+    SUBTRACT = c.ALTER_SUBTRACT
 
 
 @dataclass(frozen=True)
@@ -155,62 +156,62 @@ class GroupDescription(GroupListing):
 class OffsetSpec(enum.Enum):
     """Selects the end of a partition, its start, or its record with the highest timestamp."""
 
-    LATEST = -1
-    EARLIEST = -2
-    MAX_TIMESTAMP = -3
+    LATEST = c.LATEST_OFFSET
+    EARLIEST = c.EARLIEST_OFFSET
+    MAX_TIMESTAMP = c.MAX_TIMESTAMP_OFFSET
 
 
 class ResourceType(enum.Enum):
     """In the enums of ACLs, ANY is only for filters, and UNKNOWN stands for a value from a newer broker."""
 
     UNKNOWN = 0
-    ANY = 1
-    TOPIC = 2
-    GROUP = 3
-    CLUSTER = 4
-    TRANSACTIONAL_ID = 5
-    DELEGATION_TOKEN = 6
-    USER = 7
+    ANY = c.RESOURCE_ANY
+    TOPIC = c.RESOURCE_TOPIC
+    GROUP = c.RESOURCE_GROUP
+    CLUSTER = c.RESOURCE_CLUSTER
+    TRANSACTIONAL_ID = c.RESOURCE_TRANSACTIONAL_ID
+    DELEGATION_TOKEN = c.RESOURCE_DELEGATION_TOKEN
+    USER = c.RESOURCE_USER
 
 
 class PatternType(enum.Enum):
     """MATCH is only for filters. It selects all patterns that apply to the resource with the filter's name."""
 
     UNKNOWN = 0
-    ANY = 1
-    MATCH = 2
-    LITERAL = 3
-    PREFIXED = 4
+    ANY = c.PATTERN_ANY
+    MATCH = c.PATTERN_MATCH
+    LITERAL = c.PATTERN_LITERAL
+    PREFIXED = c.PATTERN_PREFIXED
 
 
 class AclOperation(enum.Enum):
     """The operation that an ACL allows or denies."""
 
     UNKNOWN = 0
-    ANY = 1
-    ALL = 2
-    READ = 3
-    WRITE = 4
-    CREATE = 5
-    DELETE = 6
-    ALTER = 7
-    DESCRIBE = 8
-    CLUSTER_ACTION = 9
-    DESCRIBE_CONFIGS = 10
-    ALTER_CONFIGS = 11
-    IDEMPOTENT_WRITE = 12
-    CREATE_TOKENS = 13
-    DESCRIBE_TOKENS = 14
-    TWO_PHASE_COMMIT = 15
+    ANY = c.OPERATION_ANY
+    ALL = c.OPERATION_ALL
+    READ = c.OPERATION_READ
+    WRITE = c.OPERATION_WRITE
+    CREATE = c.OPERATION_CREATE
+    DELETE = c.OPERATION_DELETE
+    ALTER = c.OPERATION_ALTER
+    DESCRIBE = c.OPERATION_DESCRIBE
+    CLUSTER_ACTION = c.OPERATION_CLUSTER_ACTION
+    DESCRIBE_CONFIGS = c.OPERATION_DESCRIBE_CONFIGS
+    ALTER_CONFIGS = c.OPERATION_ALTER_CONFIGS
+    IDEMPOTENT_WRITE = c.OPERATION_IDEMPOTENT_WRITE
+    CREATE_TOKENS = c.OPERATION_CREATE_TOKENS
+    DESCRIBE_TOKENS = c.OPERATION_DESCRIBE_TOKENS
+    TWO_PHASE_COMMIT = c.OPERATION_TWO_PHASE_COMMIT
 
 
 class AclPermissionType(enum.Enum):
     """DENY takes precedence over ALLOW."""
 
     UNKNOWN = 0
-    ANY = 1
-    DENY = 2
-    ALLOW = 3
+    ANY = c.PERMISSION_ANY
+    DENY = c.PERMISSION_DENY
+    ALLOW = c.PERMISSION_ALLOW
 
 
 @dataclass(frozen=True)

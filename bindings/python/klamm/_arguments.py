@@ -3,9 +3,10 @@ import inspect
 import math
 import operator
 from collections.abc import Iterable, Mapping
-from ctypes import Array, c_char_p, c_int64
+from ctypes import Array, c_char_p
 from typing import Any, TypeVar
 
+from . import _c as c
 from ._types import OffsetAndMetadata, TopicPartition
 
 T = TypeVar("T")
@@ -48,9 +49,9 @@ def seconds(name: str, value: object, default: float = math.inf) -> float:
     return float(min(value, _CENTURY))
 
 
-def millis(name: str, value: object) -> c_int64:
+def millis(name: str, value: object) -> int:
     """Converts seconds. None becomes KLAMM_DEFAULT_TIMEOUT."""
-    return c_int64(-1 if value is None else math.ceil(seconds(name, value) * 1000))
+    return c.DEFAULT_TIMEOUT if value is None else math.ceil(seconds(name, value) * 1000)
 
 
 def items(name: str, values: object) -> list[Any]:

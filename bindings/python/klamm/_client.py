@@ -8,12 +8,12 @@ import os
 import time
 import warnings
 from collections.abc import Callable, Coroutine
-from ctypes import c_void_p
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
 
 from . import _arguments, _library, _native, errors
+from . import _c as c
 from ._driver import LEVELS, Driver, apply_log_variable, log, run
-from ._library import Handle, call
+from ._library import Handle
 from ._types import Config, Metric, Token, TokenProvider
 
 T = TypeVar("T")
@@ -40,20 +40,14 @@ def setting(key: str, value: object) -> str:
     raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)
 
 
-def _provide_token(provider: TokenProvider, address: int) -> None:
-    out = c_void_p(address)
+def _provide_token(provider: TokenProvider, out: int) -> None:
     try:
         token = _arguments.instance("the result of token_provider", provider(), Token)
         for name, value in _arguments.pairs("extensions", token.extensions):
-            call("klamm_token_set_extension", out, *_arguments.texts("extensions", (name, value)))
-        call(
-            "klamm_token_set",
-            out,
-            _arguments.text("value", token.value),
-            _arguments.millis("expires_at", token.expires_at),
-        )
+            c.token_set_extension(out, *_arguments.texts("extensions", (name, value)))
+        c.token_set(out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at))
     except Exception as error:
-        call("klamm_token_set_failure", out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+        c.token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
 
 
 class Backend(abc.ABC):
@@ -75,7 +69,7 @@ class Backend(abc.ABC):
         self._driver: Driver | None = Driver(blocks)
         token_target: object = token_provider and (functools.partial(_provide_token, token_provider), [])
         self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
-        call(f"klamm_{self.kind}_new", self._native_config(token_target), *self.options(), self._handle.out)
+        getattr(c, f"{self.kind}_new")(self._native_config(token_target), *self.options(), self._handle.out)
         _open.add(self)
 
     def options(self) -> tuple[object, ...]:
@@ -88,7 +82,7 @@ class Backend(abc.ABC):
 
     def stop(self, handle: Handle) -> None:
         """Closes the client without waiting for a broker."""
-        call(f"klamm_{self.kind}_close", handle, ctypes.c_int64(0))
+        getattr(c, f"{self.kind}_close")(handle, 0)
 
     def on_exception(self) -> None:
         """Called before an exception closes the client."""
@@ -198,15 +192,15 @@ class Backend(abc.ABC):
         _open.discard(self)
 
     def _native_config(self, token_target: object) -> Handle:
-        config = Handle("config", _library.get(c_void_p, "klamm_config_new"))
+        config = Handle("config", c.config_new())
         apply_log_variable()
-        threshold = next((index for index in (0, 1) if log.isEnabledFor(LEVELS[index])), 2)
-        call("klamm_config_set_log", config, threshold, c_void_p(_native.on_log), c_void_p(id(self.driver.mailbox)))
+        threshold = next((level for level in (c.LOG_DEBUG, c.LOG_INFO) if log.isEnabledFor(LEVELS[level])), c.LOG_WARN)
+        c.config_set_log(config, threshold, _native.on_log, id(self.driver.mailbox))
         for key, value in self.config.items():
             name = _arguments.text("a key in config", key)
-            call("klamm_config_set_unchecked", config, name, _arguments.text(key, value))
+            c.config_set_unchecked(config, name, _arguments.text(key, value))
         if token_target:
-            call("klamm_config_set_token_callback", config, c_void_p(_native.on_token), c_void_p(id(token_target)))
+            c.config_set_token_callback(config, _native.on_token, id(token_target))
         return config
 
 
@@ -234,7 +228,7 @@ class Client(Generic[C]):
         """Returns a snapshot of the client's metrics, or an empty list once it is closed. Any thread may call it."""
         backend = self._use()
         handle = backend._handle  # keeps the native client alive if another thread closes it
-        return _library.metrics(f"klamm_{backend.kind}_metrics", handle) if handle else []
+        return _library.metrics(getattr(c, f"{backend.kind}_metrics"), handle) if handle else []
 
     def __reduce__(self) -> NoReturn:
         raise TypeError(f"cannot copy or pickle a {type(self).__name__}: pass its config instead")

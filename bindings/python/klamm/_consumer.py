@@ -9,15 +9,15 @@ import math
 import sys
 import threading
 import time
-from collections.abc import Collection, Iterable, Iterator, Mapping
-from ctypes import byref, c_int32, c_int64, c_size_t
+from collections.abc import Callable, Collection, Iterable, Iterator, Mapping
 from typing import Any
 
 from . import _arguments, _library, errors
+from . import _c as c
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._driver import Call, run
-from ._library import Handle, Rows, call, partition_list
+from ._library import Handle, Rows, partition_list
 from ._listeners import Listeners
 from ._native import Record
 from ._progress import Progress, Reader
@@ -51,10 +51,10 @@ class ConsumerBackend(Backend):
         self._listeners = Listeners(self)
         self._commits: list[tuple[Call, CommitCallback]] = []
         self._polling_thread: int | None = None
-        self._membership = 0
+        self._membership = c.DEFAULT_MEMBERSHIP
         self._close_deadline = math.inf  # also bounds the requests of listeners
         super().__init__(config, token_provider, blocks)
-        self._ready = _library.number(c_int32, "klamm_consumer_ready_descriptor", self.handle)
+        self._ready = _library.number(c.consumer_ready_descriptor, self.handle)
 
     @property
     def handle(self) -> Handle:
@@ -76,7 +76,7 @@ class ConsumerBackend(Backend):
         """Makes the library fetch the unread records again."""
         offsets = {key: at for key, at in self.progress.unread().items() if partitions is None or key in partitions}
         if offsets:
-            call("klamm_consumer_seek_all", self.handle, partition_list(offsets))
+            c.consumer_seek_all(self.handle, partition_list(offsets))
             self.progress.forget(offsets, unread_only=True)
 
     # ---- polling
@@ -186,11 +186,11 @@ class ConsumerBackend(Backend):
         if bool(len(names)) == (pattern is not None):
             raise ValueError("subscribe() needs either topics or a pattern")
         self.rewind()
-        callbacks = byref(self._listeners.callbacks)
+        callbacks = self._listeners.callbacks
         if pattern is None:
-            call("klamm_consumer_subscribe", self.handle, names, c_size_t(len(names)), callbacks)
+            c.consumer_subscribe(self.handle, names, len(names), callbacks)
         else:
-            call("klamm_consumer_subscribe_pattern", self.handle, expression, callbacks)
+            c.consumer_subscribe_pattern(self.handle, expression, callbacks)
         self._listeners.functions = functions
 
     async def unsubscribe(self) -> None:
@@ -203,62 +203,62 @@ class ConsumerBackend(Backend):
                     listeners.notify("on_revoked", partitions, may_extend=False)
                 await self.driver.until(listeners.is_idle)
             listeners.functions = {}
-        self._change_assignment([], "klamm_consumer_unsubscribe")
+        self._change_assignment([], c.consumer_unsubscribe)
 
     def assign(self, partitions: Iterable[Partition]) -> None:
         """Reads these partitions without joining a group. Replaces the previous list."""
         checked = _arguments.partitions("partitions", partitions)
-        self._change_assignment(checked, "klamm_consumer_assign", partition_list(checked))
+        self._change_assignment(checked, c.consumer_assign, partition_list(checked))
 
-    def _change_assignment(self, kept: list[TopicPartition], name: str, *arguments: object) -> None:
+    def _change_assignment(self, kept: list[TopicPartition], function: Callable[..., None], *arguments: object) -> None:
         self.rewind()
         before = self.assignment()
-        call(name, self.handle, *arguments)
+        function(self.handle, *arguments)
         self.progress.forget(set(before).difference(kept))
         self._listeners.functions = {}
         self._listeners.raise_exception()
 
     def assignment(self) -> list[TopicPartition]:
         """Returns the partitions that the consumer reads."""
-        return _library.partitions_in(_library.rows("klamm_consumer_assignment", self.handle))
+        return _library.partitions_in(_library.rows(c.consumer_assignment, self.handle))
 
     def pause(self, partitions: Iterable[Partition]) -> None:
         """Returns no more records from these partitions until they are resumed."""
         checked = _arguments.partitions("partitions", partitions)
         self.rewind(set(checked))
-        call("klamm_consumer_pause", self.handle, partition_list(checked))
+        c.consumer_pause(self.handle, partition_list(checked))
 
     def resume(self, partitions: Iterable[Partition]) -> None:
         """Undoes pause()."""
-        call("klamm_consumer_resume", self.handle, _list_of(partitions))
+        c.consumer_resume(self.handle, _list_of(partitions))
 
     def paused(self) -> list[TopicPartition]:
         """Returns the paused partitions."""
-        return _library.partitions_in(_library.rows("klamm_consumer_paused", self.handle))
+        return _library.partitions_in(_library.rows(c.consumer_paused, self.handle))
 
     def group_metadata(self) -> GroupMetadata:
         """Returns the consumer's identity in its group. A rebalance makes it stale, so get one per transaction."""
-        return GroupMetadata(_library.create("group_metadata", "klamm_consumer_group_metadata", self.handle))
+        return GroupMetadata(_library.create("group_metadata", c.consumer_group_metadata, self.handle))
 
     # ---- positions
 
     def seek(self, partition: Partition, offset: int | OffsetAndMetadata) -> None:
         """Sets the offset of a partition's next record."""
         offsets = {_arguments.partition("partition", partition): _arguments.offset("offset", offset)}
-        call("klamm_consumer_seek_all", self.handle, partition_list(offsets))
+        c.consumer_seek_all(self.handle, partition_list(offsets))
         self.progress.forget(offsets)
 
     def seek_to_beginning(self, partitions: Iterable[Partition] | None = None) -> None:
         """Seeks these partitions, or all assigned ones. The next poll() or position() looks up the offsets."""
-        self._reset("klamm_consumer_seek_to_beginning", partitions)
+        self._reset(c.consumer_seek_to_beginning, partitions)
 
     def seek_to_end(self, partitions: Iterable[Partition] | None = None) -> None:
         """Like seek_to_beginning(), but skips all records that exist when the offsets are looked up."""
-        self._reset("klamm_consumer_seek_to_end", partitions)
+        self._reset(c.consumer_seek_to_end, partitions)
 
-    def _reset(self, name: str, partitions: Iterable[Partition] | None) -> None:
+    def _reset(self, function: Callable[..., None], partitions: Iterable[Partition] | None) -> None:
         checked = self.assignment() if partitions is None else _arguments.partitions("partitions", partitions)
-        call(name, self.handle, partition_list(checked))
+        function(self.handle, partition_list(checked))
         self.progress.forget(checked)
 
     def positions(self) -> dict[TopicPartition, OffsetAndMetadata]:
@@ -266,7 +266,7 @@ class ConsumerBackend(Backend):
         return self._library_positions() | self.progress.unread(to_commit=True)
 
     def _library_positions(self) -> dict[TopicPartition, OffsetAndMetadata]:
-        return _library.offsets_in(_library.rows("klamm_consumer_positions", self.handle))
+        return _library.offsets_in(_library.rows(c.consumer_positions, self.handle))
 
     async def position(self, partition: Partition, timeout: float | None = None) -> int:
         """Returns the offset of a partition's next record. Waits if it has to be looked up."""
@@ -274,9 +274,7 @@ class ConsumerBackend(Backend):
         deadline = self._deadline(timeout)
         while not (unread := self.progress.unread().get(checked)):
             try:
-                return _library.number(
-                    c_int64, "klamm_consumer_position", self.handle, topic.encode(), index, c_int64(0)
-                )
+                return _library.number(c.consumer_position, self.handle, topic.encode(), index, 0)
             except errors.KafkaTimeoutError:
                 if time.monotonic() >= deadline:
                     raise
@@ -286,7 +284,7 @@ class ConsumerBackend(Backend):
     def current_lag(self, partition: Partition) -> int | None:
         """Returns the distance from a partition's position to its last known end, or None if either is unknown."""
         topic, index = checked = _arguments.partition("partition", partition)
-        lag = _library.number(c_int64, "klamm_consumer_current_lag", self.handle, topic.encode(), index)
+        lag = _library.number(c.consumer_current_lag, self.handle, topic.encode(), index)
         if lag >= 0 and (unread := self.progress.unread().get(checked)):
             lag += self._library_positions().get(checked, unread).offset - unread.offset
         return lag if lag >= 0 else None
@@ -301,11 +299,11 @@ class ConsumerBackend(Backend):
         await self.driver.until(self._is_woken, duration)
         self._raise_wakeup()
 
-    async def _request(self, name: str, argument: object, timeout: float | None) -> Rows:
+    async def _request(self, function: Callable[..., None], argument: object, timeout: float | None) -> Rows:
         driver = self.driver
         if self.is_closing:
             timeout = max(self._deadline(timeout) - time.monotonic(), 0)
-        request = driver.start(name, self.handle, argument, millis("timeout", timeout))
+        request = driver.start(function, self.handle, argument, millis("timeout", timeout))
         await driver.until(lambda: request.is_done() or self._is_woken())
         self._raise_wakeup()
         return await driver.result(request)
@@ -320,35 +318,36 @@ class ConsumerBackend(Backend):
 
     async def commit(self, offsets: Offsets | None = None, timeout: float | None = None) -> None:
         """Commits these offsets, or those after the records that were returned so far. Retries and waits."""
-        await self._request("klamm_consumer_commit_with_retries", self._to_commit(offsets), timeout)
+        await self._request(c.consumer_commit_with_retries, self._to_commit(offsets), timeout)
 
     def commit_async(self, offsets: Offsets | None = None, on_commit: CommitCallback | None = None) -> None:
         """Commits without waiting or retrying. A later poll or close() calls on_commit(offsets, error)."""
         _arguments.function("on_commit", on_commit)
-        arguments = ("klamm_consumer_commit_async", self.handle, self._to_commit(offsets))
+        arguments = (self.handle, self._to_commit(offsets))
         if on_commit is None:
-            return call(*arguments, None, None)
+            return c.consumer_commit_async(*arguments, None, None)
         commit = Call()
         self.driver.collect()  # releases the earlier calls
-        self._commits.append((self.driver.begin(commit, *arguments, commit.done, commit.user), on_commit))
+        self.driver.begin(commit, c.consumer_commit_async, *arguments, commit.done, commit.user)
+        self._commits.append((commit, on_commit))
 
     async def committed(
         self, partitions: Iterable[Partition], timeout: float | None = None
     ) -> dict[TopicPartition, OffsetAndMetadata]:
         """Returns the group's committed offsets. Omits partitions that have none."""
-        return _library.offsets_in(await self._request("klamm_consumer_committed_async", _list_of(partitions), timeout))
+        return _library.offsets_in(await self._request(c.consumer_committed_async, _list_of(partitions), timeout))
 
     async def beginning_offsets(
         self, partitions: Iterable[Partition], timeout: float | None = None
     ) -> dict[TopicPartition, int]:
         """Returns the first offset of each partition."""
-        return _numbers_in(await self._request("klamm_consumer_beginning_offsets_async", _list_of(partitions), timeout))
+        return _numbers_in(await self._request(c.consumer_beginning_offsets_async, _list_of(partitions), timeout))
 
     async def end_offsets(
         self, partitions: Iterable[Partition], timeout: float | None = None
     ) -> dict[TopicPartition, int]:
         """Returns the offset after each partition's last record. With read_committed, that is the last stable one."""
-        return _numbers_in(await self._request("klamm_consumer_end_offsets_async", _list_of(partitions), timeout))
+        return _numbers_in(await self._request(c.consumer_end_offsets_async, _list_of(partitions), timeout))
 
     async def offsets_for_times(
         self, timestamps: Mapping[Any, int], timeout: float | None = None
@@ -358,7 +357,7 @@ class ConsumerBackend(Backend):
             _arguments.partition("a key in timestamps", key): _arguments.integer("a value in timestamps", value, 64)
             for key, value in _arguments.pairs("timestamps", timestamps)
         }
-        rows = await self._request("klamm_consumer_offsets_for_times_async", partition_list(checked), timeout)
+        rows = await self._request(c.consumer_offsets_for_times_async, partition_list(checked), timeout)
         return {
             TopicPartition(topic, index): OffsetAndTimestamp(offset, timestamp, epoch) if offset >= 0 else None
             for topic, index, offset, _, epoch, timestamp in rows
@@ -370,7 +369,7 @@ class ConsumerBackend(Backend):
         while True:
             left = max(deadline - time.monotonic(), 0)
             try:
-                return _library.partitions_in(await self._request("klamm_consumer_partitions_for_async", name, left))
+                return _library.partitions_in(await self._request(c.consumer_partitions_for_async, name, left))
             except errors.KafkaError as error:
                 if not error.retriable:
                     raise
@@ -390,7 +389,8 @@ class ConsumerBackend(Backend):
         """
         seconds("timeout", timeout)
         if leave_group is not None:
-            self._membership = 1 if _arguments.instance("leave_group", leave_group, bool) else 2
+            leaves = _arguments.instance("leave_group", leave_group, bool)
+            self._membership = c.LEAVE_GROUP if leaves else c.REMAIN_IN_GROUP
         if not self.is_closed and not self.is_inherited() and self.handle:
             if self._listeners.is_caller():
                 raise errors.IllegalStateError("a listener cannot close its consumer; raise an exception instead")
@@ -417,7 +417,7 @@ class ConsumerBackend(Backend):
         driver, handle, listeners = self.driver, self.handle, self._listeners
         deadline = self._close_deadline = time.monotonic() + seconds("timeout", timeout, 30)
         self._drop_records()
-        closed = driver.start("klamm_consumer_close_async", handle, millis("timeout", timeout), self._membership)
+        closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and time.monotonic() < deadline:
             with contextlib.suppress(errors.ClosedError):
                 self._poll_library(handle)
@@ -431,7 +431,7 @@ class ConsumerBackend(Backend):
     def stop(self, handle: Handle) -> None:
         self._drop_records()
         self._listeners.cancel()
-        call("klamm_consumer_close_with", handle, c_int64(0), self._membership)
+        c.consumer_close_with(handle, 0, self._membership)
 
 
 def _list_of(partitions: Iterable[Partition]) -> Handle:

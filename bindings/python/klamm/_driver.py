@@ -15,15 +15,16 @@ import threading
 import time
 import types
 from collections.abc import Callable, Coroutine
-from ctypes import c_int32, c_void_p
-from typing import Any, TypeAlias, TypeVar
+from typing import Any, TypeAlias, TypeVar, TypeVarTuple
 
 from . import _library, _native, errors
+from . import _c as c
 
 T = TypeVar("T")
+Ts = TypeVarTuple("Ts")
 Condition: TypeAlias = Callable[[], object]
 log = logging.getLogger("klamm")
-LEVELS = (logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
+LEVELS = {c.LOG_DEBUG: logging.DEBUG, c.LOG_INFO: logging.INFO, c.LOG_WARN: logging.WARNING, c.LOG_ERROR: logging.ERROR}
 _SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
 
 
@@ -31,7 +32,7 @@ _SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
 def apply_log_variable() -> None:
     """Gives the logger the level in KLAMM_LOG. The first client calls this, after the application's own set-up."""
     text = os.environ.get("KLAMM_LOG", "")
-    levels = dict(zip(("debug", "info", "warn", "error"), LEVELS), warning=logging.WARNING)
+    levels = dict(zip(("debug", "info", "warn", "error"), LEVELS.values()), warning=logging.WARNING)
     if text.lower() in levels:
         log.setLevel(levels[text.lower()])
         if not log.hasHandlers():  # Python's fallback prints only warnings
@@ -119,12 +120,12 @@ class Reports:
 class Call:
     """Receives the result of a C function that takes a klamm_done_fn `done` and its `user`."""
 
-    done = c_void_p(_native.on_done)
+    done = _native.on_done
 
     def __init__(self, keep: object = None) -> None:
         self._outcome: list[Any] = []
         self._target, self._keep = (self._outcome.append, self._outcome), keep
-        self.user = c_void_p(id(self._target))
+        self.user = id(self._target)
 
     def is_done(self) -> bool:
         return bool(self._outcome)
@@ -146,8 +147,8 @@ class Driver:
         self.reports = Reports()
         self.pipe = Pipe()
         self.mailbox = _native.Mailbox(self.reports, *self.pipe.ends)
-        self.queue = _library.create("queue", "klamm_queue_new")
-        self._results = _library.number(c_int32, "klamm_queue_ready_descriptor", self.queue)
+        self.queue = _library.create("queue", c.queue_new)
+        self._results = _library.number(c.queue_ready_descriptor, self.queue)
         self._mail = self.pipe.ends[0]
         self._calls: set[Call] = set()  # the library points to these, even if their callers were interrupted
         self._sleepers: dict[Callable[[], None], Condition] = {}
@@ -157,20 +158,20 @@ class Driver:
     def is_inherited(self) -> bool:
         return self._forks != _native.fork_count()
 
-    def begin(self, call: Call, name: str, *arguments: object) -> Call:
+    def begin(self, call: Call, function: Callable[[*Ts], None], *arguments: *Ts) -> Call:
         """Calls a function whose arguments include `queue`, `call.done` and `call.user`."""
         self._calls.add(call)
         try:
-            _library.call(name, *arguments)
+            function(*arguments)
         except errors.KafkaError:
             self._calls.discard(call)
             raise
         return call
 
-    def start(self, name: str, *arguments: object) -> Call:
+    def start(self, function: Callable[[*Ts, Any, Any, Any], None], *arguments: *Ts) -> Call:
         """Calls a function that takes those three after `arguments`."""
         call = Call()
-        return self.begin(call, name, *arguments, self.queue, call.done, call.user)
+        return self.begin(call, function, *arguments, self.queue, call.done, call.user)
 
     async def result(self, call: Call) -> _library.Rows:
         await self.until(call.is_done)
@@ -219,7 +220,7 @@ class Driver:
             loop.remove_reader(self._mail)
 
     def collect(self) -> None:
-        _library.library.klamm_queue_run(self.queue)
+        c.queue_run(self.queue)
         self._calls -= {call for call in self._calls.copy() if call.is_done()}
         self.wake()
 

@@ -3,16 +3,12 @@ import asyncio
 import collections
 import inspect
 from collections.abc import Callable
-from ctypes import c_void_p
 from typing import Any
 
 from . import _library, _native, errors
+from . import _c as c
 from ._client import Backend
 from ._types import Listener, TopicPartition
-
-
-class _Callbacks(_library.Sized):
-    _fields_ = [(name, c_void_p) for name in ("on_revoked", "on_assigned", "on_lost", "user")]
 
 
 class Listeners:
@@ -26,7 +22,7 @@ class Listeners:
         self._raised: list[BaseException] = []
         self._due: collections.deque[tuple[Callable[[], Any], _library.Handle | None]] = collections.deque()
         self._target = (self._on_event, self._raised)
-        self.callbacks = _Callbacks(
+        self.callbacks = c.RebalanceListener(
             on_revoked=_native.on_revoked,
             on_assigned=_native.on_assigned,
             on_lost=_native.on_lost,
@@ -76,9 +72,7 @@ class Listeners:
 
     def _defer(self, start: Callable[[], Any], may_extend: bool) -> None:
         backend = self._backend
-        token = (
-            _library.create("revocation", "klamm_consumer_extend_revocation", backend.handle) if may_extend else None
-        )
+        token = _library.create("revocation", c.consumer_extend_revocation, backend.handle) if may_extend else None
         self._due.append((start, token))
         if self.task is None:
             self._spawn()

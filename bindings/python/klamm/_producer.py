@@ -8,10 +8,10 @@ import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Iterator
-from ctypes import byref, c_size_t, c_void_p
 from typing import Any, TypeAlias
 
 from . import _arguments, _library, _native, errors
+from . import _c as c
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._consumer import GroupMetadata
 from ._driver import Call, log, run
@@ -20,10 +20,6 @@ from ._types import Config, Data, Headers, Offsets, TokenProvider
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
-
-
-class _Options(_library.Sized):
-    _fields_ = [("on_delivery", c_void_p), ("user", c_void_p), ("delivery_queue_limit", c_size_t)]
 
 
 @dataclasses.dataclass
@@ -61,7 +57,7 @@ class ProducerBackend(Backend):
         self.abandon(at_exit=True)
 
     def options(self) -> tuple[object, ...]:
-        return (byref(_Options(on_delivery=_native.on_delivery, user=id(self.driver.mailbox))),)
+        return (c.ProducerOptions(on_delivery=_native.on_delivery, user=id(self.driver.mailbox)),)
 
     def successor(self) -> "ProducerBackend":
         """Returns this process's replacement for an inherited producer."""
@@ -120,7 +116,7 @@ class ProducerBackend(Backend):
                 raise errors.KafkaTimeoutError(
                     f"no metadata or buffer space for topic {waiter.record[0]!r} within max.block.ms"
                 )
-            writable = driver.start("klamm_producer_when_writable", self.handle)
+            writable = driver.start(c.producer_when_writable, self.handle)
             await driver.until(writable.is_done, waiter.deadline - time.monotonic())
             if writable.is_done():
                 await driver.result(writable)
@@ -181,7 +177,7 @@ class ProducerBackend(Backend):
         left = await self._await_sends(timeout)
         if left == 0 and self.waiting:
             raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
-        await driver.result(driver.start("klamm_producer_flush_async", self.handle, _arguments.millis("timeout", left)))
+        await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
         driver.run_callbacks()
         driver.reports.raise_failures()
 
@@ -191,7 +187,7 @@ class ProducerBackend(Backend):
         if self._in_transaction:
             self._in_transaction = False
             log.warning("closing the producer aborts its open transaction")
-        closed = driver.start("klamm_producer_close_async", self.handle, _arguments.millis("timeout", left))
+        closed = driver.start(c.producer_close_async, self.handle, _arguments.millis("timeout", left))
         await driver.until(closed.is_done, 3)
         if not closed.is_done():
             log.warning("the producer is closing, and still waits for the brokers to acknowledge its records")
@@ -208,7 +204,7 @@ class ProducerBackend(Backend):
         if running:
             await self._await_call(*running, timeout)
         if not running or running[0] != name or arguments:
-            running = self._running = name, driver.start(f"klamm_producer_{name}_async", self.handle, *arguments)
+            running = self._running = name, driver.start(getattr(c, f"producer_{name}_async"), self.handle, *arguments)
             await self._await_call(*running, timeout)
         driver.run_callbacks()
         self._running = None
@@ -228,7 +224,7 @@ class ProducerBackend(Backend):
 
     def begin_transaction(self) -> None:
         """Starts a transaction."""
-        _library.call("klamm_producer_begin_transaction", self.handle)
+        c.producer_begin_transaction(self.handle)
         self._running, self._in_transaction = None, True
 
     async def send_offsets_to_transaction(self, offsets: Offsets, group: GroupMetadata) -> None:

@@ -6,6 +6,7 @@ import time
 from collections.abc import Awaitable, Callable, Collection
 
 from . import _arguments, _library, errors
+from . import _c as c
 from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import Record
@@ -36,7 +37,7 @@ class TransformLoop:
     async def run(self) -> None:
         consumer = self._consumer
         consumer.rewind()  # the library's positions must not be past unread records
-        _library.call("klamm_consumer_hold_for_transactions", consumer.handle, 1)
+        c.consumer_hold_for_transactions(consumer.handle, 1)
         try:
             with contextlib.suppress(errors.WakeupError):
                 while True:
@@ -45,7 +46,7 @@ class TransformLoop:
                 await self._commit_resets([])
         finally:
             with contextlib.suppress(errors.KafkaError):  # the consumer may be closed
-                _library.call("klamm_consumer_hold_for_transactions", consumer.handle, 0)
+                c.consumer_hold_for_transactions(consumer.handle, 0)
 
     async def _step(self) -> None:
         consumer = self._consumer
@@ -69,10 +70,10 @@ class TransformLoop:
 
     async def _commit_resets(self, read: Collection[tuple[str, int]]) -> None:
         """Leaves out the partitions in `read`. They were read before their reset, so those offsets must come first."""
-        held = _library.offsets_in(_library.rows("klamm_consumer_held_resets", self._consumer.handle))
+        held = _library.offsets_in(_library.rows(c.consumer_held_resets, self._consumer.handle))
         resets = {partition: at for partition, at in held.items() if partition not in read}
         if resets and await self._attempt([], resets):
-            _library.call("klamm_consumer_release_resets", self._consumer.handle, _library.partition_list(resets))
+            c.consumer_release_resets(self._consumer.handle, _library.partition_list(resets))
 
     async def _attempt(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> bool:
         """Runs one transaction. Returns False if it was aborted and can be repeated."""

@@ -3,6 +3,8 @@ import re
 from collections.abc import Mapping
 from typing import TYPE_CHECKING, Any
 
+from . import _constants
+
 if TYPE_CHECKING:
     from ._native import Record
     from ._types import TopicPartition
@@ -11,7 +13,7 @@ if TYPE_CHECKING:
 class KafkaError(Exception):
     """A failure that the client or a broker has reported."""
 
-    code: int = -1
+    code: int = _constants.UNKNOWN_SERVER_ERROR
     """Kafka's error code, or one below -1000 for an error of the client."""
     name: str = "UNKNOWN_SERVER_ERROR"
     """The name of the code, such as "TOPIC_ALREADY_EXISTS"."""
@@ -31,64 +33,64 @@ class KafkaError(Exception):
 class KafkaTimeoutError(KafkaError, TimeoutError):
     """A call or a record ran out of time. The broker may still have acted on it."""
 
-    code, name = 7, "REQUEST_TIMED_OUT"
+    name = "REQUEST_TIMED_OUT"
     retriable = True
 
 
 class BufferExhaustedError(KafkaTimeoutError):
     """buffer.memory stayed full for max.block.ms."""
 
-    code, name = -1002, "BUFFER_EXHAUSTED"
+    name = "BUFFER_EXHAUSTED"
 
 
 class ConfigError(KafkaError, ValueError):
     """A setting of a client, topic or broker is not valid."""
 
-    code, name = -1006, "INVALID_CLIENT_CONFIG"
+    name = "INVALID_CLIENT_CONFIG"
     _other_names = ("INVALID_CONFIG",)
 
 
 class IllegalArgumentError(KafkaError, ValueError):
     """An argument is not valid."""
 
-    code, name = -1005, "ILLEGAL_ARGUMENT"
+    name = "ILLEGAL_ARGUMENT"
 
 
 class IllegalStateError(KafkaError):
     """The call is not allowed now, and had no effect."""
 
-    code, name = -1004, "ILLEGAL_STATE"
+    name = "ILLEGAL_STATE"
 
 
 class ClosedError(IllegalStateError):
     """The client is closed."""
 
-    code, name = -1003, "CLOSED"
+    name = "CLOSED"
 
 
 class ConcurrentModificationError(KafkaError):
     """Another thread or task is using the consumer."""
 
-    code, name = -1016, "CONCURRENT_MODIFICATION"
+    name = "CONCURRENT_MODIFICATION"
 
 
 class WakeupError(KafkaError):
     """Consumer.wakeup() interrupted the call."""
 
-    code, name = -1001, "WAKEUP"
+    name = "WAKEUP"
 
 
 class AuthenticationError(KafkaError):
     """The login or the TLS handshake failed."""
 
-    code, name = 58, "SASL_AUTHENTICATION_FAILED"
+    name = "SASL_AUTHENTICATION_FAILED"
     _other_names = ("UNSUPPORTED_SASL_MECHANISM", "ILLEGAL_SASL_STATE", "TLS_FAILED")
 
 
 class AuthorizationError(KafkaError):
     """The user lacks a permission."""
 
-    code, name = 29, "TOPIC_AUTHORIZATION_FAILED"
+    name = "TOPIC_AUTHORIZATION_FAILED"
     _other_names = (
         "GROUP_AUTHORIZATION_FAILED",
         "CLUSTER_AUTHORIZATION_FAILED",
@@ -99,69 +101,69 @@ class AuthorizationError(KafkaError):
 class UnknownTopicOrPartitionError(KafkaError):
     """The topic or partition does not exist."""
 
-    code, name = 3, "UNKNOWN_TOPIC_OR_PARTITION"
+    name = "UNKNOWN_TOPIC_OR_PARTITION"
 
 
 class TopicExistsError(KafkaError):
     """The topic already exists."""
 
-    code, name = 36, "TOPIC_ALREADY_EXISTS"
+    name = "TOPIC_ALREADY_EXISTS"
 
 
 class InvalidTopicError(KafkaError):
     """The topic's name is not valid."""
 
-    code, name = 17, "INVALID_TOPIC_EXCEPTION"
+    name = "INVALID_TOPIC_EXCEPTION"
 
 
 class RecordTooLargeError(KafkaError):
     """The record exceeds max.request.size or the topic's max.message.bytes."""
 
-    code, name = 10, "MESSAGE_TOO_LARGE"
+    name = "MESSAGE_TOO_LARGE"
     _other_names = ("RECORD_LIST_TOO_LARGE",)
 
 
 class CommitFailedError(KafkaError):
     """The group has given the partitions to another member. Poll to rejoin."""
 
-    code, name = -1009, "COMMIT_FAILED"
+    name = "COMMIT_FAILED"
 
 
 class RebalanceInProgressError(KafkaError):
     """The offsets were not committed, because the group is rebalancing. Poll to finish that."""
 
-    code, name = 27, "REBALANCE_IN_PROGRESS"
+    name = "REBALANCE_IN_PROGRESS"
 
 
 class InvalidOffsetError(KafkaError):
     """A partition has no valid position, and auto.offset.reset is none."""
 
-    code, name = 1, "OFFSET_OUT_OF_RANGE"
+    name = "OFFSET_OUT_OF_RANGE"
     _other_names = ("NO_OFFSET_FOR_PARTITION",)
 
 
 class ProducerFencedError(KafkaError):
     """A newer producer has the same transactional.id. Close this one."""
 
-    code, name = 90, "PRODUCER_FENCED"
+    name = "PRODUCER_FENCED"
 
 
 class TransactionAbortableError(KafkaError):
     """The transaction has failed. Abort it; the producer remains usable."""
 
-    code, name = 120, "TRANSACTION_ABORTABLE"
+    name = "TRANSACTION_ABORTABLE"
 
 
 class TransactionAbortedError(KafkaError):
     """The record was dropped, because its transaction has ended."""
 
-    code, name = -1018, "TRANSACTION_ABORTED"
+    name = "TRANSACTION_ABORTED"
 
 
 class SerializationError(KafkaError):
     """A key or value does not fit its serializer or deserializer."""
 
-    code, name = -1007, "SERIALIZATION_FAILED"
+    name = "SERIALIZATION_FAILED"
 
 
 class RecordDeserializationError(SerializationError):
@@ -181,14 +183,14 @@ class RecordDeserializationError(SerializationError):
 class RegistryUnavailableError(KafkaError):
     """The schema registry did not respond, or has failed. The record may be good, and a consumer keeps its position."""
 
-    code, name = -1021, "REGISTRY_UNAVAILABLE"
+    name = "REGISTRY_UNAVAILABLE"
     retriable = True
 
 
 class RegistryAccessError(KafkaError):
     """The schema registry refuses the login, or its address is wrong. A consumer keeps its position."""
 
-    code, name = -1022, "REGISTRY_ACCESS_FAILED"
+    name = "REGISTRY_ACCESS_FAILED"
 
 
 _CLASSES = {
@@ -197,6 +199,8 @@ _CLASSES = {
     if isinstance(kind, type) and issubclass(kind, KafkaError) and "name" in vars(kind)
     for name in (kind.name, *kind._other_names)
 }
+for _kind in _CLASSES.values():
+    _kind.code = getattr(_constants, _kind.name)
 
 
 def _with_python_names(message: str) -> str:

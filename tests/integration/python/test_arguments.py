@@ -11,8 +11,7 @@ import pytest
 from klammtest import peers
 
 import klamm
-from klamm import errors
-from klamm._library import c_char_p, get
+from klamm import _c, errors
 
 T0 = ("t", 0)
 NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "max.block.ms": 0, "default.api.timeout.ms": 0, "group.id": "g"}
@@ -70,7 +69,7 @@ def test_common_mistakes(caplog):
 
 
 def test_the_exceptions_have_the_codes_of_the_library():
-    names = {get(c_char_p, "klamm_error_code_name", code).decode(): code for code in [*range(-1100, 200), -1]}
+    names = {_c.error_code_name(code).decode(): code for code in [*range(-1100, 200), -1]}
     assert all(name in names and names[kind.name] == kind.code for name, kind in errors._CLASSES.items())
 
 
@@ -84,6 +83,6 @@ def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
         "    return (await a.poll())[0].offset + c.end_offsets([('t', 0)])[klamm.TopicPartition('t', 0)]",
     ]
     (tmp_path / "use.py").write_text("\n".join(lines))
-    package = pathlib.Path(klamm.__file__).resolve().parent
+    package = pathlib.Path(klamm.__file__).parent
     mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable", peers.otel_python()]
     subprocess.run([*mypy, package, "use.py"], cwd=tmp_path, check=True)
