@@ -38,7 +38,10 @@ KLAMM_API int32_t klamm_producer_ready_descriptor(klamm_producer_t* producer, in
  * memory or its topic's queued records. */
 KLAMM_API int32_t klamm_producer_try_send(klamm_producer_t* producer, const klamm_producer_record_t* records,
                                           size_t count, size_t* sent, klamm_error_t** error);
-/* Reports when it is time to repeat this thread's last send that gave KLAMM_WOULD_BLOCK. It may be rejected again.
+/* Like klamm_producer_partition_count(), but gives KLAMM_WOULD_BLOCK until the topic's metadata has arrived. */
+KLAMM_API int32_t klamm_producer_try_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
+                                                     klamm_error_t** error);
+/* Reports when it is time to repeat this thread's last call that gave KLAMM_WOULD_BLOCK. It may be rejected again.
  * After max.block.ms, reports why the record cannot be sent. */
 KLAMM_API int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done,
                                                void* user, klamm_error_t** error);
@@ -74,6 +77,17 @@ KLAMM_API int32_t klamm_producer_abort_transaction_async(klamm_producer_t* produ
  * until one poll has failed with KLAMM_ILLEGAL_STATE. */
 KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, int32_t* descriptor,
                                                   klamm_error_t** error);
+/* These are the two halves of a poll, for a binding that returns one record at a time. Each counts as a poll for
+ * max.poll.interval.ms, and starts the auto commit if that is due.
+ *
+ * The first runs rebalances, listeners and commit callbacks, and updates the descriptor. It takes no records.
+ *
+ * The second gets up to `limit` records, and at most max.poll.records. It gets none while the first has work to do, so
+ * call that after an empty result. *records must be NULL, or an earlier result, which is emptied and reused. Unlike
+ * after a poll, klamm_consumer_assign() does not commit these records. */
+KLAMM_API int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error);
+KLAMM_API int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
+                                      klamm_error_t** error);
 /* Lets on_revoked return before its work is done. The member keeps the partitions and may commit them until you free
  * *revocation, for up to max.poll.interval.ms. Keep polling meanwhile. Sets *revocation to NULL if the partitions are
  * lost, and inside klamm_consumer_unsubscribe() or _close(). Fails with KLAMM_ILLEGAL_STATE outside the listener. */

@@ -129,6 +129,28 @@ int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klam
   });
 }
 
+int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] {
+    detail::FetchedRecords none;
+    return consumer->backend->poll(Millis(0), none, {.maxRecords = 0});
+  });
+}
+
+int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
+                            klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (records == nullptr || (*records != nullptr && !c::isA(*records)))
+      return c::illegalArgument("records must point to NULL or to an earlier result");
+    auto made = *records == nullptr ? std::make_unique<klamm_records>() : nullptr;
+    klamm_records& result = made ? *made : **records;
+    result.clear();
+    if (Error wrong = consumer->backend->poll(Millis(0), result.fetched, {.maxRecords = limit, .onlyTakes = true}))
+      return wrong;
+    if (made) *records = made.release();
+    return {};
+  });
+}
+
 int32_t klamm_consumer_pause(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
     return c::isA(partitions) ? consumer->backend->pause(c::partitionsIn(*partitions))

@@ -258,6 +258,14 @@ int32_t klamm_producer_send_or_queue(klamm_producer_t* producer, const klamm_pro
   return sendAll<detail::SendMode::Queue>(producer, records, count, sent, error);
 }
 
+int32_t klamm_producer_try_partition_count(klamm_producer_t* producer, const char* topic, int32_t* count,
+                                           klamm_error_t** error) {
+  return c::guarded(producer, error, [&]() -> Error {
+    if (topic == nullptr || count == nullptr) return c::illegalArgument("topic or count is NULL");
+    return producer->backend->tryPartitionCount(topic, *count);
+  });
+}
+
 int32_t klamm_producer_when_writable(klamm_producer_t* producer, klamm_queue_t* queue, klamm_done_fn done, void* user,
                                      klamm_error_t** error) {
   return c::guarded(producer, error,

@@ -7,6 +7,14 @@
 
 using namespace klamm;
 
+void klamm_records::clear() noexcept {
+  fetched.partitions.clear();
+  fetched.runs.clear();
+  fetched.owners.clear();
+  fetched.count = partition = 0;
+  leftInRun = -1;
+}
+
 bool klamm_records::findRun() noexcept {
   while (leftInRun <= 0) {
     if (partition == fetched.partitions.size()) return false;

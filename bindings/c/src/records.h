@@ -15,6 +15,8 @@ struct klamm_records : klamm::c::Handle<klamm::c::Kind::Records> {
   std::int32_t leftInRun = -1;  // -1 before the run is entered
   const std::byte* at = nullptr;
 
+  /// Drops the records, but keeps the capacity for them.
+  void clear() noexcept;
   /// Advances to the next non-empty run if this one is exhausted. Returns false at the end.
   [[nodiscard]] bool findRun() noexcept;
   /// Returns the next record. Requires a successful findRun().

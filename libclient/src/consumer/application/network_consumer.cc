@@ -169,7 +169,8 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
     if (partition.topic.find_first_not_of(" \t\r\n") == std::string::npos)
       return Error(ErrorCode::IllegalArgument, "topic partitions to assign to cannot have null or empty topic");
   }
-  if (unfinished_.empty()) autoCommit_.commitIfDue(clock_.now());  // last chance to commit the partitions being dropped
+  // The last chance to commit the partitions being dropped.
+  if (unfinished_.empty() && !hasOnlyTaken_) autoCommit_.commitIfDue(clock_.now());
   {
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.assignByUser(partitions); !status) return status.error();

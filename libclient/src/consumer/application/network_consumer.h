@@ -208,6 +208,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool draining_ = false;       ///< poll() is reading from the buffer, so a deserializer must not clear it
   bool wasPollable_ = false;    ///< at the last poll(); a loop that still waits must learn of an unsubscribe()
   bool skipsRearm_ = false;     ///< for the current call; see PollOptions::onlyTakes
+  bool hasOnlyTaken_ = false;   ///< in the last poll(), so only the binding knows if those records are finished
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
   std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
   bool resetsToEarliest_ = false;

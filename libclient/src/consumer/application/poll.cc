@@ -115,6 +115,7 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
   putBackDropped();
   unfinished_.forget();
+  hasOnlyTaken_ = options.onlyTakes;
   skipsRearm_ = options.onlyTakes && depth_ == 1;
   const bool rearms = ready_ && !options.onlyTakes;
   const TimePoint begun = rearms ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
