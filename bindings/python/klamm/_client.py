@@ -14,6 +14,7 @@ from . import _arguments, _library, _native, errors
 from . import _c as c
 from ._driver import LEVELS, Driver, apply_log_variable, log, run
 from ._library import Handle
+from ._reports import Reports
 from ._types import Config, Metric, Token, TokenProvider
 
 T = TypeVar("T")
@@ -21,6 +22,7 @@ P = ParamSpec("P")
 C = TypeVar("C", bound="Backend")
 EXIT_TIMEOUT = 10.0
 """Seconds to close a client after Ctrl-C, or if the application did not."""
+_TURNS_TO_READ = 4  # of the loop, until a failure has reached a task that awaits it through wait_for() or the like
 
 _open: set["Backend"] = set()
 ctypes.pythonapi.Py_IncRef(ctypes.py_object(_open))  # I/O threads use the mailboxes even while Python shuts down
@@ -67,6 +69,7 @@ class Backend(abc.ABC):
         self.blocks = blocks
         self._tasks: set[asyncio.Future[Any]] = set()
         self._driver: Driver | None = Driver(blocks)
+        self.reports = self._driver.reports
         token_target: object = token_provider and (functools.partial(_provide_token, token_provider), [])
         self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
         getattr(c, f"{self.kind}_new")(self._native_config(token_target), *self.options(), self._handle.out)
@@ -83,9 +86,6 @@ class Backend(abc.ABC):
     def stop(self, handle: Handle) -> None:
         """Closes the client without waiting for a broker."""
         getattr(c, f"{self.kind}_close")(handle, 0)
-
-    def on_exception(self) -> None:
-        """Called before an exception closes the client."""
 
     def is_inherited(self) -> bool:
         driver = self._driver
@@ -118,7 +118,7 @@ class Backend(abc.ABC):
         return int(self.config[key]) / 1000 if key in self.config else default
 
     def spawn(self, operation: Coroutine[Any, Any, T]) -> "asyncio.Task[T]":
-        task = asyncio.create_task(operation)
+        task = asyncio.Task(operation)  # the loop's task factory could start it before the caller is ready
         self._tasks.add(task)  # the loop holds it only weakly
         task.add_done_callback(self._tasks.discard)
         return task
@@ -126,19 +126,24 @@ class Backend(abc.ABC):
     async def close(self, timeout: float | None = None) -> None:
         _arguments.seconds("timeout", timeout)
         if self.is_inherited():
-            self._driver = self._handle = None
-        if self.is_closed:
-            return
+            self._driver, self._handle, self.reports = None, None, Reports()
         if self.blocks:
-            return await self._close(timeout)
-        self.driver.attach()
-        await asyncio.shield(self.spawn(self._close(timeout)))
+            await self._close(timeout)
+        elif not self.is_closed:
+            self.driver.attach()
+            await asyncio.shield(self.spawn(self._close(timeout)))
+        await self.raise_failures()  # here, so that a cancelled call leaves them for the next
+
+    async def raise_failures(self) -> None:
+        for _ in range(0 if self.blocks else _TURNS_TO_READ):
+            if self.reports.failures():
+                await asyncio.sleep(0)
+        self.reports.raise_failures()
 
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
         if error is None:
             return await self.close()
-        self.on_exception()
         try:
             await self.close(None if isinstance(error, (Exception, SystemExit)) else EXIT_TIMEOUT)
         except Exception as failure:
@@ -157,8 +162,8 @@ class Backend(abc.ABC):
 
     async def _close_and_log(self, timeout: float) -> None:
         try:
-            self.on_exception()  # nothing says that its work was finished
             await self._close(timeout)
+            await self.raise_failures()
         except Exception as failure:
             self._log_failure(failure)
 
@@ -180,7 +185,6 @@ class Backend(abc.ABC):
                 self._release(driver, handle)
                 raise
         self._release(driver, handle)
-        driver.reports.raise_failures()
 
     def _release(self, driver: Driver, handle: Handle) -> None:
         self.stop(handle)
@@ -225,7 +229,10 @@ class Client(Generic[C]):
         backend.driver.mailbox.dispatch(False)  # warnings about the configuration
 
     def metrics(self) -> list[Metric]:
-        """Returns a snapshot of the client's metrics, or an empty list once it is closed. Any thread may call it."""
+        """Returns a snapshot of the metrics, like Java's metrics(). Any thread may call it.
+
+        The list is empty once the client is closed. Raises IllegalStateError for a consumer in a forked child.
+        """
         backend = self._use()
         handle = backend._handle  # keeps the native client alive if another thread closes it
         return _library.metrics(getattr(c, f"{backend.kind}_metrics"), handle) if handle else []

@@ -5,6 +5,7 @@ driver waits in poll(2) and never suspends, so run() finishes the coroutine in o
 poll(2), which is why Ctrl-C interrupts every call.
 """
 import asyncio
+import concurrent.futures
 import contextlib
 import functools
 import logging
@@ -13,18 +14,18 @@ import os
 import select
 import threading
 import time
-import types
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeAlias, TypeVar, TypeVarTuple
 
 from . import _library, _native, errors
 from . import _c as c
+from ._reports import LEVELS as LEVELS
+from ._reports import Reports
+from ._reports import log as log
 
 T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
 Condition: TypeAlias = Callable[[], object]
-log = logging.getLogger("klamm")
-LEVELS = {c.LOG_DEBUG: logging.DEBUG, c.LOG_INFO: logging.INFO, c.LOG_WARN: logging.WARNING, c.LOG_ERROR: logging.ERROR}
 _SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
 
 
@@ -68,53 +69,6 @@ class Pipe:
         for end in getattr(self, "ends", ()):
             if self._forks == forks():  # a daemon may have closed and reused the numbers
                 close(end)
-
-
-class Reports:
-    """Receives what a mailbox dispatches, and remembers the failures that no callback or future has seen."""
-
-    def __init__(self) -> None:
-        self.failure: errors.KafkaError | None = None
-        self.callback_error: Exception | None = None
-        self.failed = 0
-        self._quiet_until = 0.0
-
-    def on_log(self, level: int, line: str) -> None:
-        log.log(LEVELS[level], "%s", errors._with_python_names(line))
-
-    def on_failed_records(self, count: int, error: errors.KafkaError) -> None:
-        self.failure, self.failed = self.failure or error, self.failed + count
-        if not isinstance(error, errors.TransactionAbortedError) and self._may_log():
-            log.error("a record was not delivered (%d since the last flush): %s", self.failed, error)
-
-    def check_callback_result(self, result: object) -> None:
-        if isinstance(result, types.CoroutineType):
-            result.close()
-            raise TypeError("on_delivery must be a plain function; klamm.aio has futures instead")
-
-    def on_callback_error(self, raised: BaseException, error: errors.KafkaError | None) -> None:
-        if error:  # the callback may not have handled it
-            self.on_failed_records(1, error)
-        if not isinstance(raised, Exception):
-            raise raised
-        self.callback_error = self.callback_error or raised
-        if self._may_log():
-            log.error("on_delivery raised an exception", exc_info=raised)
-
-    def raise_failures(self) -> None:
-        failure, failed, raised = self.failure, self.failed, self.callback_error
-        self.failure, self.failed, self.callback_error = None, 0, None
-        if failure:
-            failure.add_note("1 record was not delivered" if failed == 1 else f"{failed} records were not delivered")
-            raise failure from (None if raised is failure else raised)
-        if raised:
-            raise raised
-
-    def _may_log(self) -> bool:
-        if time.monotonic() < self._quiet_until:
-            return False
-        self._quiet_until = time.monotonic() + 1
-        return True
 
 
 class Call:
@@ -200,6 +154,18 @@ class Driver:
         for wake, condition in self._sleepers.copy().items():
             if condition():
                 wake()
+
+    def watch(self, future: concurrent.futures.Future[Any]) -> None:
+        """Calls wake() when another thread has finished the future."""
+
+        def on_done(_: object) -> None:
+            if self.blocks:
+                self.wake()
+            elif loop := self.loop:
+                with contextlib.suppress(RuntimeError):  # the loop is closed
+                    loop.call_soon_threadsafe(self.wake)
+
+        future.add_done_callback(on_done)
 
     def attach(self) -> asyncio.AbstractEventLoop:
         """Lets the running loop watch the descriptors."""

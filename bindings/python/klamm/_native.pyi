@@ -1,9 +1,9 @@
 import asyncio
 from collections.abc import Callable, Iterable, Iterator
-from typing import TypeAlias, final
+from typing import Any, Generic, TypeAlias, final
 
-from ._driver import Reports
-from ._types import Data, DeliveryCallback, Headers
+from ._reports import Reports
+from ._types import DeliveryCallback, Headers, K, KeyIn, V, ValueIn
 from .errors import KafkaError
 
 # A klamm_partition_t: topic, partition, offset, metadata, leader epoch and timestamp.
@@ -26,17 +26,14 @@ def exception_at(address: int, /) -> KafkaError:
 def rows_at(address: int, /) -> list[_Row]:
     """Converts a klamm_partitions_t."""
 
-def watch_loop(iterator: Iterator[Record], marks: list[None], /) -> Iterator[Record]:
-    """Wraps a list's iterator. Adds an entry to `marks`, and removes it when the loop ends without an exception."""
-
 def fork_count() -> int:
     """Returns a number that is one higher in a forked child than in its parent."""
 
 def try_send(
-    mailbox: Mailbox,
+    mailbox: Mailbox | None,
     topic: str,
-    value: Data,
-    key: Data,
+    value: object,
+    key: object,
     headers: Headers,
     partition: int | None,
     timestamp: int | None,
@@ -46,21 +43,25 @@ def try_send(
     """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
 
 @final
-class Record:
-    """A consumed record. It is immutable, and can be pickled."""
+class Record(Generic[K, V]):
+    """A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.
+
+    The key and the value are bytes, unless the consumer has deserializers.
+    """
 
     def __new__(
         cls,
         topic: str,
         partition: int,
         offset: int,
-        key: bytes | None = None,
-        value: bytes | None = None,
+        key: K | None = None,
+        value: V | None = None,
         headers: Iterable[tuple[str, bytes | None]] = (),
         timestamp: int = -1,
         leader_epoch: int | None = None,
         is_log_append_time: bool = False,
-    ) -> Record: ...
+    ) -> Record[K, V]: ...
+    def _with(self, key: object, value: object, /) -> Record[Any, Any]: ...
     @property
     def topic(self) -> str: ...
     @property
@@ -68,9 +69,9 @@ class Record:
     @property
     def offset(self) -> int: ...
     @property
-    def key(self) -> bytes | None: ...
+    def key(self) -> K | None: ...
     @property
-    def value(self) -> bytes | None:
+    def value(self) -> V | None:
         """None for a tombstone."""
     @property
     def headers(self) -> list[tuple[str, bytes | None]]:
@@ -86,8 +87,9 @@ class Record:
 
 @final
 class RecordMetadata:
-    """Where a record was stored."""
+    """Where a record was stored, like Java's RecordMetadata. It can be compared and pickled."""
 
+    def __new__(cls, topic: str, partition: int, offset: int, timestamp: int = -1) -> RecordMetadata: ...
     @property
     def topic(self) -> str: ...
     @property
@@ -107,6 +109,7 @@ class ObservedHeaders:
     The time is that of the result. An observer does not count as a receiver, so flush() still raises the error.
     """
 
+    headers: Headers
     def __new__(
         cls, headers: Headers, observer: Callable[[int, int, int, KafkaError | None], None], /
     ) -> ObservedHeaders: ...
@@ -134,31 +137,39 @@ class Mailbox:
 
 @final
 class Cursor:
-    current: int
-    next: int
-    is_interrupted: bool  # makes iterators call `refill` although there are records
-    @property
-    def records(self) -> list[Record]: ...
-    def poll(self, consumer: int, /) -> None:
-        """Drops the returned records, and appends those of a poll that does not wait."""
-    def iterate(self, refill: Callable[[], bool] | None, /) -> Iterator[Record]:
-        """At the end of the records, the iterator calls `refill`, and stops unless that returns True."""
+    taken: tuple[Record, ...]  # the library's positions are past these, but the application does not have them yet
+    unfinished: tuple[Record, ...]
+    steps_left: int  # how many records the iterators may take before they call `wait`
+    is_interrupted: bool  # makes them call it at once
+    def __new__(cls, consumer: int, mailbox: Mailbox, /) -> Cursor: ...
+    def take(self, limit: int, /) -> None:
+        """Sets `taken` to the result of klamm_consumer_take()."""
+    def detach(self) -> None:
+        """Stops using the consumer."""
+    def iterate(
+        self, decode: Callable[[], list[Record[K, V]]] | None, wait: Callable[[], list[Record[K, V]]] | None, /
+    ) -> Iterator[Record[K, V]]:
+        """Each step takes a record, and calls `decode`. Without a result, it calls `wait`, and then stops."""
 
-class Sender:
-    _mailbox: Mailbox
+class Sender(Generic[KeyIn, ValueIn]):
+    _mailbox: Mailbox | None  # with None, or if the record has to wait, send() calls _send()
     def send(
         self,
         topic: str,
-        value: Data,
+        value: ValueIn | None,
         *,
-        key: Data = None,
+        key: KeyIn | None = None,
         headers: Headers = None,
         partition: int | None = None,
         timestamp: int | None = None,
         on_delivery: DeliveryCallback | None = None,
     ) -> None:
-        """Queues a record. Waits up to max.block.ms for metadata and buffer space.
+        """Queues a record, like Java's send(). Waits up to max.block.ms for metadata, schemas and buffer space.
 
-        A later send(), poll(), flush() or close() calls on_delivery(metadata, error). Without a callback, a failure
-        is logged, and the next flush() or close() raises it.
+        timestamp: in milliseconds since the Unix epoch. The default is now.
+        on_delivery: a later send(), poll(), flush() or close() calls it with (metadata, error). Without it, a failure
+            is logged, and the next flush() or close() raises it.
+
+        Raises KafkaTimeoutError after max.block.ms, and the exceptions of a serializer or the partitioner. The record
+        is not queued then.
         """

@@ -1,6 +1,7 @@
 """The producer's operations."""
 import asyncio
 import collections
+import concurrent.futures
 import contextlib
 import dataclasses
 import math
@@ -8,7 +9,7 @@ import sys
 import threading
 import time
 from collections.abc import AsyncIterator, Iterator
-from typing import Any, TypeAlias
+from typing import Any, Generic, TypeAlias
 
 from . import _arguments, _library, _native, errors
 from . import _c as c
@@ -16,19 +17,23 @@ from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, pl
 from ._consumer import GroupMetadata
 from ._driver import Call, log, run
 from ._native import RecordMetadata
-from ._types import Config, Data, Headers, Offsets, TokenProvider
+from ._serialization import AnySerializer, Encoder, WouldBlock
+from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenProvider, TopicPartition, ValueIn
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
+_PARTITIONER_KEYS = {"partitioner", "partitioner.class"}
 
 
-@dataclasses.dataclass
+@dataclasses.dataclass(slots=True)
 class _Waiter:
-    """A record that waits for metadata or buffer space."""
+    """A record that may have to wait for a schema, metadata or buffer space."""
 
     record: Outgoing
     deadline: float
     transaction: int
+    encoder: Encoder | None  # until the record is serialized
+    lookup: concurrent.futures.Future[Any] | None = None  # what a serializer waits for
     accepted: asyncio.Future[None] | None = None
 
 
@@ -36,15 +41,27 @@ class ProducerBackend(Backend):
     kind = "producer"
     timeout_keys = ("max.block.ms",)
 
-    def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
+    def __init__(
+        self,
+        config: Config,
+        token_provider: TokenProvider | None,
+        blocks: bool,
+        encoder: Encoder | None,
+        partitioner: Partitioner | None,
+    ) -> None:
+        self._encoder, self._partitioner = encoder, _arguments.function("partitioner", partitioner)
+        if partitioner is not None and (keys := _PARTITIONER_KEYS & dict(_arguments.pairs("config", config)).keys()):
+            raise errors.ConfigError(f"the setting {min(keys)} has no effect with partitioner=: remove one of them")
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
         self._transaction = 0  # counts commits and aborts
-        self._in_transaction = False
+        self._in_transaction = self._in_block = False
+        self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
         self._successors: dict[int, ProducerBackend] = {}
         super().__init__(config, token_provider, blocks)
         self.mailbox = self.driver.mailbox
         self.mailbox.attach(self.handle.address)
+        self.direct_mailbox = self.mailbox if encoder is None and partitioner is None else None
         self._max_block = self.seconds_of("max.block.ms", 60)
         self._at_worker_exit: Any = None
         multiprocessing = sys.modules.get("multiprocessing.util")
@@ -65,23 +82,84 @@ class ProducerBackend(Backend):
             raise errors.IllegalStateError(
                 "cannot use a transactional producer in a forked child: create one with its own transactional.id there"
             )
-        made = ProducerBackend(self.config, self.token_provider, self.blocks)
+        made = ProducerBackend(self.config, self.token_provider, self.blocks, self._encoder, self._partitioner)
         first = self._successors.setdefault(_native.fork_count(), made)
         if first is not made:  # another thread was faster
             made.abandon()
         return first
 
-    async def wait_and_send(self, record: Outgoing) -> None:
-        waiter = _Waiter(record, time.monotonic() + self._max_block + _GRACE, self._transaction)
+    # ---- sending
+
+    def start_send(self, record: Outgoing) -> _Waiter | None:
+        """Queues a record, or returns the argument for wait_and_send()."""
+        topic = _arguments.instance("topic", record[0], str)
+        waiter = _Waiter(record, time.monotonic() + self._max_block + _GRACE, self._transaction, self._encoder)
+        return None if self._serialize(waiter) and topic not in self.waiting and self._try_send(waiter) else waiter
+
+    def _serialize(self, waiter: _Waiter) -> bool:
+        if waiter.lookup:
+            if not waiter.lookup.done():
+                return False
+            waiter.lookup.result()
+        if waiter.encoder:
+            topic, value, key, headers, *others = waiter.record
+            try:
+                waiter.record = topic, *waiter.encoder(topic, value, key, headers), *others
+            except WouldBlock as blocked:
+                waiter.lookup = blocked.future
+                return False
+            waiter.encoder = waiter.lookup = None
+        return True
+
+    def _try_send(self, waiter: _Waiter) -> bool:
+        if self._partitioner is not None and waiter.record[4] is None:
+            topic, value, key, headers, _, *others = waiter.record
+            if not (count := self._partition_count(topic)):
+                return False
+            waiter.record = topic, value, key, headers, _choose(self._partitioner, topic, key, count), *others
+        self.mailbox.dispatch(False)  # so that no callback runs between the check and the send
+        if waiter.transaction != self._transaction:
+            raise errors.TransactionAbortedError("the transaction ended while the record waited")
+        return _native.try_send(self.mailbox, *waiter.record)
+
+    def _partition_count(self, topic: str) -> int | None:
+        try:
+            return _library.number(c.producer_try_partition_count, self.handle, _arguments.text("topic", topic))
+        except errors.KafkaError as error:
+            if error.code != c.WOULD_BLOCK:
+                raise
+            return None
+
+    async def partitions_for(self, topic: str) -> list[TopicPartition]:
+        """Returns a topic's partitions from the producer's metadata, like Java's partitionsFor().
+
+        Raises KafkaTimeoutError if the topic does not appear within max.block.ms, and AuthorizationError.
+        """
+        deadline = time.monotonic() + self._max_block + _GRACE
+        while not (count := self._partition_count(topic)):
+            await self._await_writable(deadline, f"no metadata for topic {topic!r}")
+        return [TopicPartition(topic, index) for index in range(count)]
+
+    async def _await_writable(self, deadline: float, problem: str) -> None:
+        driver = self.driver
+        if time.monotonic() >= deadline:
+            raise errors.KafkaTimeoutError(f"{problem} within max.block.ms")
+        writable = driver.start(c.producer_when_writable, self.handle)
+        await driver.until(writable.is_done, deadline - time.monotonic())
+        if writable.is_done():
+            await driver.result(writable)
+
+    async def wait_and_send(self, waiter: _Waiter) -> None:
         if self.blocks:
             return await self._admit(waiter)
         if self.is_closing:
             raise self.closed_error()
         waiter.accepted = self.driver.attach().create_future()
-        if record[0] not in self.waiting:
-            self.waiting[record[0]] = collections.deque()
-            self.spawn(self._admit_all(record[0])).add_done_callback(lambda task: self._dismiss(task, record[0]))
-        self.waiting[record[0]].append(waiter)
+        topic = waiter.record[0]
+        if topic not in self.waiting:
+            self.waiting[topic] = collections.deque()
+            self.spawn(self._admit_all(topic)).add_done_callback(lambda task: self._dismiss(task, topic))
+        self.waiting[topic].append(waiter)
         await waiter.accepted
 
     async def _admit_all(self, topic: str) -> None:
@@ -105,21 +183,18 @@ class ProducerBackend(Backend):
                 waiter.accepted.cancel()
 
     async def _admit(self, waiter: _Waiter) -> None:
+        topic = waiter.record[0]
         while not (waiter.accepted and waiter.accepted.cancelled()):
             driver = self.driver
-            driver.mailbox.dispatch(False)  # so that no callback runs between the check and the send
-            if waiter.transaction != self._transaction:
-                raise errors.TransactionAbortedError("the transaction ended while the record waited")
-            if _native.try_send(self.mailbox, *waiter.record):
-                return
-            if time.monotonic() >= waiter.deadline:
-                raise errors.KafkaTimeoutError(
-                    f"no metadata or buffer space for topic {waiter.record[0]!r} within max.block.ms"
-                )
-            writable = driver.start(c.producer_when_writable, self.handle)
-            await driver.until(writable.is_done, waiter.deadline - time.monotonic())
-            if writable.is_done():
-                await driver.result(writable)
+            if self._serialize(waiter):
+                if self._try_send(waiter):
+                    return
+                await self._await_writable(waiter.deadline, f"no metadata or buffer space for topic {topic!r}")
+            elif time.monotonic() >= waiter.deadline:
+                raise errors.KafkaTimeoutError(f"the serializer for topic {topic!r} was not ready within max.block.ms")
+            elif lookup := waiter.lookup:
+                driver.watch(lookup)
+                await driver.until(lambda: lookup.done() or self.is_closed, waiter.deadline - time.monotonic())
 
     async def _await_sends(self, timeout: float | None) -> float | None:
         """Waits for the sends that other tasks have started. Returns what is left of the timeout."""
@@ -129,17 +204,7 @@ class ProducerBackend(Backend):
             await asyncio.wait(sends, timeout=timeout)
         return None if timeout is None else max(deadline - time.monotonic(), 0)
 
-    async def send_and_wait(
-        self,
-        topic: str,
-        value: Data,
-        *,
-        key: Data = None,
-        headers: Headers = None,
-        partition: int | None = None,
-        timestamp: int | None = None,
-    ) -> RecordMetadata:
-        """Sends a record and returns where it was stored, or raises its error. Waits for linger.ms and the broker."""
+    async def send_and_wait(self, *record: Any) -> RecordMetadata:
         driver = self.driver
         results: list[RecordMetadata | errors.KafkaError] = []
         is_waiting = True
@@ -151,7 +216,8 @@ class ProducerBackend(Backend):
             driver.wake()
 
         try:
-            await self.wait_and_send((topic, value, key, headers, partition, timestamp, report))
+            if waiter := self.start_send((*record, report)):
+                await self.wait_and_send(waiter)
             while not results:
                 await driver.until(lambda: results, 0.1)
                 self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
@@ -165,21 +231,30 @@ class ProducerBackend(Backend):
         return results[0]
 
     async def poll(self, timeout: float = 0) -> None:
-        """Runs delivery callbacks and passes on log lines, for `timeout` seconds. Only an idle producer needs this."""
+        """Runs delivery callbacks and passes on log lines, for `timeout` seconds. Only an idle producer needs this.
+
+        Java has no counterpart, because its callbacks run on the I/O thread. Raises ClosedError after close().
+        """
         await self.driver.sleep(_arguments.seconds("timeout", timeout))
 
-    async def flush(self, timeout: float | None = None) -> None:
-        """Sends all queued records now, and waits for their results. After `timeout` seconds, they stay queued.
+    async def flush(self, timeout: float | None = None, *, check: bool = True) -> None:
+        """Sends all queued records now, and waits for their results.
 
-        Raises the first error of the records that had no callback or future, and any exception of a callback.
+        Then raises the KafkaError of the first record that has failed, unless it had a callback, or you have awaited or
+        read its future's result. The error's notes count the others, and none of them is raised again. An exception of
+        a callback is raised in the same way. With check=False it only waits, like Java's flush().
+
+        Raises KafkaTimeoutError after `timeout` seconds, and the records stay queued. None has no limit.
         """
         driver = self.driver
+        _arguments.instance("check", check, bool)
         left = await self._await_sends(timeout)
         if left == 0 and self.waiting:
             raise errors.KafkaTimeoutError("flush() timed out while records waited for metadata or buffer space")
         await driver.result(driver.start(c.producer_flush_async, self.handle, _arguments.millis("timeout", left)))
         driver.run_callbacks()
-        driver.reports.raise_failures()
+        if check:
+            await self.raise_failures()
 
     async def finish(self, timeout: float | None) -> None:
         driver = self.driver
@@ -197,6 +272,8 @@ class ProducerBackend(Backend):
         super().stop(handle)
         if self._at_worker_exit:
             self._at_worker_exit.cancel()
+
+    # ---- transactions
 
     async def _transact(self, name: str, *arguments: object, timeout: float = math.inf) -> None:
         """An interrupted call continues in the background. Repeating it gets its result; other calls wait for it."""
@@ -216,42 +293,74 @@ class ProducerBackend(Backend):
             raise errors.KafkaTimeoutError(f"{name}() continues in the background")
 
     async def init_transactions(self) -> None:
-        """Fences earlier producers with this transactional.id, and aborts their open transaction. Call it once.
+        """Fences earlier producers with this transactional.id, like Java's initTransactions(). Call it once.
 
-        Each transaction call waits up to max.block.ms. Repeat it if it was interrupted or its error is `retriable`.
+        Raises KafkaTimeoutError after max.block.ms; then, or if it was interrupted, repeat the call.
+        Raises IllegalStateError without transactional.id, and AuthorizationError.
         """
         await self._transact("init_transactions")
 
     def begin_transaction(self) -> None:
-        """Starts a transaction."""
+        """Starts a transaction, like Java's beginTransaction().
+
+        Raises IllegalStateError before init_transactions(), or if the last transaction has not ended.
+        """
         c.producer_begin_transaction(self.handle)
-        self._running, self._in_transaction = None, True
+        self._running, self._ending, self._in_transaction = None, None, True
 
     async def send_offsets_to_transaction(self, offsets: Offsets, group: GroupMetadata) -> None:
-        """Adds a group's offsets to the transaction, usually consumer.positions() and consumer.group_metadata()."""
+        """Adds a group's offsets to the transaction, like Java's sendOffsetsToTransaction().
+
+        The arguments are usually consumer.positions() and consumer.group_metadata().
+        Raises CommitFailedError if the group has rebalanced, and the errors of commit_transaction().
+        """
         checked = _library.partition_list(_arguments.offsets("offsets", offsets))
         await self._transact(
             "send_offsets_to_transaction", checked, _arguments.instance("group", group, GroupMetadata)._handle
         )
 
     async def commit_transaction(self) -> None:
-        """Flushes and commits. If the error is `abortable`, call abort_transaction()."""
+        """Flushes and commits, like Java's commitTransaction().
+
+        Raises KafkaTimeoutError after max.block.ms; then, or if it was interrupted, repeat the call.
+        After an `abortable` error, call abort_transaction(). After a `fatal` one, such as ProducerFencedError, close.
+        """
         await self._await_sends(None)
         await self._end_transaction("commit_transaction")
 
     async def abort_transaction(self) -> None:
-        """Aborts the transaction. Queued records fail with TransactionAbortedError."""
-        await self._abort(math.inf)
+        """Aborts the transaction, like Java's abortTransaction(). flush() raises nothing for its records.
 
-    async def _abort(self, timeout: float) -> None:
-        reports = self.driver.reports
-        await self._end_transaction("abort_transaction", timeout)
-        reports.failure, reports.failed = None, 0
+        Queued records fail with TransactionAbortedError.
+        Raises KafkaTimeoutError after max.block.ms; then, or if it was interrupted, repeat the call.
+        """
+        await self._end_transaction("abort_transaction")
 
     async def _end_transaction(self, name: str, timeout: float = math.inf) -> None:
-        self._transaction += self._in_transaction
-        self._in_transaction = False
-        await self._transact(name, timeout=timeout)
+        if self._in_transaction:
+            self._transaction, self._ending, self._in_transaction = self._transaction + 1, name, False
+        try:
+            await self._transact(name, timeout=timeout)
+        except errors.KafkaError as error:
+            if error.abortable:
+                self._ending = "abort_transaction"
+            raise
+        self._ending = None
+        if name == "abort_transaction":
+            self.reports.forget_failures()
+
+    async def end_last_transaction(self) -> None:
+        """Completes a commit or abort that was interrupted or has timed out. Its caller has had an exception."""
+        try:
+            if self._ending:
+                await self._end_transaction(self._ending)
+        except errors.IllegalStateError:  # it has ended already, or else begin_transaction() says what is wrong
+            pass
+        except errors.KafkaError as error:
+            if not error.abortable:
+                raise
+            log.warning("aborting the previous transaction, whose commit has failed: %s", error)
+            await self.abort_transaction()
 
     async def abort_after(self, error: BaseException) -> None:
         """Aborts the open or failed transaction. A failure to do so must not hide Ctrl-C or a cancellation."""
@@ -262,27 +371,67 @@ class ProducerBackend(Backend):
         if isinstance(error, Exception):
             return await self.abort_transaction()
         try:
-            await self._abort(EXIT_TIMEOUT)
+            await self._end_transaction("abort_transaction", EXIT_TIMEOUT)
         except errors.KafkaError as failure:
             log.warning("aborting the transaction: %s", failure)
 
+    @contextlib.contextmanager
+    def only_block(self) -> Iterator[None]:
+        """Keeps a second block from ending the transaction of the first."""
+        if self._in_block:
+            raise errors.IllegalStateError("another transaction() block is running: a producer has one at a time")
+        try:
+            self._in_block = True
+            yield
+        finally:
+            self._in_block = False
+
     @contextlib.asynccontextmanager
     async def transaction(self) -> AsyncIterator[None]:
-        """Begins a transaction, and commits it after the block. Aborts it on an exception, which it passes on."""
-        self.begin_transaction()
-        try:
-            yield
-            await self.commit_transaction()
-        except BaseException as error:
-            await self.abort_after(error)
-            raise
+        """Runs a block between Java's beginTransaction() and commitTransaction(), and aborts on an exception.
+
+        Raises ProducerFencedError and the other errors of commit_transaction(). If the commit is interrupted or times
+        out, it may still succeed. The next block first waits for it, and aborts it if it has failed.
+        """
+        with self.only_block():
+            await self.end_last_transaction()
+            self.begin_transaction()
+            try:
+                yield
+                await self.commit_transaction()
+            except BaseException as error:
+                await self.abort_after(error)
+                raise
 
 
-class ProducerBase(Client[ProducerBackend]):
-    _mailbox: _native.Mailbox
+def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> int:
+    if not isinstance(key, bytes | bytearray | memoryview | str | None):
+        raise _arguments.wrong_type("key", "bytes, str or None", key)
+    data = key.encode() if isinstance(key, str) else None if key is None else bytes(key)
+    chosen = _arguments.integer("the result of partitioner", partitioner(topic, data, count), 64, -(1 << 63))
+    if not 0 <= chosen < count:
+        raise errors.IllegalArgumentError(f"partitioner returned {chosen}, but topic {topic!r} has 0 to {count - 1}")
+    return chosen
+
+
+class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
+    _mailbox: _native.Mailbox | None
+
+    def __init__(
+        self,
+        config: Config,
+        *,
+        key_serializer: AnySerializer[KeyIn] = None,
+        value_serializer: AnySerializer[ValueIn] = None,
+        partitioner: Partitioner | None = None,
+        token_provider: TokenProvider | None = None,
+    ) -> None:
+        takes_bytes = key_serializer is None and value_serializer is None
+        encoder = None if takes_bytes else Encoder(key_serializer, value_serializer)
+        self._start(ProducerBackend(config, token_provider, isinstance(self, BlockingClient), encoder, partitioner))
 
     def _start(self, backend: ProducerBackend) -> None:
-        self._mailbox = backend.mailbox
+        self._mailbox = backend.direct_mailbox
         super()._start(backend)
 
     def _use(self) -> ProducerBackend:
@@ -294,34 +443,64 @@ class ProducerBase(Client[ProducerBackend]):
     begin_transaction = plain(ProducerBackend.begin_transaction)
 
 
-class Producer(_native.Sender, ProducerBase, BlockingClient[ProducerBackend]):
-    """Sends records. It is thread-safe. In a forked child it reconnects, and leaves earlier records to the parent.
+class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], BlockingClient[ProducerBackend]):
+    """Sends records, like Java's KafkaProducer. It is thread-safe.
 
-    `config` has the keys of Java's producer. `token_provider` returns tokens for OAUTHBEARER, on a separate thread.
+    config: has the keys of Java's producer.
+    key_serializer, value_serializer: a function that returns bytes or str, or a Serializer. It is not called for None.
+    partitioner: returns the partition for (topic, key as bytes or None, number of partitions), unless send() names one.
+    token_provider: returns tokens for OAUTHBEARER, on a separate thread.
+
+    In a forked child it reconnects, and leaves earlier records to the parent.
+    Raises ConfigError for invalid settings. Its methods raise ClosedError after close().
     """
 
-    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(ProducerBackend(config, token_provider, blocks=True))
+    def _send(self, *record: Any) -> None:
+        backend = self._use()
+        if waiter := backend.start_send(record):
+            run(backend.wait_and_send(waiter))
 
-    def _wait_and_send(self, *record: Any) -> None:
-        run(self._use().wait_and_send(record))
+    def send_and_wait(
+        self,
+        topic: str,
+        value: ValueIn | None,
+        *,
+        key: KeyIn | None = None,
+        headers: Headers = None,
+        partition: int | None = None,
+        timestamp: int | None = None,
+    ) -> RecordMetadata:
+        """Sends a record and returns where it was stored, like Java's send().get(). The arguments are those of send().
+
+        Waits for linger.ms and the broker. Raises the errors of send() and that of the record, such as
+        RecordTooLargeError, or KafkaTimeoutError after delivery.timeout.ms.
+        """
+        return run(self._use().send_and_wait(topic, value, key, headers, partition, timestamp))
 
     @contextlib.contextmanager
     def transaction(self) -> Iterator[None]:
-        """Begins a transaction, and commits it after the block. Aborts it on an exception, which it passes on."""
-        self.begin_transaction()
-        try:
-            yield
-            self.commit_transaction()
-        except BaseException as error:
-            run(self._backend.abort_after(error))
-            raise
+        backend = self._use()
+        with backend.only_block():
+            run(backend.end_last_transaction())
+            self.begin_transaction()
+            try:
+                yield
+                self.commit_transaction()
+            except BaseException as error:
+                run(backend.abort_after(error))
+                raise
+
+    transaction.__doc__ = ProducerBackend.transaction.__doc__
 
     def close(self, timeout: float | None = None) -> None:
-        """Flushes, aborts an open transaction and closes. Records that are left after `timeout` seconds fail."""
+        """Flushes, aborts an open transaction and closes, like Java's close().
+
+        Records that are left after `timeout` seconds fail with ClosedError; None waits for all.
+        Raises the KafkaError of a failed record as flush() does, after it has closed.
+        """
         run(self._backend.close(timeout))
 
-    send_and_wait = blocking(ProducerBackend.send_and_wait)
+    partitions_for = blocking(ProducerBackend.partitions_for)
     poll = blocking(ProducerBackend.poll)
     flush = blocking(ProducerBackend.flush)
     init_transactions = blocking(ProducerBackend.init_transactions)

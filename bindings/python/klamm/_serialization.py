@@ -3,9 +3,11 @@ import abc
 import concurrent.futures
 import dataclasses
 from collections.abc import Callable
-from typing import Any, Generic, TypeAlias, TypeVar
+from typing import Any, Generic, NoReturn, TypeAlias, TypeVar
 
-from ._types import Data
+from . import _arguments, errors
+from ._native import ObservedHeaders, Record
+from ._types import Data, TopicPartition
 
 T = TypeVar("T")
 T_co = TypeVar("T_co", covariant=True)
@@ -34,6 +36,7 @@ class WouldBlock(Exception):
     def __init__(self, future: concurrent.futures.Future[Any]) -> None:
         super().__init__(future)
         self.future = future
+        self._is_key = False
 
 
 class Serializer(abc.ABC, Generic[T_contra]):
@@ -58,3 +61,95 @@ class Deserializer(abc.ABC, Generic[T_co]):
 
 AnySerializer: TypeAlias = Serializer[T] | Callable[[T], Data] | None
 AnyDeserializer: TypeAlias = Deserializer[T] | Callable[[bytes], T] | None
+
+
+def _checked(name: str, given: Any, kind: type) -> tuple[Any, bool]:
+    """Returns the function to call, and whether it takes a context."""
+    if isinstance(given, kind):
+        return _arguments.function(name, getattr(given, "serialize" if kind is Serializer else "deserialize")), True
+    if isinstance(given, type) and issubclass(given, kind):
+        raise TypeError(f"{name} must be an instance of {given.__name__}, not the class")
+    return _arguments.function(name, given), False
+
+
+class Encoder:
+    """Runs a producer's serializers."""
+
+    def __init__(self, key_serializer: AnySerializer[Any], value_serializer: AnySerializer[Any]) -> None:
+        self._key, self._key_has_context = _checked("key_serializer", key_serializer, Serializer)
+        self._value, self._value_has_context = _checked("value_serializer", value_serializer, Serializer)
+
+    def __call__(self, topic: str, value: Any, key: Any, headers: Any) -> tuple[Any, Any, Any]:
+        """Returns the value, the key and the headers to send."""
+        is_observed = type(headers) is ObservedHeaders
+        pairs = headers.headers if is_observed else headers
+        if self._key_has_context or self._value_has_context:
+            pairs = [] if pairs is None else _pairs_of(pairs)
+        if self._key is not None and key is not None:
+            context = self._key_has_context and SerializationContext(topic, True, pairs, False)
+            key = _as_data("key_serializer", self._key(key, context) if context else self._key(key))
+        if self._value is not None and value is not None:
+            context = self._value_has_context and SerializationContext(topic, False, pairs, False)
+            value = _as_data("value_serializer", self._value(value, context) if context else self._value(value))
+        if is_observed:
+            headers.headers = pairs
+        return value, key, headers if is_observed else pairs
+
+
+def _pairs_of(headers: Any) -> list[Any]:
+    if not isinstance(headers, (list, tuple)) and not hasattr(headers, "items"):
+        raise _arguments.wrong_type("headers", "a mapping or a list of pairs", headers)
+    return list(headers.items() if hasattr(headers, "items") else headers)
+
+
+def _as_data(name: str, result: object) -> bytes | str | None:
+    if isinstance(result, (bytes, str)) or result is None:
+        return result
+    if isinstance(result, (bytearray, memoryview)):
+        return bytes(result)  # the serializer may reuse its buffer while the record waits
+    raise _arguments.wrong_type(f"the result of {name}", "bytes, str or None", result)
+
+
+class Decoder:
+    """Runs a consumer's deserializers."""
+
+    def __init__(self, key_deserializer: AnyDeserializer[Any], value_deserializer: AnyDeserializer[Any]) -> None:
+        self._key, self._key_has_context = _checked("key_deserializer", key_deserializer, Deserializer)
+        self._value, self._value_has_context = _checked("value_deserializer", value_deserializer, Deserializer)
+
+    def __call__(self, record: Record) -> Record[Any, Any]:
+        """Raises WouldBlock, RecordDeserializationError, or an error that does not blame the record."""
+        key, value, is_key = record.key, record.value, True
+        try:
+            if self._key is not None and key is not None:
+                context = self._key_has_context and SerializationContext(record.topic, True, record.headers, False)
+                key = self._key(key, context) if context else self._key(key)
+            is_key = False
+            if self._value is not None and value is not None:
+                context = self._value_has_context and SerializationContext(record.topic, False, record.headers, False)
+                value = self._value(value, context) if context else self._value(value)
+        except WouldBlock as blocked:
+            blocked._is_key = is_key
+            raise
+        except Exception as error:
+            _raise_for(record, is_key, error)
+        return record._with(key, value)
+
+    @staticmethod
+    def check(record: Record, blocked: WouldBlock) -> None:
+        """Raises the failure of a finished future, as the call would have."""
+        if error := blocked.future.exception():
+            _raise_for(record, blocked._is_key, error)
+
+
+def _raise_for(record: Record, is_key: bool, cause: BaseException) -> NoReturn:
+    is_retriable = isinstance(cause, errors.KafkaError) and cause.retriable
+    if is_retriable or isinstance(cause, (errors.RegistryAccessError, MemoryError)) or not isinstance(cause, Exception):
+        raise cause
+    error = errors.RecordDeserializationError(
+        f"cannot deserialize the {'key' if is_key else 'value'} at offset {record.offset} of "
+        f"{record.topic}-{record.partition}: {type(cause).__name__}: {cause}"
+    )
+    error.partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
+    error.record, error.is_key = record, is_key
+    raise error from cause

@@ -4,6 +4,7 @@ import inspect
 import itertools
 import time
 from collections.abc import Awaitable, Callable, Collection
+from typing import Any
 
 from . import _arguments, _library, errors
 from . import _c as c
@@ -11,7 +12,7 @@ from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import Record
 from ._producer import Producer, ProducerBackend
-from ._types import OffsetAndMetadata, TopicPartition
+from ._types import K, OffsetAndMetadata, TopicPartition, V
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
 _POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
@@ -22,7 +23,7 @@ class TransformLoop:
         self,
         consumer: ConsumerBackend,
         producer: ProducerBackend,
-        transform: Callable[[Record], object],
+        transform: Callable[[Record[Any, Any]], object],
         max_attempts: int,
     ) -> None:
         settings = [consumer.config.get(key, "").strip().lower() for key in ("enable.auto.commit", "isolation.level")]
@@ -36,7 +37,6 @@ class TransformLoop:
 
     async def run(self) -> None:
         consumer = self._consumer
-        consumer.rewind()  # the library's positions must not be past unread records
         c.consumer_hold_for_transactions(consumer.handle, 1)
         try:
             with contextlib.suppress(errors.WakeupError):
@@ -51,22 +51,20 @@ class TransformLoop:
     async def _step(self) -> None:
         consumer = self._consumer
         try:
-            records = await consumer.poll(_POLL_TIMEOUT, None)
+            records = await consumer.reader.poll(_POLL_TIMEOUT)
             read = {(record.topic, record.partition) for record in records}
             positions = consumer.positions() if read else {}
             offsets = {partition: at for partition, at in positions.items() if partition in read}
             await self._commit_resets(read)  # first, because the function may raise
             if records and not await self._attempt(records, offsets):
                 self._put_back()
-            consumer.progress.finish()
         except BaseException:
             self._put_back()
             raise
 
     def _put_back(self) -> None:
-        self._consumer.on_exception()
         if not self._consumer.is_closing:
-            self._consumer.rewind()
+            self._consumer.reader.rewind()
 
     async def _commit_resets(self, read: Collection[tuple[str, int]]) -> None:
         """Leaves out the partitions in `read`. They were read before their reset, so those offsets must come first."""
@@ -102,6 +100,7 @@ class TransformLoop:
         consumer, producer = self._consumer, self._producer
         is_committing = False
         try:
+            await producer.end_last_transaction()
             producer.begin_transaction()
             for record in records:
                 if inspect.isawaitable(result := self._transform(record)):
@@ -111,10 +110,11 @@ class TransformLoop:
             await self._repeat(lambda: producer.send_offsets_to_transaction(offsets, consumer.group_metadata()))
             is_committing = True  # a commit that times out may still succeed, so it must not be aborted
             await self._repeat(producer.commit_transaction)
+            if records:
+                consumer.reader.finish()
         except BaseException as error:
             is_abortable = getattr(error, "abortable", False)
             if is_committing and not is_abortable:  # the outcome is unknown, so only the group's offsets are right
-                consumer.on_exception()
                 await consumer.leave(error)
             if is_abortable:
                 await self._repeat(producer.abort_transaction)
@@ -132,7 +132,11 @@ class TransformLoop:
 
 
 def consume_transform_produce(
-    consumer: Consumer, producer: Producer, transform: Callable[[Record], object], *, max_attempts: int = 10
+    consumer: Consumer[K, V],
+    producer: Producer[Any, Any],
+    transform: Callable[[Record[K, V]], object],
+    *,
+    max_attempts: int = 10,
 ) -> None:
     """Calls `transform` with each record, and commits what it sends together with the offsets, exactly once.
 
@@ -142,6 +146,9 @@ def consume_transform_produce(
 
     Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on. If
     the outcome of a commit is unknown, it closes the consumer; a new one resumes at the right offset.
+
+    Java has no counterpart. Raises ConfigError unless the consumer has enable.auto.commit=false and
+    isolation.level=read_committed. Also raises the errors of poll(), and that of the last attempt.
     """
     _arguments.instance("consumer", consumer, Consumer)
     _arguments.instance("producer", producer, Producer)

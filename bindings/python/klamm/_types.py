@@ -1,7 +1,7 @@
 """The values that the clients take and return."""
 import dataclasses
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, NamedTuple, TypeAlias
+from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
 from ._native import RecordMetadata
 from .errors import KafkaError
@@ -56,4 +56,18 @@ Offsets: TypeAlias = Mapping[Any, int | OffsetAndMetadata]  # Mapping would reje
 DeliveryCallback: TypeAlias = Callable[[RecordMetadata, KafkaError | None], object]
 CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], KafkaError | None], object]
 Listener: TypeAlias = Callable[[list[TopicPartition]], object]
+Partitioner: TypeAlias = Callable[[str, bytes | None, int], int]
 TokenProvider: TypeAlias = Callable[[], Token]
+
+# The keys and values that consumers return and producers take. Only type checkers need the defaults.
+if TYPE_CHECKING:
+    from typing_extensions import TypeVar
+
+    K = TypeVar("K", covariant=True, default=bytes)
+    V = TypeVar("V", covariant=True, default=bytes)
+    KeyIn = TypeVar("KeyIn", contravariant=True, default=Data)
+    ValueIn = TypeVar("ValueIn", contravariant=True, default=Data)
+else:
+    from typing import TypeVar
+
+    K, V, KeyIn, ValueIn = map(TypeVar, ("K", "V", "KeyIn", "ValueIn"))

@@ -3,19 +3,19 @@
 A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
 """
 import asyncio
-from collections.abc import AsyncIterator, Callable, Coroutine
+from collections.abc import AsyncIterator, Callable
 from threading import get_ident
 from typing import Any
 
-from . import _arguments
+from . import _arguments, _consumer
 from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting, plain
 from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import Record, RecordMetadata, try_send
 from ._producer import ProducerBase, ProducerBackend
-from ._progress import current_reader
+from ._reports import SendFuture
 from ._transform import TransformLoop
-from ._types import Config, Data, Headers, TokenProvider
+from ._types import Config, Headers, K, KeyIn, TokenProvider, V, ValueIn
 
 __all__ = ["Admin", "Consumer", "Producer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
@@ -52,65 +52,78 @@ class Admin(AsyncClient[AdminBackend]):
     delete_acls = awaiting(AdminBackend.delete_acls)
 
 
-class Producer(ProducerBase, AsyncClient[ProducerBackend]):
-    """Sends records. Many tasks may share it; each topic's records keep the order in which their sends started."""
+class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
+    """Sends records, like Java's KafkaProducer. It has the arguments and errors of klamm.Producer.
 
-    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(ProducerBackend(config, token_provider, blocks=False))
-        self._sends_left = _SENDS_PER_TURN
+    Many tasks may share it. Each topic's records keep the order in which their sends started.
+    """
+
+    _sends_left = _SENDS_PER_TURN
 
     async def send(
         self,
         topic: str,
-        value: Data,
+        value: ValueIn | None,
         *,
-        key: Data = None,
+        key: KeyIn | None = None,
         headers: Headers = None,
         partition: int | None = None,
         timestamp: int | None = None,
     ) -> asyncio.Future[RecordMetadata]:
-        """Waits up to max.block.ms for metadata and buffer space, queues the record, and returns its future.
+        """Queues a record and returns its future, like Java's send().
 
-        Cancellation never withdraws a queued record. If one fails after its future was cancelled or discarded, that is
-        logged, and the next flush() or close() raises the error.
+        timestamp: in milliseconds since the Unix epoch. The default is now.
+
+        If the record fails, flush() or close() raises its error, unless you have awaited or read the future's result.
+        Cancellation never withdraws a queued record.
+
+        Raises KafkaTimeoutError after waiting max.block.ms for metadata, schemas or buffer space, and the exceptions of
+        a serializer or the partitioner. The record is not queued then.
         """
         backend = self._backend
         driver = backend._driver
         loop = driver.loop if driver and driver.thread == get_ident() else None
         if loop is None or not loop.is_running():  # get_running_loop() costs a system call in Python 3.11
             loop = self._use().driver.attach()
-        future: asyncio.Future[RecordMetadata] = loop.create_future()
-        try:
-            must_queue = backend.waiting and _arguments.instance("topic", topic, str) in backend.waiting
-            if must_queue or not try_send(backend.mailbox, topic, value, key, headers, partition, timestamp, future):
-                future = asyncio.Future()  # a forked child has another loop
-                await self._use().wait_and_send((topic, value, key, headers, partition, timestamp, future))
-            self._sends_left -= 1
-            if not self._sends_left:
-                self._sends_left = _SENDS_PER_TURN
-                await asyncio.sleep(0)
-        except asyncio.CancelledError:
-            future.cancel()
-            raise
+        future = SendFuture(loop=loop)
+        must_queue = backend.waiting and _arguments.instance("topic", topic, str) in backend.waiting
+        if must_queue or not try_send(self._mailbox, topic, value, key, headers, partition, timestamp, future):
+            if backend is not self._use():  # a forked child has another loop
+                backend, future = self._backend, SendFuture(loop=self._backend.driver.attach())
+            if waiter := backend.start_send((topic, value, key, headers, partition, timestamp, future)):
+                await backend.wait_and_send(waiter)
+        self._sends_left -= 1
+        if not self._sends_left:
+            self._sends_left = _SENDS_PER_TURN
+            await asyncio.sleep(0)
         return future
 
     async def send_and_wait(
         self,
         topic: str,
-        value: Data,
+        value: ValueIn | None,
         *,
-        key: Data = None,
+        key: KeyIn | None = None,
         headers: Headers = None,
         partition: int | None = None,
         timestamp: int | None = None,
     ) -> RecordMetadata:
-        """Sends a record and returns where it was stored, or raises its error."""
+        """Sends a record and returns where it was stored, like Java's send().get(). The arguments are those of send().
+
+        Waits for linger.ms and the broker. Raises the errors of send() and that of the record, such as
+        RecordTooLargeError, or KafkaTimeoutError after delivery.timeout.ms.
+        """
         return await (await self.send(topic, value, key=key, headers=headers, partition=partition, timestamp=timestamp))
 
     async def close(self, timeout: float | None = None) -> None:
-        """Flushes, aborts an open transaction and closes, even if it is cancelled. After `timeout`, records fail."""
+        """Flushes, aborts an open transaction and closes, like Java's close(). It continues if it is cancelled.
+
+        Records that are left after `timeout` seconds fail with ClosedError; None waits for all.
+        Raises the KafkaError of a failed record as flush() does, after it has closed.
+        """
         await self._backend.close(timeout)
 
+    partitions_for = awaiting(ProducerBackend.partitions_for)
     flush = awaiting(ProducerBackend.flush)
     transaction = plain(ProducerBackend.transaction)
     init_transactions = awaiting(ProducerBackend.init_transactions)
@@ -119,26 +132,22 @@ class Producer(ProducerBase, AsyncClient[ProducerBackend]):
     abort_transaction = awaiting(ProducerBackend.abort_transaction)
 
 
-class Consumer(ConsumerBase, AsyncClient[ConsumerBackend]):
-    """Reads records. One task at a time may poll or iterate, while others make other calls.
+class Consumer(ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
+    """Reads records, like Java's KafkaConsumer. It has the arguments, errors and rule for commits of klamm.Consumer.
 
-    A cancelled poll takes no records. The records of a task that is cancelled while it handles them are returned again.
+    One task at a time may poll or iterate, while others make other calls. A cancelled poll takes no records.
     """
 
-    def __aiter__(self) -> AsyncIterator[Record]:
+    def __aiter__(self) -> AsyncIterator[Record[K, V]]:
         return self.records()
 
-    def records(self, timeout: float | None = None) -> AsyncIterator[Record]:
-        """Returns the records one by one, until none arrives for `timeout` seconds or the consumer is closed."""
-        self._backend.check_usable()
+    def records(self, timeout: float | None = None) -> AsyncIterator[Record[K, V]]:
         return _Records(self, _arguments.seconds("timeout", timeout))
 
-    def poll(self, timeout: float | None = None) -> Coroutine[Any, Any, list[Record]]:
-        """Returns up to max.poll.records records, or an empty list after `timeout` seconds."""
-        # The records belong to the caller, although asyncio.wait_for() may run the coroutine on another task.
-        return self._poll(_arguments.seconds("timeout", timeout), current_reader())
+    async def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+        return await self._backend.reader.poll(_arguments.seconds("timeout", timeout))
 
-    _poll = awaiting(ConsumerBackend.poll)
+    records.__doc__, poll.__doc__ = _consumer.Consumer.records.__doc__, _consumer.Consumer.poll.__doc__
     unsubscribe = awaiting(ConsumerBackend.unsubscribe)
     position = awaiting(ConsumerBackend.position)
     commit = awaiting(ConsumerBackend.commit)
@@ -151,28 +160,29 @@ class Consumer(ConsumerBase, AsyncClient[ConsumerBackend]):
 
 
 class _Records:
-    def __init__(self, consumer: Consumer, timeout: float) -> None:
+    def __init__(self, consumer: Consumer[Any, Any], timeout: float) -> None:
         self._consumer, self._timeout = consumer, timeout
-        self._reader = current_reader()
-        self._records = consumer._backend.cursor.iterate(None)
-        self._is_filled = False
+        self._ready = consumer._backend.reader.iterate(None)
 
     def __aiter__(self) -> "_Records":
-        return _Records(self._consumer, self._timeout)  # each loop must release its own iterator
+        return self
 
-    async def __anext__(self) -> Record:
-        record = next(self._records, None) if self._is_filled else None
-        if record is not None:
+    async def __anext__(self) -> Record[Any, Any]:
+        for record in self._ready:
             return record
-        self._is_filled = False
-        if not await self._consumer._backend.refill(self._timeout, self._reader or current_reader()):
-            raise StopAsyncIteration
-        self._is_filled = True
-        return next(self._records)
+        reader = self._consumer._backend.reader
+        while taken := await reader.take_one(self._timeout):
+            for record in reader.hand_out(taken):
+                return record
+        raise StopAsyncIteration
 
 
 async def consume_transform_produce(
-    consumer: Consumer, producer: Producer, transform: Callable[[Record], object], *, max_attempts: int = 10
+    consumer: Consumer[K, V],
+    producer: Producer[Any, Any],
+    transform: Callable[[Record[K, V]], object],
+    *,
+    max_attempts: int = 10,
 ) -> None:
     """Like klamm.consume_transform_produce(), but awaits `transform`, and runs until it is cancelled."""
     _arguments.instance("consumer", consumer, Consumer)

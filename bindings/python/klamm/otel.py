@@ -21,6 +21,7 @@ from . import _native, aio
 from ._driver import log
 from ._native import Record
 from ._producer import Producer
+from ._types import K, V
 from .errors import KafkaError
 
 try:
@@ -89,7 +90,7 @@ class Instrumentor:
 
 
 @contextlib.contextmanager
-def process(record: Record, *, group: str | None = None) -> Iterator[trace.Span]:
+def process(record: Record[Any, Any], *, group: str | None = None) -> Iterator[trace.Span]:
     """Keeps a span "process TOPIC" active in a `with` block. The span fails if the block raises an exception.
 
     Its parent is the context in the record's headers, or else the active span. `group` names the consumer group.
@@ -102,7 +103,7 @@ def process(record: Record, *, group: str | None = None) -> Iterator[trace.Span]
         _end_process(span)
 
 
-def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Callable[[Record], T]:
+def traced(handler: Callable[[Record[K, V]], T], *, group: str | None = None) -> Callable[[Record[K, V]], T]:
     """Wraps a function of a record in process(). If it returns an awaitable, the span covers that too."""
 
     async def finish(result: Awaitable[object], span: trace.Span, active: context.Context) -> object:
@@ -112,11 +113,11 @@ def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Calla
         finally:
             _end_process(span)
 
-    async def run_async(record: Record) -> object:
+    async def run_async(record: Record[K, V]) -> object:
         with process(record, group=group):
             return await cast(Awaitable[object], handler(record))
 
-    def run(record: Record) -> object:
+    def run(record: Record[K, V]) -> object:
         span, active = _start_process(record, group)
         result = None
         try:
@@ -128,7 +129,7 @@ def traced(handler: Callable[[Record], T], *, group: str | None = None) -> Calla
         return finish(result, span, active) if inspect.isawaitable(result) else result
 
     wrapper = run_async if inspect.iscoroutinefunction(handler) else run
-    return cast(Callable[[Record], T], functools.wraps(handler)(wrapper))
+    return cast(Callable[[Record[K, V]], T], functools.wraps(handler)(wrapper))
 
 
 class _Active:
@@ -181,7 +182,7 @@ def _set_position(span: trace.Span, partition: int, offset: int) -> None:
         span.set_attribute(_OFFSET, offset)
 
 
-def _start_process(record: Record, group: str | None) -> tuple[trace.Span, context.Context]:
+def _start_process(record: Record[Any, Any], group: str | None) -> tuple[trace.Span, context.Context]:
     parent = _extract(record.headers)
     try:
         span, active = _start(trace.SpanKind.CONSUMER, record.topic, parent)

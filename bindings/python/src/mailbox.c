@@ -11,14 +11,6 @@ enum {
   MAX_BACKLOG = 4 << 20 /* bytes; beyond this, other threads' sends wait for the callbacks */
 };
 
-/* klamm.RecordMetadata. */
-typedef struct {
-  PyObject ob_base;
-  PyObject* topic;
-  long long offset, timestamp;
-  int partition;
-} Metadata;
-
 /* The `user` of a record that has an observer. Its address is marked with the lowest bit. */
 typedef struct {
   PyObject *receiver, *observer;
@@ -52,7 +44,8 @@ struct Mailbox {
   klamm_producer_t* producer;
   PyObject* topic; /* of the last report */
   Mail taken;
-  unsigned long dispatcher; /* the thread that runs callbacks, or 0 */
+  unsigned long dispatcher; /* the thread that runs callbacks, while depth is not 0 */
+  int depth; /* greenlets may end their calls in any order */
   unsigned forks;
   int read_end, write_end; /* the pipe holds one byte while has_mail is set */
   atomic_bool has_mail;
@@ -62,8 +55,7 @@ struct Mailbox {
 };
 
 PyTypeObject* mailbox_type;
-static PyTypeObject* metadata_type;
-static PyObject* set_result;
+static PyObject *set_result, *threading, *get_ident;
 unsigned forks;
 
 static void count_fork(void) { forks++; }
@@ -148,15 +140,11 @@ static bool discard(PyObject* result) {
 }
 
 static bool resolve_future(Mailbox* self, PyObject* future, PyObject* metadata, PyObject* error) {
-  const bool fails = error != Py_None;
-  const bool is_set = discard(fails ? PyObject_CallMethod(future, "set_exception", "(O)", error)
-                                    : PyObject_CallMethodObjArgs(future, set_result, metadata, NULL));
-  if (!is_set && !PyErr_ExceptionMatches(PyExc_Exception)) return false;
-  if (!is_set) PyErr_Clear(); /* the future was cancelled, or its loop is closed */
-  if (!fails || (is_set && Py_REFCNT(future) > 1)) return true;
-  /* Nobody can see the failure. The owner reports it, so asyncio need not log each such future. */
-  if (is_set && !discard(PyObject_CallMethod(future, "exception", NULL))) return false;
-  return discard(PyObject_CallMethod(self->owner, "on_failed_records", "iO", 1, error));
+  if (error != Py_None) return discard(PyObject_CallMethod(self->owner, "on_failed_future", "OO", future, error));
+  if (discard(PyObject_CallMethodObjArgs(future, set_result, metadata, NULL))) return true;
+  if (!PyErr_ExceptionMatches(PyExc_Exception)) return false;
+  PyErr_Clear(); /* the future was cancelled, or its loop is closed */
+  return true;
 }
 
 static bool run_callback(Mailbox* self, PyObject* callback, PyObject* metadata, PyObject* error) {
@@ -168,15 +156,8 @@ static bool run_callback(Mailbox* self, PyObject* callback, PyObject* metadata, 
 }
 
 static PyObject* metadata_of(Mailbox* self, const Message* report) {
-  const char* last = self->topic != NULL ? PyUnicode_AsUTF8AndSize(self->topic, NULL) : NULL;
-  if (last == NULL || strcmp(last, report->text) != 0) {
-    Py_XDECREF(self->topic);
-    if ((self->topic = text_of(report->text)) == NULL) return NULL;
-  }
-  Metadata* result = PyObject_New(Metadata, metadata_type);
-  if (result != NULL)
-    *result = (Metadata){result->ob_base, Py_NewRef(self->topic), report->offset, report->timestamp, report->number};
-  return (PyObject*)result;
+  if (!cache_text(&self->topic, report->text)) return NULL;
+  return new_metadata(self->topic, report->number, report->offset, report->timestamp);
 }
 
 static bool run_observer(const Message* report) {
@@ -234,9 +215,17 @@ static bool dispatch_taken(Mailbox* self) {
   return ok;
 }
 
-static bool dispatch(Mailbox* self) {
-  const unsigned long outer = self->dispatcher;
-  self->dispatcher = PyThread_get_thread_ident();
+/* Asks Python each time, because gevent replaces the function. Returns 0 after setting an exception. */
+static unsigned long current_thread(void) {
+  PyObject* number = PyObject_CallMethodObjArgs(threading, get_ident, NULL);
+  const unsigned long thread = number != NULL ? PyLong_AsUnsignedLongMask(number) : 0;
+  Py_XDECREF(number);
+  return thread;
+}
+
+static bool dispatch(Mailbox* self, unsigned long thread) {
+  self->dispatcher = thread;
+  self->depth++;
   bool ok = dispatch_taken(self); /* what an exception has left */
   if (ok && self->has_mail && self->forks == forks) {
     char byte;
@@ -249,18 +238,22 @@ static bool dispatch(Mailbox* self) {
     pthread_mutex_unlock(&self->mutex);
     ok = dispatch_taken(self);
   }
-  self->dispatcher = outer;
+  self->depth--;
   return ok;
 }
 
+bool mailbox_has_mail(Mailbox* self) { return atomic_load_explicit(&self->has_mail, memory_order_relaxed); }
+
 int mailbox_prepare_send(Mailbox* self) {
   if (self->forks != forks) return 0;
-  if (!atomic_load_explicit(&self->has_mail, memory_order_relaxed)) return 1;
-  if (self->dispatcher == 0) return dispatch(self) ? 1 : -1;
+  if (!mailbox_has_mail(self)) return 1;
+  const unsigned long thread = current_thread();
+  if (thread == 0) return -1;
+  if (self->depth == 0) return dispatch(self, thread) ? 1 : -1;
   pthread_mutex_lock(&self->mutex);
   const bool has_room = self->posted.end < MAX_BACKLOG;
   pthread_mutex_unlock(&self->mutex);
-  return has_room || self->dispatcher == PyThread_get_thread_ident();
+  return has_room || self->dispatcher == thread;
 }
 
 int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* receiver, PyObject* observer) {
@@ -310,9 +303,10 @@ static void mailbox_free(Mailbox* self) {
 }
 
 static PyObject* mailbox_dispatch(Mailbox* self, PyObject* may_nest) {
-  if (self->dispatcher != 0 && (may_nest != Py_True || self->dispatcher != PyThread_get_thread_ident()))
-    return Py_NewRef(Py_False);
-  return dispatch(self) ? Py_NewRef(Py_True) : NULL;
+  const unsigned long thread = current_thread();
+  if (thread == 0) return NULL;
+  if (self->depth > 0 && (may_nest != Py_True || self->dispatcher != thread)) return Py_NewRef(Py_False);
+  return dispatch(self, thread) ? Py_NewRef(Py_True) : NULL;
 }
 
 static PyObject* mailbox_attach(Mailbox* self, PyObject* address) {
@@ -330,29 +324,7 @@ static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(arg
   return PyLong_FromUnsignedLong(forks);
 }
 
-static void metadata_free(Metadata* self) {
-  Py_DECREF(self->topic);
-  free_object(self);
-}
-
-static PyObject* metadata_repr(Metadata* self) {
-  return PyUnicode_FromFormat("RecordMetadata(topic=%R, partition=%d, offset=%lld, timestamp=%lld)", self->topic,
-                              self->partition, self->offset, self->timestamp);
-}
-
 bool add_mailbox(PyObject* module) {
-  static PyMemberDef members[] = {
-      {"topic", T_OBJECT_EX, offsetof(Metadata, topic), READONLY, NULL},
-      {"partition", T_INT, offsetof(Metadata, partition), READONLY, "-1 if the record failed before it had one."},
-      {"offset", T_LONGLONG, offsetof(Metadata, offset), READONLY, "-1 with acks=0, or if it is unknown."},
-      {"timestamp", T_LONGLONG, offsetof(Metadata, timestamp), READONLY, "Milliseconds since the Unix epoch."},
-      {0}};
-  static PyType_Slot metadata_slots[] = {{Py_tp_doc, "Where a record was stored."},
-                                         {Py_tp_dealloc, metadata_free},
-                                         {Py_tp_repr, metadata_repr},
-                                         {Py_tp_members, members},
-                                         {0}};
-  static PyType_Spec metadata = {"klamm.RecordMetadata", sizeof(Metadata), 0, INTERNAL_TYPE, metadata_slots};
   static PyMethodDef methods[] = {{"dispatch", METHOD(mailbox_dispatch), METH_O, NULL},
                                   {"attach", METHOD(mailbox_attach), METH_O, NULL},
                                   {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
@@ -363,7 +335,7 @@ bool add_mailbox(PyObject* module) {
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
   if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
   return (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
-         (metadata_type = add_type(module, &metadata)) != NULL && (mailbox_type = add_type(module, &mailbox)) != NULL &&
+         (get_ident = PyUnicode_InternFromString("get_ident")) != NULL && (threading = PyImport_ImportModule("threading")) != NULL && (mailbox_type = add_type(module, &mailbox)) != NULL &&
          PyModule_AddFunctions(module, functions) == 0 && add_address(module, "on_delivery", on_delivery) &&
          add_address(module, "on_log", on_log);
 }

@@ -18,7 +18,38 @@ void free_object(void* object) {
   Py_DECREF(type);
 }
 
+void free_any_object(void* object) {
+  PyTypeObject* type = Py_TYPE((PyObject*)object);
+  ((freefunc)PyType_GetSlot(type, Py_tp_free))(object);
+  Py_DECREF((PyObject*)type);
+}
+
 PyObject* text_of(const char* text) { return PyUnicode_DecodeUTF8(text, (Py_ssize_t)strlen(text), "replace"); }
+
+bool cache_text(PyObject** cached, const char* text) {
+  const char* last = *cached != NULL ? PyUnicode_AsUTF8AndSize(*cached, NULL) : NULL;
+  if (last != NULL && strcmp(last, text) == 0) return true;
+  Py_CLEAR(*cached);
+  return (*cached = text_of(text)) != NULL;
+}
+
+PyObject* compare_fields(PyTypeObject* type, PyObject* self, PyObject* other, int operation) {
+  if ((operation != Py_EQ && operation != Py_NE) || !PyObject_TypeCheck(other, type))
+    return Py_NewRef(Py_NotImplemented);
+  PyObject* left = PyObject_CallMethod(self, "__reduce__", NULL);
+  PyObject* right = left != NULL ? PyObject_CallMethod(other, "__reduce__", NULL) : NULL;
+  PyObject* result = right != NULL ? PyObject_RichCompare(left, right, operation) : NULL;
+  Py_XDECREF(left);
+  Py_XDECREF(right);
+  return result;
+}
+
+Py_hash_t hash_position(PyObject* topic, int partition, long long offset) {
+  PyObject* position = Py_BuildValue("OiL", topic, partition, offset);
+  const Py_hash_t hash = position != NULL ? PyObject_Hash(position) : -1;
+  Py_XDECREF(position);
+  return hash;
+}
 
 PyObject* take_exception(void) {
   PyObject *type, *exception, *traceback;
@@ -72,7 +103,7 @@ PyMODINIT_FUNC PyInit__native(void) {
   PyObject* module = make_exception != NULL ? PyModule_Create(&definition) : NULL;
   if (module == NULL) return NULL;
   if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_callbacks(module) ||
-      !add_cursor(module) || !add_mailbox(module) || !add_owner(module) || !add_record(module) || !add_sender(module))
+      !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) || !add_owner(module) || !add_record(module) || !add_sender(module))
     Py_CLEAR(module);
   return module;
 }

@@ -18,6 +18,7 @@
 bool add_callbacks(PyObject* module);
 bool add_cursor(PyObject* module);
 bool add_mailbox(PyObject* module);
+bool add_metadata(PyObject* module);
 bool add_owner(PyObject* module);
 bool add_record(PyObject* module);
 bool add_sender(PyObject* module);
@@ -28,8 +29,15 @@ PyTypeObject* add_type(PyObject* module, PyType_Spec* spec);
 bool add_address(PyObject* module, const char* name, void* function);
 /* Frees an object of a type that the garbage collector does not track. */
 void free_object(void* object);
+/* Like free_object(), but slower, and for any type. */
+void free_any_object(void* object);
 /* Decodes UTF-8, and replaces invalid sequences. */
 PyObject* text_of(const char* text);
+/* Sets *cached to the text, unless it is equal already. Returns false after setting an exception. */
+bool cache_text(PyObject** cached, const char* text);
+/* Implements == and != for a type whose __reduce__ returns all fields. */
+PyObject* compare_fields(PyTypeObject* type, PyObject* self, PyObject* other, int operation);
+Py_hash_t hash_position(PyObject* topic, int partition, long long offset);
 /* Clears the current exception and returns it. */
 PyObject* take_exception(void);
 
@@ -47,9 +55,10 @@ PyObject* exception_of(Failure failure);
 /* Raises the error, frees it and returns NULL. */
 PyObject* raise_error(klamm_error_t* error);
 
-/* ---- record.c ---- */
+/* ---- record.c and metadata.c ---- */
 
 PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic);
+PyObject* new_metadata(PyObject* topic, int partition, long long offset, long long timestamp);
 
 /* ---- mailbox.c ---- */
 
@@ -57,6 +66,7 @@ typedef struct Mailbox Mailbox;
 extern PyTypeObject* mailbox_type;
 extern unsigned forks; /* one more in a child than in its parent */
 
+bool mailbox_has_mail(Mailbox* mailbox);
 /* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
 int mailbox_prepare_send(Mailbox* mailbox);
 /* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above.

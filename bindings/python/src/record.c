@@ -4,7 +4,9 @@
 typedef struct {
   PyObject ob_base;
   PyObject *topic, *value;
-  PyObject* headers; /* a tuple if Python has created the record, or else NULL */
+  /* These two are NULL in a record from the library. In any other, `bytes` is empty. */
+  PyObject* key;
+  PyObject* headers; /* a tuple, or the record that has them */
   long long offset, timestamp;
   int partition, leader_epoch;
   int key_size; /* -1 for no key */
@@ -14,6 +16,8 @@ typedef struct {
 } Record;
 
 static PyTypeObject* record_type;
+/* Keys and values other than bytes may form cycles. Only their records pay for the garbage collector. */
+static PyTypeObject* tracked_type;
 
 static PyObject* bytes_or_none(const void* data, size_t size) {
   return data != NULL ? PyBytes_FromStringAndSize(data, (Py_ssize_t)size) : Py_NewRef(Py_None);
@@ -24,7 +28,7 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
   if (PyObject_Init((PyObject*)self, record_type) == NULL) return NULL;
   self->topic = Py_NewRef(topic);
   self->value = bytes_or_none(row->value, row->value_size);
-  self->headers = NULL;
+  self->key = self->headers = NULL;
   self->headers_size = (int)row->headers_size;
   self->key_size = row->key != NULL ? (int)row->key_size : -1;
   if (row->header_count > 0) memcpy(self->bytes, row->headers, row->headers_size);
@@ -39,37 +43,76 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
   return (PyObject*)self;
 }
 
+/* Copies the fields, whose references are borrowed. */
+static PyObject* new_tracked(Record* fields) {
+  Record* self = PyObject_GC_New(Record, tracked_type);
+  if (self == NULL) return NULL;
+  fields->ob_base = self->ob_base;
+  *self = *fields;
+  Py_INCREF(self->topic);
+  Py_INCREF(self->key);
+  Py_INCREF(self->value);
+  Py_INCREF(self->headers);
+  PyObject_GC_Track(self);
+  return (PyObject*)self;
+}
+
 static PyObject* record_new(PyTypeObject* Py_UNUSED(type), PyObject* arguments, PyObject* keywords) {
   static char* names[] = {"topic",        "partition",          "offset", "key", "value", "headers", "timestamp",
                           "leader_epoch", "is_log_append_time", NULL};
-  klamm_consumer_record_t row = {0};
-  PyObject *topic, *headers = NULL, *epoch = Py_None;
-  long long offset, timestamp = -1;
-  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|z#z#OLOp:Record", names, &topic, &row.partition, &offset,
-                                   &row.key, &row.key_size, &row.value, &row.value_size, &headers, &timestamp, &epoch,
-                                   &row.timestamp_type))
+  Record fields = {.key = Py_None, .value = Py_None, .timestamp = -1, .leader_epoch = -1};
+  PyObject *headers = NULL, *epoch = Py_None;
+  int is_log_append_time = 0;
+  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|OOOLOp:Record", names, &fields.topic, &fields.partition,
+                                   &fields.offset, &fields.key, &fields.value, &headers, &fields.timestamp, &epoch,
+                                   &is_log_append_time))
     return NULL;
-  row.offset = offset;
-  row.timestamp = timestamp;
-  row.leader_epoch = -1;
-  if (epoch != Py_None && !PyArg_Parse(epoch, "i", &row.leader_epoch)) return NULL;
-  Record* self = (Record*)new_record(&row, topic);
-  if (self != NULL && headers != NULL && (self->headers = PySequence_Tuple(headers)) == NULL) Py_CLEAR(self);
-  return (PyObject*)self;
+  fields.is_log_append_time = (char)is_log_append_time;
+  if (epoch != Py_None && !PyArg_Parse(epoch, "i", &fields.leader_epoch)) return NULL;
+  if ((fields.headers = headers != NULL ? PySequence_Tuple(headers) : PyTuple_New(0)) == NULL) return NULL;
+  PyObject* self = new_tracked(&fields);
+  Py_DECREF(fields.headers);
+  return self;
+}
+
+static PyObject* record_with(Record* self, PyObject* const* arguments, Py_ssize_t count) {
+  if (count != 2) return PyErr_Format(PyExc_TypeError, "_with() takes a key and a value");
+  Record fields = *self;
+  fields.key = arguments[0];
+  fields.value = arguments[1];
+  fields.headers = (PyObject*)self;
+  return new_tracked(&fields);
 }
 
 static void record_free(Record* self) {
   Py_DECREF(self->topic);
   Py_XDECREF(self->value);
-  Py_XDECREF(self->headers);
   free_object(self);
 }
 
+static int tracked_traverse(Record* self, visitproc visit, void* arg) {
+  Py_VISIT(self->key);
+  Py_VISIT(self->value);
+  Py_VISIT(self->headers);
+  return 0;
+}
+
+static void tracked_free(Record* self) {
+  PyObject_GC_UnTrack(self);
+  Py_DECREF(self->topic);
+  Py_DECREF(self->key);
+  Py_DECREF(self->value);
+  Py_DECREF(self->headers);
+  free_any_object(self);
+}
+
 static PyObject* record_key(Record* self, void* Py_UNUSED(closure)) {
+  if (self->key != NULL) return Py_NewRef(self->key);
   return bytes_or_none(self->key_size >= 0 ? self->bytes + self->headers_size : NULL, (size_t)self->key_size);
 }
 
 static PyObject* record_headers(Record* self, void* Py_UNUSED(closure)) {
+  while (self->headers != NULL && !PyTuple_CheckExact(self->headers)) self = (Record*)self->headers;
   if (self->header_count == 0) return self->headers != NULL ? PySequence_List(self->headers) : PyList_New(0);
   const klamm_consumer_record_t row = {.struct_size = sizeof row,
                                        .headers = self->bytes,
@@ -99,6 +142,16 @@ static PyObject* record_reduce(Record* self, PyObject* Py_UNUSED(argument)) {
                        self->is_log_append_time);
 }
 
+static PyObject* record_compare(PyObject* self, PyObject* other, int operation) {
+  return compare_fields(record_type, self, other, operation);
+}
+
+static Py_hash_t record_hash(Record* self) { return hash_position(self->topic, self->partition, self->offset); }
+
+static PyObject* refuse_subclass(PyObject* Py_UNUSED(type), PyObject* Py_UNUSED(argument)) {
+  return PyErr_Format(PyExc_TypeError, "klamm.Record cannot have subclasses");
+}
+
 static PyObject* record_repr(Record* self) {
   PyObject* key = record_key(self, NULL);
   if (key == NULL) return NULL;
@@ -113,25 +166,32 @@ bool add_record(PyObject* module) {
       {"topic", T_OBJECT_EX, offsetof(Record, topic), READONLY, NULL},
       {"partition", T_INT, offsetof(Record, partition), READONLY, NULL},
       {"offset", T_LONGLONG, offsetof(Record, offset), READONLY, NULL},
-      {"value", T_OBJECT_EX, offsetof(Record, value), READONLY, "bytes, or None for a tombstone."},
+      {"value", T_OBJECT_EX, offsetof(Record, value), READONLY, "None for a tombstone."},
       {"timestamp", T_LONGLONG, offsetof(Record, timestamp), READONLY, "Milliseconds since the Unix epoch."},
       {"is_log_append_time", T_BOOL, offsetof(Record, is_log_append_time), READONLY,
        "Whether the broker set the timestamp."},
       {0}};
   static PyGetSetDef properties[] = {
-      {"key", (getter)record_key, NULL, "bytes, or None for no key.", NULL},
+      {"key", (getter)record_key, NULL, "None for no key.", NULL},
       {"headers", (getter)record_headers, NULL, "A new list of (str, bytes or None) pairs. Names may repeat.", NULL},
       {"leader_epoch", (getter)record_epoch, NULL, "None if it is unknown.", NULL},
       {0}};
-  static PyMethodDef methods[] = {{"__reduce__", METHOD(record_reduce), METH_NOARGS, NULL}, {0}};
-  static PyType_Slot slots[] = {{Py_tp_doc, "A consumed record. It is immutable, and can be pickled."},
+  static PyMethodDef methods[] = {{"__reduce__", METHOD(record_reduce), METH_NOARGS, NULL},
+ {"_with", METHOD(record_with), METH_FASTCALL, NULL},
+ {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL},
+ {"__init_subclass__", refuse_subclass, METH_NOARGS | METH_CLASS, NULL}, {0}};
+  static PyType_Slot slots[] = {{Py_tp_doc, "A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.\n\n"
+"The key and the value are bytes, unless the consumer has deserializers."},
                                 {Py_tp_new, record_new},
                                 {Py_tp_dealloc, record_free},
-                                {Py_tp_repr, record_repr},
+                                {Py_tp_richcompare, record_compare}, {Py_tp_hash, record_hash}, {Py_tp_repr, record_repr},
                                 {Py_tp_members, members},
                                 {Py_tp_getset, properties},
                                 {Py_tp_methods, methods},
                                 {0}};
-  static PyType_Spec spec = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE, slots};
-  return (record_type = add_type(module, &spec)) != NULL;
+  static PyType_Spec spec = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
+  static PyType_Slot tracked_slots[] = {{Py_tp_dealloc, tracked_free}, {Py_tp_traverse, tracked_traverse}, {0}};
+  static PyType_Spec tracked = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC, tracked_slots};
+  return (record_type = add_type(module, &spec)) != NULL &&
+         (tracked_type = (PyTypeObject*)PyType_FromSpecWithBases(&tracked, (PyObject*)record_type)) != NULL;
 }

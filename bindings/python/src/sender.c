@@ -161,15 +161,13 @@ static PyObject* sender_send(Sender* self, PyObject* const* arguments, Py_ssize_
     return wrong_type("on_delivery", "callable or None", given[RECEIVER]), NULL;
   const int result = send_through(self->mailbox, given);
   if (result != 0) return result < 0 ? NULL : Py_NewRef(Py_None);
-  return PyObject_CallMethod((PyObject*)self, "_wait_and_send", "OOOOOOO", given[TOPIC], given[VALUE], given[KEY],
+  return PyObject_CallMethod((PyObject*)self, "_send", "OOOOOOO", given[TOPIC], given[VALUE], given[KEY],
                              given[HEADERS], given[PARTITION], given[TIMESTAMP], given[RECEIVER]);
 }
 
 static void sender_free(Sender* self) {
-  PyTypeObject* type = Py_TYPE((PyObject*)self);
   Py_XDECREF(self->mailbox);
-  ((freefunc)PyType_GetSlot(type, Py_tp_free))(self);
-  Py_DECREF((PyObject*)type);
+  free_any_object(self);
 }
 
 static PyObject* observed_headers_new(PyTypeObject* type, PyObject* arguments, PyObject* Py_UNUSED(keywords)) {
@@ -187,7 +185,7 @@ static void observed_headers_free(ObservedHeaders* self) {
 }
 
 static bool add_observed_headers(PyObject* module) {
-  static PyMemberDef members[] = {{"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL}, {0}};
+  static PyMemberDef members[] = {{"headers", T_OBJECT_EX, offsetof(ObservedHeaders, headers), 0, NULL}, {"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL}, {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, observed_headers_new}, {Py_tp_dealloc, observed_headers_free}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {"klamm._native.ObservedHeaders", sizeof(ObservedHeaders), 0, FINAL_TYPE, slots};
@@ -198,10 +196,14 @@ bool add_sender(PyObject* module) {
   static const char documentation[] =
       "send($self, /, topic, value, *, key=None, headers=None, partition=None, timestamp=None, "
       "on_delivery=None)\n--\n\n"
-      "Queues a record. Waits up to max.block.ms for metadata and buffer space.\n\n"
-      "A later send(), poll(), flush() or close() calls on_delivery(metadata, error). Without a callback, a failure\n"
-      "is logged, and the next flush() or close() raises it.";
-  static PyMethodDef methods[] = {{"send", METHOD(sender_send), METH_FASTCALL | METH_KEYWORDS, documentation}, {0}};
+      "Queues a record, like Java's send(). Waits up to max.block.ms for metadata, schemas and buffer space.\n\n"
+      "timestamp: in milliseconds since the Unix epoch. The default is now.\n"
+      "on_delivery: a later send(), poll(), flush() or close() calls it with (metadata, error). Without it, a failure\n"
+      "    is logged, and the next flush() or close() raises it.\n\n"
+      "Raises KafkaTimeoutError after max.block.ms, and the exceptions of a serializer or the partitioner. The record\n"
+      "is not queued then.";
+  static PyMethodDef methods[] = {{"send", METHOD(sender_send), METH_FASTCALL | METH_KEYWORDS, documentation},
+ {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL}, {0}};
   static PyMemberDef members[] = {{"_mailbox", T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_dealloc, sender_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {"klamm._native.Sender", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,

@@ -26,7 +26,7 @@ klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAM
 klamm_pytest(config TARGETS klamm-test-certificates)
 klamm_pytest(kit)
 klamm_pytest(plugin)
-foreach(name producer consumer aio process metrics)
+foreach(name producer consumer aio delivery serializers process metrics)
   klamm_pytest(${name})
 endforeach()
 klamm_pytest(arguments NEEDS otelpython)

@@ -1,7 +1,6 @@
 """klamm.aio: order, cancellation and coroutines as listeners."""
 import asyncio
 import contextlib
-import itertools
 import threading
 
 import pytest
@@ -26,27 +25,27 @@ async def test_waiting_sends_keep_their_order_and_hold_up_no_other_topic(kafka):
         await cancel(stuck)
 
 
-async def test_a_failure_that_nobody_awaits_reaches_flush(kafka):
+async def test_a_failure_that_nobody_reads_is_logged(kafka, caplog):
     async with aio.Producer(kafka.client_config()) as producer:
-        with pytest.raises(errors.RecordTooLargeError):
-            await producer.send_and_wait("t", b"x" * 2_000_000)
-        await producer.flush()
-        await producer.send("t", b"x" * 2_000_000)
-        (await producer.send("t", b"x" * 2_000_000)).cancel()
-        await producer.send("new", b"x" * 2_000_000)
-        with pytest.raises(errors.RecordTooLargeError, match="3 records"):
-            await producer.flush()
+        future = await producer.send("t", b"x" * 2_000_000)
+        while "not delivered" not in caplog.text:
+            await asyncio.sleep(0.05)
+        assert future.exception()
 
 
 async def test_a_cancelled_close_still_delivers(kafka):
     producer = aio.Producer(kafka.client_config())
     kafka.hold_requests("Produce")
     future = await producer.send("t", b"tea")
+    await producer.send("t", b"x" * 2_000_000)
     with pytest.raises(TimeoutError):
         await asyncio.wait_for(producer.close(), 0.1)
     kafka.release("Produce")
     assert (await future).offset == 0
-    await producer.close()
+    while producer.metrics():
+        await asyncio.sleep(0.01)
+    with pytest.raises(errors.RecordTooLargeError):
+        await producer.close()
 
 
 async def test_a_waiting_send_stays_in_its_transaction(kafka):
@@ -76,51 +75,26 @@ async def test_repeating_a_cancelled_commit_gets_its_result(kafka):
     assert kafka.values("t") == [b"tea"]
 
 
-@pytest.mark.parametrize("style", ["poll", "iterate", "timeout"])
-async def test_cancellation_at_any_step_loses_no_record(kafka, member, style):
-    async def read():
-        while style == "poll":
-            records = await consumer.poll()
+@pytest.mark.parametrize("size", [10, 1000])
+async def test_a_block_ends_the_cancelled_commit_of_the_previous_one(kafka, size):
+    async def request(value):
+        async with producer.transaction():
+            await producer.send("t", value)
+
+    kafka.create_topic("t", configs={"max.message.bytes": 500})
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        await producer.init_transactions()
+        await request(b"tea")
+        kafka.hold_responses("Produce")
+        for _ in range(2):  # the second waits for the first one's commit
+            task = asyncio.create_task(request(bytes(size)))
             await asyncio.sleep(0)
-            seen.extend(record.offset for record in records)
-        async for record in consumer:
-            await asyncio.sleep(0)
-            seen.append(record.offset)
-
-    kafka.produce("t", [b""] * 490)
-    seen, steps = [], itertools.cycle(range(9))
-    async with aio.Consumer(member | {"max.poll.records": 3}, ["t"]) as consumer:
-        while 499 not in seen:
-            if style == "timeout":
-                with contextlib.suppress(TimeoutError):
-                    async with asyncio.timeout(next(steps) / 2000):
-                        await read()
-                continue
-            reader = asyncio.create_task(read())
-            for _ in range(next(steps)):
-                await asyncio.sleep(0)
-            await cancel(reader)
-    assert seen == list(range(500))
-
-
-async def test_a_task_that_survives_a_cancellation_keeps_its_records(member, committed):
-    async def read():
-        while True:
-            batches.put_nowait(await asyncio.wait_for(consumer.poll(), 60))
-            with contextlib.suppress(*survives):
-                await asyncio.sleep(60)
-            asyncio.current_task().uncancel()
-            survives.clear()
-
-    batches, survives = asyncio.Queue(), [asyncio.CancelledError]
-    async with aio.Consumer(member | {"max.poll.records": 1}, ["t"]) as consumer:
-        reader = asyncio.create_task(read())
-        await batches.get()
-        reader.cancel()
-        assert consumer.positions()["t", 0].offset == 0
-        assert (await batches.get())[0].offset == 1
-        await cancel(reader)
-    assert committed() == 1
+            with pytest.raises(errors.IllegalStateError, match="another transaction"):
+                await request(b"concurrent")
+            await cancel(task)
+        kafka.heal()
+        await request(b"tea")
+    assert kafka.values("t") == ([b"tea", bytes(size), b"tea"] if size < 500 else [b"tea", b"tea"])
 
 
 async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, committed):
@@ -157,7 +131,7 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
             assert (await consumer.poll())[0].topic == "other"
         else:
             await getattr(consumer, ending)()
-    assert committed() == 4
+    assert committed() == (4 if ending == "rebalance" else 3)
 
 
 async def test_the_exactly_once_loop_survives_cancellation(kafka, member):

@@ -79,6 +79,9 @@ def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
         "async def use(p: klamm.Producer, c: klamm.Consumer, a: klamm.aio.Consumer) -> int:",
         "    p.send('t', 1)  # type: ignore[arg-type]",
         "    c.commit(timeout='1')  # type: ignore[arg-type]",
+        "    n: int | None = klamm.Consumer({}, value_deserializer=len).poll()[0].value",
+        "    n = klamm.Consumer({}).poll()[0].value  # type: ignore[assignment]",
+        "    klamm.Producer({}, value_serializer=hex).send('t', n, key=b'')",
         "    c.commit(a.positions())",
         "    return (await a.poll())[0].offset + c.end_offsets([('t', 0)])[klamm.TopicPartition('t', 0)]",
     ]

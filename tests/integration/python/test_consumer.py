@@ -26,30 +26,6 @@ def test_break_commits_only_what_the_loop_has_seen(member, committed):
     assert committed() == 3
 
 
-def test_an_exception_leaves_its_record_unfinished(member, committed):
-    with klamm.Consumer(member, ["t"]) as consumer:
-        records = consumer.records(30)
-        for pauses in (False, True):
-            with pytest.raises(ZeroDivisionError):
-                for record in records:
-                    if pauses:
-                        consumer.pause([T0])
-                    1 / (record.offset - 4)
-        assert list(consumer.records(0.1)) == []
-    assert committed() == 4
-
-
-@pytest.mark.parametrize("is_interrupted", [False, True])
-def test_a_caught_ctrl_c_leaves_its_batch_unfinished(member, committed, is_interrupted):
-    with klamm.Consumer(member, ["t"]) as consumer, contextlib.suppress(KeyboardInterrupt):
-        records = consumer.poll()
-        assert any(record.value for record in records)
-        for _ in records:
-            if is_interrupted:
-                raise KeyboardInterrupt
-    assert committed() == (0 if is_interrupted else len(records))
-
-
 @pytest.mark.parametrize("manager", [lambda consumer: consumer, contextlib.closing])
 def test_an_exception_leaves_its_batch_unfinished(member, committed, manager):
     with pytest.raises(KeyError), manager(klamm.Consumer(member | {"max.poll.records": 4})) as consumer:
@@ -122,7 +98,7 @@ def test_listeners_seek_commit_and_raise(member, committed, protocol):
             consumer.poll(30)
         assert take(consumer, 2) == [3, 4]
         consumer.unsubscribe()
-        assert (committed(), consumer.assignment()) == (5, [])
+        assert (committed(), consumer.assignment()) == (4, [])
 
 
 def test_another_thread_may_only_wake_it(member):

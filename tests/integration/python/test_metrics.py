@@ -31,13 +31,13 @@ def await_values(client, condition, topic=None):
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_another_thread_reads_during_a_listener_and_a_handler(member, protocol):
     seen = []
-    with klamm.Consumer(member | {"group.protocol": protocol, "max.poll.records": 3}) as consumer:
+    with klamm.Consumer(member | {"group.protocol": protocol}) as consumer:
         consumer.subscribe(["t"], on_assigned=lambda _: seen.append(values(consumer)["assigned-partitions"]))
         for _ in consumer:
-            assert (values(consumer, "t"), seen[-1]) == ({"records-lag": 7, "records-lead": 3}, 1)
+            assert (values(consumer, "t"), seen[-1]) == ({"records-lag": 9, "records-lead": 1}, 1)
             break
         consumer.commit()
-        expected = {"commit-total": 1, "rebalance-total": len(seen), "failed-rebalance-total": 0, "records-lag-max": 7}
+        expected = {"commit-total": 1, "rebalance-total": len(seen), "failed-rebalance-total": 0, "records-lag-max": 9}
         assert expected.items() <= values(consumer).items()
         consumer.unsubscribe()
         assert values(consumer, "t") == {}

@@ -25,7 +25,7 @@ OTEL_CPP = {
     "headers-1.21.0-ha770c72_0": "dbd811e7a7bd9b96fccffe795ba539ac6ffcc5e564d0bec607f62aa27fa86a17",
     "1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
 }
-PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0"
+PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
 PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"

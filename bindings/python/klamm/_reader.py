@@ -1,0 +1,218 @@
+"""Polls a consumer, and knows which records the application has finished.
+
+    a partition   | finished | unfinished, or else taken | in the library
+                                                         ^ the library's position
+
+The records that were handed out last are `unfinished`. Asking for more finishes them, so the library may commit its
+positions during any poll. Records are `taken` only inside a poll, while they are deserialized.
+"""
+import asyncio
+import contextlib
+import sys
+import threading
+import time
+from collections.abc import Callable, Iterator, Sequence
+from typing import Any, TypeAlias
+
+from . import _c as c
+from . import _library, _native, errors
+from ._client import Backend
+from ._driver import Call
+from ._listeners import Listeners
+from ._native import Record
+from ._serialization import Decoder, WouldBlock
+from ._types import CommitCallback, OffsetAndMetadata, TopicPartition
+
+Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
+Records: TypeAlias = list[Record[Any, Any]]
+_STEPS_PER_TURN = 1000  # a backlog must not starve other tasks
+_TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
+
+
+def first_offsets(records: Sequence[Record]) -> Positions:
+    first = {(record.topic, record.partition): record for record in reversed(records)}
+    return {TopicPartition(*key): OffsetAndMetadata(one.offset, "", one.leader_epoch) for key, one in first.items()}
+
+
+class Reader:
+    def __init__(self, backend: Backend, decoder: Decoder | None) -> None:
+        driver, handle = backend.check_usable()
+        self.cursor = _native.Cursor(handle.address, driver.mailbox)
+        self.listeners = Listeners(backend)
+        self.commits: list[tuple[Call, CommitCallback]] = []
+        self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
+        self._backend, self._decoder = backend, decoder
+        self._thread: int | None = None  # that of the running poll
+        self._blocked: tuple[Record, WouldBlock] | None = None
+
+    def is_polled_elsewhere(self) -> bool:
+        return self._thread not in (None, threading.get_ident())
+
+    # ---- positions
+
+    def positions(self) -> Positions:
+        """Returns the offsets after the records that were handed out."""
+        rows = _library.rows(c.consumer_positions, self._backend.handle)
+        return _library.offsets_in(rows) | first_offsets(self.cursor.taken)
+
+    def finish(self, offsets: Positions | None = None) -> None:
+        """Finishes all records, or those before an explicit commit, so that no later commit goes back to them."""
+        ends = {tuple(partition): at.offset for partition, at in (offsets or {}).items()}
+        left = () if offsets is None else self.cursor.unfinished
+        self.cursor.unfinished = tuple(one for one in left if one.offset >= ends.get((one.topic, one.partition), 0))
+
+    def put_back(self, kept: int = 0) -> None:
+        """Makes the library fetch the taken records again, except for the first `kept`."""
+        self._seek(first_offsets(self.cursor.taken[kept:]))
+        self.cursor.taken = self.cursor.taken[:kept]
+
+    def rewind(self) -> None:
+        """Also puts back the unfinished records, so that no commit of the library or a listener covers them."""
+        self.cursor.steps_left = 0
+        self.put_back()
+        if first := first_offsets(self.cursor.unfinished):
+            now = self.positions()
+            self._seek({key: at for key, at in first.items() if at.offset < now.get(key, at).offset})
+            self.finish()
+
+    def _seek(self, offsets: Positions) -> None:
+        if offsets:
+            c.consumer_seek_all(self._backend.handle, _library.partition_list(offsets))
+
+    # ---- wakeups and callbacks
+
+    def is_woken(self) -> bool:
+        return self.cursor.is_interrupted and not self._backend.is_closing
+
+    def raise_wakeup(self) -> None:
+        if self.is_woken():
+            self.cursor.is_interrupted = False
+            raise errors.WakeupError("wakeup() interrupted the call")
+
+    def run_events(self, handle: _library.Handle) -> None:
+        mailbox = self._backend.driver.mailbox
+        try:
+            c.consumer_run_events(handle)
+        finally:
+            mailbox.dispatch(False)
+
+    def run_commit_callbacks(self) -> None:
+        while self.commits and self.commits[0][0].is_done():
+            commit, callback = self.commits.pop(0)
+            rows, error = commit.outcome()
+            callback(_library.offsets_in(rows), error)
+
+    # ---- polling
+
+    def iterate(self, wait: Callable[[], Records] | None) -> Iterator[Record[Any, Any]]:
+        self._backend.check_usable()
+        return self.cursor.iterate(self._decode if self._decoder else None, wait)
+
+    async def poll(self, timeout: float) -> Records:
+        return self.hand_out(await self.take(timeout))
+
+    def hand_out(self, records: Records) -> Records:
+        """Python raises KeyboardInterrupt only at calls and loops, so none comes between this and a caller's return."""
+        cursor = self.cursor
+        cursor.unfinished, cursor.taken = cursor.taken, ()
+        return records if cursor.unfinished else []  # a signal handler may have put them back
+
+    async def take_one(self, timeout: float) -> Records:
+        """For an iterator, which ends when the consumer is closed, but not while a record waits for its schema."""
+        try:
+            return await self.take(timeout, is_step=True)
+        except errors.ClosedError:
+            if not self._backend.is_closing:  # a listener has used another client
+                raise
+            return []
+
+    async def take(self, timeout: float, is_step: bool = False) -> Records:
+        """Finishes the last records, and waits for more. The caller hands them out."""
+        handle, cursor = self._backend.handle, self.cursor
+        if self._thread is not None or self.listeners.is_caller():
+            raise errors.ConcurrentModificationError("the consumer is already being polled")
+        try:
+            self._thread, cursor.steps_left, cursor.unfinished = threading.get_ident(), 0, ()
+            if cursor.taken:  # Ctrl-C has interrupted the last poll
+                self.put_back()
+            deadline = time.monotonic() + timeout
+            if not self._backend.blocks:
+                self._backend.driver.attach()
+                await asyncio.sleep(0)
+            while True:
+                was_blocked = self._blocked
+                records = self._take_now(handle, 1 if is_step else sys.maxsize)
+                if is_step and (was_blocked or self._blocked):
+                    deadline = time.monotonic() + max(timeout, _TIME_TO_FETCH)
+                if records or time.monotonic() >= deadline:
+                    break
+                await self._wait(deadline - time.monotonic())
+            cursor.steps_left = _STEPS_PER_TURN if records and not self._blocked else 0
+            return records
+        finally:
+            self._thread = None
+
+    def _take_now(self, handle: _library.Handle, limit: int) -> Records:
+        backend, listeners = self._backend, self.listeners
+        self.raise_wakeup()
+        listeners.raise_exception()
+        if listeners.is_idle() and not backend.is_closing:
+            self.run_events(handle)
+            listeners.raise_exception()
+            self.run_commit_callbacks()
+        if backend.is_closing:
+            raise backend.closed_error()
+        if not listeners.is_idle() or self._is_blocked():
+            return []
+        self.cursor.take(limit)
+        return self._decode() if self._decoder else list(self.cursor.taken)
+
+    async def _wait(self, left: float) -> None:
+        backend, cursor, listeners = self._backend, self.cursor, self.listeners
+        if not listeners.is_idle():
+            await backend.driver.until(lambda: listeners.is_idle() or backend.is_closing, left)
+        elif self._blocked:  # the descriptor stays readable
+            lookup = self._blocked[1].future
+            await backend.driver.until(lambda: lookup.done() or cursor.is_interrupted, min(left, 0.1))
+        else:  # in slices, so that last-poll-seconds-ago tells an idle consumer from a stuck one
+            await backend.driver.until(lambda: cursor.is_interrupted, min(left, 1.0), self.descriptor)
+
+    # ---- deserializing
+
+    def _decode(self) -> Records:
+        """Deserializes the taken records up to the first that fails, and puts back the others."""
+        decoder, taken, outer = self._decoder, self.cursor.taken, self._thread
+        assert decoder
+        records: Records = []
+        try:
+            self._thread = threading.get_ident()
+            for record in taken:
+                records.append(decoder(record))
+        except Exception as error:
+            self.cursor.steps_left = 0
+            self.put_back(len(records))
+            if isinstance(error, WouldBlock):
+                self._blocked = record, error
+                with contextlib.suppress(errors.ClosedError):
+                    self._backend.driver.watch(error.future)
+            elif not records:  # otherwise a later poll meets the record again
+                raise
+        finally:
+            self._thread = outer
+        return records
+
+    def _is_blocked(self) -> bool:
+        """Returns whether the next record still waits for its deserializer's future. Raises that future's failure."""
+        if not self._blocked:
+            return False
+        record, blocked = self._blocked
+        partition = TopicPartition(record.topic, record.partition)
+        paused = _library.partitions_in(_library.rows(c.consumer_paused, self._backend.handle))
+        position = self.positions().get(partition)
+        is_next = position is not None and position.offset == record.offset and partition not in paused
+        if is_next and not blocked.future.done():
+            return True
+        self._blocked = None
+        if is_next:
+            Decoder.check(record, blocked)
+        return False

@@ -1,0 +1,320 @@
+"""The rules for commits and for flush(), in every coding style and on every runtime.
+
+Each test is a coroutine. With a blocking client, it never suspends.
+"""
+import asyncio
+import concurrent.futures
+import contextlib
+import functools
+import gc
+import inspect
+import itertools
+import subprocess
+import sys
+import time
+import types
+
+import pytest
+import uvloop
+from klammtest.run import wait_until
+
+import klamm
+from klamm import aio, errors
+
+T0 = klamm.TopicPartition("t", 0)
+TOO_LARGE = bytes(2_000_000)
+table = pytest.mark.parametrize
+
+
+async def done(result):
+    return await result if inspect.isawaitable(result) else result
+
+
+# ---- styles. Each passes records to `handle` until that returns true.
+
+
+def loop(consumer, handle):
+    for record in consumer:
+        if handle(record):
+            break
+
+
+def generator(consumer, handle):
+    loop((record for record in consumer), handle)
+
+
+def slices(consumer, handle):
+    any(map(handle, itertools.chain.from_iterable(itertools.islice(consumer, 2) for _ in itertools.count())))
+
+
+def lists(consumer, handle):
+    loop(itertools.chain.from_iterable(iter(consumer.poll, None)), handle)
+
+
+async def async_loop(consumer, handle):
+    async for record in consumer:
+        if handle(record):
+            break
+
+
+async def async_generator(consumer, handle):
+    await async_loop((record async for record in consumer), handle)
+
+
+async def cancelled_tasks(consumer, handle, read=lambda consumer: anext(aiter(consumer))):
+    for turns in itertools.cycle(range(4)):
+        task = asyncio.create_task(read(consumer))
+        for _ in range(turns):
+            await asyncio.sleep(0)
+        task.cancel()
+        await asyncio.wait([task])
+        if not task.cancelled() and handle(task.result()):
+            break
+
+
+async def cancelled_lists(consumer, handle):
+    await cancelled_tasks(consumer, lambda records: handle(*records), aio.Consumer.poll)
+
+
+# ---- runtimes
+
+
+def eager_for_311(loop, coroutine, **options):
+    """Runs a task's first step inside create_task(), like asyncio.eager_task_factory."""
+
+    @types.coroutine
+    def resume(waiting):
+        try:
+            for turn in itertools.count():
+                try:
+                    yield waiting
+                except BaseException as error:
+                    waiting = coroutine.throw(error)
+                else:
+                    waiting = coroutine.send(None) if turn else waiting
+        except StopIteration as end:
+            return end.value
+
+    try:
+        first = coroutine.send(None)
+    except StopIteration as end:
+        future = loop.create_future()
+        future.set_result(end.value)
+        return future
+    next(rest := resume(first))  # only a started generator passes on a cancellation
+    return asyncio.Task(rest, loop=loop, **options)
+
+
+def eager(test):
+    async def start():
+        asyncio.get_running_loop().set_task_factory(getattr(asyncio, "eager_task_factory", eager_for_311))
+        await test
+        asyncio.get_running_loop().set_task_factory(None)
+
+    asyncio.run(start())
+
+
+RUNTIMES = {"blocking": klamm._driver.run, "asyncio": asyncio.run, "eager": eager, "uvloop": uvloop.run}
+LOOPS = ["asyncio", "eager", "uvloop"]
+STYLES = [("blocking", style) for style in (loop, generator, slices, lists)]
+STYLES += itertools.product(LOOPS, (async_loop, async_generator, cancelled_tasks, cancelled_lists))
+
+
+def on_runtime(test):
+    @functools.wraps(test)
+    def run(**arguments):
+        RUNTIMES[arguments["runtime"]](test(**arguments))
+
+    return run
+
+
+@contextlib.asynccontextmanager
+async def block(client):
+    async with contextlib.AsyncExitStack() as stack:
+        yield stack.enter_context(client) if hasattr(client, "__enter__") else await stack.enter_async_context(client)
+
+
+def consumer_for(runtime, style, config, **options):
+    sizes = {"max.poll.records": 1} if style in (lists, cancelled_lists) else {}
+    return (klamm if runtime == "blocking" else aio).Consumer(config | sizes, **options)
+
+
+def test_the_same_rules_hold_under_gevent(tmp_path):
+    pytest_options = ["-q", "-p", "no:cacheprovider", f"--basetemp={tmp_path}", "-k", "blocking and not slow", __file__]
+    subprocess.run([sys.executable, "-m", "gevent.monkey", "--module", "pytest", *pytest_options], check=True)
+
+
+# ---- the consumer
+
+
+@table("deserializer", [None, int])
+@table("runtime, style", STYLES)
+@on_runtime
+async def test_a_record_comes_again_only_after_a_seek(member, runtime, style, deserializer):
+    def handle(record):
+        seen.append(int(record.value))
+        if record.offset == 4:
+            raise KeyError
+        return record.offset % 3 == 2
+
+    seen = []
+    async with block(consumer_for(runtime, style, member, topics=["t"], value_deserializer=deserializer)) as consumer:
+        for turn in range(5):
+            with contextlib.suppress(KeyError):
+                await done(style(consumer, handle))
+            gc.collect(0)
+            assert await done(consumer.position(T0)) == seen[-1] + 1
+            if turn == 1:
+                consumer.seek(T0, 4)
+    assert seen == [0, 1, 2, 3, 4, 4, 5, 6, 7, 8]
+
+
+def interrupt(consumer):
+    raise KeyboardInterrupt
+
+
+ENDINGS = {  # the calls after record 4 was handed out, and the offset that is committed in the end
+    "the block ends": ([], 5),
+    "an exception": ([interrupt], 4),
+    "close": ([lambda c: c.close()], 4),
+    "unsubscribe": ([lambda c: c.unsubscribe()], 4),
+    "commit": ([lambda c: c.commit(), interrupt], 5),
+    "commit_async": ([lambda c: c.commit_async(), interrupt], 5),
+    "a commit of its offset": ([lambda c: c.commit({T0: 5}), interrupt], 5),
+    "a commit of an earlier offset": ([lambda c: c.commit({T0: 4}), interrupt], 4),
+    "an empty poll": ([lambda c: c.pause([T0]), lambda c: c.poll(0), interrupt], 5),
+    "a seek back": ([lambda c: c.seek(T0, 2), interrupt], 2),
+    "a seek ahead": ([lambda c: c.seek(T0, 8), interrupt], 4),
+}
+
+
+@table("runtime, style", STYLES)
+@on_runtime
+async def test_commits_cover_only_finished_records(kafka, member, runtime, style):
+    for name, (calls, expected) in ENDINGS.items():
+        with contextlib.suppress(KeyboardInterrupt):
+            async with block(consumer_for(runtime, style, member | {"group.id": name})) as consumer:
+                consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit())
+                await done(style(consumer, lambda record: record.offset == 4))
+                for call in calls:
+                    await done(call(consumer))
+        assert kafka.await_committed(name, "t", 0, 0) == expected, name
+
+
+@table("runtime, style", STYLES)
+@on_runtime
+async def test_each_step_commits_when_that_is_due(kafka, member, committed, runtime, style):
+    def handle(record):
+        time.sleep(0.02)  # longer than the interval and a tick of the coarse clock
+        assert not record.offset or kafka.await_committed("g", "t", 0, record.offset) == record.offset
+        return record.offset == 3
+
+    consumer = consumer_for(runtime, style, member | {"auto.commit.interval.ms": 0})
+    consumer.assign([T0])
+    await done(style(consumer, handle))
+    consumer.assign([("t", 1)])  # Java's would commit the position
+    await done(consumer.close())
+    assert committed() == 3
+
+
+@table("runtime, style", STYLES)
+@on_runtime
+async def test_a_lost_partition_returns_no_more_records(kafka, member, runtime, style):
+    lost, seen = [], []
+    async with block(consumer_for(runtime, style, member | {"max.poll.interval.ms": 300})) as consumer:
+        consumer.subscribe(["t"], on_lost=lost.extend)
+        await done(style(consumer, lambda record: record.offset == 2))
+        with klamm.Admin(kafka.client_config()) as admin:
+            wait_until(lambda: not admin.describe_consumer_groups(["g"])["g"].members, "the member has left")
+            admin.alter_consumer_group_offsets("g", {T0: 7})
+        await done(style(consumer, lambda record: not seen.append(record.offset)))
+    assert seen == [7] and T0 in lost
+
+
+def test_a_slow_loop_stays_in_its_group(kafka, member):
+    kafka.produce("t", [b""] * 190)
+    lost = []
+    with klamm.Consumer(member | {"max.poll.interval.ms": 4000}) as consumer:
+        consumer.subscribe(["t"], on_lost=lost.extend)
+        loop(consumer, lambda record: time.sleep(0.025) or record.offset == 199)
+        consumer.commit()
+    assert not lost
+
+
+# ---- the producer
+
+
+async def awaited_by_a_cancelled_task(future):
+    task = asyncio.current_task()
+    future.add_done_callback(lambda _: task.cancel())  # runs before the task wakes
+    with pytest.raises(asyncio.CancelledError):
+        await future
+    task.uncancel()
+
+
+async def awaited_by_another_task(future):
+    async def wait():
+        await asyncio.wait([future])
+        future.exception()
+
+    asyncio.create_task(wait())
+
+
+async def read_later(future, read):
+    await asyncio.wait([future])
+    await done(read(future))
+
+
+USES = {  # of the future of a failing record, and whether flush() raises its error
+    "kept": (lambda future: None, True),
+    "cancelled": (lambda future: future.cancel(), True),
+    "only waited for": (lambda future: asyncio.wait([future]), True),
+    "awaited by a cancelled task": (awaited_by_a_cancelled_task, True),
+    "awaited": (done, False),
+    "gathered": (asyncio.gather, False),
+    "awaited by another task": (awaited_by_another_task, False),
+    "awaited later": (lambda future: read_later(future, done), False),
+    "result": (lambda future: read_later(future, lambda _: future.result()), False),
+    "exception": (lambda future: read_later(future, lambda _: future.exception()), False),
+}
+
+
+@table("runtime", LOOPS)
+@on_runtime
+async def test_flush_raises_unless_the_future_was_read(kafka, runtime):
+    async with aio.Producer(kafka.client_config()) as producer:
+        await producer.send_and_wait("t", b"")
+        for name, (use, is_raised) in USES.items():
+            with contextlib.suppress(errors.RecordTooLargeError):
+                await done(use(await producer.send("t", TOO_LARGE)))
+            results = [*await asyncio.gather(producer.flush(), return_exceptions=True), await producer.flush()]
+            assert list(map(bool, results)) == [is_raised, False], name
+
+
+@table("call", ["flush", "close"])
+@table("runtime", RUNTIMES)
+@on_runtime
+async def test_a_failure_is_raised_once_after_the_work_is_done(kafka, runtime, call):
+    package = klamm if runtime == "blocking" else aio
+    async with block(package.Producer(kafka.client_config() | {"linger.ms": 60_000})) as producer:
+        for number in range(1, 301):
+            await done(producer.send("t", TOO_LARGE if number in (1, 5, 250) else b""))
+            if number == 100:
+                await done(producer.flush(check=False))
+        with pytest.raises(errors.RecordTooLargeError, match="3 records"):
+            await done(getattr(producer, call)())
+        assert len(kafka.values("t")) == 297
+
+
+def test_blocking_callbacks_may_yield(kafka):
+    def send_and_flush(seconds):
+        reports = []
+        producer.send("t", b"", on_delivery=lambda *_: reports.append(time.sleep(seconds)))
+        producer.flush()
+        return len(reports)
+
+    seen = []
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor() as pool:
+        assert list(pool.map(send_and_flush, [0.05, 0.1, 0.15])) == [1, 1, 1]
+        producer.send("t", b"", on_delivery=lambda *report: seen.append(report))
+        wait_until(lambda: producer.poll() or seen, "poll() has run the callback")
