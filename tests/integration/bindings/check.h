@@ -76,6 +76,7 @@ void test_consumer_protocol(void);
 void test_commits(void);
 void test_positions(void);
 void test_pause(void);
+void test_halves_of_a_poll(void);
 void test_wakeup(void);
 void test_two_threads(void);
 void test_after_close(void);

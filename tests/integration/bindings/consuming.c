@@ -1,6 +1,7 @@
 /* Consuming, with and without a group. */
 #define _POSIX_C_SOURCE 200809L
 
+#include <poll.h>
 #include <pthread.h>
 #include <time.h>
 
@@ -332,6 +333,42 @@ void test_pause(void) {
   klamm_records_free(records);
   OK(klamm_consumer_resume(consumer, list, &error));
   CHECK(first_offset(consumer) == 0);
+  klamm_partitions_free(list);
+  klamm_consumer_free(consumer);
+}
+
+static void count_commit(const klamm_partitions_t* offsets, const klamm_error_t* error, void* count) {
+  CHECK(klamm_partitions_count(offsets) == 0 && error == NULL);
+  ++*(int*)count;
+}
+
+void test_halves_of_a_poll(void) {
+  const char* topic = new_name("halves");
+  create_topic(topic, 1);
+  produce_numbers(topic, 10, 1);
+  klamm_consumer_t* consumer = new_consumer(new_name("group"));
+  klamm_partitions_t *list = one(topic, 0, -1), *none = klamm_partitions_new();
+  klamm_records_t* records = NULL;
+  struct pollfd ready = {.events = POLLIN};
+  int commits = 0;
+  OK(klamm_consumer_assign(consumer, list, &error));
+  OK(klamm_consumer_ready_descriptor(consumer, &ready.fd, &error));
+  for (int taken = 1; taken <= 10; taken++) {
+    int64_t position = 0;
+    OK(klamm_consumer_commit_async(consumer, none, count_commit, &commits, &error)); /* its callback is due at once */
+    OK(klamm_consumer_take(consumer, 1, &records, &error));
+    CHECK(klamm_records_count(records) == 0 && commits == taken - 1);
+    while (klamm_records_count(records) == 0) {
+      CHECK(poll(&ready, 1, 60000) == 1);
+      OK(klamm_consumer_run_events(consumer, &error));
+      OK(klamm_consumer_take(consumer, 1, &records, &error));
+    }
+    OK(klamm_consumer_position(consumer, topic, 0, KLAMM_DEFAULT_TIMEOUT, &position, &error));
+    CHECK(klamm_records_count(records) == 1 && position == taken && commits == taken);
+  }
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_consumer_take(consumer, 1, NULL, &error));
+  klamm_records_free(records);
+  klamm_partitions_free(none);
   klamm_partitions_free(list);
   klamm_consumer_free(consumer);
 }

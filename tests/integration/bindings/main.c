@@ -36,6 +36,7 @@ int main(int argc, char** argv) {
       {"commits", test_commits},
       {"positions", test_positions},
       {"pause and resume", test_pause},
+      {"the halves of a poll", test_halves_of_a_poll},
       {"wakeup", test_wakeup},
       {"two threads in one consumer", test_two_threads},
       {"after close", test_after_close},
