@@ -81,7 +81,7 @@ class ConsumerBackend(Backend):
         on_revoked: Listener | None = None,
         on_lost: Listener | None = None,
     ) -> None:
-        """Joins the group for these topics, or for all whose full name matches `pattern` (RE2), like Java's subscribe().
+        """Joins the group for these topics, or all whose full name matches `pattern` (RE2), like Java's subscribe().
 
         The listeners get the partitions that move, and may seek and commit. They run during a poll, unsubscribe() or
         close(), which raises their exceptions. on_lost defaults to on_revoked. In klamm.aio they may be coroutines.
@@ -135,7 +135,7 @@ class ConsumerBackend(Backend):
         self._listeners.raise_exception()
 
     def assignment(self) -> list[TopicPartition]:
-        """Returns the partitions that the consumer reads, like Java's assignment(). Raises ClosedError after close()."""
+        """Returns the partitions that it reads, like Java's assignment(). Raises ClosedError after close()."""
         return _library.partitions_in(_library.rows(c.consumer_assignment, self.handle))
 
     def pause(self, partitions: Iterable[Partition]) -> None:
@@ -241,7 +241,7 @@ class ConsumerBackend(Backend):
         return await driver.result(request)
 
     def _to_commit(self, offsets: Offsets | None, timeout: float | None = None) -> Handle | None:
-        """A listener finishes nothing, because it runs only after a poll has finished the records, or after a rewind."""
+        """A listener finishes nothing: it runs only after a poll has finished the records, or after a rewind."""
         checked = None if offsets is None else _arguments.offsets("offsets", offsets)
         seconds("timeout", timeout)
         self.reader.finish(checked)
@@ -446,7 +446,7 @@ class ConsumerBase(Client[ConsumerBackend], Generic[K, V]):
 
 
 class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
-    """Reads records, like Java's KafkaConsumer. Only one thread at a time may use it, except for wakeup() and metrics().
+    """Reads records, like Java's KafkaConsumer. One thread at a time may use it, except for wakeup() and metrics().
 
     A record, or a list from poll(), is finished when you ask for the next one, call commit() without offsets outside a
     listener, or leave the `with` block without an exception. Commits without offsets cover only finished records.

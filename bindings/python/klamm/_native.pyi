@@ -139,8 +139,8 @@ class Mailbox:
 class Cursor:
     taken: tuple[Record, ...]  # the library's positions are past these, but the application does not have them yet
     unfinished: tuple[Record, ...]
-    steps_left: int  # how many records the iterators may take before they call `wait`
-    is_interrupted: bool  # makes them call it at once
+    is_ready: bool  # lets the iterators take records without calling `wait`
+    is_interrupted: bool  # overrides that; any thread may set it
     def __new__(cls, consumer: int, mailbox: Mailbox, /) -> Cursor: ...
     def take(self, limit: int, /) -> None:
         """Sets `taken` to the result of klamm_consumer_take()."""

@@ -3,19 +3,22 @@ import asyncio
 import collections
 import concurrent.futures
 import contextlib
+import contextvars
+import copy
 import dataclasses
 import math
+import operator
 import sys
 import threading
 import time
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeAlias
 
 from . import _arguments, _library, _native, errors
 from . import _c as c
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
 from ._consumer import GroupMetadata
-from ._driver import Call, log, run
+from ._driver import Call, Condition, log, run
 from ._native import RecordMetadata
 from ._serialization import AnySerializer, Encoder, WouldBlock
 from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenProvider, TopicPartition, ValueIn
@@ -35,6 +38,10 @@ class _Waiter:
     encoder: Encoder | None  # until the record is serialized
     lookup: concurrent.futures.Future[Any] | None = None  # what a serializer waits for
     accepted: asyncio.Future[None] | None = None
+    context: contextvars.Context | None = None  # of its task
+
+    def is_cancelled(self) -> bool:
+        return self.accepted is not None and self.accepted.cancelled()
 
 
 class ProducerBackend(Backend):
@@ -54,7 +61,8 @@ class ProducerBackend(Backend):
             raise errors.ConfigError(f"the setting {min(keys)} has no effect with partitioner=: remove one of them")
         self.waiting: dict[str, collections.deque[_Waiter]] = {}  # the sends of tasks, in order for each topic
         self._transaction = 0  # counts commits and aborts
-        self._in_transaction = self._in_block = False
+        self._in_transaction = self.in_block = False
+        self._failed_send: errors.KafkaError | None = None  # the library never had that record of the transaction
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
         self._successors: dict[int, ProducerBackend] = {}
@@ -140,12 +148,12 @@ class ProducerBackend(Backend):
             await self._await_writable(deadline, f"no metadata for topic {topic!r}")
         return [TopicPartition(topic, index) for index in range(count)]
 
-    async def _await_writable(self, deadline: float, problem: str) -> None:
+    async def _await_writable(self, deadline: float, problem: str, is_cancelled: Condition = bool) -> None:
         driver = self.driver
         if time.monotonic() >= deadline:
             raise errors.KafkaTimeoutError(f"{problem} within max.block.ms")
         writable = driver.start(c.producer_when_writable, self.handle)
-        await driver.until(writable.is_done, deadline - time.monotonic())
+        await driver.until(lambda: writable.is_done() or is_cancelled(), deadline - time.monotonic())
         if writable.is_done():
             await driver.result(writable)
 
@@ -154,13 +162,18 @@ class ProducerBackend(Backend):
             return await self._admit(waiter)
         if self.is_closing:
             raise self.closed_error()
-        waiter.accepted = self.driver.attach().create_future()
+        driver = self.driver
+        waiter.accepted, waiter.context = driver.attach().create_future(), contextvars.copy_context()
         topic = waiter.record[0]
         if topic not in self.waiting:
             self.waiting[topic] = collections.deque()
             self.spawn(self._admit_all(topic)).add_done_callback(lambda task: self._dismiss(task, topic))
         self.waiting[topic].append(waiter)
-        await waiter.accepted
+        try:
+            await waiter.accepted
+        except asyncio.CancelledError:
+            driver.wake()  # for the sends that follow it
+            raise
 
     async def _admit_all(self, topic: str) -> None:
         waiters = self.waiting[topic]
@@ -183,18 +196,32 @@ class ProducerBackend(Backend):
                 waiter.accepted.cancel()
 
     async def _admit(self, waiter: _Waiter) -> None:
-        topic = waiter.record[0]
-        while not (waiter.accepted and waiter.accepted.cancelled()):
-            driver = self.driver
-            if self._serialize(waiter):
-                if self._try_send(waiter):
-                    return
-                await self._await_writable(waiter.deadline, f"no metadata or buffer space for topic {topic!r}")
-            elif time.monotonic() >= waiter.deadline:
-                raise errors.KafkaTimeoutError(f"the serializer for topic {topic!r} was not ready within max.block.ms")
-            elif lookup := waiter.lookup:
-                driver.watch(lookup)
-                await driver.until(lambda: lookup.done() or self.is_closed, waiter.deadline - time.monotonic())
+        call: Callable[..., bool] = waiter.context.run if waiter.context else operator.call
+        while not waiter.is_cancelled():
+            self.check_usable()
+            if not call(self._serialize, waiter):
+                await self._await_lookup(waiter)
+            elif not call(self._try_send, waiter):
+                await self._await_room(waiter)
+            else:
+                return
+
+    async def _await_lookup(self, waiter: _Waiter) -> None:
+        topic, lookup, left = waiter.record[0], waiter.lookup, waiter.deadline - time.monotonic()
+        assert lookup
+        if left <= 0:
+            raise errors.KafkaTimeoutError(f"the serializer for topic {topic!r} was not ready within max.block.ms")
+        self.driver.watch(lookup)
+        await self.driver.until(lambda: lookup.done() or waiter.is_cancelled() or self.is_closed, left)
+
+    async def _await_room(self, waiter: _Waiter) -> None:
+        problem = f"no metadata or buffer space for topic {waiter.record[0]!r}"
+        try:
+            await self._await_writable(waiter.deadline, problem, waiter.is_cancelled)
+        except errors.KafkaError as error:
+            if self._in_transaction and waiter.transaction == self._transaction:  # as in Java, it must not commit
+                self._failed_send = copy.copy(error)
+            raise
 
     async def _await_sends(self, timeout: float | None) -> float | None:
         """Waits for the sends that other tasks have started. Returns what is left of the timeout."""
@@ -306,7 +333,8 @@ class ProducerBackend(Backend):
         Raises IllegalStateError before init_transactions(), or if the last transaction has not ended.
         """
         c.producer_begin_transaction(self.handle)
-        self._running, self._ending, self._in_transaction = None, None, True
+        self._running = self._ending = self._failed_send = None
+        self._in_transaction = True
 
     async def send_offsets_to_transaction(self, offsets: Offsets, group: GroupMetadata) -> None:
         """Adds a group's offsets to the transaction, like Java's sendOffsetsToTransaction().
@@ -326,6 +354,10 @@ class ProducerBackend(Backend):
         After an `abortable` error, call abort_transaction(). After a `fatal` one, such as ProducerFencedError, close.
         """
         await self._await_sends(None)
+        if self._in_transaction and self._failed_send:
+            error = errors.TransactionAbortableError(f"a send() of the transaction has failed: {self._failed_send}")
+            error.abortable = True
+            raise error from self._failed_send
         await self._end_transaction("commit_transaction")
 
     async def abort_transaction(self) -> None:
@@ -352,56 +384,76 @@ class ProducerBackend(Backend):
     async def end_last_transaction(self) -> None:
         """Completes a commit or abort that was interrupted or has timed out. Its caller has had an exception."""
         try:
+            if self._ending and self._running:
+                with contextlib.suppress(errors.KafkaTimeoutError):  # that may have happened long ago
+                    await self._end_transaction(self._ending)
             if self._ending:
                 await self._end_transaction(self._ending)
         except errors.IllegalStateError:  # it has ended already, or else begin_transaction() says what is wrong
             pass
         except errors.KafkaError as error:
             if not error.abortable:
+                error.add_note("that concerns the previous transaction; the new one has not begun")
                 raise
             log.warning("aborting the previous transaction, whose commit has failed: %s", error)
             await self.abort_transaction()
 
     async def abort_after(self, error: BaseException) -> None:
-        """Aborts the open or failed transaction. A failure to do so must not hide Ctrl-C or a cancellation."""
-        if self.is_closing or self.is_inherited() or getattr(error, "fatal", False):
+        """Aborts the open or failed transaction. A failure to do so must not hide the exception."""
+        if self.is_closing or self.is_inherited() or not (self._in_transaction or self._ending == "abort_transaction"):
             return
-        if not self._in_transaction and not getattr(error, "abortable", False):
-            return
-        if isinstance(error, Exception):
-            return await self.abort_transaction()
         try:
-            await self._end_transaction("abort_transaction", EXIT_TIMEOUT)
+            await self._end_transaction("abort_transaction", math.inf if isinstance(error, Exception) else EXIT_TIMEOUT)
         except errors.KafkaError as failure:
             log.warning("aborting the transaction: %s", failure)
 
-    @contextlib.contextmanager
-    def only_block(self) -> Iterator[None]:
-        """Keeps a second block from ending the transaction of the first."""
-        if self._in_block:
-            raise errors.IllegalStateError("another transaction() block is running: a producer has one at a time")
-        try:
-            self._in_block = True
-            yield
-        finally:
-            self._in_block = False
-
-    @contextlib.asynccontextmanager
-    async def transaction(self) -> AsyncIterator[None]:
-        """Runs a block between Java's beginTransaction() and commitTransaction(), and aborts on an exception.
+    def transaction(self) -> "Transaction":
+        """Runs a `with` block between Java's beginTransaction() and commitTransaction(), and aborts on an exception.
 
         Raises ProducerFencedError and the other errors of commit_transaction(). If the commit is interrupted or times
         out, it may still succeed. The next block first waits for it, and aborts it if it has failed.
         """
-        with self.only_block():
-            await self.end_last_transaction()
-            self.begin_transaction()
-            try:
-                yield
-                await self.commit_transaction()
-            except BaseException as error:
-                await self.abort_after(error)
-                raise
+        return Transaction(self, self.commit_transaction)
+
+
+class Transaction:
+    """The block of a transaction, for `with` or `async with`."""
+
+    def __init__(self, producer: ProducerBackend, commit: Callable[[], Awaitable[None]]) -> None:
+        self._producer, self._commit = producer, commit
+
+    async def __aenter__(self) -> None:
+        producer = self._producer
+        if producer.in_block:  # this one must not end the other's transaction
+            raise errors.IllegalStateError("another transaction() block is running: a producer has one at a time")
+        try:
+            producer.in_block = True
+            await producer.end_last_transaction()
+            producer.begin_transaction()
+        except BaseException:
+            producer.in_block = False
+            raise
+
+    async def __aexit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        try:
+            await (self._commit_or_abort() if error is None else self._producer.abort_after(error))
+        finally:
+            self._producer.in_block = False
+
+    async def _commit_or_abort(self) -> None:
+        try:
+            await self._commit()
+        except BaseException as error:
+            await self._producer.abort_after(error)
+            raise
+
+    def __enter__(self) -> None:
+        if not self._producer.blocks:
+            raise TypeError("the transaction() of klamm.aio needs `async with`")
+        run(self.__aenter__())
+
+    def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
+        run(self.__aexit__(kind, error, traceback))
 
 
 def _choose(partitioner: Partitioner, topic: str, key: object, count: int) -> int:
@@ -441,6 +493,7 @@ class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
         return self._backend
 
     begin_transaction = plain(ProducerBackend.begin_transaction)
+    transaction = plain(ProducerBackend.transaction)
 
 
 class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], BlockingClient[ProducerBackend]):
@@ -476,21 +529,6 @@ class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], Blo
         RecordTooLargeError, or KafkaTimeoutError after delivery.timeout.ms.
         """
         return run(self._use().send_and_wait(topic, value, key, headers, partition, timestamp))
-
-    @contextlib.contextmanager
-    def transaction(self) -> Iterator[None]:
-        backend = self._use()
-        with backend.only_block():
-            run(backend.end_last_transaction())
-            self.begin_transaction()
-            try:
-                yield
-                self.commit_transaction()
-            except BaseException as error:
-                run(backend.abort_after(error))
-                raise
-
-    transaction.__doc__ = ProducerBackend.transaction.__doc__
 
     def close(self, timeout: float | None = None) -> None:
         """Flushes, aborts an open transaction and closes, like Java's close().

@@ -25,7 +25,6 @@ from ._types import CommitCallback, OffsetAndMetadata, TopicPartition
 
 Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
 Records: TypeAlias = list[Record[Any, Any]]
-_STEPS_PER_TURN = 1000  # a backlog must not starve other tasks
 _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
 
 
@@ -43,7 +42,7 @@ class Reader:
         self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
         self._backend, self._decoder = backend, decoder
         self._thread: int | None = None  # that of the running poll
-        self._blocked: tuple[Record, WouldBlock] | None = None
+        self._blocked: tuple[Record, Exception] | None = None  # was put back, with what the decoder has raised
 
     def is_polled_elsewhere(self) -> bool:
         return self._thread not in (None, threading.get_ident())
@@ -68,7 +67,7 @@ class Reader:
 
     def rewind(self) -> None:
         """Also puts back the unfinished records, so that no commit of the library or a listener covers them."""
-        self.cursor.steps_left = 0
+        self.cursor.is_ready = False
         self.put_back()
         if first := first_offsets(self.cursor.unfinished):
             now = self.positions()
@@ -132,13 +131,13 @@ class Reader:
         if self._thread is not None or self.listeners.is_caller():
             raise errors.ConcurrentModificationError("the consumer is already being polled")
         try:
-            self._thread, cursor.steps_left, cursor.unfinished = threading.get_ident(), 0, ()
+            self._thread, cursor.is_ready, cursor.unfinished = threading.get_ident(), False, ()
             if cursor.taken:  # Ctrl-C has interrupted the last poll
                 self.put_back()
             deadline = time.monotonic() + timeout
             if not self._backend.blocks:
                 self._backend.driver.attach()
-                await asyncio.sleep(0)
+                await asyncio.sleep(0)  # a backlog must not starve other tasks
             while True:
                 was_blocked = self._blocked
                 records = self._take_now(handle, 1 if is_step else sys.maxsize)
@@ -147,7 +146,7 @@ class Reader:
                 if records or time.monotonic() >= deadline:
                     break
                 await self._wait(deadline - time.monotonic())
-            cursor.steps_left = _STEPS_PER_TURN if records and not self._blocked else 0
+            cursor.is_ready = bool(records) and not self._blocked
             return records
         finally:
             self._thread = None
@@ -157,12 +156,13 @@ class Reader:
         self.raise_wakeup()
         listeners.raise_exception()
         if listeners.is_idle() and not backend.is_closing:
+            self._check_blocked()  # first, because the events would fetch the record again
             self.run_events(handle)
             listeners.raise_exception()
             self.run_commit_callbacks()
         if backend.is_closing:
             raise backend.closed_error()
-        if not listeners.is_idle() or self._is_blocked():
+        if not listeners.is_idle() or self._blocked:
             return []
         self.cursor.take(limit)
         return self._decode() if self._decoder else list(self.cursor.taken)
@@ -171,7 +171,7 @@ class Reader:
         backend, cursor, listeners = self._backend, self.cursor, self.listeners
         if not listeners.is_idle():
             await backend.driver.until(lambda: listeners.is_idle() or backend.is_closing, left)
-        elif self._blocked:  # the descriptor stays readable
+        elif self._blocked and isinstance(self._blocked[1], WouldBlock):  # the descriptor stays readable
             lookup = self._blocked[1].future
             await backend.driver.until(lambda: lookup.done() or cursor.is_interrupted, min(left, 0.1))
         else:  # in slices, so that last-poll-seconds-ago tells an idle consumer from a stuck one
@@ -189,30 +189,31 @@ class Reader:
             for record in taken:
                 records.append(decoder(record))
         except Exception as error:
-            self.cursor.steps_left = 0
+            self.cursor.is_ready = False
             self.put_back(len(records))
             if isinstance(error, WouldBlock):
-                self._blocked = record, error
                 with contextlib.suppress(errors.ClosedError):
                     self._backend.driver.watch(error.future)
-            elif not records:  # otherwise a later poll meets the record again
+            elif not records:
                 raise
+            self._blocked = record, error
         finally:
             self._thread = outer
         return records
 
-    def _is_blocked(self) -> bool:
-        """Returns whether the next record still waits for its deserializer's future. Raises that future's failure."""
+    def _check_blocked(self) -> None:
+        """Raises the failure of the record that was put back, if it is still next. A pending future keeps it."""
         if not self._blocked:
-            return False
-        record, blocked = self._blocked
+            return
+        record, error = self._blocked
         partition = TopicPartition(record.topic, record.partition)
         paused = _library.partitions_in(_library.rows(c.consumer_paused, self._backend.handle))
         position = self.positions().get(partition)
-        is_next = position is not None and position.offset == record.offset and partition not in paused
-        if is_next and not blocked.future.done():
-            return True
-        self._blocked = None
-        if is_next:
-            Decoder.check(record, blocked)
-        return False
+        if position is None or position.offset != record.offset or partition in paused:
+            self._blocked = None
+        elif not isinstance(error, WouldBlock):
+            self._blocked = None
+            raise error
+        elif error.future.done():
+            self._blocked = None
+            Decoder.check(record, error)

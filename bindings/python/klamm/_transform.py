@@ -1,5 +1,6 @@
 """The exactly-once loop. No transaction is open during a poll, where partitions move, so it needs no listener."""
 import contextlib
+import functools
 import inspect
 import itertools
 import time
@@ -11,7 +12,7 @@ from . import _c as c
 from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import Record
-from ._producer import Producer, ProducerBackend
+from ._producer import Producer, ProducerBackend, Transaction
 from ._types import K, OffsetAndMetadata, TopicPartition, V
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
@@ -98,28 +99,24 @@ class TransformLoop:
 
     async def _transact(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
         consumer, producer = self._consumer, self._producer
-        is_committing = False
-        try:
-            await producer.end_last_transaction()
-            producer.begin_transaction()
+        if not producer.in_block:
+            await self._repeat(producer.end_last_transaction)
+        async with Transaction(producer, functools.partial(self._commit, finishes=bool(records))):
             for record in records:
                 if inspect.isawaitable(result := self._transform(record)):
                     await result
                 elif inspect.isgenerator(result) or inspect.isasyncgen(result):
                     raise TypeError("transform must send its output with the producer, not yield it")
             await self._repeat(lambda: producer.send_offsets_to_transaction(offsets, consumer.group_metadata()))
-            is_committing = True  # a commit that times out may still succeed, so it must not be aborted
-            await self._repeat(producer.commit_transaction)
-            if records:
-                consumer.reader.finish()
+
+    async def _commit(self, finishes: bool) -> None:
+        try:
+            await self._repeat(self._producer.commit_transaction)  # one that times out may still succeed
+            if finishes:
+                self._consumer.reader.finish()
         except BaseException as error:
-            is_abortable = getattr(error, "abortable", False)
-            if is_committing and not is_abortable:  # the outcome is unknown, so only the group's offsets are right
-                await consumer.leave(error)
-            if is_abortable:
-                await self._repeat(producer.abort_transaction)
-            else:
-                await producer.abort_after(error)
+            if not getattr(error, "abortable", False):  # the outcome is unknown, so only the group's offsets are right
+                await self._consumer.leave(error)
             raise
 
     async def _repeat(self, operation: Callable[[], Awaitable[None]]) -> None:

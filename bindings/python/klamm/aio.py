@@ -5,11 +5,12 @@ A client may be created outside a loop. Use it only on the loop's thread, except
 import asyncio
 from collections.abc import AsyncIterator, Callable
 from threading import get_ident
+from time import monotonic
 from typing import Any
 
 from . import _arguments, _consumer
 from ._admin import AdminBackend
-from ._client import AsyncClient, awaiting, plain
+from ._client import AsyncClient, awaiting
 from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import Record, RecordMetadata, try_send
 from ._producer import ProducerBase, ProducerBackend
@@ -19,6 +20,7 @@ from ._types import Config, Headers, K, KeyIn, TokenProvider, V, ValueIn
 
 __all__ = ["Admin", "Consumer", "Producer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
+_SECONDS_PER_TURN = 0.005  # nor one that reads a backlog
 
 
 class Admin(AsyncClient[AdminBackend]):
@@ -125,7 +127,6 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
 
     partitions_for = awaiting(ProducerBackend.partitions_for)
     flush = awaiting(ProducerBackend.flush)
-    transaction = plain(ProducerBackend.transaction)
     init_transactions = awaiting(ProducerBackend.init_transactions)
     send_offsets_to_transaction = awaiting(ProducerBackend.send_offsets_to_transaction)
     commit_transaction = awaiting(ProducerBackend.commit_transaction)
@@ -163,15 +164,18 @@ class _Records:
     def __init__(self, consumer: Consumer[Any, Any], timeout: float) -> None:
         self._consumer, self._timeout = consumer, timeout
         self._ready = consumer._backend.reader.iterate(None)
+        self._turn_ends = 0.0
 
     def __aiter__(self) -> "_Records":
         return self
 
     async def __anext__(self) -> Record[Any, Any]:
-        for record in self._ready:
-            return record
+        if monotonic() < self._turn_ends:
+            for record in self._ready:  # unlike next(), this is no place for a KeyboardInterrupt
+                return record
         reader = self._consumer._backend.reader
         while taken := await reader.take_one(self._timeout):
+            self._turn_ends = monotonic() + _SECONDS_PER_TURN
             for record in reader.hand_out(taken):
                 return record
         raise StopAsyncIteration

@@ -9,8 +9,7 @@ typedef struct {
   klamm_records_t* records; /* reused by each take */
   PyObject* topic;          /* of the last record */
   unsigned forks;
-  int steps_left;
-  char is_interrupted;
+  char is_ready, is_interrupted;
 } Cursor;
 
 typedef struct {
@@ -124,7 +123,7 @@ static PyObject* cursor_iterate(Cursor* self, PyObject* arguments) {
 static bool has_taken(const Cursor* self) { return Py_SIZE(self->taken) > 0; }
 
 static bool may_step(const Cursor* self) {
-  return self->steps_left > 0 && !self->is_interrupted && self->forks == forks && !has_taken(self) &&
+  return self->is_ready && !self->is_interrupted && self->forks == forks && !has_taken(self) &&
          !mailbox_has_mail(self->mailbox);
 }
 
@@ -151,7 +150,6 @@ static PyObject* iterator_next(Iterator* self) {
   PyObject* record = NULL;
   bool is_empty;
   if (may_step(cursor)) {
-    cursor->steps_left--;
     replace(&cursor->unfinished, Py_NewRef(no_records));
     if (!take(cursor, 1)) return NULL;
     if (has_taken(cursor))
@@ -179,7 +177,7 @@ static void iterator_free(Iterator* self) {
 bool add_cursor(PyObject* module) {
   static PyMemberDef members[] = {{"taken", T_OBJECT_EX, offsetof(Cursor, taken), 0, NULL},
                                   {"unfinished", T_OBJECT_EX, offsetof(Cursor, unfinished), 0, NULL},
-                                  {"steps_left", T_INT, offsetof(Cursor, steps_left), 0, NULL},
+                                  {"is_ready", T_BOOL, offsetof(Cursor, is_ready), 0, NULL},
                                   {"is_interrupted", T_BOOL, offsetof(Cursor, is_interrupted), 0, NULL},
                                   {0}};
   static PyMethodDef methods[] = {{"take", METHOD(cursor_take), METH_O, NULL},

@@ -45,7 +45,7 @@ struct Mailbox {
   PyObject* topic; /* of the last report */
   Mail taken;
   unsigned long dispatcher; /* the thread that runs callbacks, while depth is not 0 */
-  int depth; /* greenlets may end their calls in any order */
+  int depth;                /* greenlets may end their calls in any order */
   unsigned forks;
   int read_end, write_end; /* the pipe holds one byte while has_mail is set */
   atomic_bool has_mail;
@@ -335,7 +335,8 @@ bool add_mailbox(PyObject* module) {
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
   if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
   return (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
-         (get_ident = PyUnicode_InternFromString("get_ident")) != NULL && (threading = PyImport_ImportModule("threading")) != NULL && (mailbox_type = add_type(module, &mailbox)) != NULL &&
-         PyModule_AddFunctions(module, functions) == 0 && add_address(module, "on_delivery", on_delivery) &&
-         add_address(module, "on_log", on_log);
+         (get_ident = PyUnicode_InternFromString("get_ident")) != NULL &&
+         (threading = PyImport_ImportModule("threading")) != NULL &&
+         (mailbox_type = add_type(module, &mailbox)) != NULL && PyModule_AddFunctions(module, functions) == 0 &&
+         add_address(module, "on_delivery", on_delivery) && add_address(module, "on_log", on_log);
 }

@@ -103,7 +103,8 @@ PyMODINIT_FUNC PyInit__native(void) {
   PyObject* module = make_exception != NULL ? PyModule_Create(&definition) : NULL;
   if (module == NULL) return NULL;
   if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_callbacks(module) ||
-      !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) || !add_owner(module) || !add_record(module) || !add_sender(module))
+      !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) || !add_owner(module) ||
+      !add_record(module) || !add_sender(module))
     Py_CLEAR(module);
   return module;
 }

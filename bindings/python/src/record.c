@@ -177,18 +177,23 @@ bool add_record(PyObject* module) {
       {"leader_epoch", (getter)record_epoch, NULL, "None if it is unknown.", NULL},
       {0}};
   static PyMethodDef methods[] = {{"__reduce__", METHOD(record_reduce), METH_NOARGS, NULL},
- {"_with", METHOD(record_with), METH_FASTCALL, NULL},
- {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL},
- {"__init_subclass__", refuse_subclass, METH_NOARGS | METH_CLASS, NULL}, {0}};
-  static PyType_Slot slots[] = {{Py_tp_doc, "A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.\n\n"
-"The key and the value are bytes, unless the consumer has deserializers."},
-                                {Py_tp_new, record_new},
-                                {Py_tp_dealloc, record_free},
-                                {Py_tp_richcompare, record_compare}, {Py_tp_hash, record_hash}, {Py_tp_repr, record_repr},
-                                {Py_tp_members, members},
-                                {Py_tp_getset, properties},
-                                {Py_tp_methods, methods},
-                                {0}};
+                                  {"_with", METHOD(record_with), METH_FASTCALL, NULL},
+                                  {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL},
+                                  {"__init_subclass__", refuse_subclass, METH_NOARGS | METH_CLASS, NULL},
+                                  {0}};
+  static PyType_Slot slots[] = {
+      {Py_tp_doc,
+       "A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.\n\n"
+       "The key and the value are bytes, unless the consumer has deserializers."},
+      {Py_tp_new, record_new},
+      {Py_tp_dealloc, record_free},
+      {Py_tp_richcompare, record_compare},
+      {Py_tp_hash, record_hash},
+      {Py_tp_repr, record_repr},
+      {Py_tp_members, members},
+      {Py_tp_getset, properties},
+      {Py_tp_methods, methods},
+      {0}};
   static PyType_Spec spec = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
   static PyType_Slot tracked_slots[] = {{Py_tp_dealloc, tracked_free}, {Py_tp_traverse, tracked_traverse}, {0}};
   static PyType_Spec tracked = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC, tracked_slots};

@@ -185,7 +185,9 @@ static void observed_headers_free(ObservedHeaders* self) {
 }
 
 static bool add_observed_headers(PyObject* module) {
-  static PyMemberDef members[] = {{"headers", T_OBJECT_EX, offsetof(ObservedHeaders, headers), 0, NULL}, {"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL}, {0}};
+  static PyMemberDef members[] = {{"headers", T_OBJECT_EX, offsetof(ObservedHeaders, headers), 0, NULL},
+                                  {"is_queued", T_BOOL, offsetof(ObservedHeaders, is_queued), READONLY, NULL},
+                                  {0}};
   static PyType_Slot slots[] = {
       {Py_tp_new, observed_headers_new}, {Py_tp_dealloc, observed_headers_free}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {"klamm._native.ObservedHeaders", sizeof(ObservedHeaders), 0, FINAL_TYPE, slots};
@@ -203,7 +205,8 @@ bool add_sender(PyObject* module) {
       "Raises KafkaTimeoutError after max.block.ms, and the exceptions of a serializer or the partitioner. The record\n"
       "is not queued then.";
   static PyMethodDef methods[] = {{"send", METHOD(sender_send), METH_FASTCALL | METH_KEYWORDS, documentation},
- {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL}, {0}};
+                                  {"__class_getitem__", Py_GenericAlias, METH_O | METH_CLASS, NULL},
+                                  {0}};
   static PyMemberDef members[] = {{"_mailbox", T_OBJECT_EX, offsetof(Sender, mailbox), 0, NULL}, {0}};
   static PyType_Slot slots[] = {{Py_tp_dealloc, sender_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec spec = {"klamm._native.Sender", sizeof(Sender), 0, Py_TPFLAGS_DEFAULT | Py_TPFLAGS_BASETYPE,

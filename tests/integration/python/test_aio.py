@@ -1,7 +1,9 @@
 """klamm.aio: order, cancellation and coroutines as listeners."""
 import asyncio
 import contextlib
+import contextvars
 import threading
+import time
 
 import pytest
 
@@ -95,6 +97,67 @@ async def test_a_block_ends_the_cancelled_commit_of_the_previous_one(kafka, size
         kafka.heal()
         await request(b"tea")
     assert kafka.values("t") == ([b"tea", bytes(size), b"tea"] if size < 500 else [b"tea", b"tea"])
+
+
+async def test_a_block_repeats_a_commit_that_has_timed_out_in_the_background(kafka):
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x", "max.block.ms": 3000}) as producer:
+        await producer.init_transactions()
+        producer.begin_transaction()
+        await producer.send_and_wait("t", b"tea")
+        kafka.hold_responses("EndTxn")
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(producer.commit_transaction(), 0.05)
+        await producer._backend.driver.until(producer._backend._running[1].is_done)
+        kafka.heal()
+        async with producer.transaction():
+            await producer.send("t", b"cake")
+    assert kafka.values("t") == [b"tea", b"cake"]
+
+
+async def test_a_block_commits_all_of_its_records_or_none(kafka, member):
+    member |= {"enable.auto.commit": False, "isolation.level": "read_committed"}
+    foreign = errors.ProducerFencedError("of another producer")
+    foreign.fatal = True
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        await producer.init_transactions()
+        with pytest.raises(errors.TransactionAbortableError, match="bad name"):
+            async with producer.transaction():
+                failing = asyncio.create_task(producer.send("bad name", b"credit"))
+                await producer.send("out", b"debit")
+        assert failing.exception()
+        with pytest.raises(errors.ProducerFencedError):
+            async with producer.transaction():
+                raise foreign
+        async with producer.transaction(), aio.Consumer(member, ["t"]) as consumer:
+            await producer.send("out", b"kept")
+            with pytest.raises(errors.IllegalStateError):
+                await aio.consume_transform_produce(consumer, producer, print)
+    assert kafka.values("out") == [b"kept"]
+
+
+async def test_waiting_sends_keep_their_context_and_end_when_cancelled(kafka):
+    async def send(number):
+        tenant.set(number)
+        return (await producer.send_and_wait("t", b"")).partition
+
+    kafka.create_topic("t", 3)
+    tenant = contextvars.ContextVar("tenant")
+    config = kafka.client_config() | {"max.block.ms": 3_600_000}
+    async with aio.Producer(config, partitioner=lambda *_: tenant.get()) as producer:
+        assert await asyncio.gather(*map(send, range(3))) == [0, 1, 2]
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(producer.send("t", b"", partition=7), 0.05)
+        assert await asyncio.wait_for(send(1), 30) == 1
+
+
+async def test_a_busy_loop_lets_other_tasks_run(member):
+    turns = []
+    async with aio.Consumer(member, ["t"]) as consumer:
+        async for record in consumer:
+            assert len(turns) == record.offset
+            asyncio.get_running_loop().call_soon(turns.append, time.sleep(0.01))
+            if record.offset == 9:
+                break
 
 
 async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, committed):
