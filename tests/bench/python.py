@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Measures the CPU time of the Python client beside confluent-kafka, both on klamm-broker.
 
-A full run takes about three minutes. It writes the table of docs/bench/python.md, which describes the method.
+A full run takes about four minutes. It writes the table of docs/bench/python.md, which describes the method.
 """
+import contextlib
 import pathlib
 import statistics
 
@@ -13,6 +14,7 @@ from brokers import NO_REBALANCE_DELAY, Topic, one_broker
 from goals import verdict
 from program import Page, Parser, in_turns, progress
 from report import number, table
+from serdes import registry
 
 CLIENT = pathlib.Path(__file__).parent / "clients" / "python_client.py"
 PARTITIONS = 6
@@ -24,19 +26,24 @@ CASES = {  # the title, and the fraction of confluent-kafka's cost that is the g
     "read_singly": ("read singly", 6),
     "read_batches_asyncio": ("read in batches with asyncio", 3),
     "read_singly_asyncio": ("read singly with asyncio", 100),
+    "send_avro": ("send dicts as Avro", 1),
+    "read_avro": ("read Avro as dicts, in batches", 1),
 }
 
 
-def sample(*arguments):
-    python = ["env", f"PYTHONPATH={BIN.parent / 'python'}", peers.pytest()]
+def sample(*arguments, url=""):
+    python = ["env", f"PYTHONPATH={BIN.parent / 'python'}", f"REGISTRY_URL={url}", peers.pytest()]
     return float(run(*python, CLIENT, *arguments, timeout=300).stdout)
 
 
 def cost(broker, client, case, count):
-    with Topic(broker, PARTITIONS) as topic:
+    is_avro = case.endswith("avro")
+    count = min(count, 200_000) if is_avro else count
+    server = registry(broker) if is_avro else contextlib.nullcontext([""])
+    with server as (url, *_), Topic(broker, PARTITIONS) as topic:
         if case.startswith("read"):
-            sample("confluent", "send", broker.bootstrap, topic.name, count)
-        result = sample(client, case, broker.bootstrap, topic.name, count)
+            sample("confluent", "send_avro" if is_avro else "send", broker.bootstrap, topic.name, count, url=url)
+        result = sample(client, case, broker.bootstrap, topic.name, count, url=url)
         topic.expect(count)
     return result
 

@@ -72,7 +72,7 @@ klamm_system_test(registry_client TIER full FEATURES CURL TARGETS programs klamm
 klamm_system_test(mixed_groups TIER full TARGETS programs NEEDS kafka confluent franz)
 klamm_system_test(consumer_protocol TIER full TARGETS programs NEEDS kafka confluent platformatic)
 klamm_system_test(clients TIER full TARGETS programs klamm-peer NEEDS kcat confluent franz)
-klamm_system_test(schema_exchange TIER full FEATURES CURL PROTOC TARGETS programs klamm-schema-peer NEEDS schemas confluentgo)
+klamm_system_test(schema_exchange TIER full FEATURES CURL PROTOC TARGETS programs klamm-schema-peer klamm-python NEEDS schemas confluentgo)
 klamm_system_test(transaction_clients TIER full TARGETS programs klamm-transaction-peer NEEDS kafka streams kcat confluent aiokafka kafkajs)
 klamm_system_test(exactly_once TIER full TARGETS programs exactly-once klamm-python NEEDS kafka streams kcat pytest)
 klamm_system_test(metrics TIER full TARGETS programs klamm-python NEEDS prometheus pytest)

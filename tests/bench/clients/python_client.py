@@ -2,11 +2,13 @@
 
 usage: python_client.py CLIENT CASE BOOTSTRAP TOPIC COUNT [off|unsampled|sampled]
 
-The last word is for tracing.py.
+The last word is for tracing.py. The Avro cases need the variable REGISTRY_URL.
 """
 import asyncio
 import inspect
 import itertools
+import os
+import pathlib
 import sys
 import time
 import uuid
@@ -24,6 +26,17 @@ KEYS = [b"key%d" % number for number in range(WINDOW)]
 WRITING = {"bootstrap.servers": servers, "enable.idempotence": True}
 READING = {"bootstrap.servers": servers, "group.id": str(uuid.uuid4()), "auto.offset.reset": "earliest"}
 delivered = 0
+
+if case.endswith("avro"):  # tracing.py's Python lacks some of these
+    from confluent_kafka.schema_registry import SchemaRegistryClient, avro
+    from confluent_kafka.serialization import SerializationContext
+
+    from klamm.serdes import SchemaRegistry
+    from klamm.serdes.avro import AvroDeserializer, AvroSerializer
+
+    URL = os.environ["REGISTRY_URL"]
+    SCHEMA = (pathlib.Path(__file__).parents[2] / "support" / "peers" / "schemas" / "order.avsc").read_text()
+    ORDER = {"item": "green tea", "price": {"cents": 450}, "tags": ["hot", "large"], "note": "no sugar"}
 
 
 def report(first, second):
@@ -72,6 +85,21 @@ class Klamm:
                 size += len(record.value)
                 if size >= total:
                     return count
+
+    def send_avro(self):
+        write = AvroSerializer(SchemaRegistry({"schema.registry.url": URL}), SCHEMA)
+        with klamm.Producer(WRITING, value_serializer=write) as producer:
+            for keys in windows():
+                for key in keys:
+                    producer.send(topic, ORDER, key=key)
+        return count
+
+    def read_avro(self, done=0):
+        read = AvroDeserializer(SchemaRegistry({"schema.registry.url": URL}))
+        with klamm.Consumer(READING, [topic], value_deserializer=read) as consumer:
+            while done < count:
+                done += sum(record.value == ORDER for record in consumer.poll(1))
+        return done
 
     def read_traced(self):
         with klamm.Consumer(READING, [topic]) as consumer:
@@ -154,6 +182,25 @@ class Confluent:
             while size < total // 10:  # all records would take minutes
                 size += len((await consumer.poll(60)).value())
         return size // 100
+
+    def send_avro(self):
+        write = avro.AvroSerializer(SchemaRegistryClient({"url": URL}), SCHEMA)
+        producer, context = confluent_kafka.Producer(WRITING), SerializationContext(topic, "value")
+        for keys in windows():
+            for key in keys:
+                producer.produce(topic, write(ORDER, context), key)
+            producer.poll(0)
+            while len(producer) > 8 * WINDOW:
+                producer.poll(0.01)
+        return count - producer.flush()
+
+    def read_avro(self, done=0):
+        read, context = avro.AvroDeserializer(SchemaRegistryClient({"url": URL})), SerializationContext(topic, "value")
+        with confluent_kafka.Consumer(READING) as consumer:
+            consumer.subscribe([topic])
+            while done < count:
+                done += sum(read(record.value(), context) == ORDER for record in consumer.consume(500, 1))
+        return done
 
 
 def start_tracing(is_sampled):

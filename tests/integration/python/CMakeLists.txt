@@ -24,6 +24,8 @@ klamm_pytest_options(test_admin.py)  # starts its own Kafka, because the shared 
 klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAMM_TEST_CLUSTER=kafka
            PROPERTIES RESOURCE_LOCK private_kafka ${pytest_options})
 klamm_pytest(config TARGETS klamm-test-certificates)
+klamm_pytest(serdes FEATURES PROTOC)
+klamm_pytest(serdes_registry TARGETS klamm-test-certificates)
 klamm_pytest(kit)
 klamm_pytest(plugin)
 foreach(name producer consumer aio delivery serializers process metrics)

@@ -1,4 +1,4 @@
-"""Klamm and confluent-kafka for Python and Go read each other's keys and values, in each format and wire form."""
+"""Klamm (C++, Python) and confluent-kafka (Python, Go) read each other's records, in each format and wire form."""
 import itertools
 import json
 
@@ -33,6 +33,7 @@ class SchemaExchangeTest(harness.SystemTest):
         cls.cluster = cls.enterClassContext(cluster_tool("-n", 1, "--registry-port", 0))
         cls.clients = {
             "klamm": [BIN / "klamm-schema-peer"],
+            "klamm_python": ["env", f"PYTHONPATH={BIN.parent / 'python'}", peers.schemas(), "klamm_peer.py"],
             "python": [peers.schemas(), "confluent_peer.py"],
             "go": [peers.confluent_go()],
         }

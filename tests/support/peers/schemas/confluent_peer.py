@@ -12,10 +12,14 @@ from google.protobuf import descriptor_pb2, json_format, message_factory
 ROLES = (MessageField.KEY, MessageField.VALUE)
 
 
-def protobuf_codec(registry, settings):
+def order_class():
     files = subprocess.check_output(["protoc", "--include_imports", "-o/dev/stdout", "order.proto"])
     basket = message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(files).file)["shop.Basket"]
-    order = message_factory.GetMessageClass(basket.DESCRIPTOR.nested_types_by_name["Order"])
+    return message_factory.GetMessageClass(basket.DESCRIPTOR.nested_types_by_name["Order"])
+
+
+def protobuf_codec(registry, settings):
+    order = order_class()
     write = protobuf.ProtobufSerializer(order, registry, settings)
     read = protobuf.ProtobufDeserializer(order, schema_registry_client=registry)
     return (
@@ -65,4 +69,5 @@ def main(action, bootstrap, url, *topics):
             consume(bootstrap, topic, read, len(pairs))
 
 
-main(*sys.argv[1:])
+if __name__ == "__main__":
+    main(*sys.argv[1:])

@@ -1,0 +1,89 @@
+"""Avro with a Schema Registry. It needs the extra klamm[avro]."""
+import functools
+import json
+from typing import Any, TypeVar, overload
+
+from .._types import Config
+from ._avro_reader import Decoder
+from ._avro_schema import RECORDS, AvroSchema
+from ._avro_writer import encoder
+from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
+from ._models import Loader, NamedFields, is_union
+from ._registry import AnySchema, Call, RegisteredSchema, Schema, SchemaRegistry, as_schema
+
+__all__ = ["AvroDeserializer", "AvroSerializer"]
+T = TypeVar("T")
+
+
+def _checked(schema: AnySchema | None) -> Schema | None:
+    own = None if schema is None else as_schema(schema, "AVRO")
+    if own and not own.references:
+        AvroSchema(own, [])
+    return own
+
+
+class AvroSerializer(SchemaSerializer):
+    """Writes dicts, dataclasses and pydantic models as Avro, like Java's KafkaAvroSerializer.
+
+    schema: as JSON text, as a dict, or as a Schema with references. With use.latest.version or use.schema.id, values
+        are converted from it to the registry's schema. Omit it there to write with the registry's schema directly.
+    config: replaces serializer keys of the registry's configuration.
+
+    The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and ConfigError.
+    """
+
+    _type = "AVRO"
+
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, config: Config | None = None):
+        own, name = _checked(schema), ""
+        with parsing_schema():
+            if own and isinstance(root := json.loads(own.text), dict) and (name := root.get("name", "")):
+                name = f"{root['namespace']}.{name}" if root.get("namespace") and "." not in name else name
+        super().__init__(registry, own, name, config)
+
+    def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
+        target = AvroSchema(chosen.schema, call.imports(chosen.schema, chosen.subject))
+        own = AvroSchema(self._schema, call.imports(self._schema)) if self._schema and not self._uses_own else target
+        encode = encoder(target)
+        if own.named == target.named:
+            return b"", encode
+        convert = Decoder(own, target, {name: functools.partial(NamedFields, name) for name in target.named}).decode
+        encode_own = encoder(own)
+        return b"", lambda value: encode(convert(encode_own(value)))
+
+
+class AvroDeserializer(SchemaDeserializer[T]):
+    """Reads Avro, like Java's KafkaAvroDeserializer.
+
+    schema: the reader's schema, to which each value is converted. By default, values have their writer's schema.
+    into: a dataclass, a pydantic model, or a union of those with the records' names. By default, records are dicts.
+
+    The constructor sends nothing. It raises IllegalArgumentError for an invalid schema, and TypeError if `into` has an
+    unsupported annotation.
+    """
+
+    _type = "AVRO"
+
+    @overload
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: type[T]):
+        ...
+
+    @overload
+    def __init__(
+        self: "AvroDeserializer[Any]", registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None
+    ):
+        ...
+
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None):
+        super().__init__(registry)
+        self._schema, self._loader, self._is_union = _checked(schema), Loader(into), is_union(into)
+
+    def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
+        written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject), has_defaults=False)
+        reader = AvroSchema(self._schema, call.imports(self._schema)) if self._schema else written
+        names = {reader.root["name"]} if self._is_union and reader.root["type"] in RECORDS else set()
+        for union in reader.alternatives():
+            if any(name.rpartition(".")[2] in self._loader.classes for name in union):
+                names.update(union)
+        decode, load = Decoder(written, reader, {n: self._loader.by_name(n) for n in names}).decode, self._loader.load
+        return lambda data, header: load(decode(data))

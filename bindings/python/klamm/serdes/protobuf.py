@@ -1,0 +1,249 @@
+"""Protobuf with a Schema Registry. It needs the extra klamm[protobuf]."""
+import base64
+import dataclasses
+import datetime
+import decimal
+import enum
+import re
+import uuid
+from collections.abc import Iterator, Mapping, MutableSequence
+from typing import Any, TypeAlias, TypeVar, overload
+
+from .._driver import log
+from .._types import Config
+from ..errors import SerializationError
+from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long
+from ._models import Loader, fields_of, is_model
+from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
+
+with needs_extra("protobuf"):
+    from google.protobuf import descriptor_pb2, json_format
+    from google.protobuf.message import Message
+
+__all__ = ["ProtobufDeserializer", "ProtobufSerializer"]
+T = TypeVar("T")
+_Path: TypeAlias = tuple[int, ...]
+_BUILT_IN = ("google/protobuf/", "google/type/", "confluent/")
+_MAX_NESTING = 100
+_TOKEN = re.compile(r"""//[^\n]*|/\*.*?(?:\*/|\Z)|("(?:\\.|[^"\\])*"?|'(?:\\.|[^'\\])*'?|[\w.]+|\S)""", re.DOTALL)
+
+
+def _is_descriptor(text: str) -> bool:
+    return bool(re.fullmatch(r"[A-Za-z0-9+/]+=*", text))
+
+
+def _messages(text: str, counts_maps: bool = False) -> dict[_Path, str]:
+    """Returns the full name at each path of indexes, for a .proto file or a descriptor in base64."""
+
+    def walk(messages: Any, path: _Path) -> Iterator[tuple[_Path, str]]:
+        for index, message in enumerate(messages):
+            yield (*path, index), message.name
+            yield from ((at, f"{message.name}.{name}") for at, name in walk(message.nested_type, (*path, index)))
+
+    if _is_descriptor(text):
+        file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(text))
+    else:
+        file = _outline(text, counts_maps)
+    return {path: f"{file.package}.{name}".lstrip(".") for path, name in walk(file.message_type, ())}
+
+
+def _outline(text: str, counts_maps: bool) -> descriptor_pb2.FileDescriptorProto:
+    """Reads only the package and the messages' names. The protobuf package has no parser for .proto files."""
+    file = descriptor_pb2.FileDescriptorProto()
+    scopes: list[Any] = [file.message_type]  # None for a block that is not a message
+    words: list[str] = []
+    for token in filter(None, _TOKEN.findall(text)):
+        if token not in ("{", "}", ";"):
+            words.append(token)
+            continue
+        scope = scopes[-1]
+        if counts_maps and scope is not None and words[:2] == ["map", "<"]:
+            scope.add()
+        if token == "{":
+            is_message = scope is not None and len(words) == 2 and words[0] == "message" and len(scopes) <= _MAX_NESTING
+            scopes.append(scope.add(name=words[1]).nested_type if is_message else None)
+        elif token == "}":
+            scopes.pop()
+        elif len(scopes) == 1 and words[:1] == ["package"]:
+            file.package = "".join(words[1:])
+        words = []
+    return file
+
+
+def _path_of(name: str, messages: dict[_Path, str]) -> _Path | None:
+    return next((path for path, found in messages.items() if found == name), None)
+
+
+def _encode_path(path: _Path) -> bytes:
+    out = bytearray()
+    for number in (0,) if path == (0,) else (len(path), *path):
+        number *= 2
+        while number > 127:
+            out.append(number & 127 | 128)
+            number >>= 7
+        out.append(number)
+    return bytes(out)
+
+
+def _decode_path(data: bytes) -> tuple[_Path, int]:
+    try:
+        (count, at), path = read_long(data, 0), []
+        for _ in range(min(count, _MAX_NESTING)):
+            index, at = read_long(data, at)
+            path.append(index)
+        if len(path) == count and min(path, default=0) >= 0:
+            return tuple(path) or (0,), at
+    except IndexError:
+        pass
+    raise ValueError("the Protobuf message indexes are invalid")
+
+
+def _to_argument(value: Any) -> Any:
+    """Returns a value in a form that a message's constructor takes."""
+    if isinstance(value, Message):
+        return value
+    if isinstance(value, Mapping) or is_model(type(value)):
+        return {key: _to_argument(item) for key, item in fields_of(value).items()}
+    if isinstance(value, (list, tuple, set, frozenset)):
+        return [_to_argument(item) for item in value]
+    if isinstance(value, datetime.datetime):
+        if value.tzinfo is None:
+            raise ValueError("a Timestamp needs a datetime with a time zone")
+    elif isinstance(value, (uuid.UUID, decimal.Decimal, datetime.date, datetime.time)):
+        return str(value)
+    return value.value if isinstance(value, enum.Enum) else value
+
+
+def _from_message(message: Any) -> Any:
+    """Unlike MessageToDict(), keeps 64-bit numbers and bytes as they are."""
+    match message.DESCRIPTOR.full_name:
+        case "google.protobuf.Timestamp":
+            return message.ToDatetime(datetime.UTC)
+        case "google.protobuf.Duration":
+            return message.ToTimedelta()
+        case "google.protobuf.Struct":
+            return json_format.MessageToDict(message)
+    return {
+        f.name: None if f.has_presence and not message.HasField(f.name) else _from_field(f, getattr(message, f.name))
+        for f in message.DESCRIPTOR.fields
+    }
+
+
+def _from_field(field: Any, value: Any) -> Any:
+    if isinstance(value, Message):
+        return _from_message(value)
+    if isinstance(value, Mapping):
+        return {key: _from_field(field.message_type.fields_by_name["value"], value[key]) for key in value}
+    if isinstance(value, MutableSequence):
+        return [_from_field(field, item) for item in value]
+    symbol = field.enum_type and field.enum_type.values_by_number.get(value)
+    return symbol.name if symbol else value
+
+
+def _checked(message_type: Any) -> Any:
+    if not isinstance(message_type, type) or not issubclass(message_type, Message):
+        raise TypeError("message_type must be a class that protoc has generated")
+    return message_type
+
+
+def _schema_of(file: Any) -> Schema:
+    return Schema(base64.b64encode(file.serialized_pb).decode(), "PROTOBUF")
+
+
+class ProtobufSerializer(SchemaSerializer):
+    """Writes messages, or dicts, dataclasses and pydantic models with their fields, like KafkaProtobufSerializer.
+
+    message_type: a class from protoc. Its file is the schema. Each import becomes a reference with its path as the
+        subject, except those in google/protobuf, google/type and confluent.
+    config: replaces serializer keys of the registry's configuration.
+
+    The constructor sends nothing. It raises ConfigError for a wrong key or value.
+    """
+
+    _type = "PROTOBUF"
+
+    def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, config: Config | None = None):
+        self._class = _checked(message_type)
+        super().__init__(registry, _schema_of(self._class.DESCRIPTOR.file), self._class.DESCRIPTOR.full_name, config)
+
+    def _own_schema(self, call: Call) -> Schema:
+        versions: dict[str, int] = {}
+
+        def with_references(file: Any) -> Schema:
+            imports = [one for one in file.dependencies if not one.name.startswith(_BUILT_IN)]
+            for one in imports:
+                if one.name not in versions:
+                    versions[one.name] = self._version_of(call, one.name, with_references(one))
+            references = [SchemaReference(one.name, one.name, versions[one.name]) for one in imports]
+            return dataclasses.replace(_schema_of(file), references=references)
+
+        return with_references(self._class.DESCRIPTOR.file)
+
+    def _version_of(self, call: Call, subject: str, schema: Schema) -> int:
+        if not self._uses_own:
+            return (self._find(call, subject, schema) or call.version(subject)).version
+        query = (subject, schema, self._settings["normalize.schemas"])
+        return call.find(*query, self._registers).version or call.find(*query).version
+
+    def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
+        text = chosen.schema.text
+        if self._class.DESCRIPTOR.containing_type:  # the registry's copy may order the nested types differently
+            stored = call.by_id(chosen.id, chosen.subject, serialized=True).schema.text
+            text = stored if _is_descriptor(stored) else text
+        if (path := _path_of(self._name, _messages(text))) is None:
+            raise SerializationError(f"schema id {chosen.id} has no message {self._name}")
+        return _encode_path(path), self._write
+
+    def _write(self, value: Any) -> bytes:
+        if not isinstance(value, Message):
+            value = self._class(**_to_argument(fields_of(value)))
+        elif type(value) is not self._class:
+            raise TypeError(f"expected {self._name}, but got {value.DESCRIPTOR.full_name}")
+        return bytes(value.SerializeToString())
+
+
+class ProtobufDeserializer(SchemaDeserializer[T]):
+    """Reads Protobuf, like Java's KafkaProtobufDeserializer with specific.protobuf.value.type.
+
+    message_type: a class from protoc. A record of another message is bad, if its schema also has this one. Otherwise
+        the deserializer assumes that the type was renamed, and logs a warning.
+    into: dict, a dataclass or a pydantic model. By default, it returns the message.
+
+    The constructor sends nothing. It raises TypeError if `into` has an unsupported annotation.
+    """
+
+    _type = "PROTOBUF"
+
+    @overload
+    def __init__(self, registry: SchemaRegistry, message_type: type[T]):
+        ...
+
+    @overload
+    def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, into: type[T]):
+        ...
+
+    def __init__(self, registry: SchemaRegistry, message_type: object, *, into: object = None):
+        super().__init__(registry)
+        self._class, self._load = _checked(message_type), None if into is None else Loader(into).load
+
+    def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
+        name, messages = self._class.DESCRIPTOR.full_name, _messages(writer.schema.text)
+        # A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
+        if shifted := _path_of(name, _messages(writer.schema.text, counts_maps=True)):
+            messages.setdefault(shifted, name)
+        is_renamed = not shifted and not any(
+            name in _messages(text).values() for _, text in call.imports(writer.schema, writer.subject)
+        )
+        if is_renamed:
+            log.warning("schema id %s has no message %s; assuming that it was renamed", writer.id or writer.guid, name)
+
+        def read(data: bytes, header: bytes | None) -> Any:
+            path, end = _decode_path(data if header is None else header)
+            if messages.get(path) != name and not is_renamed:
+                raise ValueError(f"the record holds the message {messages.get(path, list(path))}, not {name}")
+            message = self._class.FromString(data[end:] if header is None else data)
+            if not message.IsInitialized():
+                raise ValueError(f"required fields are missing: {', '.join(message.FindInitializationErrors())}")
+            return self._load(_from_message(message)) if self._load else message
+
+        return read

@@ -1,0 +1,300 @@
+"""The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
+import dataclasses
+import enum
+import io
+import json
+import select
+import socket
+import subprocess
+import sys
+import uuid
+from datetime import UTC, date, datetime
+from decimal import Decimal
+
+import fastavro
+import pydantic
+import pytest
+from google.protobuf import descriptor_pb2, message_factory
+
+import klamm.testing
+from klamm import SerializationContext, errors
+from klamm.serdes import Schema, SchemaReference, SchemaRegistry, SchemaRegistryError
+from klamm.serdes.avro import AvroDeserializer, AvroSerializer
+from klamm.serdes.json import JsonDeserializer, JsonSerializer
+from klamm.serdes.protobuf import ProtobufDeserializer, ProtobufSerializer
+
+
+def record(name, **fields):
+    """A field is a type, or a tuple of a type and a default."""
+    parts = {field: kind if isinstance(kind, tuple) else (kind,) for field, kind in fields.items()}
+    fields = [{"name": field, **dict(zip(("type", "default"), part))} for field, part in parts.items()]
+    return {"type": "record", "name": name, "fields": fields}
+
+
+def array(items):
+    return {"type": "array", "items": items}
+
+
+def model(style, name, **hints):
+    if style == "dataclass":
+        return dataclasses.make_dataclass(name, hints.items())
+    return pydantic.create_model(name, **hints) if style == "pydantic" else dict
+
+
+Size = enum.Enum("Size", {"SMALL": "S", "LARGE": "L"})
+SIZE = {"type": "enum", "name": "Size", "symbols": ["S", "L"]}
+TIME, DATE = {"type": "long", "logicalType": "timestamp-millis"}, {"type": "int", "logicalType": "date"}
+MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+UUID = {"type": "string", "logicalType": "uuid"}
+LINES = array(record("Line", size=SIZE, price=MONEY))
+ORDER = record(
+    "shop.Order", id=UUID, at=TIME, lines=LINES, gift=["null", "Line"], note=["null", "string"], count="long"
+)
+ORDER["fields"].append({"name": "extras", "type": {"type": "map", "values": "Line"}})
+PROTO = """syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto";
+enum Size { S = 0; L = 1; }  // message Comment {
+message Other { string id = 1 [json_name = "}"]; }
+message Order {
+  map<string, Line> extras = 7;
+  message Line { Size size = 1; string price = 2; }
+  string id = 1; google.protobuf.Timestamp at = 2; repeated Line lines = 3; Line gift = 4;
+  optional string note = 5; int64 count = 6;
+}"""
+LATEST = {"use.latest.version": True}
+
+
+@pytest.fixture(scope="module")
+def registry():
+    with klamm.testing.Cluster(registry=True) as cluster:
+        yield SchemaRegistry({"schema.registry.url": cluster.registry_url, "schema.registry.timeout.ms": 100_000})
+
+
+@pytest.fixture
+def context():
+    return SerializationContext(uuid.uuid4().hex)
+
+
+@pytest.fixture
+def register(registry, context):
+    """A function that adds a schema to the topic's subject, and returns the prefix of its records."""
+
+    def add(schema, kind="AVRO"):
+        text = schema if kind == "PROTOBUF" else json.dumps(schema)
+        return registry.register_schema(f"{context.topic}-value", Schema(text, kind)).to_bytes(5)
+
+    return add
+
+
+@pytest.fixture
+def carry(context):
+    return lambda writer, value, reader: reader.deserialize(writer.serialize(value, context), context)
+
+
+@pytest.fixture
+def messages(tmp_path):
+    (tmp_path / "shop.proto").write_text(PROTO)
+    files = subprocess.check_output(["protoc", "--include_imports", "-o/dev/stdout", "shop.proto"], cwd=tmp_path)
+    return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(files).file)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("kind", ["avro", "protobuf", "json"])
+def test_a_nested_model_comes_back_equal(registry, carry, messages, kind, style):
+    Line = model(style, "Line", size=Size, price=Decimal)
+    hints = dict(id=uuid.UUID, at=datetime, lines=list[Line], gift=Line | None, note=str | None, count=int)
+    Order, message = model(style, "Order", **hints, extras=dict[str, Line]), messages["shop.Order"]
+    writer, reader = {
+        "avro": (AvroSerializer(registry, ORDER), AvroDeserializer(registry, into=Order)),
+        "protobuf": (ProtobufSerializer(registry, message), ProtobufDeserializer(registry, message, into=Order)),
+        "json": (JsonSerializer(registry, {"type": "object"}), JsonDeserializer(registry, into=Order)),
+    }[kind]
+    line, at = Line(size=Size.LARGE, price=Decimal("-4.50")), datetime(2026, 5, 1, 8, 0, 0, 123000, UTC)
+    for gift, note in ((line, None), (None, "")):
+        order = Order(id=uuid.uuid4(), at=at, lines=[line], gift=gift, note=note, count=2**63 - 1, extras={"a": line})
+        assert carry(writer, order, reader) == order
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_records_with_equal_fields_keep_their_type(registry, carry, style):
+    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
+    Log = model(style, "Log", events=list[Paid | Lost])
+    schema = record("a.Log", events=array([record(name, id="int") for name in ("Paid", "Lost", "Sent")]))
+    writer, reader = AvroSerializer(registry, schema), AvroDeserializer(registry, into=Log)
+    log = Log(events=[Lost(id=1), Paid(id=2)])
+    assert carry(writer, log, reader) == log
+    for event, reason in (({"id": 1}, "fits a.Paid and a.Lost"), (("a.Sent", {"id": 1}), "a.Sent needs exactly one")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            carry(writer, {"events": [event]}, reader)
+    writer = AvroSerializer(registry, record("a.Lost", id="int"), config={"value.subject.name.strategy": "record"})
+    assert carry(writer, {"id": 3}, AvroDeserializer(registry, into=Paid | Lost)) == Lost(id=3)
+    assert registry.get_latest_schema_metadata("a.Lost").version == 1
+
+
+@pytest.mark.parametrize(
+    "kind, value",
+    [("int", 2**31), ("long", 1.7), ("long", True), ("boolean", "false"), (array("string"), "abc"), (UUID, "abc")]
+    + [(TIME, datetime(2026, 1, 1)), (record("In", note=(["null", "string"], None)), {"ntoe": "x"})],
+)
+def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind, value):
+    with pytest.raises(errors.SerializationError, match="cannot encode the value: field: "):
+        AvroSerializer(registry, record("R", field=kind)).serialize({"field": value}, context)
+
+
+def doubling(levels):
+    return record(f"R{levels}", a=doubling(levels - 1), b=f"R{levels - 1}") if levels else record("R0")
+
+
+@pytest.mark.parametrize(
+    "schema, data, reason",
+    [
+        (array("null"), b"\xfe\xff\xff\xff\x07\0", "too many values"),
+        (doubling(25), b"", "too many values"),
+        (record("R", next=["null", "R"]), b"\2" * 900_000, "nested more than 100"),
+        ("string", b"\xfe\xff\xff\xff\x07a", "ends too early"),
+        (["null", "int"], b"\1\2", "union index -1"),
+        (SIZE, b"\1", "enum index -1"),
+        ("long", b"\xff" * 30 + b"\0", "more than 64 bits"),
+        (MONEY, b"\1" * 900_000, "more than 1024 bytes"),
+    ],
+    ids=lambda part: part if isinstance(part, str) else "",
+)
+def test_hostile_avro_is_a_bad_record(registry, context, register, schema, data, reason):
+    with pytest.raises(errors.SerializationError, match=reason):
+        AvroDeserializer(registry).deserialize(register(schema) + data, context)
+
+
+def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
+    kinds = ["null", "boolean", "int", "long", "double", "bytes", SIZE, "string", array("R")]
+    kinds += [{"type": "map", "values": "float"}]
+    schema = record("R", items=array(kinds), tail={"type": "fixed", "name": "F", "size": 2})
+    items = [None, True, -(2**31), 64, -(2**63), 0.1, b"\xff", "L", "é" * 99, {"a": 1.5, "": -2.0}]
+    value = {"items": [*items, [{"items": [], "tail": b"ab"}]], "tail": b"cd"}
+    fastavro.schemaless_writer(out := io.BytesIO(), schema, value)
+    data, reader = register(schema) + out.getvalue(), AvroDeserializer(registry)
+    assert AvroSerializer(registry, schema).serialize(value, context) == data
+    assert repr(reader.deserialize(data, context)) == repr(value)
+    assert reader.deserialize(data[:5] + b"\1\4\4\2\2\4\4\0ab", context)["items"] == [1, 2]  # a sized and a plain block
+    for size in range(5, len(data)):
+        with pytest.raises(errors.SerializationError, match="ends too early"):
+            reader.deserialize(data[:size], context)
+
+
+RENAMED = record("New") | {"aliases": ["Old"], "fields": [{"name": "b", "aliases": ["a"], "type": "bytes"}]}
+
+
+@pytest.mark.parametrize(
+    "written, value, wanted, result",
+    [
+        ("int", 1, ["double", "int"], 1),
+        (["null", "int"], 1, "double", 1.0),
+        (["null", "int"], None, "int", "cannot read null as int"),
+        ("int", 1, DATE, date(1970, 1, 2)),
+        (MONEY, Decimal("1.25"), MONEY | {"scale": 3}, Decimal("1.25")),
+        (SIZE, "L", SIZE | {"symbols": ["X", "S"], "default": "X"}, "X"),
+        (SIZE, "L", SIZE | {"symbols": ["S"]}, "the reader's enum has no symbol L"),
+        (record("Old", never=TIME, a="string"), {"never": 2**63 - 1, "a": "x"}, RENAMED, {"b": b"x"}),
+        (record("b.R"), {}, [record("a.R", a=("int", 1)), record("b.R", b=("int", 2))], {"b": 2}),
+        (
+            record("R"),
+            {},
+            record("R", a="int"),
+            "the reader's field a has no default, and the writer's schema lacks it",
+        ),
+    ],
+)
+def test_avro_is_converted_to_the_readers_schema(registry, carry, written, value, wanted, result):
+    writer, reader = AvroSerializer(registry, json.dumps(written)), AvroDeserializer(registry, json.dumps(wanted))
+    try:
+        assert repr(carry(writer, value, reader)) == repr(result)
+    except errors.SerializationError as error:
+        assert str(error) == result
+
+
+def test_avro_bytes_have_no_length(registry, context, register):
+    data = register("bytes") + b"abc"
+    assert AvroSerializer(registry, '"bytes"').serialize(b"abc", context) == data
+    assert AvroDeserializer(registry).deserialize(data, context) == b"abc"
+
+
+def test_avro_evolves_and_the_settings_choose_the_version(registry, context, register, carry):
+    old, new = record("R", a="int", gone="string"), record("R", a="long", day=(DATE, 1), raw=("bytes", "\xff"))
+    first, second, value = register(old), register(new), {"a": 1, "gone": ""}
+    result = carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, new))
+    assert result == {"a": 1, "day": date(1970, 1, 2), "raw": b"\xff"}
+
+    def write(schema, config, value=value):
+        return AvroSerializer(registry, schema, config=config).serialize(value, context)
+
+    assert write(old, LATEST) == write(None, LATEST, {"a": 1}) == second + b"\2\2\2\xff"
+    assert write(None, {"use.schema.id": int.from_bytes(first)}) == first + b"\2\0"
+    with pytest.raises(errors.SerializationError, match="incompatible with version 2"):
+        write(record("R", b="int"), LATEST)
+    for config, status in (({}, 409), ({"auto.register.schemas": False}, 404)):
+        with pytest.raises(SchemaRegistryError) as refused:
+            write(record("R", b="int"), config)
+        assert refused.value.status == status
+
+
+def test_avro_writes_one_type_of_a_union_of_references(registry, context, carry):
+    names = ["b.One", "b.Two"]
+    for name in names:
+        registry.register_schema(name, Schema(json.dumps(record(name, id="int"))))
+    union = Schema(json.dumps(names), references=[SchemaReference(name, name, 1) for name in names])
+    assert carry(AvroSerializer(registry, union), ("b.One", {"id": 1}), AvroDeserializer(registry, union)) == {"id": 1}
+    writer = AvroSerializer(registry, record("b.Two", id="int"), config=LATEST | {"latest.compatibility.strict": False})
+    assert writer.serialize({"id": 3}, context)[5:] == b"\2\6"
+
+
+def test_a_forwarded_header_is_replaced(registry, context, carry):
+    context.headers += [("__value_schema_id", b"\1" * 17), ("other", b"")]
+    for form, count in (("header", 2), ("prefix", 1)):
+        writer = AvroSerializer(registry, '"int"', config={"value.schema.id.serializer": form})
+        assert (carry(writer, 7, AvroDeserializer(registry)), len(context.headers)) == (7, count)
+
+
+def test_protobuf_checks_the_type_of_the_message(registry, context, register, messages, carry, caplog):
+    prefix, Order = register(PROTO, "PROTOBUF"), messages["shop.Order"]
+    Line = type(Order().gift)
+    reader = ProtobufDeserializer(registry, Line)
+    for config in (LATEST, {}):
+        assert carry(ProtobufSerializer(registry, Line, config=config), Line(size="L"), reader) == Line(size="L")
+    for data, reason in ((b"\0", "shop.Other, not shop.Order.Line"), (b"\xfe\xff\xff\x07", "indexes are invalid")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            reader.deserialize(prefix + data, context)
+    with pytest.raises(errors.SerializationError, match="expected shop.Order.Line"):
+        ProtobufSerializer(registry, Line).serialize(Order(), context)
+    with pytest.raises(errors.SerializationError, match="PROTOBUF, not AVRO"):
+        AvroDeserializer(registry).deserialize(prefix, context)
+    assert not caplog.text
+    ProtobufDeserializer(registry, descriptor_pb2.FileOptions).deserialize(prefix + b"\0", context)
+    assert "renamed" in caplog.text
+
+
+def test_json_is_validated_with_references_and_without_downloads(registry, context):
+    registry.register_schema("cents", Schema('{"type": "integer"}', "JSON"))
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        url = f"http://127.0.0.1:{server.getsockname()[1]}/x"
+        text = json.dumps({"properties": {"cents": {"$ref": "cents.json"}, "remote": {"$ref": url}}})
+        schema = Schema(text, "JSON", [SchemaReference("cents.json", "cents", 1)])
+        writer = JsonSerializer(registry, schema, config={"json.fail.invalid.schema": True})
+        prefix = writer.serialize({"cents": 1}, context)[:5]
+        for value, reason in (({"cents": "1"}, "cents: '1' is not"), ({"remote": 1}, url), ([float("nan")], "float")):
+            with pytest.raises(errors.SerializationError, match=reason):
+                writer.serialize(value, context)
+        assert not select.select([server], [], [], 0)[0]
+    for data in (prefix + b"[" * 900_000, prefix + b"NaN", b"", b"{}", b"\0\x80\0\0\0{}"):
+        with pytest.raises(errors.SerializationError):
+            JsonDeserializer(registry).deserialize(data, context)
+
+
+def test_the_extras_are_optional():
+    script = """if True:
+        import sys, pytest, klamm.serdes
+        extras = {"avro": "fastavro", "protobuf": "google.protobuf", "json": "jsonschema"}
+        assert not {"pydantic", *extras.values()} & set(sys.modules)
+        for extra, module in extras.items():
+            sys.modules[module] = None
+            with pytest.raises(ImportError, match=f"install 'klamm.{extra}.'"):
+                __import__(f"klamm.serdes.{extra}")
+    """
+    subprocess.run([sys.executable, "-c", script], check=True)
