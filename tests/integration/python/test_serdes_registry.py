@@ -37,7 +37,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         status, content = response(self) if callable(response) else response
         self.wfile.write(f"HTTP/1.0 {status} -\r\n\r\n{json.dumps(content)}".encode())
 
-    do_POST = do_GET
+    do_POST = do_CONNECT = do_GET
 
 
 class Server(http.server.ThreadingHTTPServer):
@@ -208,6 +208,17 @@ def test_tls_checks_both_sides(server, tmp_path, monkeypatch):
     with pytest.raises(Denied, match="mismatch"):
         server.read(config)
     assert server.read(config | {"schema.registry.ssl.endpoint.identification.algorithm": ""}) == 7
+
+
+def test_a_proxy_gets_only_its_own_login(server, monkeypatch):
+    monkeypatch.setenv("https_proxy", server.url.replace("//", "//a:b@"))
+    monkeypatch.setenv("no_proxy", "")
+    server.response = MISSING
+    with pytest.raises(Down, match="404"):
+        server.read({"schema.registry.url": "https://me:secret@registry.example"})
+    (request,) = server.requests
+    logins = [request.headers[name] for name in ("Proxy-Authorization", "Authorization")]
+    assert (request.path, logins) == ("registry.example:443", ["Basic YTpi", None])
 
 
 @pytest.mark.parametrize(

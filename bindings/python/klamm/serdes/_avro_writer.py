@@ -36,7 +36,7 @@ _LOGICAL: dict[str, type] = {
 
 
 def _check_scalar(node: Node) -> Convert:
-    kind, logical = node["type"], _LOGICAL.get(logical_type(node))
+    kind, logical = str(node["type"]), _LOGICAL.get(logical_type(node))
     classes = _PRIMITIVES[{"enum": "string", "fixed": "bytes"}.get(kind, kind)]
     usual, name = classes[0], node["logicalType"] if logical else node.get("name", kind)
     allowed = RANGES[kind] if usual is int else frozenset(node["symbols"]) if kind == "enum" else None
