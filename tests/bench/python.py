@@ -3,7 +3,6 @@
 
 A full run takes about four minutes. It writes the table of docs/bench/python.md, which describes the method.
 """
-import contextlib
 import pathlib
 import statistics
 
@@ -36,11 +35,10 @@ def sample(*arguments, url=""):
     return float(run(*python, CLIENT, *arguments, timeout=300).stdout)
 
 
-def cost(broker, client, case, count):
+def cost(broker, url, client, case, count):
     is_avro = case.endswith("avro")
     count = min(count, 200_000) if is_avro else count
-    server = registry(broker) if is_avro else contextlib.nullcontext([""])
-    with server as (url, *_), Topic(broker, PARTITIONS) as topic:
+    with Topic(broker, PARTITIONS) as topic:
         if case.startswith("read"):
             sample("confluent", "send_avro" if is_avro else "send", broker.bootstrap, topic.name, count, url=url)
         result = sample(client, case, broker.bootstrap, topic.name, count, url=url)
@@ -48,8 +46,8 @@ def cost(broker, client, case, count):
     return result
 
 
-def row(broker, case, runs, count):
-    samples = in_turns(runs, ("klamm", "confluent"), lambda client: cost(broker, client, case, count))
+def row(broker, url, case, runs, count):
+    samples = in_turns(runs, ("klamm", "confluent"), lambda client: cost(broker, url, client, case, count))
     ours, theirs = map(statistics.median, samples)
     title, goal = CASES[case]
     is_met = ours * goal <= theirs
@@ -64,8 +62,8 @@ def main():
     options = parser.start()
     page = Page("python.md", options)
     runs, count = (1, 10_000) if options.quick else (3, 1_000_000)
-    with one_broker(NO_REBALANCE_DELAY) as broker:
-        rows = [row(broker, case, runs, count) for case in options.case or CASES]
+    with one_broker(NO_REBALANCE_DELAY) as broker, registry(broker) as (url, _, _):
+        rows = [row(broker, url, case, runs, count) for case in options.case or CASES]
     seconds = [sample("klamm", "cluster", "-", "orders", 0) for _ in range(5 * runs)]
     page.publish(
         table(["CPU per record (ns)", "Klamm", "confluent-kafka", "ratio", "goal"], rows),

@@ -5,10 +5,10 @@ import datetime
 import decimal
 import enum
 import functools
-import types
 import typing
 import uuid
 from collections import abc
+from types import NoneType, UnionType
 from typing import Any, TypeAlias
 
 Convert: TypeAlias = abc.Callable[[Any], Any]
@@ -17,7 +17,7 @@ _FROM_TEXT: dict[Any, Convert] = {
     kind: kind.fromisoformat for kind in (datetime.datetime, datetime.date, datetime.time)
 }
 _FROM_TEXT |= {uuid.UUID: uuid.UUID, decimal.Decimal: decimal.Decimal}
-_SCALARS = (types.NoneType, bool, int, float, str, bytes, datetime.timedelta, *_FROM_TEXT)
+_SCALARS = (NoneType, bool, int, float, str, bytes, datetime.timedelta, *_FROM_TEXT)
 
 
 class Mismatch(ValueError):
@@ -48,7 +48,7 @@ def is_model(kind: object) -> bool:
 
 
 def is_union(hint: object) -> bool:
-    return typing.get_origin(_unwrapped(hint)) in (typing.Union, types.UnionType)
+    return typing.get_origin(_unwrapped(hint)) in (typing.Union, UnionType)
 
 
 def _unwrapped(hint: Any) -> Any:
@@ -218,7 +218,7 @@ class Loader:
         return load
 
     def _union(self, hints: list[Any]) -> Convert:
-        others = [self._compile(hint) for hint in hints if hint is not types.NoneType]
+        others = [self._compile(hint) for hint in hints if hint is not NoneType]
         models = {hint: self._compile(hint) for hint in hints if is_model(hint)}
         rest = [self._compile(hint) for hint in hints if not is_model(hint)]
         names = " or ".join(getattr(hint, "__name__", str(hint)) for hint in hints)
