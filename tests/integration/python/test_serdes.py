@@ -165,9 +165,21 @@ def test_hostile_avro_is_a_bad_record(registry, context, register, schema, data,
 
 def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
     kinds = ["null", "boolean", "int", "long", "double", "bytes", SIZE, "string", array("R")]
-    kinds += [{"type": "map", "values": "float"}]
+    kinds += [{"type": "map", "values": "float"}, MONEY | {"type": "fixed", "name": "Money", "size": 4}]
     schema = record("R", items=array(kinds), tail={"type": "fixed", "name": "F", "size": 2})
-    items = [None, True, -(2**31), 64, -(2**63), 0.1, b"\xff", "L", "é" * 99, {"a": 1.5, "": -2.0}]
+    items = [
+        None,
+        True,
+        -(2**31),
+        64,
+        -(2**63),
+        0.1,
+        b"\xff",
+        "L",
+        "é" * 99,
+        {"a": 1.5, "": -2.0},
+        Decimal("-1.28"),
+    ]
     value = {"items": [*items, [{"items": [], "tail": b"ab"}]], "tail": b"cd"}
     fastavro.schemaless_writer(out := io.BytesIO(), schema, value)
     data, reader = register(schema) + out.getvalue(), AvroDeserializer(registry)

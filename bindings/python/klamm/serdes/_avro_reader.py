@@ -8,7 +8,7 @@ import struct
 from collections.abc import Callable
 from typing import Any, NoReturn, TypeAlias
 
-from ._avro_schema import NAMED, RANGES, RECORDS, AvroSchema, Node, label_of, logical_reader
+from ._avro_schema import NAMED, PACKED, RANGES, RECORDS, AvroSchema, Node, label_of, logical_reader
 from ._base import read_long
 from ._models import Convert, in_field
 
@@ -18,7 +18,6 @@ Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 _MAX_DEPTH = 100
 _BASE_VALUES, _VALUES_PER_BYTE = 1 << 16, 4
 _MAX_DECIMAL_BYTES = 1024  # converting one takes quadratic time
-_PACKED = {"boolean": "?", "float": "<f", "double": "<d"}
 _PROMOTIONS: dict[tuple[str, str], Convert] = {
     **{(written, wanted): float for written in ("int", "long", "float") for wanted in ("float", "double")},
     ("int", "long"): int,
@@ -63,8 +62,8 @@ def _scalar(node: Node) -> Step:
     kind = node["type"]
     if kind == "null":
         return _constant(None)
-    if kind in _PACKED:
-        packed = struct.Struct(_PACKED[kind])
+    if kind in PACKED:
+        packed = PACKED[kind]
         return lambda data, at, depth, left: (packed.unpack_from(data, at)[0], at + packed.size)
     if kind == "long":
         return lambda data, at, depth, left: read_long(data, at)

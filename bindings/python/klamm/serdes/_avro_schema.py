@@ -1,6 +1,7 @@
 """Parses an Avro schema with fastavro, and gives its parts one form."""
 import json
 from collections.abc import Iterator
+from struct import Struct
 from typing import Any, TypeAlias
 
 from ._base import needs_extra, parsing_schema
@@ -13,6 +14,7 @@ with needs_extra("avro"):
 Node: TypeAlias = dict[str, Any]
 RECORDS = ("record", "error")
 NAMED = (*RECORDS, "enum", "fixed")
+PACKED = {"boolean": Struct("?"), "float": Struct("<f"), "double": Struct("<d")}
 RANGES = {"int": range(-(1 << 31), 1 << 31), "long": range(-(1 << 63), 1 << 63)}
 
 
@@ -39,14 +41,10 @@ class AvroSchema:
 
     def __init__(self, schema: Schema, imports: Imports, has_defaults: bool = True) -> None:
         self.named: dict[str, Any] = {}
-        self.wrapper: Any
-        """A record whose only field has this schema. fastavro would parse any other type again for each value."""
         with parsing_schema():
             for text in [*(text for _, text in imports), schema.text]:
                 root = json.loads(text, object_hook=None if has_defaults else _without_default)
-                wrapper = {"type": "record", "name": "_Wrapper", "fields": [{"name": "value", "type": root}]}
-                self.wrapper = parse_schema(wrapper, self.named)
-            self.root = self.node(self.wrapper["fields"][0]["type"])
+                self.root = self.node(parse_schema(root, self.named))
 
     def node(self, part: Any) -> Node:
         """Returns any part of the schema as a dict with a "type"."""
@@ -81,6 +79,7 @@ class AvroSchema:
     def alternatives(self) -> Iterator[list[str]]:
         """Yields the names of the records in each union that has several."""
         pending = [field["type"] for node in self.named.values() for field in node.get("fields", ())]
+        pending.append(self.root)
         while pending:
             node = self.node(pending.pop())
             if node["type"] in ("array", "map"):

@@ -33,6 +33,7 @@ Write: TypeAlias = Callable[[Any], bytes]
 Read: TypeAlias = Callable[[bytes, bytes | None], Any]
 """Takes the data after the id, and the rest of the header in the header form."""
 
+_BYTES = [bytes([number]) for number in range(256)]
 _ROLES = ("value", "key")
 _HEADERS = ("__value_schema_id", "__key_schema_id")
 
@@ -51,6 +52,15 @@ def parsing_schema() -> Iterator[None]:
         yield
     except Exception as error:
         raise IllegalArgumentError(f"the schema is invalid: {type(error).__name__}: {_describe(error)}") from error
+
+
+def write_long(number: int) -> bytes:
+    """Returns a number of at most 64 bits as a zigzag varint."""
+    number, out = (number << 1) ^ (number >> 63), b""
+    while number > 127:
+        out += _BYTES[number & 127 | 128]
+        number >>= 7
+    return out + _BYTES[number]
 
 
 def read_long(data: bytes, at: int) -> tuple[int, int]:

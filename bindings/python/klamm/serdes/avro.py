@@ -45,7 +45,7 @@ class AvroSerializer(SchemaSerializer):
         target = AvroSchema(chosen.schema, call.imports(chosen.schema, chosen.subject))
         own = AvroSchema(self._schema, call.imports(self._schema)) if self._schema and not self._uses_own else target
         encode = encoder(target)
-        if own.named == target.named:
+        if (own.root, own.named) == (target.root, target.named):
             return b"", encode
         convert = Decoder(own, target, {name: functools.partial(NamedFields, name) for name in target.named}).decode
         encode_own = encoder(own)

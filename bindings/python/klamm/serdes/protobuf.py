@@ -12,7 +12,7 @@ from typing import Any, TypeAlias, TypeVar, overload
 from .._driver import log
 from .._types import Config
 from ..errors import SerializationError
-from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long
+from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
 from ._models import Loader, fields_of, is_model
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
@@ -75,14 +75,7 @@ def _path_of(name: str, messages: dict[_Path, str]) -> _Path | None:
 
 
 def _encode_path(path: _Path) -> bytes:
-    out = bytearray()
-    for number in (0,) if path == (0,) else (len(path), *path):
-        number *= 2
-        while number > 127:
-            out.append(number & 127 | 128)
-            number >>= 7
-        out.append(number)
-    return bytes(out)
+    return b"\0" if path == (0,) else b"".join(map(write_long, (len(path), *path)))
 
 
 def _decode_path(data: bytes) -> tuple[_Path, int]:
