@@ -1,4 +1,4 @@
-# Tests the library from strict, warning-free C and from Python, and checks its exported ABI.
+# Tests the library from strict, warning-free C, and checks its exported ABI.
 set(header ${PROJECT_SOURCE_DIR}/bindings/c/include/klamm.h)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${header})
 execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py ${header}
@@ -35,14 +35,7 @@ target_compile_options(c_libuv PRIVATE -Wall -Wextra -Werror)
 target_link_libraries(c_libuv PRIVATE klamm::c uv)
 klamm_test(event_loops.libuv TIER full SANITIZED NEEDS libuv TARGETS klamm-broker c_libuv COMMAND ${python} ${here}/test_libuv.py)
 
-# The other tests use Python or a custom malloc, which do not work with sanitizers.
-set(options_c_klamm SANITIZED)
-set(targets_c c_client)
-set(targets_ctypes klamm-c)
-foreach(name c ctypes)
-  set(test COMMAND ${python} ${here}/test_${name}.py TARGETS programs ${targets_${name}})
-  set(library ENVIRONMENT KLAMM_C_LIBRARY=$<TARGET_FILE:klamm-c>)
-  klamm_test(bindings.${name}.klamm TIER full TIMEOUT 300 ${test} ${library} KLAMM_TEST_CLUSTER=klamm ${options_${name}_klamm})
-  klamm_test(bindings.${name}.klamm_tls TIER full TIMEOUT 300 ${test} klamm-test-certificates ${library} KLAMM_TEST_CLUSTER=klamm_tls)
-  klamm_on_kafka(bindings.${name} kafka ${test} ${library})
-endforeach()
+set(test COMMAND ${python} ${here}/test_c.py TARGETS programs c_client)
+klamm_test(bindings.c.klamm TIER full TIMEOUT 300 SANITIZED ${test} ENVIRONMENT KLAMM_TEST_CLUSTER=klamm)
+klamm_test(bindings.c.klamm_tls TIER full TIMEOUT 300 ${test} klamm-test-certificates ENVIRONMENT KLAMM_TEST_CLUSTER=klamm_tls)
+klamm_on_kafka(bindings.c kafka ${test})

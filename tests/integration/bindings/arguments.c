@@ -219,6 +219,29 @@ void test_errors(void) {
   klamm_config_free(config);
 }
 
+static void provide_token(klamm_token_t* token, void* user) {
+  int* calls = user;
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_token_set(token, "a.b.", 0, &error));
+  OK(klamm_token_set(token, "a.b.", INT64_MAX, &error));
+  OK(klamm_token_set_extension(token, "pool", "p", &error));
+  if (++*calls == 1) OK(klamm_token_set_failure(token, "the vault is sealed", &error));
+}
+
+/* The cluster has no SASL, so it refuses the login. The client tries that only once it has a token. */
+void test_token_callback(void) {
+  klamm_config_t* config = config_with((const char*[]){"sasl.mechanism", "OAUTHBEARER", "security.protocol",
+                                                       uses_tls() ? "SASL_SSL" : "SASL_PLAINTEXT", NULL});
+  klamm_admin_t* admin = NULL;
+  int calls = 0;
+  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_config_set_token_callback(config, provide_token, &calls, &error));
+  OK(klamm_admin_new(config, &admin, &error));
+  FAILS(KLAMM_ILLEGAL_SASL_STATE, klamm_admin_create_partitions(admin, "t", 1, NULL, &error));
+  klamm_admin_free(admin);
+  CHECK(calls == 2);
+  klamm_config_free(config);
+}
+
 /* Apache Kafka acknowledges a change before every broker has seen it. */
 static void await_partitions(klamm_admin_t* admin, const char* name, int32_t count) {
   for (int tries = 0;; tries++) {

@@ -16,6 +16,12 @@ void fail_code(const char* file, int line, const char* call, int32_t expected, i
   exit(1);
 }
 
+int uses_tls(void) {
+  for (int i = 0; i < property_count; i++)
+    if (strcmp(properties[i], "security.protocol=SSL") == 0) return 1;
+  return 0;
+}
+
 klamm_config_t* config_with(const char* const* pairs) {
   klamm_config_t* config = klamm_config_new();
   CHECK(config != NULL);

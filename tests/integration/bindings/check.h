@@ -35,6 +35,7 @@ void fail_code(const char* file, int line, const char* call, int32_t expected, i
 
 /* Takes the cluster from the command line: SERVERS [KEY=VALUE...]. */
 void use_cluster(int count, char** arguments);
+int uses_tls(void);
 /* Returns the cluster's properties plus a NULL-terminated list of key-value pairs. */
 klamm_config_t* config_with(const char* const* pairs);
 klamm_producer_t* new_producer(const klamm_producer_options_t* options);
@@ -53,6 +54,7 @@ void test_reading_arguments(void);
 void test_struct_sizes(void);
 void test_config(void);
 void test_errors(void);
+void test_token_callback(void);
 void test_topics(void);
 void test_admin_offsets(void);
 void test_admin_configs(void);

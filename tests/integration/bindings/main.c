@@ -13,6 +13,7 @@ int main(int argc, char** argv) {
       {"sizes of structs", test_struct_sizes},
       {"configuration", test_config},
       {"errors", test_errors},
+      {"a token callback that fails once", test_token_callback},
       {"topics", test_topics},
       {"admin calls on offsets and groups", test_admin_offsets},
       {"admin calls on settings", test_admin_configs},
