@@ -1,4 +1,7 @@
-"""The pytest fixture `kafka`, which gives each test its own klamm.testing.Cluster."""
+"""The pytest fixture `kafka`, which gives each test its own klamm.testing.Cluster.
+
+pytest loads this plugin for every suite in the environment, so it must not take any name away from them.
+"""
 import contextlib
 import inspect
 from collections.abc import Generator, Iterator
@@ -13,7 +16,7 @@ _CLUSTER = pytest.StashKey[Cluster]()
 
 
 class _Existing(Kit):
-    """The cluster of --kafka-bootstrap."""
+    """The cluster of --klamm-bootstrap."""
 
     def __init__(self, servers: str) -> None:
         super().__init__({"bootstrap.servers": servers})
@@ -24,12 +27,12 @@ class _Existing(Kit):
         self.created.add(topic)
 
     def run_scenario(self, commands: str) -> str:
-        pytest.skip("fault commands do not work with --kafka-bootstrap")
+        pytest.skip("fault commands do not work with --klamm-bootstrap")
 
 
 def pytest_addoption(parser: pytest.Parser) -> None:
     parser.getgroup("klamm").addoption(
-        "--kafka-bootstrap",
+        "--klamm-bootstrap",
         metavar="HOST:PORT,...",
         help="use this cluster for the kafka fixture, and skip the tests that need faults or broker settings",
     )
@@ -42,13 +45,20 @@ def pytest_configure(config: pytest.Config) -> None:
     )
 
 
+@pytest.hookimpl(trylast=True)
+def pytest_sessionstart(session: pytest.Session) -> None:
+    """Lets a fixture `kafka` of an earlier plugin override ours, as later ones do. pytest has no public way."""
+    with contextlib.suppress(AttributeError, KeyError):
+        session._fixturemanager._arg2fixturedefs["kafka"].sort(key=lambda one: one.func.__module__ != __name__)
+
+
 @pytest.fixture
 def kafka(request: pytest.FixtureRequest) -> Iterator[Kit]:
     """A new klamm.testing.Cluster. Pass its arguments with a marker: @pytest.mark.kafka(nodes=3)."""
     options: dict[str, Any] = {}
     for marker in request.node.iter_markers("kafka"):  # the closest comes first
         options = inspect.signature(Cluster).bind(*marker.args, **marker.kwargs).arguments | options
-    if servers := request.config.getoption("kafka_bootstrap"):
+    if servers := request.config.getoption("klamm_bootstrap"):
         yield from _use_existing(servers, **options)
     else:
         with Cluster(**options) as cluster:
@@ -58,7 +68,7 @@ def kafka(request: pytest.FixtureRequest) -> Iterator[Kit]:
 
 def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[Kit]:
     if any(settings.values()):
-        pytest.skip(f"cannot apply {', '.join(settings)} with --kafka-bootstrap")
+        pytest.skip(f"cannot apply {', '.join(settings)} with --klamm-bootstrap")
     kit = _Existing(servers)
     with Admin(kit.client_config()) as admin:
         if (count := len(admin.describe_cluster().nodes)) < nodes:

@@ -20,7 +20,7 @@ def start_pytest(tmp_path):
 
         def start(source, *options):
             (tmp_path / "test_it.py").write_text("import ctypes, os, time, pytest\n" + textwrap.dedent(source))
-            command = [sys.executable, "-m", "pytest", "-q", "-p", "klamm.pytest_plugin", "--strict-markers", *options]
+            command = [sys.executable, "-m", "pytest", "-q", *options, "-p", "klamm.pytest_plugin", "--strict-markers"]
             place = dict(cwd=tmp_path, env=os.environ | {"TMPDIR": str(tmp_path)}, start_new_session=True)
             process = stack.enter_context(subprocess.Popen(command, stdout=subprocess.PIPE, text=True, **place))
             stack.enter_context(contextlib.suppress(ProcessLookupError))
@@ -89,12 +89,36 @@ def test_an_existing_cluster_skips_what_it_cannot_do_and_keeps_its_own_topics(st
         """
     with klamm.testing.Cluster() as existing:
         existing.produce("old", ["a"])
-        process = start_pytest(source, "-rs", f"--kafka-bootstrap={existing.bootstrap_servers}")
+        process = start_pytest(source, "-rs", f"--klamm-bootstrap={existing.bootstrap_servers}")
         output = process.communicate(timeout=120)[0]
         assert re.search(
             "fault commands.*needs 2 nodes.*cannot apply tls.*1 passed, 3 skipped in", output, re.S
         ), output
         assert existing.values("old") == [b"a", b"a"]
+
+
+@pytest.mark.parametrize("module, options", [("conftest", []), ("earlier", ["-p", "earlier"])])
+def test_a_suite_keeps_its_own_option_marker_and_fixture(start_pytest, tmp_path, module, options):
+    own = """
+        import pytest
+
+        def pytest_addoption(parser):
+            parser.addoption("--kafka-bootstrap")
+
+        def pytest_configure(config):
+            config.addinivalue_line("markers", "kafka(version): needs Kafka")
+
+        @pytest.fixture(scope="session", name="kafka")
+        def address(request):
+            return request.config.getoption("kafka_bootstrap")
+        """
+    source = """
+        @pytest.mark.kafka(version=4)
+        def test_own(kafka):
+            assert kafka == "mine"
+        """
+    (tmp_path / f"{module}.py").write_text(textwrap.dedent(own))
+    assert "1 passed" in start_pytest(source, *options, "--kafka-bootstrap=mine").communicate(timeout=120)[0]
 
 
 @pytest.mark.parametrize("kill", [os.kill, os.killpg])
