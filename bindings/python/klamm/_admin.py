@@ -108,9 +108,11 @@ class AdminBackend(Backend):
         )
 
     async def close(self, timeout: float | None = None) -> None:
-        """Waits for the calls of other threads or tasks, and closes. After `timeout`, those raise ClosedError.
+        """Waits for the calls of other threads or tasks and closes the client, like Java's close().
 
-        Does not wait for interrupted or cancelled calls. It is safe to close twice.
+        timeout: in seconds. The default is no limit. Calls that are still running after it raise ClosedError.
+
+        Never raises a KafkaError, and is safe to call twice. Does not wait for interrupted or cancelled calls.
         """
         await super().close(timeout)
 
@@ -122,13 +124,24 @@ class AdminBackend(Backend):
         return await Request(self, function, timeout, *structs.names(argument, names)).each(kind, names, convert)
 
     async def describe_cluster(self, *, timeout: float | None = None) -> types.ClusterDescription:
-        """Returns the cluster's id and its brokers."""
+        """Returns the cluster's id and its brokers, like Java's describeCluster().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises KafkaTimeoutError if the cluster does not respond in time.
+        """
         return structs.cluster_in(*await Request(self, c.admin_describe_cluster, timeout).items("results"))
 
     async def create_topics(
         self, topics: Iterable[types.NewTopic], *, validate_only: bool = False, timeout: float | None = None
     ) -> None:
-        """Creates topics. Raises TopicExistsError if one exists."""
+        """Creates topics, like Java's createTopics().
+
+        validate_only: checks the request, and changes nothing.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises TopicExistsError if a topic exists, InvalidTopicError for a bad name, and ConfigError for a bad setting.
+        """
         topics = _arguments.items("topics", topics)
         request = Request(
             self, c.admin_create_topics, timeout, *structs.new_topics(topics), validate_only=validate_only
@@ -136,31 +149,59 @@ class AdminBackend(Backend):
         await request.each("topics", [topic.name for topic in topics], _nothing)
 
     async def list_topics(self, *, list_internal: bool = False, timeout: float | None = None) -> list[str]:
-        """Returns the names of the topics, in order."""
+        """Returns the sorted names of the topics that the user may describe, like Java's listTopics().
+
+        list_internal: includes Kafka's own topics, such as __consumer_offsets.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises KafkaTimeoutError if the cluster does not respond in time.
+        """
         request = Request(self, c.admin_list_topics, timeout, list_internal=list_internal)
         return [item.name for item in await request.items("topics")]
 
     async def describe_topics(
         self, topics: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.TopicDescription]:
-        """Returns the partitions of each topic. Never creates a topic."""
+        """Returns the partitions of each topic, like Java's describeTopics().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises UnknownTopicOrPartitionError if a topic does not exist. It never creates one.
+        """
         return await self._by_name(c.admin_describe_topics, "topics", topics, timeout, structs.topic_in)
 
     async def delete_topics(self, topics: Iterable[str], *, timeout: float | None = None) -> None:
-        """Deletes topics and their records."""
+        """Deletes topics and their records, like Java's deleteTopics().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises UnknownTopicOrPartitionError if a topic does not exist.
+        """
         await self._by_name(c.admin_delete_topics, "topics", topics, timeout, _nothing)
 
     async def create_partitions(
         self, topic: str, total_count: int, *, validate_only: bool = False, timeout: float | None = None
     ) -> None:
-        """Increases a topic's number of partitions to `total_count`."""
+        """Increases a topic's number of partitions to `total_count`, like Java's createPartitions().
+
+        validate_only: checks the request, and changes nothing.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises UnknownTopicOrPartitionError if the topic does not exist, and a KafkaError named INVALID_PARTITIONS if it
+        already has that many partitions.
+        """
         arguments = _arguments.text("topic", topic), _arguments.integer("total_count", total_count, least=1)
         await Request(self, c.admin_create_partitions, timeout, *arguments, validate_only=validate_only).run()
 
     async def describe_configs(
         self, resources: Iterable[types.ConfigResource], *, timeout: float | None = None
     ) -> dict[types.ConfigResource, dict[str, types.ConfigEntry]]:
-        """Returns the settings of each resource, by name."""
+        """Returns the settings of each resource by name, like Java's describeConfigs().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises UnknownTopicOrPartitionError if a topic does not exist.
+        """
         resources = _arguments.items("resources", resources)
         array = structs.resources("each of resources", [(resource, ()) for resource in resources])
         return await Request(self, c.admin_describe_configs, timeout, *array).each(
@@ -174,37 +215,71 @@ class AdminBackend(Backend):
         validate_only: bool = False,
         timeout: float | None = None,
     ) -> None:
-        """Changes the named settings and keeps the others. The changes to one resource are atomic."""
+        """Changes the named settings and keeps the others, like Java's incrementalAlterConfigs().
+
+        configs: the changes to each resource, which succeed or fail together.
+        validate_only: checks the request, and changes nothing.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises ConfigError for a bad setting, and UnknownTopicOrPartitionError if a topic does not exist.
+        """
         changes = _arguments.pairs("configs", configs)
         array = structs.resources("a key in configs", changes)
         request = Request(self, c.admin_incremental_alter_configs, timeout, *array, validate_only=validate_only)
         await request.each("results", dict(changes), _nothing)
 
     async def list_groups(self, *, timeout: float | None = None) -> list[types.GroupListing]:
-        """Returns the groups of all types, ordered by id."""
+        """Returns the groups of all types, ordered by id, like Java's listGroups().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises KafkaTimeoutError if the cluster does not respond in time.
+        """
         items = await Request(self, c.admin_list_groups, timeout).items("groups")
         return [types.GroupListing(item.group_id, item.type, item.state, item.protocol) for item in items]
 
     async def describe_consumer_groups(
         self, group_ids: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.GroupDescription]:
-        """Describes consumer groups of both types. A missing group fails with GROUP_ID_NOT_FOUND."""
+        """Describes consumer groups of both types, like Java's describeConsumerGroups().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named GROUP_ID_NOT_FOUND if a group does not exist.
+        """
         return await self._by_name(c.admin_describe_consumer_groups, "groups", group_ids, timeout, structs.group_in)
 
     async def describe_classic_groups(
         self, group_ids: Iterable[str], *, timeout: float | None = None
     ) -> dict[str, types.GroupDescription]:
-        """Describes classic groups of any protocol, such as those of Kafka Connect."""
+        """Describes classic groups of any protocol, such as Kafka Connect's, like Java's describeClassicGroups().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named GROUP_ID_NOT_FOUND if a group does not exist.
+        """
         return await self._by_name(c.admin_describe_classic_groups, "groups", group_ids, timeout, structs.group_in)
 
     async def delete_consumer_groups(self, group_ids: Iterable[str], *, timeout: float | None = None) -> None:
-        """Deletes groups and their offsets. A group that has members fails with NON_EMPTY_GROUP."""
+        """Deletes groups and their offsets, like Java's deleteConsumerGroups().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named NON_EMPTY_GROUP if a group has members, or GROUP_ID_NOT_FOUND if it does not exist.
+        """
         await self._by_name(c.admin_delete_consumer_groups, "groups", group_ids, timeout, _nothing)
 
     async def remove_members_from_consumer_group(
         self, group_id: str, instance_ids: Iterable[str], *, reason: str = "", timeout: float | None = None
     ) -> None:
-        """Removes static members, so that their partitions move at once. `reason` is for the coordinator's log."""
+        """Removes static members, so that their partitions move at once, like Java's removeMembersFromConsumerGroup().
+
+        instance_ids: the group.instance.id of each member.
+        reason: a text for the coordinator's log.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises IllegalArgumentError for an empty list, and a KafkaError named UNKNOWN_MEMBER_ID for an unknown id.
+        """
         ids = _arguments.items("instance_ids", instance_ids)
         codes = (c_int32 * len(ids))()
         arguments = _removal(group_id, reason, structs.names("instance_ids", ids))
@@ -215,7 +290,15 @@ class AdminBackend(Backend):
     async def remove_all_members_from_consumer_group(
         self, group_id: str, *, reason: str = "", timeout: float | None = None
     ) -> None:
-        """Removes all members, static or not. A member that is still running joins again."""
+        """Removes all members, static or not, like Java's removeMembersFromConsumerGroup() without a list.
+
+        A member that is still running joins again.
+
+        reason: a text for the coordinator's log.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named GROUP_ID_NOT_FOUND if the group does not exist.
+        """
         await Request(self, c.admin_remove_all_members, timeout, *_removal(group_id, reason)).run()
 
     async def list_consumer_group_offsets(
@@ -226,9 +309,13 @@ class AdminBackend(Backend):
         require_stable: bool = False,
         timeout: float | None = None,
     ) -> dict[TopicPartition, OffsetAndMetadata]:
-        """Returns a group's committed offsets, by default all of them. Omits partitions that have none.
+        """Returns a group's committed offsets, like Java's listConsumerGroupOffsets().
 
-        `require_stable` waits for offsets in open transactions.
+        partitions: the default is all. The result omits those that have no offset.
+        require_stable: waits for the offsets in open transactions.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises KafkaTimeoutError if that wait expires. A group that does not exist has no offsets.
         """
         group = _arguments.text("group_id", group_id)
         chosen = None if partitions is None else partition_list(_arguments.partitions("partitions", partitions))
@@ -240,7 +327,13 @@ class AdminBackend(Backend):
     async def alter_consumer_group_offsets(
         self, group_id: str, offsets: Offsets, *, timeout: float | None = None
     ) -> None:
-        """Sets a group's committed offsets. A group that has members fails with UNKNOWN_MEMBER_ID."""
+        """Sets a group's committed offsets, like Java's alterConsumerGroupOffsets().
+
+        offsets: the next offset to read in each partition.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named UNKNOWN_MEMBER_ID if the group has members.
+        """
         group, checked = _arguments.text("group_id", group_id), _arguments.offsets("offsets", offsets)
         request = Request(self, c.admin_alter_consumer_group_offsets, timeout, group, partition_list(checked))
         await request.each("results", checked, _nothing)
@@ -248,7 +341,13 @@ class AdminBackend(Backend):
     async def delete_consumer_group_offsets(
         self, group_id: str, partitions: Iterable[Partition], *, timeout: float | None = None
     ) -> None:
-        """Deletes a group's committed offsets. A topic that it still reads fails with GROUP_SUBSCRIBED_TO_TOPIC."""
+        """Deletes a group's committed offsets, like Java's deleteConsumerGroupOffsets().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named GROUP_SUBSCRIBED_TO_TOPIC if the group still reads a topic, or GROUP_ID_NOT_FOUND if
+        the group does not exist.
+        """
         group, checked = _arguments.text("group_id", group_id), _arguments.partitions("partitions", partitions)
         request = Request(self, c.admin_delete_consumer_group_offsets, timeout, group, partition_list(checked))
         await request.each("results", checked, _nothing)
@@ -256,10 +355,14 @@ class AdminBackend(Backend):
     async def list_offsets(
         self, specs: Mapping[Any, types.OffsetSpec | int], *, read_committed: bool = False, timeout: float | None = None
     ) -> dict[TopicPartition, OffsetAndTimestamp]:
-        """Looks up an offset for each partition in `specs`. The offset is -1 if no record matches.
+        """Looks up an offset for each partition, like Java's listOffsets().
 
-        An int selects the first record at or after that timestamp, in milliseconds. With `read_committed`, LATEST is
-        the last stable offset.
+        specs: for each partition, an OffsetSpec or a timestamp in milliseconds since the Unix epoch. A timestamp
+        selects the first record at or after it. The offset is -1 if no record matches.
+        read_committed: makes LATEST the last stable offset.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises UnknownTopicOrPartitionError if a topic does not exist.
         """
         times = {}
         for key, spec in _arguments.pairs("specs", specs):
@@ -273,7 +376,13 @@ class AdminBackend(Backend):
     async def delete_records(
         self, offsets: Mapping[Any, int], *, timeout: float | None = None
     ) -> dict[TopicPartition, int]:
-        """Deletes each partition's records before an offset, or all for -1. Returns the new log start offsets."""
+        """Deletes the oldest records and returns the new log start offsets, like Java's deleteRecords().
+
+        offsets: the first offset to keep in each partition, or -1 to delete all records.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises InvalidOffsetError for an offset past the end of its partition.
+        """
         checked = {}
         for key, value in _arguments.pairs("offsets", offsets):
             offset = _arguments.integer("a value in offsets", value, 64, least=-1)
@@ -282,7 +391,13 @@ class AdminBackend(Backend):
         return await request.each("results", checked, lambda item: structs.offset_in(item).offset)
 
     async def create_acls(self, acls: Iterable[types.AclBinding], *, timeout: float | None = None) -> None:
-        """Creates ACLs, unless they exist. A cluster without an authorizer fails with SECURITY_DISABLED."""
+        """Creates ACLs unless they exist, like Java's createAcls().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named SECURITY_DISABLED if the cluster has no authorizer, or INVALID_REQUEST if an ACL has a
+        value that is only for filters.
+        """
         acls = _arguments.items("acls", acls)
         array = structs.acls("each of acls", acls, types.AclBinding)
         await Request(self, c.admin_create_acls, timeout, *array).each("results", acls, _nothing)
@@ -290,25 +405,39 @@ class AdminBackend(Backend):
     async def describe_acls(
         self, filter: AclFilter = types.AclBindingFilter(), *, timeout: float | None = None
     ) -> list[types.AclBinding]:
-        """Returns the ACLs that the filter selects."""
+        """Returns the ACLs that the filter selects, like Java's describeAcls().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named SECURITY_DISABLED if the cluster has no authorizer.
+        """
         array, _ = structs.acls("filter", [filter], types.AclBindingFilter)
         return structs.acls_in(*await Request(self, c.admin_describe_acls, timeout, array).items("results"))
 
     async def delete_acls(
         self, filters: Iterable[AclFilter], *, timeout: float | None = None
     ) -> dict[AclFilter, list[types.AclBinding]]:
-        """Deletes the ACLs that each filter selects, and returns them."""
+        """Deletes and returns the ACLs that each filter selects, like Java's deleteAcls().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named SECURITY_DISABLED if the cluster has no authorizer.
+        """
         filters = _arguments.items("filters", filters)
         array = structs.acls("each of filters", filters, types.AclBindingFilter)
         return await Request(self, c.admin_delete_acls, timeout, *array).each("results", filters, structs.acls_in)
 
 
 class Admin(BlockingClient[AdminBackend]):
-    """Manages topics, settings, groups, offsets and ACLs. It is thread-safe.
+    """Manages topics, settings, groups, offsets and ACLs, like Java's Admin. It is thread-safe.
 
-    Each `timeout` is in seconds; a call's default is default.api.timeout.ms. If an item fails, the call raises the
-    first such error, whose `results` and `errors` cover all items. An interrupted call may still take effect. Brokers
-    apply a change shortly after the call returns, so the next call may still see the old state.
+    config: the keys of Java's admin client. Raises ConfigError if a setting is not valid.
+    token_provider: returns tokens for OAUTHBEARER. It runs on a separate thread.
+
+    Besides the errors that a method names, any request can raise KafkaTimeoutError, AuthenticationError,
+    AuthorizationError or ClosedError. If an item fails, the call raises the first such error, whose `results` and
+    `errors` cover all items. A call that times out or is interrupted may still take effect. Brokers apply a change
+    shortly after the call returns, so the next call may still see the old state.
     """
 
     def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:

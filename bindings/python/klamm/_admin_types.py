@@ -10,7 +10,7 @@ from ._types import TopicPartition
 
 @dataclass(frozen=True)
 class NewTopic:
-    """A topic to create. None selects the broker's default."""
+    """A topic to create, like Java's NewTopic. None selects the broker's default."""
 
     name: str
     partitions: int | None = None
@@ -20,7 +20,7 @@ class NewTopic:
 
 @dataclass(frozen=True)
 class TopicPartitionInfo:
-    """The ids of a partition's brokers. The first replica is the preferred leader."""
+    """The ids of a partition's brokers, like Java's TopicPartitionInfo. The first replica is the preferred leader."""
 
     partition: int
     leader: int | None
@@ -30,7 +30,7 @@ class TopicPartitionInfo:
 
 @dataclass(frozen=True)
 class TopicDescription:
-    """A topic, and its partitions in order."""
+    """A topic, and its partitions in order, like Java's TopicDescription."""
 
     name: str
     topic_id: str
@@ -40,7 +40,7 @@ class TopicDescription:
 
 @dataclass(frozen=True)
 class Node:
-    """A broker."""
+    """A broker, like Java's Node."""
 
     id: int
     host: str
@@ -50,7 +50,10 @@ class Node:
 
 @dataclass(frozen=True)
 class ClusterDescription:
-    """`controller` is the id of a node that takes requests for the controller. It need not be the quorum's leader."""
+    """A cluster and its brokers, like Java's DescribeClusterResult.
+
+    `controller` is the id of a node that takes requests for the controller. It need not be the quorum's leader.
+    """
 
     cluster_id: str
     controller: int | None
@@ -58,7 +61,7 @@ class ClusterDescription:
 
 
 class ConfigResourceType(enum.Enum):
-    """The kinds of things that have settings."""
+    """The kinds of things that have settings, like Java's ConfigResource.Type."""
 
     TOPIC = c.CONFIG_TOPIC
     BROKER = c.CONFIG_BROKER
@@ -69,7 +72,10 @@ class ConfigResourceType(enum.Enum):
 
 @dataclass(frozen=True)
 class ConfigResource:
-    """Something that has settings. A broker's name is its id in decimal, or "" for the cluster-wide defaults."""
+    """Something that has settings, like Java's ConfigResource.
+
+    A broker's name is its id in decimal, or "" for the cluster-wide defaults.
+    """
 
     type: ConfigResourceType
     name: str
@@ -81,7 +87,7 @@ class ConfigResource:
 
 
 class ConfigSource(enum.Enum):
-    """Where a setting's value comes from."""
+    """Where a setting's value comes from, like Java's ConfigEntry.ConfigSource."""
 
     UNKNOWN = 0
     DYNAMIC_TOPIC_CONFIG = 1
@@ -96,7 +102,7 @@ class ConfigSource(enum.Enum):
 
 @dataclass(frozen=True)
 class ConfigEntry:
-    """One setting. Its value is None if it is unset or sensitive."""
+    """One setting, like Java's ConfigEntry. Its value is None if it is unset or sensitive."""
 
     name: str
     value: str | None
@@ -106,7 +112,10 @@ class ConfigEntry:
 
 
 class AlterConfigOpType(enum.Enum):
-    """DELETE restores the default. APPEND and SUBTRACT change a list."""
+    """How a setting changes, like Java's AlterConfigOp.OpType.
+
+    DELETE restores the default. APPEND and SUBTRACT change a list.
+    """
 
     SET = c.ALTER_SET
     DELETE = c.ALTER_DELETE
@@ -116,7 +125,7 @@ class AlterConfigOpType(enum.Enum):
 
 @dataclass(frozen=True)
 class AlterConfigOp:
-    """A change to one setting. DELETE needs no value."""
+    """A change to one setting, like Java's AlterConfigOp. DELETE needs no value."""
 
     name: str
     value: Any = None
@@ -125,7 +134,7 @@ class AlterConfigOp:
 
 @dataclass(frozen=True)
 class GroupListing:
-    """A group. The type and state are Kafka's texts, because new brokers add to them."""
+    """A group, like Java's GroupListing. The type and state are Kafka's texts, because new brokers add to them."""
 
     group_id: str
     type: str  # "Classic", "Consumer", ...
@@ -135,7 +144,7 @@ class GroupListing:
 
 @dataclass(frozen=True)
 class MemberDescription:
-    """A member of a group. Only a static member has a `group_instance_id`."""
+    """A member of a group, like Java's MemberDescription. Only a static member has a `group_instance_id`."""
 
     member_id: str
     group_instance_id: str | None
@@ -146,7 +155,7 @@ class MemberDescription:
 
 @dataclass(frozen=True)
 class GroupDescription(GroupListing):
-    """A group and its members. `coordinator` is a broker id."""
+    """A group and its members, like Java's ConsumerGroupDescription. `coordinator` is a broker id."""
 
     assignor: str
     coordinator: int
@@ -154,7 +163,7 @@ class GroupDescription(GroupListing):
 
 
 class OffsetSpec(enum.Enum):
-    """Selects the end of a partition, its start, or its record with the highest timestamp."""
+    """Selects the end of a partition, its start, or its record with the highest timestamp, like Java's OffsetSpec."""
 
     LATEST = c.LATEST_OFFSET
     EARLIEST = c.EARLIEST_OFFSET
@@ -162,7 +171,10 @@ class OffsetSpec(enum.Enum):
 
 
 class ResourceType(enum.Enum):
-    """In the enums of ACLs, ANY is only for filters, and UNKNOWN stands for a value from a newer broker."""
+    """The kind of resource that an ACL protects, like Java's ResourceType.
+
+    In the enums of ACLs, ANY is only for filters, and UNKNOWN stands for a value from a newer broker.
+    """
 
     UNKNOWN = 0
     ANY = c.RESOURCE_ANY
@@ -175,7 +187,10 @@ class ResourceType(enum.Enum):
 
 
 class PatternType(enum.Enum):
-    """MATCH is only for filters. It selects all patterns that apply to the resource with the filter's name."""
+    """How an ACL's name matches resources, like Java's PatternType.
+
+    MATCH is only for filters. It selects all patterns that apply to the resource with the filter's name.
+    """
 
     UNKNOWN = 0
     ANY = c.PATTERN_ANY
@@ -185,7 +200,7 @@ class PatternType(enum.Enum):
 
 
 class AclOperation(enum.Enum):
-    """The operation that an ACL allows or denies."""
+    """The operation that an ACL allows or denies, like Java's AclOperation."""
 
     UNKNOWN = 0
     ANY = c.OPERATION_ANY
@@ -206,7 +221,7 @@ class AclOperation(enum.Enum):
 
 
 class AclPermissionType(enum.Enum):
-    """DENY takes precedence over ALLOW."""
+    """Whether an ACL allows or denies, like Java's AclPermissionType. DENY takes precedence over ALLOW."""
 
     UNKNOWN = 0
     ANY = c.PERMISSION_ANY
@@ -216,7 +231,7 @@ class AclPermissionType(enum.Enum):
 
 @dataclass(frozen=True)
 class AclBinding:
-    """One ACL. As a filter, it selects only itself."""
+    """One ACL, like Java's AclBinding. As a filter, it selects only itself."""
 
     resource_type: ResourceType
     resource_name: str  # "*" for all; the cluster's name is "kafka-cluster"
@@ -229,7 +244,7 @@ class AclBinding:
 
 @dataclass(frozen=True)
 class AclBindingFilter:
-    """Selects ACLs. The defaults select all."""
+    """Selects ACLs, like Java's AclBindingFilter. The defaults select all."""
 
     resource_type: ResourceType = ResourceType.ANY
     resource_name: str | None = None

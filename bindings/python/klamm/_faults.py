@@ -42,12 +42,16 @@ class Faults(abc.ABC):
 
     Nodes are numbered from 1, and times are in seconds. APIs and errors have Kafka's names, such as "OffsetCommit" and
     "NOT_COORDINATOR". A call raises ValueError for a bad argument, KafkaTimeoutError if a wait expires, and
-    IllegalStateError if the state of the cluster does not allow it.
+    IllegalStateError if the state of the cluster does not allow it. Java's clients have no counterpart.
     """
 
     @abc.abstractmethod
     def run_scenario(self, commands: str) -> str:
-        """Runs fault commands, one per line, and returns their output. Runs none of them if any line is invalid."""
+        """Runs fault commands, one per line, and returns their output.
+
+        Raises IllegalArgumentError and runs nothing if a line is invalid. Raises KafkaTimeoutError if a wait expires,
+        and IllegalStateError if a command fails or the cluster has no fault endpoint.
+        """
 
     def kill(self, node: int) -> None:
         """Stops a node as if it had crashed."""
@@ -62,11 +66,14 @@ class Faults(abc.ABC):
         self._run("start", node=node)
 
     def restart(self, node: int, *, timeout: float = TIMEOUT) -> None:
-        """Starts a node, stopping it first if it is running, and waits until it serves clients."""
+        """Starts a node, stopping it first if it is running, and waits until it serves clients.
+
+        Raises KafkaTimeoutError after `timeout` seconds, and IllegalStateError if the node fails to start.
+        """
         self._run("restart", {"timeout": timeout}, node=node)
 
     def pause(self, node: int) -> None:
-        """Freezes a node. Its connections stay open."""
+        """Freezes a node. Its connections stay open. Raises IllegalStateError if it is stopped."""
         self._run("pause", node=node)
 
     def resume(self, node: int) -> None:
@@ -82,11 +89,11 @@ class Faults(abc.ABC):
         self._run("cut-one-way", sender=sender, receiver=receiver)
 
     def delay(self, node: Peer, other: Peer, seconds: float) -> None:
-        """Delays messages in both directions."""
+        """Delays each message by `seconds`, in both directions."""
         self._run("delay", node=node, other=other, seconds=seconds)
 
     def delay_one_way(self, sender: Peer, receiver: Peer, seconds: float) -> None:
-        """Delays messages in one direction."""
+        """Delays each message by `seconds`, in one direction."""
         self._run("delay-one-way", sender=sender, receiver=receiver, seconds=seconds)
 
     def heal_link(self, node: Peer, other: Peer) -> None:
@@ -98,7 +105,7 @@ class Faults(abc.ABC):
         self._run("drop-connections", {"node": node, "client": client})
 
     def slow_disk(self, node: int, seconds: float) -> None:
-        """Delays every write and sync of a node."""
+        """Delays every write and sync of a node by `seconds`."""
         self._run("slow-disk", node=node, seconds=seconds)
 
     def fill_disk(self, node: int) -> None:
@@ -114,27 +121,45 @@ class Faults(abc.ABC):
         self._run("heal-disk", node=node)
 
     def leader(self, topic: str, partition: int = 0, *, timeout: float = TIMEOUT) -> int:
-        """Returns the leader of a partition, waiting until it has one that is running."""
+        """Returns the leader of a partition, waiting until it has one that is running.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
         return int(self._run("leader", {"timeout": timeout}, topic=topic, partition=partition))
 
     def coordinator(self, group: str, *, timeout: float = TIMEOUT) -> int:
-        """Returns the coordinator of a group, waiting until it has one that is running. The group need not exist."""
+        """Returns the coordinator of a group, waiting until it has one that is running. The group need not exist.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
         return int(self._run("coordinator", {"timeout": timeout}, group=group))
 
     def controller(self, *, timeout: float = TIMEOUT) -> int:
-        """Returns the active controller, waiting until there is one that responds."""
+        """Returns the active controller, waiting until there is one that responds.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
         return int(self._run("controller", {"timeout": timeout}))
 
     def move_leader(self, topic: str, partition: int, node: int, *, timeout: float = TIMEOUT) -> None:
-        """Makes a replica the leader and the preferred leader of a partition, waiting until it is in sync."""
+        """Makes a replica the leader and the preferred leader of a partition, waiting until it is in sync.
+
+        Raises KafkaTimeoutError after `timeout` seconds, and IllegalStateError if the node is down or has no replica.
+        """
         self._run("move-leader", {"timeout": timeout}, topic=topic, partition=partition, node=node)
 
     def fail_requests(self, api: str, error: str, **which: Unpack[RequestFilter]) -> None:
-        """Responds to the next requests of an API with an error, without applying them."""
+        """Responds to the next requests of an API with an error, without applying them.
+
+        Raises IllegalArgumentError if Kafka has no API or error of that name.
+        """
         self._run("fail-requests", _filter(which), api=api, error=error)
 
     def fail_responses(self, api: str, error: str, **which: Unpack[RequestFilter]) -> None:
-        """Applies the next requests of an API, then responds with an error."""
+        """Applies the next requests of an API, then responds with an error.
+
+        Raises IllegalArgumentError if Kafka has no API or error of that name.
+        """
         self._run("fail-responses", _filter(which), api=api, error=error)
 
     def hold_requests(self, api: str, **which: Unpack[RequestFilter]) -> None:
@@ -146,7 +171,10 @@ class Faults(abc.ABC):
         self._run("hold-responses", _filter(which), api=api)
 
     def await_held(self, api: str, count: int = 1, *, timeout: float = TIMEOUT) -> int:
-        """Waits until `count` requests or responses of an API are being held. Returns a node that holds one."""
+        """Waits until `count` requests or responses of an API are being held. Returns a node that holds one.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
         return int(self._run("await-held", {"count": count, "timeout": timeout}, api=api))
 
     def release(self, api: str) -> None:

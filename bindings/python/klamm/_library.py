@@ -86,7 +86,10 @@ def metrics(function: Callable[[Handle, Any], None], client: Handle) -> list[Met
 
 
 def to_prometheus(metrics: Iterable[Metric]) -> str:
-    """Returns Prometheus's text format. For several clients, pass producer.metrics() + consumer.metrics()."""
+    """Returns Prometheus's text format. For several clients, pass producer.metrics() + consumer.metrics().
+
+    Raises nothing for the results of metrics(). In Java, Prometheus's JMX exporter does this.
+    """
     pointers = []
     for group, name, tags, value in metrics:
         pairs = (c.Property * len(tags))(*(c.Property(key.encode(), tag.encode()) for key, tag in tags.items()))

@@ -8,14 +8,14 @@ from .errors import KafkaError
 
 
 class TopicPartition(NamedTuple):
-    """A partition of a topic. Calls also accept a plain tuple."""
+    """A partition of a topic, like Java's TopicPartition. Calls also accept a plain tuple."""
 
     topic: str
     partition: int
 
 
 class OffsetAndMetadata(NamedTuple):
-    """The offset of the next record to read. Calls also accept a plain int."""
+    """The offset of the next record to read, like Java's OffsetAndMetadata. Calls also accept a plain int."""
 
     offset: int
     metadata: str = ""
@@ -23,7 +23,7 @@ class OffsetAndMetadata(NamedTuple):
 
 
 class OffsetAndTimestamp(NamedTuple):
-    """A record's offset, and its timestamp in milliseconds since the Unix epoch."""
+    """A record's offset, and its timestamp in milliseconds since the Unix epoch, like Java's OffsetAndTimestamp."""
 
     offset: int
     timestamp: int
@@ -41,7 +41,10 @@ class Metric(NamedTuple):
 
 @dataclasses.dataclass(frozen=True)
 class Token:
-    """A token for sasl.mechanism=OAUTHBEARER. `expires_at` is in seconds, like time.time()."""
+    """A token for sasl.mechanism=OAUTHBEARER, like Java's OAuthBearerToken.
+
+    `expires_at` is in seconds, like time.time().
+    """
 
     value: str = dataclasses.field(repr=False)
     expires_at: float

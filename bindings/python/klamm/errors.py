@@ -11,7 +11,7 @@ if TYPE_CHECKING:
 
 
 class KafkaError(Exception):
-    """A failure that the client or a broker has reported."""
+    """A failure that the client or a broker has reported. Java throws KafkaException."""
 
     code: int = _constants.UNKNOWN_SERVER_ERROR
     """Kafka's error code, or one below -1000 for an error of the client."""
@@ -31,64 +31,64 @@ class KafkaError(Exception):
 
 
 class KafkaTimeoutError(KafkaError, TimeoutError):
-    """A call or a record ran out of time. The broker may still have acted on it."""
+    """A call or a record ran out of time. The broker may still have acted on it. Java throws TimeoutException."""
 
     name = "REQUEST_TIMED_OUT"
     retriable = True
 
 
 class BufferExhaustedError(KafkaTimeoutError):
-    """buffer.memory stayed full for max.block.ms."""
+    """buffer.memory stayed full for max.block.ms. Java throws BufferExhaustedException."""
 
     name = "BUFFER_EXHAUSTED"
 
 
 class ConfigError(KafkaError, ValueError):
-    """A setting of a client, topic or broker is not valid."""
+    """A setting of a client, topic or broker is not valid. Java throws ConfigException."""
 
     name = "INVALID_CLIENT_CONFIG"
     _other_names = ("INVALID_CONFIG",)
 
 
 class IllegalArgumentError(KafkaError, ValueError):
-    """An argument is not valid."""
+    """An argument is not valid. Java throws IllegalArgumentException."""
 
     name = "ILLEGAL_ARGUMENT"
 
 
 class IllegalStateError(KafkaError):
-    """The call is not allowed now, and had no effect."""
+    """The call is not allowed now, and had no effect. Java throws IllegalStateException."""
 
     name = "ILLEGAL_STATE"
 
 
 class ClosedError(IllegalStateError):
-    """The client is closed."""
+    """The client is closed. Java throws IllegalStateException."""
 
     name = "CLOSED"
 
 
 class ConcurrentModificationError(KafkaError):
-    """Another thread or task is using the consumer."""
+    """Another thread or task is using the consumer. Java throws ConcurrentModificationException."""
 
     name = "CONCURRENT_MODIFICATION"
 
 
 class WakeupError(KafkaError):
-    """Consumer.wakeup() interrupted the call."""
+    """Consumer.wakeup() interrupted the call. Java throws WakeupException."""
 
     name = "WAKEUP"
 
 
 class AuthenticationError(KafkaError):
-    """The login or the TLS handshake failed."""
+    """The login or the TLS handshake failed. Java throws AuthenticationException."""
 
     name = "SASL_AUTHENTICATION_FAILED"
     _other_names = ("UNSUPPORTED_SASL_MECHANISM", "ILLEGAL_SASL_STATE", "TLS_FAILED")
 
 
 class AuthorizationError(KafkaError):
-    """The user lacks a permission."""
+    """The user lacks a permission. Java throws AuthorizationException."""
 
     name = "TOPIC_AUTHORIZATION_FAILED"
     _other_names = (
@@ -99,69 +99,72 @@ class AuthorizationError(KafkaError):
 
 
 class UnknownTopicOrPartitionError(KafkaError):
-    """The topic or partition does not exist."""
+    """The topic or partition does not exist. Java throws UnknownTopicOrPartitionException."""
 
     name = "UNKNOWN_TOPIC_OR_PARTITION"
 
 
 class TopicExistsError(KafkaError):
-    """The topic already exists."""
+    """The topic already exists. Java throws TopicExistsException."""
 
     name = "TOPIC_ALREADY_EXISTS"
 
 
 class InvalidTopicError(KafkaError):
-    """The topic's name is not valid."""
+    """The topic's name is not valid. Java throws InvalidTopicException."""
 
     name = "INVALID_TOPIC_EXCEPTION"
 
 
 class RecordTooLargeError(KafkaError):
-    """The record exceeds max.request.size or the topic's max.message.bytes."""
+    """The record exceeds max.request.size or the topic's max.message.bytes. Java throws RecordTooLargeException."""
 
     name = "MESSAGE_TOO_LARGE"
     _other_names = ("RECORD_LIST_TOO_LARGE",)
 
 
 class CommitFailedError(KafkaError):
-    """The group has given the partitions to another member. Poll to rejoin."""
+    """The group has given the partitions to another member. Poll to rejoin. Java throws CommitFailedException."""
 
     name = "COMMIT_FAILED"
 
 
 class RebalanceInProgressError(KafkaError):
-    """The offsets were not committed, because the group is rebalancing. Poll to finish that."""
+    """The offsets were not committed, because the group is rebalancing.
+
+    Poll to finish that. Java throws RebalanceInProgressException.
+    """
 
     name = "REBALANCE_IN_PROGRESS"
 
 
 class InvalidOffsetError(KafkaError):
-    """A partition has no valid position, and auto.offset.reset is none."""
+    """A partition has no valid position, and auto.offset.reset is none. Java throws InvalidOffsetException."""
 
     name = "OFFSET_OUT_OF_RANGE"
     _other_names = ("NO_OFFSET_FOR_PARTITION",)
 
 
 class ProducerFencedError(KafkaError):
-    """A newer producer has the same transactional.id. Close this one."""
+    """A newer producer has the same transactional.id. Close this one. Java throws ProducerFencedException."""
 
     name = "PRODUCER_FENCED"
 
 
 class TransactionAbortableError(KafkaError):
-    """The transaction has failed. Abort it; the producer remains usable."""
+    """The transaction has failed. Abort it; the producer remains usable. Java throws TransactionAbortableException."""
 
     name = "TRANSACTION_ABORTABLE"
 
 
 class TransactionAbortedError(KafkaError):
-    """The record was dropped, because its transaction has ended."""
+    """The record was dropped, because its transaction has ended. Java throws TransactionAbortedException."""
 
     name = "TRANSACTION_ABORTED"
 
 
 class SerializationError(KafkaError):
-    """A key or value does not fit its serializer or deserializer."""
+    """A key or value does not fit its serializer or deserializer. Java throws SerializationException."""
 
     name = "SERIALIZATION_FAILED"
 
@@ -169,7 +172,8 @@ class SerializationError(KafkaError):
 class RecordDeserializationError(SerializationError):
     """A consumer cannot deserialize a record. The deserializer's exception is the `__cause__`.
 
-    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1).
+    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1). Java
+    throws RecordDeserializationException.
     """
 
     partition: "TopicPartition"
@@ -181,14 +185,21 @@ class RecordDeserializationError(SerializationError):
 
 
 class RegistryUnavailableError(KafkaError):
-    """The schema registry did not respond, or has failed. The record may be good, and a consumer keeps its position."""
+    """The schema registry did not respond, or has failed.
+
+    The record may be good, and a consumer keeps its position. Confluent's Java client throws RestClientException or
+    IOException.
+    """
 
     name = "REGISTRY_UNAVAILABLE"
     retriable = True
 
 
 class RegistryAccessError(KafkaError):
-    """The schema registry refuses the login, or its address is wrong. A consumer keeps its position."""
+    """The schema registry refuses the login, or its address is wrong.
+
+    A consumer keeps its position. Confluent's Java client throws RestClientException.
+    """
 
     name = "REGISTRY_ACCESS_FAILED"
 

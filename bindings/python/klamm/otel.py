@@ -64,6 +64,8 @@ def instrument(
     The span has the record's result and the time when it arrived. It is exported when a delivery callback would run.
     The arguments default to the global ones, and also apply to process(). A second call only replaces them.
     A send inside OpenTelemetry's suppress_instrumentation() gets no span and no header.
+
+    A failure of tracing is logged, and never fails a send. In Java, OpenTelemetry's KafkaTelemetry.wrap() does this.
     """
     global _tracer, _propagator
     _tracer, _propagator = trace.get_tracer("klamm", _native.version, tracer_provider), propagator
@@ -83,9 +85,11 @@ class Instrumentor:
     """The entry point that opentelemetry-instrument loads."""
 
     def instrument(self, tracer_provider: trace.TracerProvider | None = None, **ignored: object) -> None:
+        """Calls klamm.otel.instrument()."""
         instrument(tracer_provider=tracer_provider)
 
     def uninstrument(self, **ignored: object) -> None:
+        """Calls klamm.otel.uninstrument()."""
         uninstrument()
 
 
@@ -94,6 +98,9 @@ def process(record: Record[Any, Any], *, group: str | None = None) -> Iterator[t
     """Keeps a span "process TOPIC" active in a `with` block. The span fails if the block raises an exception.
 
     Its parent is the context in the record's headers, or else the active span. `group` names the consumer group.
+
+    Raises only the block's exception: a failure to start or end the span is logged. In Java, OpenTelemetry's
+    KafkaTelemetry creates this span while you iterate over the records.
     """
     span, active = _start_process(record, group)
     try:
@@ -104,7 +111,10 @@ def process(record: Record[Any, Any], *, group: str | None = None) -> Iterator[t
 
 
 def traced(handler: Callable[[Record[K, V]], T], *, group: str | None = None) -> Callable[[Record[K, V]], T]:
-    """Wraps a function of a record in process(). If it returns an awaitable, the span covers that too."""
+    """Wraps a function of a record in process(). If it returns an awaitable, the span covers that too.
+
+    The wrapper passes on the function's result or exception. `group` names the consumer group.
+    """
 
     async def finish(result: Awaitable[object], span: trace.Span, active: context.Context) -> object:
         try:

@@ -99,7 +99,11 @@ class Kit(Faults):
         configs: Config | None = None,
         timeout: float = TIMEOUT,
     ) -> None:
-        """Creates a topic and waits until its partitions have leaders. None uses the cluster's default."""
+        """Creates a topic and waits until its partitions have leaders. None uses the cluster's default.
+
+        Raises KafkaTimeoutError after `timeout` seconds, and the errors of Admin.create_topics(), such as
+        TopicExistsError.
+        """
         call = self._call(timeout)
         new = NewTopic(topic, partitions=partitions, replication_factor=replication_factor, configs=configs)
         with Admin(call.config) as admin:
@@ -118,7 +122,12 @@ class Kit(Faults):
         headers: Headers = None,
         timeout: float = TIMEOUT,
     ) -> None:
-        """Sends one record for each value, and waits until all are stored."""
+        """Sends one record for each value, and waits until all are stored.
+
+        timeout: in seconds, for each record. Less than 5 counts as 5.
+
+        Raises the error of the first record that fails, such as KafkaTimeoutError or RecordTooLargeError.
+        """
         call = self._call(timeout)
         limits = dict.fromkeys(("max.block.ms", "delivery.timeout.ms"), int(call.left() * 1000))
         with Producer({**call.config, **limits, "linger.ms": 0}) as producer:
@@ -134,6 +143,8 @@ class Kit(Faults):
 
         Waits until the topic exists, has `at_least` records, and its open transactions have ended. Leaves out aborted
         records. With `uncommitted`, includes the records of open and aborted transactions instead.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
         """
         _arguments.integer("at_least", at_least)
         call = self._call(timeout)
@@ -154,12 +165,15 @@ class Kit(Faults):
     def values(
         self, topic: str, *, at_least: int = 0, uncommitted: bool = False, timeout: float = TIMEOUT
     ) -> list[bytes | None]:
-        """Returns the values of records()."""
+        """Returns the values of records(). Raises KafkaTimeoutError after `timeout` seconds."""
         records = self.records(topic, at_least=at_least, uncommitted=uncommitted, timeout=timeout)
         return [record.value for record in records]
 
     def await_committed(self, group: str, topic: str, partition: int, offset: int, *, timeout: float = TIMEOUT) -> int:
-        """Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset."""
+        """Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
         part = TopicPartition(_arguments.instance("topic", topic, str), _arguments.integer("partition", partition))
         _arguments.integer("offset", offset, 64)
         call = self._call(timeout)
@@ -247,6 +261,9 @@ class Cluster(Kit):
     registry at `registry_url`.
 
     The nodes and their data are removed by close(), by the garbage collector, or when this process dies.
+
+    Raises KafkaError with the nodes' log if they cannot start, or KafkaTimeoutError after 60 seconds. In Java, Spring's
+    EmbeddedKafkaBroker and Testcontainers' KafkaContainer serve this purpose.
     """
 
     def __init__(
@@ -291,7 +308,10 @@ class Cluster(Kit):
             self._config |= _read_properties(self.directory / "client.properties")
 
     def client_config(self, user: str | None = None) -> dict[str, Any]:
-        """Returns the settings for a client, with Java's keys. The default user is "admin", or else the first."""
+        """Returns the settings for a client, with Java's keys. The default user is "admin", or else the first.
+
+        Raises IllegalArgumentError if the cluster has no such user.
+        """
         if user is None:
             return super().client_config()
         file = self.directory / f"client-{_arguments.instance('user', user, str)}.properties"
@@ -301,7 +321,10 @@ class Cluster(Kit):
 
     @property
     def registry_url(self) -> str:
-        """The value for schema.registry.url. Ids start at 1 in each cluster, so do not share a registry client."""
+        """The value for schema.registry.url. Ids start at 1 in each cluster, so do not share a registry client.
+
+        Raises IllegalStateError unless the cluster was started with registry=True.
+        """
         if "registry" not in self._tool.description:
             raise errors.IllegalStateError("the cluster has no schema registry: pass registry=True")
         return str(self._tool.description["registry"])
@@ -316,7 +339,10 @@ class Cluster(Kit):
         return super().run_scenario(commands)
 
     def close(self) -> None:
-        """Kills the nodes and deletes their data. In a forked child, it leaves them to the parent."""
+        """Kills the nodes and deletes their data. In a forked child, it leaves them to the parent.
+
+        It is safe to close twice. Later requests and fault commands raise ClosedError.
+        """
         self._finalizer()
 
     def __enter__(self) -> Self:
