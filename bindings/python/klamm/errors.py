@@ -213,11 +213,43 @@ _CLASSES = {
 for _kind in _CLASSES.values():
     _kind.code = getattr(_constants, _kind.name)
 
+# The C++ names in the library's messages. They are listed, because a topic or a JAAS option can look the same.
+_IN_SNAKE_CASE = """
+    abortTransaction beginTransaction commitTransaction initTransactions sendOffsetsToTransaction partitionsFor
+    commitAsync endOffsets
+    describeCluster createTopics listTopics describeTopics deleteTopics createPartitions describeConfigs
+    incrementalAlterConfigs listGroups describeConsumerGroups describeClassicGroups deleteConsumerGroups
+    removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
+    deleteConsumerGroupOffsets listOffsets deleteRecords createAcls describeAcls deleteAcls
+"""
+_PYTHON_NAMES = {name: re.sub("(?=[A-Z])", "_", name).lower() for name in _IN_SNAKE_CASE.split()} | {
+    "flushAsync": "flush",
+    "closeAsync": "close",
+    "whenWritable": "send",
+    "subscribePattern": "subscribe",
+    "onPartitionsRevoked()": "on_revoked",
+    "token callback": "token_provider",
+    "value is NULL, or expires_at is not positive": "expires_at must be positive",
+    "a send's callback": "on_delivery",
+    "wait for the future to send synchronously": "call send_and_wait() to wait for a record",
+    "Config::setLogger() controls logging": "set the level of the logger 'klamm' instead",
+    "a Serializer object in ProducerOptions::keySerializer": "a function as key_serializer=",
+    "a Serializer object in ProducerOptions::valueSerializer": "a function as value_serializer=",
+    "a Deserializer object in ConsumerOptions::keyDeserializer": "a function as key_deserializer=",
+    "a Deserializer object in ConsumerOptions::valueDeserializer": "a function as value_deserializer=",
+    "a Partitioner object in ProducerOptions::partitioner": "a function as partitioner=",
+    "the template arguments of Producer and ProducerOptions": "key_serializer= and value_serializer=",
+    "pass objects in ProducerOptions::interceptors or ConsumerOptions::interceptors": (
+        "Python's clients have no interceptors; use klamm.otel for tracing"
+    ),
+    "let the broker match it with group.protocol=consumer and a SubscriptionPattern": "list the topics",
+}
+_CXX_NAME = rf"(?<![\w'.=/-])(?:{'|'.join(map(re.escape, _PYTHON_NAMES))})(?![\w.-])"
+
 
 def _with_python_names(message: str) -> str:
-    """Turns the library's "beginTransaction()" into "begin_transaction()"."""
-    message = message.replace("flushAsync()", "flush()").replace("whenWritable()", "send()")
-    return re.sub(r"\b[a-z]\w*\(\)", lambda call: re.sub("(?=[A-Z])", "_", call[0]).lower(), message)
+    """Rewrites an error or a log line of the library: "beginTransaction()" becomes "begin_transaction()"."""
+    return re.sub(_CXX_NAME, lambda name: _PYTHON_NAMES[name[0]], message)
 
 
 def _exception(message: str, code: int, name: str, retriable: int, abortable: int, fatal: int) -> KafkaError:

@@ -26,6 +26,8 @@ klamm_test(python.admin_kafka TIER full TIMEOUT 600 NEEDS kafka ENVIRONMENT KLAM
 klamm_pytest(config TARGETS klamm-test-certificates)
 klamm_pytest(serdes FEATURES PROTOC)
 klamm_pytest(serdes_registry TARGETS klamm-test-certificates)
+klamm_pytest(generated TARGETS c_layout)
+klamm_pytest(texts)
 klamm_pytest(kit)
 klamm_pytest(plugin)
 foreach(name producer consumer aio delivery serializers process metrics)
