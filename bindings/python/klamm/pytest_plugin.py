@@ -30,7 +30,18 @@ class _Existing(Kit):
         pytest.skip("fault commands do not work with --klamm-bootstrap")
 
 
-def pytest_addoption(parser: pytest.Parser) -> None:
+def _has_kafka_fixture(plugin: object) -> bool:
+    for name, member in getattr(plugin, "__dict__", {}).items():
+        if type(member) is type(vars(_Fixtures)["kafka"]):
+            fixture = getattr(member, "_pytestfixturefunction", member)  # before pytest 8.4, it is a marked function
+            if (getattr(fixture, "name", None) or name) == "kafka":
+                return True
+    return False
+
+
+def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginManager) -> None:
+    if not any(map(_has_kafka_fixture, pluginmanager.get_plugins())):  # those that load later override ours
+        pluginmanager.register(_Fixtures())
     parser.getgroup("klamm").addoption(
         "--klamm-bootstrap",
         metavar="HOST:PORT,...",
@@ -45,25 +56,19 @@ def pytest_configure(config: pytest.Config) -> None:
     )
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_sessionstart(session: pytest.Session) -> None:
-    """Lets a fixture `kafka` of an earlier plugin override ours, as later ones do. pytest has no public way."""
-    with contextlib.suppress(AttributeError, KeyError):
-        session._fixturemanager._arg2fixturedefs["kafka"].sort(key=lambda one: one.func.__module__ != __name__)
-
-
-@pytest.fixture
-def kafka(request: pytest.FixtureRequest) -> Iterator[Kit]:
-    """A new klamm.testing.Cluster. Pass its arguments with a marker: @pytest.mark.kafka(nodes=3)."""
-    options: dict[str, Any] = {}
-    for marker in request.node.iter_markers("kafka"):  # the closest comes first
-        options = inspect.signature(Cluster).bind(*marker.args, **marker.kwargs).arguments | options
-    if servers := request.config.getoption("klamm_bootstrap"):
-        yield from _use_existing(servers, **options)
-    else:
-        with Cluster(**options) as cluster:
-            request.node.stash[_CLUSTER] = cluster
-            yield cluster
+class _Fixtures:
+    @pytest.fixture
+    def kafka(self, request: pytest.FixtureRequest) -> Iterator[Kit]:
+        """A new klamm.testing.Cluster. Pass its arguments with a marker: @pytest.mark.kafka(nodes=3)."""
+        options: dict[str, Any] = {}
+        for marker in request.node.iter_markers("kafka"):  # the closest comes first
+            options = inspect.signature(Cluster).bind(*marker.args, **marker.kwargs).arguments | options
+        if servers := request.config.getoption("klamm_bootstrap"):
+            yield from _use_existing(servers, **options)
+        else:
+            with Cluster(**options) as cluster:
+                request.node.stash[_CLUSTER] = cluster
+                yield cluster
 
 
 def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[Kit]:
