@@ -362,7 +362,7 @@ class AdminBackend(Backend):
         read_committed: makes LATEST the last stable offset.
         timeout: in seconds. The default is default.api.timeout.ms.
 
-        Raises UnknownTopicOrPartitionError if a topic does not exist.
+        Raises UnknownTopicOrPartitionError if a topic does not exist, and KafkaTimeoutError if a partition does not.
         """
         times = {}
         for key, spec in _arguments.pairs("specs", specs):

@@ -73,7 +73,7 @@ class Faults(abc.ABC):
         self._run("restart", {"timeout": timeout}, node=node)
 
     def pause(self, node: int) -> None:
-        """Freezes a node. Its connections stay open. Raises IllegalStateError if it is stopped."""
+        """Freezes a node. Its connections stay open. Does nothing to a stopped node."""
         self._run("pause", node=node)
 
     def resume(self, node: int) -> None:

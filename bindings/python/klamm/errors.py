@@ -221,6 +221,8 @@ _IN_SNAKE_CASE = """
     incrementalAlterConfigs listGroups describeConsumerGroups describeClassicGroups deleteConsumerGroups
     removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
     deleteConsumerGroupOffsets listOffsets deleteRecords createAcls describeAcls deleteAcls
+    deadLetterTopic drainTimeout maxBufferedBytes maxUncommittedRecords retryTopics sessionTimeout springHeaders
+    topicDelays
 """
 _PYTHON_NAMES = {name: re.sub("(?=[A-Z])", "_", name).lower() for name in _IN_SNAKE_CASE.split()} | {
     "flushAsync": "flush",
@@ -228,6 +230,10 @@ _PYTHON_NAMES = {name: re.sub("(?=[A-Z])", "_", name).lower() for name in _IN_SN
     "whenWritable": "send",
     "subscribePattern": "subscribe",
     "onPartitionsRevoked()": "on_revoked",
+    "retry.attempts": "attempts",
+    "retry.backoff": "backoff",
+    "retry.maxBackoff": "max_backoff",
+    ".ordering = klamm::Ordering::None": 'ordering="none"',
     "token callback": "token_provider",
     "value is NULL, or expires_at is not positive": "expires_at must be positive",
     "a send's callback": "on_delivery",

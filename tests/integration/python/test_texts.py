@@ -49,10 +49,14 @@ def test_each_docstring_gives_units_errors_and_the_java_counterpart(client):
 
 def library_strings():
     """Returns the string literals of the code in the C library."""
-    for path in [*ROOT.glob("libclient/src/**/*"), *ROOT.glob("bindings/c/src/*"), *ROOT.glob("libclient/**/errors.def")]:
+    for path in [
+        *ROOT.glob("libclient/src/**/*"),
+        *ROOT.glob("bindings/c/src/*"),
+        *ROOT.glob("libclient/**/errors.def"),
+    ]:
         if path.suffix in (".cc", ".h", ".def") and not {"avro", "serdes"} & set(path.relative_to(ROOT).parts):
             for literal in filter(None, re.findall(TOKENS, path.read_text())):
-                yield re.sub(r'"\s+"', "", literal.strip())[1:-1]
+                yield re.sub(r'"\s+"', "", literal.strip())[1:-1].replace(r"\n", " ")
 
 
 def test_the_librarys_messages_name_only_what_python_has():
