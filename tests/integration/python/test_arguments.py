@@ -3,7 +3,7 @@ import contextlib
 import copy
 import inspect
 import logging
-import pathlib
+import shutil
 import subprocess
 import sys
 
@@ -86,6 +86,6 @@ def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
         "    return (await a.poll())[0].offset + c.end_offsets([('t', 0)])[klamm.TopicPartition('t', 0)]",
     ]
     (tmp_path / "use.py").write_text("\n".join(lines))
-    package = pathlib.Path(klamm.__file__).parent
+    package = shutil.copytree(klamm.__path__[0], tmp_path / "klamm", ignore=shutil.ignore_patterns("bin", "lib"))
     mypy = [sys.executable, "-m", "mypy", "--strict", "--python-executable", peers.otel_python()]
     subprocess.run([*mypy, package, "use.py"], cwd=tmp_path, check=True)
