@@ -42,8 +42,8 @@ def failures(wheel, files, work):
         python = install(wheel, version, work)
         for file in files:
             print(title := f"{file.name} on Python {version}", flush=True)
-            command = [python, "-m", "pytest", "-q", "--tb=short", "-p", "no:cacheprovider", file]
-            if subprocess.run(command, cwd=work, env=environment, timeout=900).returncode:
+            command = [python, "-m", "pytest", "-q", "-p", "no:cacheprovider", "-o", "faulthandler_timeout=120", file]
+            if subprocess.run(command, cwd=work, env=environment, timeout=600).returncode:
                 yield title
 
 
