@@ -545,5 +545,6 @@ KLAMM_API int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, cons
 #include "klamm_admin.h"
 #include "klamm_groups.h"
 #include "klamm_loop.h"
+#include "klamm_parallel.h"
 
 #endif

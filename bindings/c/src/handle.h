@@ -25,6 +25,8 @@ enum class Kind : std::uint32_t {
   Queue,
   Revocation,
   Results,
+  ParallelConsumer,
+  Attempt,
 };
 
 /// Threading: immutable.

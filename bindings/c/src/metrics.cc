@@ -7,6 +7,7 @@
 
 #include "admin.h"
 #include "consumer.h"
+#include "parallel.h"
 #include "producer.h"
 #include "sized.h"
 
@@ -64,6 +65,10 @@ int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** met
 
 int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error) {
   return c::guarded(admin, error, [&] { return giveMetrics(admin->backend->metrics(), metrics); });
+}
+
+int32_t klamm_parallel_consumer_metrics(klamm_parallel_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&] { return giveMetrics(consumer->use().metrics(), metrics); });
 }
 
 size_t klamm_metrics_count(const klamm_metrics_t* metrics) { return c::isA(metrics) ? metrics->rows.size() : 0; }

@@ -37,6 +37,7 @@ KLAMM_FIRST_LAST_FIELD(klamm_config_change_t, reserved);
 KLAMM_FIRST_LAST_FIELD(klamm_config_resource_t, change_count);
 KLAMM_FIRST_LAST_FIELD(klamm_acl_t, permission_type);
 KLAMM_FIRST_LAST_FIELD(klamm_metric_t, value);
+KLAMM_FIRST_LAST_FIELD(klamm_parallel_options_t, session_timeout_ms);
 #undef KLAMM_FIRST_LAST_FIELD
 
 /// A struct_size above this limit is assumed to be uninitialized.

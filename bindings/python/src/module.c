@@ -102,7 +102,7 @@ PyMODINIT_FUNC PyInit__native(void) {
   Py_XDECREF(errors);
   PyObject* module = make_exception != NULL ? PyModule_Create(&definition) : NULL;
   if (module == NULL) return NULL;
-  if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_callbacks(module) ||
+  if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_attempt(module) || !add_callbacks(module) ||
       !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) || !add_owner(module) ||
       !add_record(module) || !add_sender(module))
     Py_CLEAR(module);

@@ -15,6 +15,7 @@
 #define INTERNAL_TYPE (FINAL_TYPE | Py_TPFLAGS_DISALLOW_INSTANTIATION)
 
 /* These add one file's types and functions to the module. They return false after setting an exception. */
+bool add_attempt(PyObject* module);
 bool add_callbacks(PyObject* module);
 bool add_cursor(PyObject* module);
 bool add_mailbox(PyObject* module);

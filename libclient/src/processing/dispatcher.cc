@@ -55,14 +55,18 @@ void Dispatcher::wakePoller() noexcept {
   if (!isClosed_ && !std::exchange(isPollerWoken_, true)) wakePoller_();
 }
 
-bool Dispatcher::mayStart() const noexcept {
-  return scheduler_.canStart() && !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_;
-}
+bool Dispatcher::allowsStarts() const noexcept { return !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_; }
+
+bool Dispatcher::mayStart() const noexcept { return scheduler_.canStart() && allowsStarts(); }
 
 void Dispatcher::wakeThreads() noexcept {
   if (idleWorkers_ > 0 && !isWakingWorker_ && mayStart()) {
     isWakingWorker_ = true;
     hasWork_.notifyOne();
+  }
+  if (ready_ && !isReadySignalled_ && mayStart()) {
+    isReadySignalled_ = true;
+    ready_->readyAt(ReadySignal::kNow);
   }
   if (scheduler_.canForward()) hasForward_.notifyOne();
   if (scheduler_.takeNeedsPoll()) wakePoller();
@@ -99,22 +103,43 @@ PendingRecord* Dispatcher::nextWork(PendingRecord* succeeded) {
   return nullptr;
 }
 
-void Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) {
-  if (outcome.verdict == detail::Verdict::Succeeded)
-    return with([&](Scheduler& scheduler) { scheduler.succeed(pending); });
+PendingRecord* Dispatcher::takeWork() {
+  const MutexLock lock(mutex_);
+  if (mayStart()) return &scheduler_.start();
+  if (ready_ && std::exchange(isReadySignalled_, false)) ready_->readyAt(ReadySignal::kNever);
+  return nullptr;
+}
+
+int Dispatcher::readyDescriptor() {
+  const MutexLock lock(mutex_);
+  if (!ready_) ready_.emplace();
+  return ready_->descriptor();
+}
+
+bool Dispatcher::mayStillStart(const PendingRecord& pending) const noexcept {
+  const MutexLock lock(mutex_);
+  return !pending.assignment->isDraining && allowsStarts();
+}
+
+bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) {
+  if (outcome.verdict == detail::Verdict::Succeeded) {
+    with([&](Scheduler& scheduler) { scheduler.succeed(pending); });
+    return false;
+  }
   const std::string failure = describeFailure(pending, outcome);
   const TimePoint now = clock_.now();
   bool warns = false;
   {
     const MutexLock lock(mutex_);
     const Scheduler::Next next = scheduler_.fail(pending, outcome, now);
+    const bool endsRun = next == Scheduler::Next::GiveUp && !failure_;
     if (next == Scheduler::Next::GiveUp && outcome.verdict == detail::Verdict::Blocked)
       abortLocked(cause);
     else if (next == Scheduler::Next::GiveUp)
       abortLocked(
           processingException(pending, failure + "; set a deadLetterTopic to continue past such records", cause));
     wakeThreads();
-    if (next != Scheduler::Next::Retry || isStopping()) return;
+    if (next != Scheduler::Next::Retry || isStopping()) return endsRun;
     warns = now >= nextWarning_;
     if (warns) nextWarning_ = now + kWarningInterval;
   }
@@ -122,6 +147,7 @@ void Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const st
     log_.warn("{}; retrying", failure);
   else
     log_.info("{}; retrying", failure);
+  return false;
 }
 
 std::optional<Forward> Dispatcher::nextForward() {

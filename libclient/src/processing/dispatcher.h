@@ -10,6 +10,7 @@
 
 #include "base/logging.h"
 #include "base/mutex.h"
+#include "base/ready_signal.h"
 #include "processing/scheduler.h"
 
 namespace klamm::processing {
@@ -34,8 +35,13 @@ class Dispatcher {
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
   [[nodiscard]] PendingRecord* nextWork(PendingRecord* succeeded) KLAMM_EXCLUDES(mutex_);
-  /// Reports any result. `cause` is the handler's exception, if it threw one.
-  void report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
+  /// These two replace nextWork() for a caller that cannot block; see ParallelBackend::take().
+  [[nodiscard]] PendingRecord* takeWork() KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] int readyDescriptor() KLAMM_EXCLUDES(mutex_);
+  /// Returns true if the handler of a record that was taken some time ago may start now.
+  [[nodiscard]] bool mayStillStart(const PendingRecord& pending) const noexcept KLAMM_EXCLUDES(mutex_);
+  /// Reports any result. `cause` is the handler's exception, if it threw one. Returns true if the run fails with it.
+  bool report(PendingRecord& pending, const Outcome& outcome, const std::exception_ptr& cause) KLAMM_EXCLUDES(mutex_);
   /// Waits for a record to forward. Returns nothing on close().
   [[nodiscard]] std::optional<Forward> nextForward() KLAMM_EXCLUDES(mutex_);
   void forwarded(const Forward& forward, const std::string& topic, const Error& error) KLAMM_EXCLUDES(mutex_);
@@ -54,6 +60,7 @@ class Dispatcher {
   std::exception_ptr close() noexcept KLAMM_EXCLUDES(mutex_);
 
  private:
+  [[nodiscard]] bool allowsStarts() const noexcept KLAMM_REQUIRES(mutex_);
   [[nodiscard]] bool mayStart() const noexcept KLAMM_REQUIRES(mutex_);
   void wakeThreads() noexcept KLAMM_REQUIRES(mutex_);
   void wakePoller() noexcept KLAMM_REQUIRES(mutex_);
@@ -72,6 +79,8 @@ class Dispatcher {
   TimePoint startLimit_ KLAMM_GUARDED_BY(mutex_) = TimePoint::min();
   int idleWorkers_ KLAMM_GUARDED_BY(mutex_) = 0;
   bool isWakingWorker_ KLAMM_GUARDED_BY(mutex_) = false;  ///< one at a time, and that one wakes the next
+  std::optional<ReadySignal> ready_ KLAMM_GUARDED_BY(mutex_);
+  bool isReadySignalled_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isPollerWoken_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isClosed_ KLAMM_GUARDED_BY(mutex_) = false;
   TimePoint nextWarning_ KLAMM_GUARDED_BY(mutex_) = {};

@@ -32,4 +32,9 @@ BytesRecord RecordCopy::view(std::int32_t partition, bool isRetry) const {
   return record;
 }
 
+BytesView RecordCopy::encodedHeaders() const noexcept {
+  const detail::RawRecord raw = detail::decodeRecord(run_, run_.first);
+  return {raw.headers, raw.end};
+}
+
 }  // namespace klamm::processing

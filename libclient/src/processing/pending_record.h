@@ -31,6 +31,7 @@ class RecordCopy {
 
   /// Returns the record. One from a retry topic gets its original partition and offset, or -1 if its headers lack them.
   [[nodiscard]] BytesRecord view(std::int32_t partition, bool isRetry) const;
+  [[nodiscard]] BytesView encodedHeaders() const noexcept;
   [[nodiscard]] std::int32_t leaderEpoch() const noexcept { return run_.leaderEpoch; }
 
  private:
@@ -52,7 +53,7 @@ struct PendingRecord {
   ///     Blocked -> Waiting, Ready   the earlier records of its lane have finished
   ///     Waiting -> Ready            it is due
   ///     Ready   -> Running          a thread takes it
-  ///     Running -> Waiting, Ready   it has failed, and is retried in memory
+  ///     Running -> Waiting, Ready   it is retried in memory, or was put back
   ///     Running -> Failed           it has failed its last attempt in this topic
   ///     Failed  -> Forwarding       it is sent to a retry or dead-letter topic
   ///     Forwarding -> Failed        that topic has not stored it

@@ -54,6 +54,8 @@ void Processor::stop(std::optional<Millis> timeout) noexcept {
   wake();
 }
 
+std::unique_ptr<detail::TakenAttempt> Processor::take() { return takeAttempt(dispatcher_); }
+
 std::exception_ptr Processor::run(const std::vector<std::string>& topics, const Handler& handler) {
   if (hasRun_.exchange(true))
     return exceptionOf({ErrorCode::IllegalState, "run() was already called: create a new ParallelConsumer"});
@@ -90,6 +92,7 @@ Error Processor::start(const std::vector<std::string>& topics, const Handler& ha
     threads_.push_back(startThread(
         [this] { dispatcher_->guarded([&] { runForwarder(*dispatcher_, *producer_, settings_, clock_); }); }));
   }
+  if (!handler) return {};
   // These threads run the application's code, so they keep its signal mask for crash handlers and child processes.
   for (int i = 0; i < settings_.options.threads; ++i)
     threads_.emplace_back([this, &handler] { dispatcher_->guarded([&] { runWorker(dispatcher_, handler); }); });

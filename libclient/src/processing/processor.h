@@ -20,7 +20,7 @@
 
 namespace klamm::processing {
 
-/// Threading: any thread may call stop() and metrics(). Everything else belongs to the thread in run().
+/// Threading: any thread may call stop(), metrics() and take(). Everything else belongs to the thread in run().
 class Processor final : public detail::ParallelBackend, private RebalanceListener {
  public:
   /// `producer` is null if there are no retry or dead-letter topics.
@@ -30,6 +30,8 @@ class Processor final : public detail::ParallelBackend, private RebalanceListene
   std::exception_ptr run(const std::vector<std::string>& topics, const Handler& handler) override;
   void stop(std::optional<Millis> timeout) noexcept override;
   Metrics metrics() const override;
+  std::unique_ptr<detail::TakenAttempt> take() override;
+  int readyDescriptor() override { return dispatcher_->readyDescriptor(); }
 
  private:
   void wake() noexcept;

@@ -304,6 +304,14 @@ void Scheduler::succeed(PendingRecord& pending) {
   finish(pending, counts_.processed);
 }
 
+void Scheduler::putBack(PendingRecord& pending) {
+  if (pending.assignment->isAbandoned) return succeed(pending);  // only frees it
+  --counts_.running;
+  --pending.attempts;
+  deactivate(*pending.assignment);
+  release(pending);
+}
+
 Scheduler::Next Scheduler::retryAfter(PendingRecord& pending, Duration pause, TimePoint now) {
   now_ = std::max(now_, now);
   pending.due = now + pause;

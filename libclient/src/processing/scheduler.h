@@ -154,6 +154,8 @@ class Scheduler {
   [[nodiscard]] bool canStart() const noexcept;
   [[nodiscard]] PendingRecord& start();
   void succeed(PendingRecord& pending);
+  /// Undoes start().
+  void putBack(PendingRecord& pending);
   enum class Next : std::uint8_t { Ignore, Retry, DeadLetter, GiveUp };
   /// A retry is in memory or through a topic. After GiveUp, the record stays unfinished and keeps its lane.
   [[nodiscard]] Next fail(PendingRecord& pending, const Outcome& outcome, TimePoint now);

@@ -115,7 +115,56 @@ class HandlerCall final : public Attempt {
   std::shared_ptr<Deferral> deferral_;
 };
 
+/// Threading: one thread at a time.
+class BindingAttempt final : public detail::TakenAttempt {
+ public:
+  BindingAttempt(std::shared_ptr<Dispatcher> dispatcher, PendingRecord& pending)
+      : dispatcher_(std::move(dispatcher)),
+        work_(&pending),
+        copy_(pending.record),
+        record_(copy_.view(pending.assignment->partition.partition, pending.assignment->stage->isRetry())),
+        number_(pending.attempts) {}
+  ~BindingAttempt() override {
+    if (work_ == nullptr) return;
+    dispatcher_->guarded([&] { dispatcher_->with([&](Scheduler& scheduler) { scheduler.putBack(*work_); }); });
+  }
+
+  const BytesRecord& record() const noexcept override { return record_; }
+  BytesView encodedHeaders() const noexcept override { return copy_.encodedHeaders(); }
+  int number() const noexcept override { return number_; }
+  bool mayStart() const noexcept override { return work_ != nullptr && dispatcher_->mayStillStart(*work_); }
+  bool isAbandoned() const noexcept override { return work_ != nullptr && work_->assignment->stop.stop_requested(); }
+
+  bool finish(Verdict verdict, std::string_view exceptionType, std::string_view reason) noexcept override {
+    if (work_ == nullptr) return false;
+    bool endsRun = false;
+    dispatcher_->guarded([&] {
+      Outcome outcome = outcomeOf(verdict, reason);
+      if (!exceptionType.empty()) outcome.exceptionType = truncatedMessage(exceptionType.substr(0, kMaxTypeBytes));
+      endsRun = dispatcher_->report(*std::exchange(work_, nullptr), outcome, nullptr);
+    });
+    return endsRun;
+  }
+
+ private:
+  static constexpr std::size_t kMaxTypeBytes = 200;
+
+  const std::shared_ptr<Dispatcher> dispatcher_;
+  PendingRecord* work_;    ///< null after finish()
+  const RecordCopy copy_;  ///< keeps the bytes after finish()
+  const BytesRecord record_;
+  const int number_;
+};
+
 }  // namespace
+
+std::unique_ptr<detail::TakenAttempt> takeAttempt(const std::shared_ptr<Dispatcher>& dispatcher) {
+  std::unique_ptr<detail::TakenAttempt> attempt;
+  dispatcher->guarded([&] {
+    if (PendingRecord* pending = dispatcher->takeWork()) attempt = std::make_unique<BindingAttempt>(dispatcher, *pending);
+  });
+  return attempt;
+}
 
 void runWorker(const std::shared_ptr<Dispatcher>& dispatcher, const detail::ParallelBackend::Handler& handler) {
   PendingRecord* succeeded = nullptr;

@@ -75,6 +75,7 @@ void test_own_assignor(void);
 void test_failing_assignor(void);
 void test_removing_members(void);
 void test_consumer_protocol(void);
+void test_parallel_consumer(void);
 void test_commits(void);
 void test_positions(void);
 void test_pause(void);

@@ -13,9 +13,24 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 namespace klamm::detail {
+
+/// An attempt that a binding runs itself; see klamm_parallel.h. Destroying it without finish() puts the record back.
+/// It may outlive its backend. Threading: one thread at a time.
+class KLAMM_EXPORT TakenAttempt {
+ public:
+  virtual ~TakenAttempt() = default;
+  [[nodiscard]] virtual const ConsumerRecord<BytesView, BytesView>& record() const noexcept = 0;
+  [[nodiscard]] virtual BytesView encodedHeaders() const noexcept = 0;
+  [[nodiscard]] virtual int number() const noexcept = 0;
+  [[nodiscard]] virtual bool mayStart() const noexcept = 0;
+  [[nodiscard]] virtual bool isAbandoned() const noexcept = 0;
+  /// Returns true if this result is the failure that ends the run. Only the first call counts. Does not take Blocked.
+  virtual bool finish(Verdict verdict, std::string_view exceptionType, std::string_view reason) noexcept = 0;
+};
 
 /// See ParallelConsumer for the methods. Threading: thread-safe.
 class KLAMM_EXPORT ParallelBackend {
@@ -25,10 +40,17 @@ class KLAMM_EXPORT ParallelBackend {
   using Handler = std::function<void(const Record&, Attempt&)>;
 
   virtual ~ParallelBackend() = default;
-  /// Returns the exception that ended the run, or null after a stop.
+  /// Returns the exception that ended the run, or null after a stop. With an empty `handler` it starts no workers, and
+  /// the caller uses take().
   [[nodiscard]] virtual std::exception_ptr run(const std::vector<std::string>& topics, const Handler& handler) = 0;
   virtual void stop(std::optional<Millis> timeout) noexcept = 0;
   [[nodiscard]] virtual Metrics metrics() const = 0;
+
+  /// Returns the next attempt that may start, or null. Does not block.
+  [[nodiscard]] virtual std::unique_ptr<TakenAttempt> take() = 0;
+  /// Returns a descriptor that is readable from when an attempt may start until take() returns null. Call it before
+  /// run().
+  [[nodiscard]] virtual int readyDescriptor() = 0;
 };
 
 /// Creates the backend. Returns null and sets `error` if the configuration or the options are invalid.

@@ -1,0 +1,83 @@
+/* klamm.Attempt. No call here blocks, so all keep the GIL, which also makes the object thread-safe. */
+#include "native.h"
+
+typedef struct {
+  PyObject ob_base;
+  klamm_attempt_t* open; /* NULL once it has ended */
+  int number;
+  bool was_abandoned;
+} Attempt;
+
+static PyTypeObject* attempt_type;
+
+static PyObject* take_attempt(PyObject* Py_UNUSED(module), PyObject* address) {
+  klamm_parallel_consumer_t* consumer = PyLong_AsVoidPtr(address);
+  if (PyErr_Occurred()) return NULL;
+  klamm_attempt_t* taken = NULL;
+  klamm_error_t* error = NULL;
+  if (klamm_parallel_consumer_take(consumer, &taken, &error) != KLAMM_OK) return raise_error(error);
+  if (taken == NULL) return Py_NewRef(Py_None);
+  Attempt* self = PyObject_New(Attempt, attempt_type);
+  if (self != NULL)
+    *self = (Attempt){self->ob_base, taken, klamm_attempt_number(taken), false};
+  else
+    klamm_attempt_free(taken);
+  return (PyObject*)self;
+}
+
+static void attempt_free(Attempt* self) {
+  klamm_attempt_free(self->open);
+  free_object(self);
+}
+
+static bool is_abandoned(Attempt* self) {
+  return self->was_abandoned = self->was_abandoned || klamm_attempt_is_abandoned(self->open);
+}
+
+static PyObject* attempt_is_abandoned(Attempt* self, void* Py_UNUSED(closure)) { return PyBool_FromLong(is_abandoned(self)); }
+
+static PyObject* attempt_may_start(Attempt* self, PyObject* Py_UNUSED(argument)) {
+  return PyBool_FromLong(klamm_attempt_may_start(self->open));
+}
+
+static PyObject* attempt_record(Attempt* self, PyObject* Py_UNUSED(argument)) {
+  const klamm_consumer_record_t* row = klamm_attempt_record(self->open);
+  if (row == NULL) return PyErr_Format(PyExc_RuntimeError, "the attempt has ended");
+  PyObject* topic = text_of(row->topic);
+  PyObject* record = topic != NULL ? new_record(row, topic) : NULL;
+  Py_XDECREF(topic);
+  return record;
+}
+
+static PyObject* attempt_end(Attempt* self, PyObject* arguments) {
+  int verdict = -1;
+  const char *type = NULL, *reason = NULL;
+  if (!PyArg_ParseTuple(arguments, "|iyy", &verdict, &type, &reason)) return NULL;
+  is_abandoned(self); /* the library cannot tell afterwards */
+  int32_t ends_run = 0;
+  /* This fails only if the attempt has ended, or belongs to the parent process. */
+  if (verdict >= 0) klamm_attempt_finish(self->open, verdict, type, reason, &ends_run, NULL);
+  klamm_attempt_free(self->open);
+  self->open = NULL;
+  return PyBool_FromLong(ends_run);
+}
+
+bool add_attempt(PyObject* module) {
+  static PyMemberDef members[] = {
+      {"number", T_INT, offsetof(Attempt, number), READONLY, "1 for a record's first attempt, 2 for its first retry."}, {0}};
+  static PyGetSetDef properties[] = {
+      {"is_abandoned", (getter)attempt_is_abandoned, NULL, "Whether the handler's result will be ignored.", NULL}, {0}};
+  static PyMethodDef methods[] = {{"_may_start", METHOD(attempt_may_start), METH_NOARGS, NULL},
+                                  {"_record", METHOD(attempt_record), METH_NOARGS, NULL},
+                                  {"_end", METHOD(attempt_end), METH_VARARGS, NULL},
+                                  {0}};
+  static PyType_Slot slots[] = {{Py_tp_doc, "One call of a ParallelConsumer's handler; see current_attempt()."},
+                                {Py_tp_dealloc, attempt_free},
+                                {Py_tp_members, members},
+                                {Py_tp_getset, properties},
+                                {Py_tp_methods, methods},
+                                {0}};
+  static PyType_Spec spec = {"klamm.Attempt", sizeof(Attempt), 0, INTERNAL_TYPE, slots};
+  static PyMethodDef functions[] = {{"take_attempt", take_attempt, METH_O, NULL}, {0}};
+  return (attempt_type = add_type(module, &spec)) != NULL && PyModule_AddFunctions(module, functions) == 0;
+}
