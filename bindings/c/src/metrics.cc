@@ -67,7 +67,8 @@ int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, kla
   return c::guarded(admin, error, [&] { return giveMetrics(admin->backend->metrics(), metrics); });
 }
 
-int32_t klamm_parallel_consumer_metrics(klamm_parallel_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
+int32_t klamm_parallel_consumer_metrics(klamm_parallel_consumer_t* consumer, klamm_metrics_t** metrics,
+                                        klamm_error_t** error) {
   return c::guarded(consumer, error, [&] { return giveMetrics(consumer->use().metrics(), metrics); });
 }
 

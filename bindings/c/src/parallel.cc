@@ -112,7 +112,7 @@ detail::ParallelBackend& klamm_parallel_consumer::use() const {
 }
 
 int32_t klamm_parallel_consumer_new(const klamm_config_t* config, const klamm_parallel_options_t* options,
-    klamm_parallel_consumer_t** consumer, klamm_error_t** error) {
+                                    klamm_parallel_consumer_t** consumer, klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     if (consumer == nullptr) return c::illegalArgument("the output pointer for the consumer is NULL");
     ParallelSettings settings;
@@ -135,7 +135,7 @@ void klamm_parallel_consumer_free(klamm_parallel_consumer_t* consumer) {
 }
 
 int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const char* const* topics, size_t count,
-    klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
+                                      klamm_queue_t* queue, klamm_done_fn done, void* user, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     consumer->use();
     std::vector<std::string> names;
@@ -148,7 +148,8 @@ int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const
       return Error();
     });
     const MutexLock lock(consumer->mutex);
-    if (consumer->poller.joinable()) return {ErrorCode::IllegalState, "the parallel consumer was already started: create a new one"};
+    if (consumer->poller.joinable())
+      return {ErrorCode::IllegalState, "the parallel consumer was already started: create a new one"};
     consumer->poller = startThread([consumer, names = std::move(names), reply, failure] {
       try {
         runToEnd(*consumer, names);
@@ -162,11 +163,12 @@ int32_t klamm_parallel_consumer_start(klamm_parallel_consumer_t* consumer, const
 }
 
 void klamm_parallel_consumer_stop(klamm_parallel_consumer_t* consumer, int64_t timeout_ms) {
-  if (isUsableHere(consumer)) consumer->backend->stop(timeout_ms < 0 ? std::nullopt : std::optional(c::millis(timeout_ms)));
+  if (isUsableHere(consumer))
+    consumer->backend->stop(timeout_ms < 0 ? std::nullopt : std::optional(c::millis(timeout_ms)));
 }
 
 int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_t* consumer, klamm_partitions_t** offsets,
-    klamm_error_t** error) {
+                                              klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (offsets == nullptr) return c::illegalArgument("the output pointer for the offsets is NULL");
     consumer->use();
@@ -177,7 +179,7 @@ int32_t klamm_parallel_consumer_failed_record(klamm_parallel_consumer_t* consume
 }
 
 int32_t klamm_parallel_consumer_ready_descriptor(klamm_parallel_consumer_t* consumer, int32_t* descriptor,
-    klamm_error_t** error) {
+                                                 klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (descriptor == nullptr) return c::illegalArgument("the output pointer for the descriptor is NULL");
     *descriptor = consumer->use().readyDescriptor();
@@ -185,7 +187,8 @@ int32_t klamm_parallel_consumer_ready_descriptor(klamm_parallel_consumer_t* cons
   });
 }
 
-int32_t klamm_parallel_consumer_take(klamm_parallel_consumer_t* consumer, klamm_attempt_t** attempt, klamm_error_t** error) {
+int32_t klamm_parallel_consumer_take(klamm_parallel_consumer_t* consumer, klamm_attempt_t** attempt,
+                                     klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (attempt == nullptr) return c::illegalArgument("the output pointer for the attempt is NULL");
     *attempt = newAttempt(consumer->use().take());
@@ -208,15 +211,17 @@ int32_t klamm_attempt_is_abandoned(const klamm_attempt_t* attempt) {
 }
 
 int32_t klamm_attempt_finish(klamm_attempt_t* attempt, int32_t verdict, const char* exception_type, const char* reason,
-    int32_t* ends_run, klamm_error_t** error) {
+                             int32_t* ends_run, klamm_error_t** error) {
   static_assert(KLAMM_VERDICT_FAILED == static_cast<int>(detail::Verdict::Failed) &&
                 KLAMM_VERDICT_REJECTED == static_cast<int>(detail::Verdict::Rejected) &&
                 KLAMM_VERDICT_POSTPONED == static_cast<int>(detail::Verdict::Postponed));
   return c::guarded(attempt, error, [&]() -> Error {
     if (!attempt->home.isHere()) return inheritedParallelConsumer();
-    if (verdict < KLAMM_VERDICT_SUCCEEDED || verdict > KLAMM_VERDICT_POSTPONED) return c::illegalArgument("unknown verdict");
-    const bool endsRun = attempt->taken->finish(static_cast<detail::Verdict>(verdict),
-        exception_type != nullptr ? exception_type : "", reason != nullptr ? reason : "");
+    if (verdict < KLAMM_VERDICT_SUCCEEDED || verdict > KLAMM_VERDICT_POSTPONED)
+      return c::illegalArgument("unknown verdict");
+    const bool endsRun =
+        attempt->taken->finish(static_cast<detail::Verdict>(verdict), exception_type != nullptr ? exception_type : "",
+                               reason != nullptr ? reason : "");
     if (ends_run != nullptr) *ends_run = endsRun ? 1 : 0;
     return {};
   });

@@ -32,9 +32,11 @@ from ._admin_types import (
     TopicPartitionInfo,
 )
 from ._consumer import Consumer, GroupMetadata
+from ._handlers import Reject, current_attempt
 from ._library import to_prometheus
-from ._native import Record, RecordMetadata
+from ._native import Attempt, Record, RecordMetadata
 from ._native import version as __version__
+from ._parallel import ParallelConsumer
 from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._transform import consume_transform_produce
@@ -49,6 +51,7 @@ __all__ = [
     "Admin",
     "AlterConfigOp",
     "AlterConfigOpType",
+    "Attempt",
     "ClusterDescription",
     "ConfigEntry",
     "ConfigResource",
@@ -67,10 +70,12 @@ __all__ = [
     "OffsetAndMetadata",
     "OffsetAndTimestamp",
     "OffsetSpec",
+    "ParallelConsumer",
     "PatternType",
     "Producer",
     "Record",
     "RecordMetadata",
+    "Reject",
     "ResourceType",
     "SerializationContext",
     "Serializer",
@@ -82,6 +87,7 @@ __all__ = [
     "__version__",
     "aio",
     "consume_transform_produce",
+    "current_attempt",
     "errors",
     "to_prometheus",
 ]

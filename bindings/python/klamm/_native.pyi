@@ -117,6 +117,24 @@ class ObservedHeaders:
     def is_queued(self) -> bool:
         """Whether the producer has accepted the record, so that the observer will be called."""
 
+def take_attempt(consumer: int, /) -> Attempt | None:
+    """Takes the next attempt from the klamm_parallel_consumer_t at this address, without waiting."""
+
+@final
+class Attempt:
+    """One call of a ParallelConsumer's handler; see current_attempt()."""
+
+    @property
+    def number(self) -> int:
+        """1 for a record's first attempt, 2 for its first retry. A rebalance or restart forgets attempts in memory."""
+    @property
+    def is_abandoned(self) -> bool:
+        """Whether the handler's result will be ignored. Another member may already have the record."""
+    def _record(self) -> Record: ...
+    def _may_start(self) -> bool: ...
+    def _end(self, verdict: int = -1, exception_type: bytes = b"", reason: bytes = b"", /) -> bool:
+        """Returns True if the verdict ends the run. Without one, puts the record back. Only the first call counts."""
+
 @final
 class Owner:
     """When it is released, calls the C function at `free` with the pointer at `slot`, except after a fork or at exit."""

@@ -3,7 +3,7 @@
 A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
 """
 import asyncio
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from threading import get_ident
 from time import monotonic
 from typing import Any
@@ -13,12 +13,13 @@ from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting
 from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import Record, RecordMetadata, try_send
+from ._parallel import ParallelBase
 from ._producer import ProducerBase, ProducerBackend
 from ._reports import SendFuture
 from ._transform import TransformLoop
 from ._types import Config, Headers, K, KeyIn, TokenProvider, V, ValueIn
 
-__all__ = ["Admin", "Consumer", "Producer", "consume_transform_produce"]
+__all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
 _SECONDS_PER_TURN = 0.005  # nor one that reads a backlog
 
@@ -192,3 +193,19 @@ async def consume_transform_produce(
     _arguments.instance("consumer", consumer, Consumer)
     _arguments.instance("producer", producer, Producer)
     await TransformLoop(consumer._use(), producer._use(), transform, max_attempts).run()
+
+
+class ParallelConsumer(ParallelBase):
+    """Works like klamm.ParallelConsumer, but runs each attempt in a task. Any thread may call stop()."""
+
+    _blocks = False
+
+    async def run(self, topics: Iterable[str], handler: "Callable[[Record[Any, Any]], Awaitable[object]]") -> None:
+        """Awaits handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
+
+        Abandoned handlers are cancelled. Cancelling run() cancels all handlers, waits for them, commits the finished
+        records and leaves the group. A second cancellation ends that wait.
+
+        Raises the errors of klamm.ParallelConsumer.run(), and TypeError if the handler does not return an awaitable.
+        """
+        await self._backend.run(topics, handler)

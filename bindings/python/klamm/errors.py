@@ -184,6 +184,18 @@ class RecordDeserializationError(SerializationError):
     """Whether the key has failed, and not the value."""
 
 
+class RecordProcessingError(KafkaError):
+    """A ParallelConsumer's record has failed, and has nowhere to go. The group's offset has not passed it.
+
+    Without a dead_letter_topic, the handler's or deserializer's exception is the `__cause__`.
+    """
+
+    name = "PROCESSING_FAILED"
+    partition: "TopicPartition"
+    """Where the record is stored, which may be a retry topic."""
+    offset: int
+
+
 class RegistryUnavailableError(KafkaError):
     """The schema registry did not respond, or has failed.
 

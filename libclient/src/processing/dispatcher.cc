@@ -55,7 +55,9 @@ void Dispatcher::wakePoller() noexcept {
   if (!isClosed_ && !std::exchange(isPollerWoken_, true)) wakePoller_();
 }
 
-bool Dispatcher::allowsStarts() const noexcept { return !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_; }
+bool Dispatcher::allowsStarts() const noexcept {
+  return !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_;
+}
 
 bool Dispatcher::mayStart() const noexcept { return scheduler_.canStart() && allowsStarts(); }
 

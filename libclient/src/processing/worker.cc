@@ -161,7 +161,8 @@ class BindingAttempt final : public detail::TakenAttempt {
 std::unique_ptr<detail::TakenAttempt> takeAttempt(const std::shared_ptr<Dispatcher>& dispatcher) {
   std::unique_ptr<detail::TakenAttempt> attempt;
   dispatcher->guarded([&] {
-    if (PendingRecord* pending = dispatcher->takeWork()) attempt = std::make_unique<BindingAttempt>(dispatcher, *pending);
+    if (PendingRecord* pending = dispatcher->takeWork())
+      attempt = std::make_unique<BindingAttempt>(dispatcher, *pending);
   });
   return attempt;
 }

@@ -203,6 +203,23 @@ class Confluent:
         return done
 
 
+async def parallel_rate():
+    """Returns the records per second of wall time, from the first handler's start to the last one's end."""
+    consumer, ends = klamm.aio.ParallelConsumer(READING, concurrency=100), []
+    begin = None
+
+    async def handle(record):
+        nonlocal begin
+        begin = begin or time.monotonic()
+        await asyncio.sleep(0.01)
+        ends.append(time.monotonic())
+        if len(ends) == count:
+            consumer.stop()
+
+    await consumer.run([topic], handle)
+    return count / (ends[-1] - begin)
+
+
 def start_tracing(is_sampled):
     from opentelemetry.sdk.trace import TracerProvider, sampling
 
@@ -214,6 +231,8 @@ def start_tracing(is_sampled):
 def measure():
     if sys.argv[6:] not in ([], ["off"]):
         start_tracing(sys.argv[6] == "sampled")
+    if case == "parallel":
+        return asyncio.run(parallel_rate())
     if case == "cluster":  # in seconds of wall time
         begin = time.monotonic()
         with klamm.testing.Cluster(nodes=3) as cluster:

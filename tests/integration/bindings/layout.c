@@ -176,5 +176,23 @@ int main(void) {
   FIELD(klamm_group_member_t, client_id);
   FIELD(klamm_group_member_t, host);
   FIELD(klamm_group_member_t, assignment);
+  FIELD(klamm_parallel_options_t, struct_size);
+  FIELD(klamm_parallel_options_t, ordering);
+  FIELD(klamm_parallel_options_t, concurrency);
+  FIELD(klamm_parallel_options_t, attempts);
+  FIELD(klamm_parallel_options_t, spring_headers);
+  FIELD(klamm_parallel_options_t, backoff_ms);
+  FIELD(klamm_parallel_options_t, max_backoff_ms);
+  FIELD(klamm_parallel_options_t, retry_topics_ms);
+  FIELD(klamm_parallel_options_t, retry_topic_count);
+  FIELD(klamm_parallel_options_t, dead_letter_topic);
+  FIELD(klamm_parallel_options_t, delay_ms);
+  FIELD(klamm_parallel_options_t, delayed_topics);
+  FIELD(klamm_parallel_options_t, topic_delays_ms);
+  FIELD(klamm_parallel_options_t, delayed_topic_count);
+  FIELD(klamm_parallel_options_t, max_buffered_bytes);
+  FIELD(klamm_parallel_options_t, max_uncommitted_records);
+  FIELD(klamm_parallel_options_t, drain_timeout_ms);
+  FIELD(klamm_parallel_options_t, session_timeout_ms);
   return 0;
 }

@@ -34,6 +34,7 @@ int main(int argc, char** argv) {
       {"an assignor that fails", test_failing_assignor},
       {"removing members", test_removing_members},
       {"a pattern that the broker resolves", test_consumer_protocol},
+      {"the parallel consumer", test_parallel_consumer},
       {"commits", test_commits},
       {"positions", test_positions},
       {"pause and resume", test_pause},

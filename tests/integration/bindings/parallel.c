@@ -44,6 +44,7 @@ void test_parallel_consumer(void) {
   produce_numbers(topic, 3, 1);
   const char* pairs[] = {"group.id", new_name("group"), "auto.offset.reset", "earliest", NULL};
   klamm_config_t* config = config_with(pairs);
+  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
   klamm_parallel_options_t options = {.struct_size = sizeof options, .ordering = 3, .attempts = 2, .backoff_ms = KLAMM_NO_WAIT};
   klamm_parallel_consumer_t* consumer = NULL;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_parallel_consumer_new(config, &options, &consumer, &error));

@@ -68,6 +68,9 @@ def test_token_provider(caplog):
         address = stack.enter_context(listener(oidc.LISTENER, properties_text(idp.broker_settings())))
         config = {"bootstrap.servers": address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
         use_each_client(address, config, "orders", token_provider=provider(""))
+        member = config | {"group.id": "parallel", "auto.offset.reset": "earliest"}
+        parallel = klamm.ParallelConsumer(member, token_provider=provider(""))
+        parallel.run(["orders"], lambda record: parallel.stop())
         with klamm.Admin(config, token_provider=provider("?aud=billing")) as admin:
             with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
                 admin.list_topics()

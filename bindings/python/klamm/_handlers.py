@@ -1,0 +1,251 @@
+"""Runs a ParallelConsumer's attempts on threads or in tasks. The C library decides which record runs when.
+
+An attempt that ends without a verdict leaves its record unfinished. Every interruption takes that path.
+"""
+import abc
+import asyncio
+import concurrent.futures
+import contextvars
+import queue
+import threading
+from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+from typing import TYPE_CHECKING, Any
+
+from . import _c as c
+from . import errors
+from ._driver import log, run
+from ._native import Attempt, Record
+from ._serialization import WouldBlock
+
+if TYPE_CHECKING:
+    from ._parallel import ParallelBackend
+
+CHECK_INTERVAL = 0.1
+"""Seconds between the checks for attempts that were abandoned, or may no longer start."""
+_UNFINISHED_WORK = (Awaitable, Generator, AsyncGenerator, concurrent.futures.Future)
+_current: contextvars.ContextVar[Attempt] = contextvars.ContextVar("klamm.attempt")
+
+
+class Reject(Exception):
+    """Raise it in a ParallelConsumer's handler to skip the retries. Its text becomes the dead letter's reason.
+
+    Spring Kafka's counterpart is an exception that is not retryable.
+    """
+
+
+def current_attempt() -> Attempt:
+    """Returns the attempt of the calling handler, like the RecordContext of Confluent's Parallel Consumer.
+
+    Raises IllegalStateError outside a ParallelConsumer's handler and the tasks that it has created.
+    """
+    if attempt := _current.get(None):
+        return attempt
+    raise errors.IllegalStateError("current_attempt() works only in a handler of a ParallelConsumer")
+
+
+def _describe(error: BaseException) -> tuple[bytes, bytes]:
+    """Returns the exception's type and the reason, for the record's error headers."""
+    name = type(error).__qualname__
+    try:
+        text = str(error)
+    except Exception:
+        text = ""
+    if not text or not isinstance(error, (Reject, errors.RecordDeserializationError)):
+        text = f"{name}: {text}" if text else name
+    return name.encode(errors="replace"), text.replace("\0", "\\0").encode(errors="replace")
+
+
+class Handlers(abc.ABC):
+    """The calls of the handler in one run()."""
+
+    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+        self._consumer, self._handler = consumer, handler
+        self.fatal: BaseException | None = None  # run() raises it
+        self.cause: BaseException | None = None  # of the library's RecordProcessingError
+
+    @abc.abstractmethod
+    def start(self, attempt: Attempt) -> None:
+        """Has the attempt handled, without waiting for that."""
+
+    @abc.abstractmethod
+    def close(self) -> None:
+        """Ends the threads or tasks as soon as possible. May be called again."""
+
+    @abc.abstractmethod
+    async def join(self) -> None:
+        """Waits for them, after close()."""
+
+    def cancel_abandoned(self) -> None:
+        """Interrupts the handlers whose results no longer count, if that is possible."""
+
+    @abc.abstractmethod
+    async def _complete(self, result: object) -> object:
+        """Finishes the call of the handler that has returned `result`."""
+
+    @abc.abstractmethod
+    async def _wait(self, future: concurrent.futures.Future[Any], attempt: Attempt) -> None:
+        """Waits until the future is done, or the attempt may no longer start."""
+
+    def _is_stopping(self) -> bool:
+        return self._consumer.is_stopping
+
+    async def _handle(self, attempt: Attempt) -> None:
+        try:
+            _current.set(attempt)
+            record = await self._deserialize(attempt) if self._consumer.decoder else attempt._record()
+            if record is None or not attempt._may_start():
+                return
+            result = await self._complete(self._handler(record))
+            if result is not None and isinstance(result, _UNFINISHED_WORK):
+                raise _Misuse(
+                    f"the handler returned a {type(result).__name__} instead of finishing its work: "
+                    + ("for coroutines, use klamm.aio.ParallelConsumer" if self._consumer.blocks else "await it")
+                )
+            attempt._end(c.VERDICT_SUCCEEDED)
+        except BaseException as error:
+            self._on_exception(attempt, error)
+        finally:
+            attempt._end()
+
+    async def _deserialize(self, attempt: Attempt) -> "Record[Any, Any] | None":
+        """Returns None if the record is bad, or may no longer start."""
+        decoder, raw = self._consumer.decoder, attempt._record()
+        assert decoder
+        while attempt._may_start():
+            try:
+                return decoder(raw)
+            except WouldBlock as blocked:
+                await self._wait(blocked.future, attempt)
+            except errors.RecordDeserializationError as error:
+                self._fail(attempt, c.VERDICT_REJECTED, error)
+        return None
+
+    def _on_exception(self, attempt: Attempt, error: BaseException) -> None:
+        is_cancelled = isinstance(error, asyncio.CancelledError)
+        if isinstance(error, errors.RegistryAccessError) or not (is_cancelled or isinstance(error, Exception)):
+            if self.fatal is None:
+                self.fatal = TypeError(*error.args) if isinstance(error, _Misuse) else error
+            self._consumer.request_stop()
+        elif isinstance(error, Reject):
+            self._fail(attempt, c.VERDICT_REJECTED, error)
+        elif self._is_stopping():  # the shutdown may be the cause
+            if not is_cancelled:
+                log.warning("a handler failed during the stop, so its record stays unfinished: %r", error)
+        elif is_cancelled or isinstance(error, errors.RegistryUnavailableError):
+            self._fail(attempt, c.VERDICT_POSTPONED, error)
+        else:
+            self._fail(attempt, c.VERDICT_FAILED, error)
+
+    def _fail(self, attempt: Attempt, verdict: int, error: BaseException) -> None:
+        if attempt._end(verdict, *_describe(error)):
+            self.cause = error
+        log.debug("a record failed in attempt %d", attempt.number, exc_info=error)
+
+
+class _Misuse(BaseException):
+    """Ends the run with a TypeError. A handler of the wrong kind would otherwise make every record a dead letter."""
+
+
+class Threads(Handlers):
+    """Has a thread for each attempt that can be open. They are daemons, so that Ctrl-C can leave a stuck handler."""
+
+    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+        super().__init__(consumer, handler)
+        self._context = contextvars.copy_context()
+        self._attempts: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()
+        self._threads: list[threading.Thread] = []
+
+    def start(self, attempt: Attempt) -> None:
+        if len(self._threads) < self._consumer.concurrency:
+            thread = threading.Thread(target=self._work, name=f"klamm-handler-{len(self._threads)}", daemon=True)
+            thread.start()
+            self._threads.append(thread)
+        self._attempts.put(attempt)
+
+    def close(self) -> None:
+        self._attempts.put(None)
+
+    async def join(self) -> None:
+        for thread in self._threads:
+            while thread.is_alive():
+                thread.join(CHECK_INTERVAL)  # a signal that another thread receives does not interrupt it
+
+    def _work(self) -> None:
+        while not self._consumer.is_inherited() and (attempt := self._attempts.get()):
+            self._context.copy().run(run, self._handle(attempt))
+        self.close()  # for the next thread
+
+    async def _complete(self, result: object) -> object:
+        return result
+
+    async def _wait(self, future: concurrent.futures.Future[Any], attempt: Attempt) -> None:
+        while attempt._may_start() and not future.done():
+            concurrent.futures.wait([future], CHECK_INTERVAL)
+
+
+class Tasks(Handlers):
+    """Has a task for each open attempt."""
+
+    def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
+        super().__init__(consumer, handler)
+        self._loop, self._caller = asyncio.get_running_loop(), asyncio.current_task()
+        self._earlier_cancellations = _cancellations(self._caller)
+        self._tasks: dict[asyncio.Task[None], Attempt] = {}
+        self._cancelled: set[asyncio.Task[None]] = set()  # a second cancellation would interrupt their cleanup
+
+    def start(self, attempt: Attempt) -> None:
+        task = self._loop.create_task(self._handle(attempt))
+        self._tasks[task] = attempt
+        task.add_done_callback(self._forget)
+
+    def close(self) -> None:
+        if not self._loop.is_closed():
+            self._cancel(set(self._tasks))
+
+    async def join(self) -> None:
+        if self._tasks:
+            await asyncio.wait(self._tasks)
+
+    def cancel_abandoned(self) -> None:
+        self._cancel({task for task, attempt in self._tasks.items() if attempt.is_abandoned})
+
+    def _cancel(self, tasks: set[asyncio.Task[None]]) -> None:
+        for task in tasks - self._cancelled:
+            self._cancelled.add(task)
+            task.cancel()
+
+    def _forget(self, task: asyncio.Task[None]) -> None:
+        self._tasks.pop(task)._end()  # it may have been cancelled before its first step
+        self._cancelled.discard(task)
+
+    def _is_stopping(self) -> bool:
+        # When asyncio.run() cancels all tasks, a handler may resume before run() does.
+        return super()._is_stopping() or _cancellations(self._caller) > self._earlier_cancellations
+
+    async def _complete(self, result: object) -> object:
+        if not isinstance(result, Awaitable):
+            raise _Misuse(
+                f"the handler must return an awaitable, not {type(result).__name__}: define it with async def"
+            )
+        try:
+            result = await result
+        except Reject:
+            self._raise_swallowed_cancellation()
+            raise
+        self._raise_swallowed_cancellation()
+        return result
+
+    def _raise_swallowed_cancellation(self) -> None:
+        # The count alone would not do, because a failed TaskGroup leaves it raised before Python 3.13.
+        if self._is_stopping() and _cancellations(asyncio.current_task()):
+            raise asyncio.CancelledError
+
+    async def _wait(self, future: concurrent.futures.Future[Any], attempt: Attempt) -> None:
+        waiter = asyncio.wrap_future(future)
+        waiter.add_done_callback(lambda done: done.cancelled() or done.exception())  # or asyncio would log it
+        while attempt._may_start() and not waiter.done():
+            await asyncio.wait([waiter], timeout=CHECK_INTERVAL)
+
+
+def _cancellations(task: asyncio.Task[Any] | None) -> int:
+    return task.cancelling() if task else 0

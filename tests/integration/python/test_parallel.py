@@ -1,0 +1,297 @@
+"""ParallelConsumer, on threads and in tasks. The scheduler has its own tests in C++."""
+import asyncio
+import collections
+import concurrent.futures
+import contextlib
+import contextvars
+import inspect
+import threading
+import time
+
+import pytest
+from test_process import script
+
+import klamm
+from klamm import errors
+
+NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "group.id": "g"}
+STRICT = {"ordering": "partition", "attempts": 1, "dead_letter_topic": "dead"}  # any failure makes a dead letter
+both = pytest.mark.parametrize("kind", [klamm.ParallelConsumer, klamm.aio.ParallelConsumer], ids=["threads", "tasks"])
+
+
+def run(consumer, handler):
+    """Runs either kind of consumer on topic t, with a plain function."""
+
+    async def as_coroutine(record):
+        await asyncio.sleep(0)
+        return handler(record)
+
+    if isinstance(consumer, klamm.ParallelConsumer):
+        return consumer.run(["t"], handler)
+    asyncio.run(consumer.run(["t"], as_coroutine))
+
+
+def metric(consumer, name):
+    return next(metric.value for metric in consumer.metrics() if metric.name == name)
+
+
+@both
+def test_retries_rejections_and_bad_records(kind, kafka, member, committed, caplog):
+    kafka.produce("t", [b"\xff", None], key="k", headers={"shop": "north"})
+    options = STRICT | {"attempts": 2, "backoff": 0, "spring_headers": True}
+    consumer = kind(member, **options, key_deserializer=bytes.decode, value_deserializer=int)
+    seen, variable = [], contextvars.ContextVar("variable")
+    variable.set("the caller's")
+
+    def handle(record):
+        assert variable.set("changed").old_value == "the caller's"
+        seen.append((record.value, klamm.current_attempt().number))
+        if seen[-1] == (0, 1) or record.value == 1:
+            raise OSError("busy \0\ud800")
+        if record.value == 2:
+            raise klamm.Reject("too small")
+        if (record.key, record.value, record.headers) == ("k", None, [("shop", b"north")]):
+            consumer.stop()
+
+    run(consumer, handle)
+    assert seen == [(0, 1), (0, 2), (1, 1), (1, 2), *((value, 1) for value in [*range(2, 10), None])]
+    letters = {letter.value: dict(letter.headers) for letter in kafka.records("dead")}
+    assert list(letters) == [b"1", b"2", b"\xff"] and letters[b"1"]["kafka_dlt-exception-fqcn"] == b"OSError"
+    failed, rejected, bad = (headers["__dlq.errors.message"] for headers in letters.values())
+    assert (failed, rejected) == (b"OSError: busy \\0?", b"too small")
+    assert bad.startswith(b"cannot deserialize the value: ValueError") and b"seek" not in bad
+    assert committed() == 12 and metric(consumer, "dead-letters-total") == 3
+    assert "t-0 at offset 2 was rejected: too small; moved it to dead" in caplog.text
+    with pytest.raises(errors.IllegalStateError, match="already called"):
+        run(consumer, handle)
+
+
+KEYS_IN_PARALLEL = """
+consumer = klamm.{module}ParallelConsumer({member}, concurrency=3)
+barrier, events = {barrier}.Barrier(3), []
+{define} handle(record):
+    events.append((record.key, record.value))
+    {wait} barrier.wait()
+    events.append((record.key, record.value))
+    if len(events) == 120:
+        consumer.stop()
+{start}(consumer.run(["keyed"], handle))
+for key in b"a", b"b", b"c":
+    assert [int(value) for of, value in events if of == key] == sorted([*range(20)] * 2), events
+"""
+ON_THREADS = {"module": "", "barrier": "threading", "define": "def", "wait": "_ =", "start": ""}
+IN_TASKS = {"module": "aio.", "barrier": "asyncio", "define": "async def", "wait": "await"}
+EAGER = "runner = asyncio.Runner(); runner.get_loop().set_task_factory(getattr(asyncio, 'eager_task_factory', None))"
+
+
+@pytest.mark.parametrize(
+    "setup, words",
+    [
+        ("import threading", ON_THREADS),
+        ("import gevent.monkey, threading; gevent.monkey.patch_all(ssl=False)", ON_THREADS),
+        ("import uvloop", IN_TASKS | {"start": "uvloop.run"}),
+        (EAGER, IN_TASKS | {"start": "runner.run"}),
+    ],
+    ids=["threads", "gevent", "uvloop", "eager"],
+)
+def test_keys_run_in_parallel_and_each_in_order(kafka, member, setup, words):
+    for key in "abc":
+        kafka.produce("keyed", map(str, range(20)), key=key)
+    assert "Traceback" not in script(kafka, setup + KEYS_IN_PARALLEL.format(member=member, **words))
+
+
+@pytest.mark.parametrize("delay", [{"delay": 0.5}, {"delay": 3600, "topic_delays": {"t": 0.5}}])
+def test_delays_and_retry_topics(kafka, member, delay):
+    consumer, seen = klamm.ParallelConsumer(member, ordering="none", attempts=1, retry_topics=[0.05], **delay), []
+
+    def handle(record):
+        if record.offset == 7:
+            seen.append((record.topic, klamm.current_attempt().number, time.time() > record.timestamp / 1000 + 0.49))
+            assert len(seen) == 2
+            consumer.stop()
+
+    run(consumer, handle)
+    assert seen == [("t", 1, True), ("t", 2, True)] and kafka.values("t.g.retry-50") == [b"7"]
+
+
+@both
+def test_a_failure_without_a_dead_letter_topic_ends_the_run(kind, member, committed):
+    with pytest.raises(errors.RecordProcessingError, match="set a dead_letter_topic") as raised:
+        run(kind(member, ordering="partition", attempts=1), lambda record: 1 / (record.offset - 3))
+    assert (raised.value.partition, raised.value.offset, committed()) == (("t", 0), 3, 3)
+    assert isinstance(raised.value.__cause__, ZeroDivisionError)
+
+
+def throw(error):
+    raise error
+
+
+@both
+@pytest.mark.filterwarnings("ignore:coroutine .* was never awaited")
+def test_these_end_the_run_and_leave_the_record_unfinished(kind, kafka, member, committed):
+    endings = [
+        (lambda: throw(SystemExit()), pytest.raises(SystemExit)),
+        (lambda: throw(errors.RegistryAccessError()), pytest.raises(errors.RegistryAccessError)),
+        (lambda: asyncio.sleep(0), pytest.raises(TypeError, match="returned a coroutine")),
+        (lambda: (yield), pytest.raises(TypeError, match="returned a generator")),
+        (lambda: consumer.stop() or throw(OSError("the database is closed")), contextlib.nullcontext()),
+    ]
+    for offset, (end, expected) in enumerate(endings, 1):
+        consumer = kind(member, **STRICT)
+        with expected:
+            run(consumer, lambda record: end() if record.offset == offset else record.offset == 9 and consumer.stop())
+        assert committed() == offset
+    assert kafka.values("dead") == []
+
+
+@both
+def test_a_registry_uses_up_no_attempt_and_blocks_no_stop(kind, kafka, member, committed):
+    outage, unknown, slow, stuck = (concurrent.futures.Future() for _ in range(4))
+    waits = {
+        b"1": (outage, lambda: outage.set_exception(errors.RegistryUnavailableError("down"))),
+        b"2": (unknown, lambda: unknown.set_exception(errors.SerializationError("no such schema"))),
+        b"3": (slow, lambda: slow.set_result(None)),
+        b"4": (stuck, lambda: consumer.stop(3600)),
+    }
+
+    def deserialize(data):
+        if data not in waits:
+            return int(data)
+        future, action = waits.pop(data)
+        if kind is klamm.ParallelConsumer:
+            threading.Timer(0.01, action).start()
+        else:
+            asyncio.get_running_loop().call_later(0.01, action)
+        raise klamm.WouldBlock(future)
+
+    consumer, seen = kind(member, **STRICT, value_deserializer=deserialize), []
+    run(consumer, lambda record: seen.append((record.value, klamm.current_attempt().number)))
+    assert seen == [(0, 1), (1, 1), (3, 1)] and kafka.values("dead") == [b"2"]
+    assert committed() == 4 and metric(consumer, "retries-total") == 1 and not stuck.done()
+
+
+async def test_a_taken_attempt_does_not_start_after_a_stop(member, committed):
+    consumer, taken = klamm.aio.ParallelConsumer(member), []
+
+    async def handle(record):
+        taken.append(metric(consumer, "records-in-flight"))
+        consumer.stop(3600)
+
+    await consumer.run(["t"], handle)
+    assert len(taken) == 1 and committed() == 1
+
+
+@pytest.mark.parametrize("reaction", [asyncio.CancelledError, None, OSError, klamm.Reject])
+async def test_a_cancelled_handler_finishes_nothing(kafka, member, committed, reaction):
+    waiting, cleaned = asyncio.Queue(), []
+
+    async def handle(record):
+        if record.offset == 3:
+            waiting.put_nowait(asyncio.current_task())
+            try:
+                await asyncio.Future()
+            except asyncio.CancelledError:
+                cleaned.append(record.offset)
+                if reaction:
+                    raise reaction
+
+    for end in (lambda: consumer.stop(0), lambda: running.cancel(), lambda: (handling.cancel(), running.cancel())):
+        consumer = klamm.aio.ParallelConsumer(member, **STRICT, drain_timeout=3600)
+        running = asyncio.create_task(consumer.run(["t"], handle))
+        handling = await waiting.get()
+        is_cancelled = bool(end())
+        await asyncio.wait([running])
+        assert (running.cancelled(), cleaned.pop(), committed(), kafka.values("dead")) == (is_cancelled, 3, 3, [])
+
+
+async def test_an_abandoned_handler_is_cancelled_once_and_keeps_its_key(kafka, member):
+    eager = member | {"heartbeat.interval.ms": 50}
+    consumer = klamm.aio.ParallelConsumer(eager, **STRICT, drain_timeout=0)
+    events, cleaned, calls = asyncio.Queue(), asyncio.Event(), collections.Counter()
+
+    async def handle(record):
+        calls[record.offset] += 1
+        events.put_nowait("started")
+        if cleaned.is_set():
+            return consumer.stop()
+        with contextlib.suppress(asyncio.CancelledError):
+            await asyncio.Future()
+        events.put_nowait(f"abandoned: {klamm.current_attempt().is_abandoned}")
+        await cleaned.wait()
+
+    kafka.create_topic("other")
+    running = asyncio.create_task(consumer.run(["t"], handle))
+    assert await events.get() == "started"
+    joining = asyncio.create_task(klamm.aio.ParallelConsumer(eager).run(["other"], handle))
+    assert await events.get() == "abandoned: True"
+    while metric(consumer, "records-buffered") < 11:  # until the partition is back
+        await asyncio.sleep(0.01)
+    with pytest.raises(TimeoutError):
+        await asyncio.wait_for(events.get(), 0.3)
+    cleaned.set()
+    await running
+    joining.cancel()
+    assert calls == {0: 2}
+
+
+ENDINGS = """
+import atexit, contextlib, signal, threading, time
+consumer, reached = klamm.ParallelConsumer({member}, **{options}), threading.Event()
+producer = klamm.Producer(config)
+
+def interrupt(number):
+    os.kill(os.getpid(), number)
+    while not consumer._backend.is_stopping:
+        time.sleep(0.01)
+
+def fork():
+    if os.fork() == 0:
+        klamm.current_attempt()._end(0), consumer.stop(0), atexit._run_exitfuncs(), os._exit(0)
+    assert os.wait()[1] == 0
+
+def handle(record):
+    if record.offset == 3:
+        {action}
+
+signal.signal(signal.SIGINT, signal.default_int_handler)
+signal.signal(signal.SIGTERM, lambda *_: consumer.stop())
+with contextlib.suppress(KeyboardInterrupt):
+    {start}
+"""
+RUN = "consumer.run(['t'], handle)"
+
+
+@pytest.mark.parametrize(
+    "start, action, offset",
+    [
+        (RUN, "fork(); interrupt(signal.SIGTERM)", 4),
+        (f"{RUN}; sys.exit(1)", "interrupt(signal.SIGINT)", 4),
+        (f"{RUN}; sys.exit(1)", "interrupt(signal.SIGINT); interrupt(signal.SIGINT); time.sleep(3600)", 3),
+        (
+            f"threading.Thread(target=lambda: {RUN}, daemon=True).start(); reached.wait()",
+            "while True: producer.partitions_for('t'); reached.set()",
+            3,
+        ),
+    ],
+    ids=["fork and SIGTERM", "Ctrl-C", "Ctrl-C twice", "exit"],
+)
+def test_the_end_of_the_process(kafka, member, committed, start, action, offset):
+    text = ENDINGS.format(member=member, options=STRICT | {"drain_timeout": 3600}, start=start, action=action)
+    assert "Traceback" not in script(kafka, text)
+    assert committed() == offset and kafka.values("dead") == []
+
+
+def test_mistakes_are_reported_with_python_names(member):
+    for name in inspect.signature(klamm.ParallelConsumer).parameters:
+        with pytest.raises(TypeError, match=f"^{name} must be"):
+            klamm.ParallelConsumer(**{"config": NOWHERE, name: object()})
+    with pytest.raises(errors.ConfigError) as raised:
+        klamm.ParallelConsumer(NOWHERE, retry_topics=[1, 1], spring_headers=True, max_backoff=0, session_timeout=0)
+    for name in ('ordering="none"', "retry_topics", "spring_headers", "max_backoff", "session_timeout"):
+        raised.match(name)
+    with pytest.raises(errors.ConfigError, match="topic_delays names 'u'"):
+        klamm.ParallelConsumer(NOWHERE, topic_delays={"u": 1}).run(["t"], print)
+    with pytest.raises(TypeError, match="async def"):
+        asyncio.run(klamm.aio.ParallelConsumer(member).run(["t"], print))
+    with pytest.raises(errors.IllegalStateError, match="only in a handler"):
+        klamm.current_attempt()
