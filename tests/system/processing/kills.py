@@ -36,8 +36,7 @@ group.consumer.min.session.timeout.ms={SESSION_MS}
 group.consumer.heartbeat.interval.ms={HEARTBEAT_MS}
 group.consumer.min.heartbeat.interval.ms={HEARTBEAT_MS}
 """
-LED_TOPICS = {"leader": INPUT, "dead-letter leader": DEAD_LETTERS, "coordinator": "__consumer_offsets"}
-FAULTS = ["processor", "clean stop", *LED_TOPICS]
+PROCESS_FAULTS = ["processor", "clean stop"]
 
 
 def classic(assignor):
@@ -52,38 +51,17 @@ PROTOCOLS = {
 }
 
 
-class Trial:
-    """A steady input and the groups that process it. Threading: one thread, except for feed()."""
+class Groups:
+    """Groups of processes on a cluster, and their faults. A subclass starts them, and checks the outcome."""
 
-    def __init__(self, cluster, stack, rng):
-        self.cluster, self.rng, self.dead_node = cluster, rng, None
-        for topic, kind in ((INPUT, "CreateTime"), (DEAD_LETTERS, "LogAppendTime")):
-            setting = f"--config=message.timestamp.type={kind}"
-            self.tool("topics", "--create", "--topic", topic, "--partitions", PARTITIONS, setting)
-        retrying = [*rng.choice(list(PROTOCOLS.values())), *(f"--retry-topic={delay}" for delay in DELAYS)]
-        self.groups = []
-        for name, options in (PROTOCOLS | {RETRYING: retrying}).items():
-            # Frequent commits expose a commit that is too early. The small buffer makes partitions pause.
-            options = [*options, "auto.commit.interval.ms=50", f"--max-buffered-bytes={rng.choice([50_000, 1 << 26])}"]
-            self.groups.append(stack.enter_context(processors(cluster, INPUT, name, *options)))
-            for _ in range(MEMBERS):
-                self.groups[-1].start()
-        command = [BIN / "klamm", "console-producer", "-b", cluster.bootstrap, "--topic", INPUT, "--timeout=0"]
-        command += ["--reader-property=parse.key=true", "--message-send-max-retries=10000"]
-        feeders = stack.enter_context(Processes(cluster.home, "feeder", command))
-        self.feeder, self.fed, self.stopping = feeders.start(stdin=subprocess.PIPE, bufsize=0), 0, threading.Event()
-        self.feeding = threading.Thread(target=self.feed, args=[random.Random(rng.random())], daemon=True)
-        stack.callback(self.stopping.set)
-        self.feeding.start()
+    name = None  # in ./dev stress
+    led_topics = {}  # for each fault that kills a node: a topic of which that node leads a partition
+
+    def __init__(self, cluster, rng):
+        self.cluster, self.rng, self.dead_node, self.groups = cluster, rng, None, []
 
     def tool(self, name, *args, **options):
         return klamm(name, "-b", self.cluster.bootstrap, *args, **options).stdout.decode().splitlines()
-
-    def feed(self, rng):
-        while not self.stopping.wait(0.1):
-            for plan in rng.choices(list(PLANS), PLANS.values(), k=15):
-                self.feeder.stdin.write(f"key{rng.randrange(KEYS)}\t{plan}{self.fed}\n".encode())
-                self.fed += 1
 
     def end_offsets(self, topic):
         ends = {}
@@ -108,25 +86,58 @@ class Trial:
         for group in groups:
             group.wait(has_committed, f"it commits {ends} of {topic}")
 
+    def inject(self, fault):
+        """Replaces a process of each group, or kills a node. The node stays down until the next one's turn."""
+        if fault in self.led_topics:
+            if self.dead_node:
+                self.cluster.start(self.dead_node)
+            self.cluster.await_in_sync(TIMEOUT)
+            self.dead_node = self.rng.choice(self.cluster.topics()[self.led_topics[fault]])[1]
+            self.cluster.kill(self.dead_node)
+            return
+        for group in self.groups:
+            (group.kill if fault == "processor" else group.stop)(self.rng.choice(group.running))
+            group.start()
+
+
+class Trial(Groups):
+    """A steady input and the groups that process it. Threading: one thread, except for feed()."""
+
+    name = "processing"
+    led_topics = {"leader": INPUT, "dead-letter leader": DEAD_LETTERS, "coordinator": "__consumer_offsets"}
+
+    def __init__(self, cluster, stack, rng):
+        super().__init__(cluster, rng)
+        for topic, kind in ((INPUT, "CreateTime"), (DEAD_LETTERS, "LogAppendTime")):
+            setting = f"--config=message.timestamp.type={kind}"
+            self.tool("topics", "--create", "--topic", topic, "--partitions", PARTITIONS, setting)
+        retrying = [*rng.choice(list(PROTOCOLS.values())), *(f"--retry-topic={delay}" for delay in DELAYS)]
+        for name, options in (PROTOCOLS | {RETRYING: retrying}).items():
+            # Frequent commits expose a commit that is too early. The small buffer makes partitions pause.
+            options = [*options, "auto.commit.interval.ms=50", f"--max-buffered-bytes={rng.choice([50_000, 1 << 26])}"]
+            self.groups.append(stack.enter_context(processors(cluster, INPUT, name, *options)))
+            for _ in range(MEMBERS):
+                self.groups[-1].start()
+        command = [BIN / "klamm", "console-producer", "-b", cluster.bootstrap, "--topic", INPUT, "--timeout=0"]
+        command += ["--reader-property=parse.key=true", "--message-send-max-retries=10000"]
+        feeders = stack.enter_context(Processes(cluster.home, "feeder", command))
+        self.feeder, self.fed, self.stopping = feeders.start(stdin=subprocess.PIPE, bufsize=0), 0, threading.Event()
+        self.feeding = threading.Thread(target=self.feed, args=[random.Random(rng.random())], daemon=True)
+        stack.callback(self.stopping.set)
+        self.feeding.start()
+
+    def feed(self, rng):
+        while not self.stopping.wait(0.1):
+            for plan in rng.choices(list(PLANS), PLANS.values(), k=15):
+                self.feeder.stdin.write(f"key{rng.randrange(KEYS)}\t{plan}{self.fed}\n".encode())
+                self.fed += 1
+
     def settle(self):
         """Waits until every process has handled a record, so that the next fault interrupts work."""
         self.await_commits(self.groups, INPUT)
         for group in self.groups:
             pids = {process.pid for process in group.running}
             group.wait(lambda: pids <= {event.process for event in group.events()}, "every member works")
-
-    def inject(self, fault):
-        """Replaces a process of each group, or kills a node. The node stays down until the next one's turn."""
-        if fault in LED_TOPICS:
-            if self.dead_node:
-                self.cluster.start(self.dead_node)
-            self.cluster.await_in_sync(TIMEOUT)
-            self.dead_node = self.rng.choice(self.cluster.topics()[LED_TOPICS[fault]])[1]
-            self.cluster.kill(self.dead_node)
-            return
-        for group in self.groups:
-            (group.kill if fault == "processor" else group.stop)(self.rng.choice(group.running))
-            group.start()
 
     def finish(self):
         self.stopping.set()
@@ -175,14 +186,14 @@ class Trial:
         return f"{self.fed} records for each group, {sum(map(len, letters.values()))} dead letters, {repeats} repeats"
 
 
-def run_seed(seed, rounds, on_kafka=False):
+def run_seed(seed, rounds, on_kafka=False, trial_class=Trial):
     """One run on a new cluster. Each round is a list of faults that come together. Returns whether the run passed."""
     kind, begin = KafkaNodes if on_kafka else KlammCluster, time.monotonic()
-    title = f"processing on {kind.name}, seed {seed}"
+    title = f"{trial_class.name} on {kind.name}, seed {seed}"
     with formatted_cluster(kind, 3, 2, BROKER_SETTINGS) as cluster:
         try:
             with contextlib.ExitStack() as stack:
-                trial = Trial(cluster.start(), stack, random.Random(seed))
+                trial = trial_class(cluster.start(), stack, random.Random(seed))
                 trial.settle()
                 for faults in rounds:
                     print(f"{title}: {' and '.join(faults)} after {time.monotonic() - begin:.0f} s", flush=True)
@@ -192,7 +203,7 @@ def run_seed(seed, rounds, on_kafka=False):
                 trial.finish()
                 summary = trial.verify()
         except Exception as error:
-            kept = ROOT / "build" / "processing" / f"{'kafka' if on_kafka else 'klamm'}-{seed}"
+            kept = ROOT / "build" / trial_class.name / f"{'kafka' if on_kafka else 'klamm'}-{seed}"
             print(f"{title}: FAILED: {type(error).__name__}: {error}\nsee {kept}", flush=True)
             cluster.save_files(kept)
             return False
@@ -200,15 +211,15 @@ def run_seed(seed, rounds, on_kafka=False):
     return True
 
 
-def main():
-    options = stress.argument_parser("processing", __doc__, runs=6, jobs=2, rounds=12).parse_args()
-    choices = [*([fault] for fault in FAULTS), *itertools.product(LED_TOPICS, FAULTS[:2])]
+def main(trial_class, parser):
+    options, led = parser.parse_args(), trial_class.led_topics
+    choices = [*([fault] for fault in [*PROCESS_FAULTS, *led]), *itertools.product(led, PROCESS_FAULTS)]
 
     def passes(seed):
-        return run_seed(seed, random.Random(seed).choices(choices, k=options.rounds), options.kafka)
+        return run_seed(seed, random.Random(seed).choices(choices, k=options.rounds), options.kafka, trial_class)
 
-    return stress.run_seeds("processing", options, passes)
+    return stress.run_seeds(trial_class.name, options, passes)
 
 
 if __name__ == "__main__":
-    sys.exit(main())
+    sys.exit(main(Trial, stress.argument_parser(Trial.name, __doc__, runs=6, jobs=2, rounds=12)))

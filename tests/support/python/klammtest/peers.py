@@ -29,6 +29,7 @@ OTEL_CPP = {
 }
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
+FASTAPI = "fastapi==0.170.1 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.58.0 httpx2==2.18.4 fastavro==1.14.0"
 PLAYWRIGHT = "playwright==1.66.1"
 KAFKAJS = "kafkajs@2.2.4"
 PLATFORMATIC = "@platformatic/kafka@2.15.0"
@@ -99,6 +100,11 @@ def otel_python():
 def packers():
     """Returns a Python that can run packaging/dist/make_dist.py."""
     return install("packers", PACKERS) / "python3"
+
+
+def fastapi():
+    """Returns a Python that can run examples/fastapi-service and its tests."""
+    return install("fastapi", f"{FASTAPI} {OTEL_PYTHON}") / "python3"
 
 
 def playwright():
@@ -366,6 +372,7 @@ FETCHERS = {
     "aiokafka": aiokafka,
     "kafkapython": kafka_python,
     "pytest": pytest,
+    "fastapi": fastapi,
     "packers": packers,
     "franz": franz,
     "franzsr": franz_sr,
