@@ -56,17 +56,31 @@ def row(broker, url, case, runs, count):
     return cells
 
 
+def parallel_paragraph(broker, runs, count):
+    with Topic(broker, 1) as topic:
+        sample("confluent", "send", broker.bootstrap, topic.name, count)
+        rate = statistics.median(sample("klamm", "parallel", broker.bootstrap, topic.name, count) for _ in range(runs))
+    return (
+        "With a coroutine of 10 ms and a concurrency of 100, `klamm.aio.ParallelConsumer` handles "
+        f"{number(rate)} records a second\nfrom one partition, in order per key. "
+        f"The limit is 10,000, and the goal is 8,000: {verdict(rate >= 8000)}.\n"
+    )
+
+
 def main():
     parser = Parser("python", __doc__, "--quick", "--busy-ok", example="--case send")
-    parser.add_filter("--case", CASES)
+    parser.add_filter("--case", [*CASES, "parallel"])
     options = parser.start()
     page = Page("python.md", options)
     runs, count = (1, 10_000) if options.quick else (3, 1_000_000)
     with one_broker(NO_REBALANCE_DELAY) as broker, registry(broker) as (url, _, _):
-        rows = [row(broker, url, case, runs, count) for case in options.case or CASES]
+        rows = [row(broker, url, case, runs, count) for case in options.case or CASES if case in CASES]
+        has_parallel = not options.case or "parallel" in options.case
+        parallel = [parallel_paragraph(broker, runs, min(count, 50_000))] if has_parallel else []
     seconds = [sample("klamm", "cluster", "-", "orders", 0) for _ in range(5 * runs)]
     page.publish(
         table(["CPU per record (ns)", "Klamm", "confluent-kafka", "ratio", "goal"], rows),
+        *parallel,
         f"Starting three nodes, creating a topic and stopping them takes {statistics.median(seconds):.2f} s, "
         f"and {max(seconds):.2f} s at worst in {len(seconds)} runs. The goal is 0.5 s.\n",
     )
