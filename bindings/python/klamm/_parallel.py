@@ -1,6 +1,5 @@
 """The parallel consumer. The C library polls, schedules and commits, and _handlers.py runs the attempts."""
 import atexit
-import re
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
@@ -18,19 +17,6 @@ from ._serialization import AnyDeserializer, Decoder
 from ._types import Config, Metric, TokenProvider, TopicPartition
 
 _ORDERINGS = {"key": c.ORDERING_KEY, "partition": c.ORDERING_PARTITION, "none": c.ORDERING_NONE}
-_PYTHON_NAMES = {
-    ".ordering = klamm::Ordering::None": 'ordering="none"',
-    "retry.backoff exceeds retry.maxBackoff": "backoff exceeds max_backoff",
-    "deadLetterTopic": "dead_letter_topic",
-    "retryTopics": "retry_topics",
-    "sessionTimeout": "session_timeout",
-    "springHeaders": "spring_headers",
-    "topicDelays": "topic_delays",
-}
-
-
-def _rename_options(error: errors.KafkaError) -> None:
-    error.args = (re.sub("|".join(map(re.escape, _PYTHON_NAMES)), lambda name: _PYTHON_NAMES[name[0]], str(error)),)
 
 
 def _millis(name: str, seconds: object, zero: int = c.NO_WAIT) -> int:
@@ -62,11 +48,7 @@ class ParallelBackend(Backend):
         self.last_metrics: list[Metric] = []
         self._only_run = threading.Lock()
         self._ended: Call | None = None
-        try:
-            super().__init__(config, token_provider, blocks)
-        except errors.ConfigError as error:
-            _rename_options(error)
-            raise
+        super().__init__(config, token_provider, blocks)
 
     def options(self) -> tuple[object, ...]:
         return (self._options,)
@@ -142,8 +124,7 @@ class ParallelBackend(Backend):
 def _failure_of(handle: Handle, ended: Call, handlers: Handlers) -> BaseException | None:
     if handlers.fatal is not None:
         return handlers.fatal
-    if error := ended.outcome()[1]:
-        _rename_options(error)
+    error = ended.outcome()[1]
     if isinstance(error, errors.RecordProcessingError):
         (row,) = _library.rows(c.parallel_consumer_failed_record, handle)
         error.partition, error.offset, error.__cause__ = TopicPartition(*row[:2]), row[2], handlers.cause
