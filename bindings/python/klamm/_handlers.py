@@ -15,7 +15,7 @@ from . import _c as c
 from . import errors
 from ._driver import log, run
 from ._native import Attempt, Record
-from ._serialization import WouldBlock
+from ._serialization import Decoder, WouldBlock
 
 if TYPE_CHECKING:
     from ._parallel import ParallelBackend
@@ -92,7 +92,8 @@ class Handlers(abc.ABC):
     async def _handle(self, attempt: Attempt) -> None:
         try:
             _current.set(attempt)
-            record = await self._deserialize(attempt) if self._consumer.decoder else attempt._record()
+            decoder = self._consumer.decoder
+            record = await self._deserialize(attempt, decoder) if decoder else attempt._record()
             if record is None or not attempt._may_start():
                 return
             result = await self._complete(self._handler(record))
@@ -107,16 +108,19 @@ class Handlers(abc.ABC):
         finally:
             attempt._end()
 
-    async def _deserialize(self, attempt: Attempt) -> "Record[Any, Any] | None":
+    async def _deserialize(self, attempt: Attempt, decoder: Decoder) -> Record[Any, Any] | None:
         """Returns None if the record is bad, or may no longer start."""
-        decoder, raw = self._consumer.decoder, attempt._record()
-        assert decoder
-        while attempt._may_start():
-            try:
-                return decoder(raw)
-            except WouldBlock as blocked:
-                await self._wait(blocked.future, attempt)
-            except errors.RecordDeserializationError as error:
+        raw = attempt._record()
+        try:
+            while attempt._may_start():
+                try:
+                    return decoder(raw)
+                except WouldBlock as blocked:
+                    await self._wait(blocked.future, attempt)
+                    if blocked.future.done():
+                        decoder.check(raw, blocked)
+        except errors.RecordDeserializationError as error:
+            if not self._is_stopping():
                 self._fail(attempt, c.VERDICT_REJECTED, error)
         return None
 

@@ -236,7 +236,7 @@ class ParallelConsumer(ParallelBase):
 
     _blocks = True
 
-    def run(self, topics: Iterable[str], handler: "Callable[[Record[Any, Any]], object]") -> None:
+    def run(self, topics: Iterable[str], handler: Callable[[Record[Any, Any]], object]) -> None:
         """Calls handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
 
         The handler returns to finish the record, raises an exception to have it retried, or raises Reject. Each call

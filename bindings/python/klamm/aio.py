@@ -200,7 +200,7 @@ class ParallelConsumer(ParallelBase):
 
     _blocks = False
 
-    async def run(self, topics: Iterable[str], handler: "Callable[[Record[Any, Any]], Awaitable[object]]") -> None:
+    async def run(self, topics: Iterable[str], handler: Callable[[Record[Any, Any]], Awaitable[object]]) -> None:
         """Awaits handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
 
         Abandoned handlers are cancelled. Cancelling run() cancels all handlers, waits for them, commits the finished

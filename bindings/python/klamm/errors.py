@@ -187,7 +187,8 @@ class RecordDeserializationError(SerializationError):
 class RecordProcessingError(KafkaError):
     """A ParallelConsumer's record has failed, and has nowhere to go. The group's offset has not passed it.
 
-    Without a dead_letter_topic, the handler's or deserializer's exception is the `__cause__`.
+    Without a dead_letter_topic, the `__cause__` is the handler's exception or a RecordDeserializationError.
+    Java's client has no counterpart.
     """
 
     name = "PROCESSING_FAILED"

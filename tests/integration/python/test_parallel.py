@@ -59,7 +59,7 @@ def test_retries_rejections_and_bad_records(kind, kafka, member, committed, capl
     assert list(letters) == [b"1", b"2", b"\xff"] and letters[b"1"]["kafka_dlt-exception-fqcn"] == b"OSError"
     failed, rejected, bad = (headers["__dlq.errors.message"] for headers in letters.values())
     assert (failed, rejected) == (b"OSError: busy \\0?", b"too small")
-    assert bad.startswith(b"cannot deserialize the value: ValueError") and b"seek" not in bad
+    assert bad.startswith(b"cannot deserialize the value at offset 10 of t-0: ValueError")
     assert committed() == 12 and metric(consumer, "dead-letters-total") == 3
     assert "t-0 at offset 2 was rejected: too small; moved it to dead" in caplog.text
     with pytest.raises(errors.IllegalStateError, match="already called"):
