@@ -244,6 +244,13 @@ def interrupt(number):
     while not consumer._backend.is_stopping:
         time.sleep(0.01)
 
+def fail_when_the_producer_closes():
+    closing = threading.Event()
+    producer.send("out", "", on_delivery=lambda *_: closing.set() or time.sleep(0.3))  # time for a wrong dead letter
+    reached.set()
+    closing.wait()
+    raise OSError
+
 def fork():
     if os.fork() == 0:
         klamm.current_attempt()._end(0), consumer.stop(0), atexit._run_exitfuncs(), os._exit(0)
@@ -269,7 +276,7 @@ RUN = "consumer.run(['t'], handle)"
         (f"{RUN}; sys.exit(1)", "interrupt(signal.SIGINT); interrupt(signal.SIGINT); time.sleep(3600)", 3),
         (
             f"threading.Thread(target=lambda: {RUN}, daemon=True).start(); reached.wait()",
-            "while True: producer.partitions_for('t'); reached.set()",
+            "fail_when_the_producer_closes()",
             3,
         ),
     ],

@@ -22,7 +22,7 @@ import kills
 from processors import TIMEOUT, Processes, read_records
 
 ORDERS, INVOICES, DEAD_LETTERS = "orders", "invoices", "orders.billing.dlq"
-CALLERS, ORDERS_PER_ROUND = 4, 100
+CALLERS, ORDERS_PER_ROUND = 16, 200
 
 
 class Service(Processes):
@@ -56,7 +56,7 @@ class ServiceTrial(kills.Groups):
             "session.timeout.ms": kills.SESSION_MS,
             "heartbeat.interval.ms": kills.HEARTBEAT_MS,
             "auto.commit.interval.ms": 10,  # these two expose a commit or a response that is too early
-            "linger.ms": 30,
+            "linger.ms": 100,
         }
         command = ["env", f"PYTHONPATH={BIN.parent / 'python'}", f"KAFKA_CONFIG={json.dumps(config)}", "no_proxy=*"]
         command += [f"REGISTRY_URL=http://127.0.0.1:{registry_port}", peers.fastapi(), "-B", "-m", "uvicorn"]
@@ -68,7 +68,7 @@ class ServiceTrial(kills.Groups):
 
     def post_orders(self, caller):
         for number in itertools.count(caller, CALLERS):
-            if self.stopping.wait(0.01):
+            if self.stopping.wait(0.05):
                 return
             order = {"id": f"<{number}>", "customer": f"c{number % 101}", "item": "tea" if number % 9 else "gold"}
             request = "POST", "/orders", json.dumps(order), {"Content-Type": "application/json"}
