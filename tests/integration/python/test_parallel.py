@@ -171,14 +171,40 @@ def test_a_registry_uses_up_no_attempt_and_blocks_no_stop(kind, kafka, member, c
 
 
 async def test_a_taken_attempt_does_not_start_after_a_stop(member, committed):
-    consumer, taken = klamm.aio.ParallelConsumer(member), []
+    consumer, started = klamm.aio.ParallelConsumer(member), []  # takes all ten records at once
 
     async def handle(record):
-        taken.append(metric(consumer, "records-in-flight"))
+        started.append(record.offset)
         consumer.stop(3600)
 
     await consumer.run(["t"], handle)
-    assert len(taken) == 1 and committed() == 1
+    assert started == [0] and committed() == 1
+
+
+@pytest.mark.kafka(config={f"group.consumer.{key}heartbeat.interval.ms": 50 for key in ("", "min.")})
+@pytest.mark.parametrize("event", ["silence", "revocation"])
+async def test_a_waiting_attempt_is_put_back_when_its_partition_is_in_doubt(kafka, member, event):
+    calls = asyncio.Queue()
+
+    def deserialize(data):
+        calls.put_nowait((data, klamm.current_attempt().number))
+        raise klamm.WouldBlock(concurrent.futures.Future())
+
+    config = member | ({"group.protocol": "consumer"} if event == "silence" else {"heartbeat.interval.ms": 50})
+    options = STRICT | {"session_timeout": 0.5, "drain_timeout": 3600, "value_deserializer": deserialize}
+    consumer, other = (klamm.aio.ParallelConsumer(config, **options) for _ in range(2))
+    async with asyncio.TaskGroup() as tasks:
+        tasks.create_task(consumer.run(["t"], print))
+        assert await calls.get() == (b"0", 1)
+        if event == "silence":
+            kafka.hold_requests("ConsumerGroupHeartbeat")
+            while metric(consumer, "records-in-flight"):
+                await asyncio.sleep(0.01)
+            kafka.heal()
+        else:
+            tasks.create_task(other.run(["t"], print))
+        assert await calls.get() == (b"0", 1) and metric(consumer, "records-abandoned-total") == 0
+        consumer.stop(), other.stop()
 
 
 @pytest.mark.parametrize("reaction", [asyncio.CancelledError, None, OSError, klamm.Reject])
