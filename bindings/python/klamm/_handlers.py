@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING, Any
 from . import _c as c
 from . import errors
 from ._driver import log, run
-from ._native import Attempt, Record
+from ._native import Attempt, Record, take_attempt
 from ._serialization import Decoder, WouldBlock
 
 if TYPE_CHECKING:
@@ -62,14 +62,21 @@ class Handlers(abc.ABC):
         self._consumer, self._handler = consumer, handler
         self.fatal: BaseException | None = None  # run() raises it
         self.cause: BaseException | None = None  # of the library's RecordProcessingError
+        self._unclaimed: dict[Attempt, bool] = {}  # the thread or task that removes an attempt must end it
 
-    @abc.abstractmethod
-    def start(self, attempt: Attempt) -> None:
-        """Has the attempt handled, without waiting for that."""
+    def start_ready(self, consumer: int) -> None:
+        """Starts the attempts that the library has now."""
+        for _ in range(self._consumer.concurrency):  # eager tasks may finish at once, and must not starve the loop
+            if not (attempt := take_attempt(consumer)):
+                return
+            self._unclaimed[attempt] = True
+            self._start(attempt)
 
-    @abc.abstractmethod
     def close(self) -> None:
         """Ends the threads or tasks as soon as possible. May be called again."""
+        for attempt in self._unclaimed.copy():  # after Ctrl-C, one may never reach its thread
+            if self._unclaimed.pop(attempt, False):
+                attempt._end()
 
     @abc.abstractmethod
     async def join(self) -> None:
@@ -77,6 +84,10 @@ class Handlers(abc.ABC):
 
     def cancel_abandoned(self) -> None:
         """Interrupts the handlers whose results no longer count, if that is possible."""
+
+    @abc.abstractmethod
+    def _start(self, attempt: Attempt) -> None:
+        """Has _handle() called, without waiting for that."""
 
     @abc.abstractmethod
     async def _complete(self, result: object) -> object:
@@ -90,6 +101,8 @@ class Handlers(abc.ABC):
         return self._consumer.is_stopping
 
     async def _handle(self, attempt: Attempt) -> None:
+        if not self._unclaimed.pop(attempt, False):
+            return
         try:
             _current.set(attempt)
             decoder = self._consumer.decoder
@@ -159,7 +172,7 @@ class Threads(Handlers):
         self._attempts: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()
         self._threads: list[threading.Thread] = []
 
-    def start(self, attempt: Attempt) -> None:
+    def _start(self, attempt: Attempt) -> None:
         if len(self._threads) < self._consumer.concurrency:
             thread = threading.Thread(target=self._work, name=f"klamm-handler-{len(self._threads)}", daemon=True)
             thread.start()
@@ -167,6 +180,7 @@ class Threads(Handlers):
         self._attempts.put(attempt)
 
     def close(self) -> None:
+        super().close()
         self._attempts.put(None)
 
     async def join(self) -> None:
@@ -177,7 +191,7 @@ class Threads(Handlers):
     def _work(self) -> None:
         while not self._consumer.is_inherited() and (attempt := self._attempts.get()):
             self._context.copy().run(run, self._handle(attempt))
-        self.close()  # for the next thread
+        self._attempts.put(None)  # for the next thread
 
     async def _complete(self, result: object) -> object:
         return result
@@ -197,12 +211,13 @@ class Tasks(Handlers):
         self._tasks: dict[asyncio.Task[None], Attempt] = {}
         self._cancelled: set[asyncio.Task[None]] = set()  # a second cancellation would interrupt their cleanup
 
-    def start(self, attempt: Attempt) -> None:
+    def _start(self, attempt: Attempt) -> None:
         task = self._loop.create_task(self._handle(attempt))
         self._tasks[task] = attempt
         task.add_done_callback(self._forget)
 
     def close(self) -> None:
+        super().close()
         if not self._loop.is_closed():
             self._cancel(set(self._tasks))
 
@@ -219,7 +234,9 @@ class Tasks(Handlers):
             task.cancel()
 
     def _forget(self, task: asyncio.Task[None]) -> None:
-        self._tasks.pop(task)._end()  # it may have been cancelled before its first step
+        attempt = self._tasks.pop(task)
+        if self._unclaimed.pop(attempt, False):  # it was cancelled before its first step
+            attempt._end()
         self._cancelled.discard(task)
 
     def _is_stopping(self) -> bool:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from ctypes import Array, c_int64
 from typing import Any, ClassVar, Literal
 
-from . import _arguments, _client, _library, _native, errors
+from . import _arguments, _client, _library, errors
 from . import _c as c
 from ._client import Backend, Client
 from ._driver import Call, Driver, log, run
@@ -97,12 +97,9 @@ class ParallelBackend(Backend):
 
     async def _dispatch(self, driver: Driver, handle: Handle, ended: Call, handlers: Handlers) -> None:
         ready = _library.number(c.parallel_consumer_ready_descriptor, handle)
-        address, next_check = handle.address, 0.0
+        next_check = 0.0
         while not ended.is_done():
-            for _ in range(self.concurrency):  # eager tasks may finish at once, and must not starve the loop
-                if not (attempt := _native.take_attempt(address)):
-                    break
-                handlers.start(attempt)
+            handlers.start_ready(handle.address)
             if time.monotonic() >= next_check:
                 next_check = time.monotonic() + CHECK_INTERVAL
                 handlers.cancel_abandoned()

@@ -260,6 +260,14 @@ async def test_an_abandoned_handler_is_cancelled_once_and_keeps_its_key(kafka, m
     assert calls == {0: 2}
 
 
+def test_ctrl_c_does_not_wait_for_an_attempt_that_never_reached_its_thread(member, monkeypatch):
+    consumer = klamm.ParallelConsumer(member)
+    monkeypatch.setattr(threading.Thread, "start", lambda _: throw(KeyboardInterrupt()))
+    with pytest.raises(KeyboardInterrupt):
+        consumer.run(["t"], print)
+    assert metric(consumer, "records-abandoned-total") == 0
+
+
 ENDINGS = """
 import atexit, contextlib, signal, threading, time
 consumer, reached = klamm.ParallelConsumer({member}, **{options}), threading.Event()
