@@ -60,14 +60,16 @@ class Handlers(abc.ABC):
 
     def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
         self._consumer, self._handler = consumer, handler
+        self._native = consumer.handle
+        self._context = contextvars.copy_context()
         self.fatal: BaseException | None = None  # run() raises it
         self.cause: BaseException | None = None  # of the library's RecordProcessingError
         self._unclaimed: dict[Attempt, bool] = {}  # the thread or task that removes an attempt must end it
 
-    def start_ready(self, consumer: int) -> None:
-        """Starts the attempts that the library has now."""
-        for _ in range(self._consumer.concurrency):  # eager tasks may finish at once, and must not starve the loop
-            if not (attempt := take_attempt(consumer)):
+    def start_ready(self, limit: int) -> None:
+        """Starts up to `limit` attempts, if the library has any."""
+        for _ in range(limit):
+            if not (attempt := take_attempt(self._native.address)):
                 return
             self._unclaimed[attempt] = True
             self._start(attempt)
@@ -140,9 +142,7 @@ class Handlers(abc.ABC):
     def _on_exception(self, attempt: Attempt, error: BaseException) -> None:
         is_cancelled = isinstance(error, asyncio.CancelledError)
         if isinstance(error, errors.RegistryAccessError) or not (is_cancelled or isinstance(error, Exception)):
-            if self.fatal is None:
-                self.fatal = TypeError(*error.args) if isinstance(error, _Misuse) else error
-            self._consumer.request_stop()
+            self._abort(TypeError(*error.args) if isinstance(error, _Misuse) else error)
         elif isinstance(error, Reject):
             self._fail(attempt, c.VERDICT_REJECTED, error)
         elif self._is_stopping():  # the shutdown may be the cause
@@ -152,6 +152,11 @@ class Handlers(abc.ABC):
             self._fail(attempt, c.VERDICT_POSTPONED, error)
         else:
             self._fail(attempt, c.VERDICT_FAILED, error)
+
+    def _abort(self, error: BaseException) -> None:
+        if self.fatal is None:
+            self.fatal = error
+        self._consumer.request_stop()
 
     def _fail(self, attempt: Attempt, verdict: int, error: BaseException) -> None:
         if attempt._end(verdict, *_describe(error)):
@@ -168,7 +173,6 @@ class Threads(Handlers):
 
     def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
         super().__init__(consumer, handler)
-        self._context = contextvars.copy_context()
         self._attempts: queue.SimpleQueue[Attempt | None] = queue.SimpleQueue()
         self._threads: list[threading.Thread] = []
 
@@ -210,11 +214,25 @@ class Tasks(Handlers):
         self._earlier_cancellations = _cancellations(self._caller)
         self._tasks: dict[asyncio.Task[None], Attempt] = {}
         self._cancelled: set[asyncio.Task[None]] = set()  # a second cancellation would interrupt their cleanup
+        self._is_creating = False  # an eager task takes its first step meanwhile
 
     def _start(self, attempt: Attempt) -> None:
-        task = self._loop.create_task(self._handle(attempt))
+        try:
+            self._is_creating = True
+            task = self._context.run(self._loop.create_task, self._handle_and_refill(attempt))
+        finally:
+            self._is_creating = False
         self._tasks[task] = attempt
         task.add_done_callback(self._forget)
+
+    async def _handle_and_refill(self, attempt: Attempt) -> None:
+        """Starts the next attempt too. Waiting for run() to do so would take two more turns of the loop."""
+        await self._handle(attempt)
+        try:
+            if not self._is_creating and not self._is_stopping():
+                self.start_ready(1)
+        except Exception as error:
+            self._abort(error)
 
     def close(self) -> None:
         super().close()

@@ -99,7 +99,7 @@ class ParallelBackend(Backend):
         ready = _library.number(c.parallel_consumer_ready_descriptor, handle)
         next_check = 0.0
         while not ended.is_done():
-            handlers.start_ready(handle.address)
+            handlers.start_ready(self.concurrency)  # eager tasks may finish at once, and must not starve the loop
             if time.monotonic() >= next_check:
                 next_check = time.monotonic() + CHECK_INTERVAL
                 handlers.cancel_abandoned()
