@@ -31,14 +31,21 @@ class Service(Processes):
         self.running.remove(process)
         process.terminate()
         process.wait(TIMEOUT)
-        assert f"shutdown complete.\nINFO:     Finished server process [{process.pid}]" in self.log_tail(), self.log_tail()
+        assert (
+            f"shutdown complete.\nINFO:     Finished server process [{process.pid}]" in self.log_tail()
+        ), self.log_tail()
 
 
 class ServiceTrial(kills.Groups):
     """Threading: one thread, except for post_orders()."""
 
     name = "fastapi-service"
-    led_topics = {"leader": ORDERS, "invoice leader": INVOICES, "dead-letter leader": DEAD_LETTERS, "coordinator": "__consumer_offsets"}
+    led_topics = {
+        "leader": ORDERS,
+        "invoice leader": INVOICES,
+        "dead-letter leader": DEAD_LETTERS,
+        "coordinator": "__consumer_offsets",
+    }
 
     def __init__(self, cluster, stack, rng):
         super().__init__(cluster, rng)
