@@ -65,7 +65,8 @@ def test_token_provider(caplog):
 
     with contextlib.ExitStack() as stack:
         idp = oidc.OidcServer(stack.callback)
-        address = stack.enter_context(listener(oidc.LISTENER, properties_text(idp.broker_settings())))
+        settings = idp.broker_settings() | {"offsets.topic.replication.factor": 1}
+        address = stack.enter_context(listener(oidc.LISTENER, properties_text(settings)))
         config = {"bootstrap.servers": address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
         use_each_client(address, config, "orders", token_provider=provider(""))
         member = config | {"group.id": "parallel", "auto.offset.reset": "earliest"}
