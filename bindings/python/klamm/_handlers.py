@@ -8,12 +8,13 @@ import concurrent.futures
 import contextvars
 import queue
 import threading
-from collections.abc import AsyncGenerator, Awaitable, Callable, Generator
+from collections.abc import AsyncGenerator, Awaitable, Callable, Coroutine, Generator
+from types import CoroutineType, coroutine
 from typing import TYPE_CHECKING, Any
 
 from . import _c as c
 from . import errors
-from ._driver import log, run
+from ._driver import Call, Driver, log, run
 from ._native import Attempt, Record, take_attempt
 from ._serialization import Decoder, WouldBlock
 
@@ -22,6 +23,7 @@ if TYPE_CHECKING:
 
 CHECK_INTERVAL = 0.1
 """Seconds between the checks for attempts that were abandoned, or may no longer start."""
+_ATTEMPTS_PER_TASK = 100  # bounds what handlers attach to their task, such as done callbacks
 _UNFINISHED_WORK = (Awaitable, Generator, AsyncGenerator, concurrent.futures.Future)
 _current: contextvars.ContextVar[Attempt] = contextvars.ContextVar("klamm.attempt")
 
@@ -66,12 +68,15 @@ class Handlers(abc.ABC):
         self.cause: BaseException | None = None  # of the library's RecordProcessingError
         self._unclaimed: dict[Attempt, bool] = {}  # the thread or task that removes an attempt must end it
 
-    def start_ready(self, limit: int) -> None:
-        """Starts up to `limit` attempts, if the library has any."""
-        for _ in range(limit):
-            if not (attempt := take_attempt(self._native.address)):
-                return
+    def _take(self) -> Attempt | None:
+        if attempt := take_attempt(self._native.address):
             self._unclaimed[attempt] = True
+        return attempt
+
+    def _start_ready(self) -> None:
+        for _ in range(self._consumer.concurrency):  # eager tasks may finish at once, and must not starve the loop
+            if not (attempt := self._take()):
+                return
             self._start(attempt)
 
     def close(self) -> None:
@@ -84,8 +89,9 @@ class Handlers(abc.ABC):
     async def join(self) -> None:
         """Waits for them, after close()."""
 
-    def cancel_abandoned(self) -> None:
-        """Interrupts the handlers whose results no longer count, if that is possible."""
+    @abc.abstractmethod
+    async def dispatch(self, driver: Driver, ended: Call, ready: int) -> None:
+        """Starts attempts whenever the descriptor `ready` is readable, until the run has ended."""
 
     @abc.abstractmethod
     def _start(self, attempt: Attempt) -> None:
@@ -192,6 +198,11 @@ class Threads(Handlers):
             while thread.is_alive():
                 thread.join(CHECK_INTERVAL)  # a signal that another thread receives does not interrupt it
 
+    async def dispatch(self, driver: Driver, ended: Call, ready: int) -> None:
+        while not ended.is_done():
+            self._start_ready()
+            await driver.until(ended.is_done, descriptor=ready)
+
     def _work(self) -> None:
         while not self._consumer.is_inherited() and (attempt := self._attempts.get()):
             self._context.copy().run(run, self._handle(attempt))
@@ -206,7 +217,11 @@ class Threads(Handlers):
 
 
 class Tasks(Handlers):
-    """Has a task for each open attempt."""
+    """Has a task for each open attempt.
+
+    A task goes on to the next attempt, because a new task would first wait for a whole turn of the loop. It ends
+    instead if its handler never suspended, so that the other tasks get their turn.
+    """
 
     def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
         super().__init__(consumer, handler)
@@ -214,23 +229,25 @@ class Tasks(Handlers):
         self._earlier_cancellations = _cancellations(self._caller)
         self._tasks: dict[asyncio.Task[None], Attempt] = {}
         self._cancelled: set[asyncio.Task[None]] = set()  # a second cancellation would interrupt their cleanup
-        self._is_creating = False  # an eager task takes its first step meanwhile
 
     def _start(self, attempt: Attempt) -> None:
-        try:
-            self._is_creating = True
-            task = self._context.run(self._loop.create_task, self._handle_and_refill(attempt))
-        finally:
-            self._is_creating = False
+        task = self._loop.create_task(self._work(attempt))
         self._tasks[task] = attempt
         task.add_done_callback(self._forget)
 
-    async def _handle_and_refill(self, attempt: Attempt) -> None:
-        """Starts the next attempt too. Waiting for run() to do so would take two more turns of the loop."""
-        await self._handle(attempt)
+    async def _work(self, attempt: Attempt) -> None:
+        task = asyncio.current_task()
+        assert task
+        for left in reversed(range(_ATTEMPTS_PER_TASK)):
+            has_suspended = await _run_in(self._context.copy(), self._handle(attempt))
+            is_reusable = left and has_suspended and not task.cancelling() and task not in self._cancelled
+            if not is_reusable or not (following := self._take()):
+                return
+            attempt = self._tasks[task] = following
+
+    def _on_ready(self) -> None:
         try:
-            if not self._is_creating and not self._is_stopping():
-                self.start_ready(1)
+            self._start_ready()
         except Exception as error:
             self._abort(error)
 
@@ -243,8 +260,15 @@ class Tasks(Handlers):
         if self._tasks:
             await asyncio.wait(self._tasks)
 
-    def cancel_abandoned(self) -> None:
-        self._cancel({task for task, attempt in self._tasks.items() if attempt.is_abandoned})
+    async def dispatch(self, driver: Driver, ended: Call, ready: int) -> None:
+        try:
+            self._loop.add_reader(ready, self._on_ready)
+            while not ended.is_done():
+                await driver.until(ended.is_done, CHECK_INTERVAL)
+                self._cancel({task for task, attempt in self._tasks.items() if attempt.is_abandoned})
+        finally:
+            if not self._loop.is_closed():
+                self._loop.remove_reader(ready)
 
     def _cancel(self, tasks: set[asyncio.Task[None]]) -> None:
         for task in tasks - self._cancelled:
@@ -262,7 +286,7 @@ class Tasks(Handlers):
         return super()._is_stopping() or _cancellations(self._caller) > self._earlier_cancellations
 
     async def _complete(self, result: object) -> object:
-        if not isinstance(result, Awaitable):
+        if not isinstance(result, (CoroutineType, Awaitable)):
             raise _Misuse(
                 f"the handler must return an awaitable, not {type(result).__name__}: define it with async def"
             )
@@ -284,6 +308,24 @@ class Tasks(Handlers):
         waiter.add_done_callback(lambda done: done.cancelled() or done.exception())  # or asyncio would log it
         while attempt._may_start() and not waiter.done():
             await asyncio.wait([waiter], timeout=CHECK_INTERVAL)
+
+
+@coroutine
+def _run_in(context: contextvars.Context, work: Coroutine[Any, Any, None]) -> Generator[Any, Any, bool]:
+    """Awaits a coroutine in another context than the task's. Returns whether it has suspended."""
+    step: Callable[[Any], Any] = work.send
+    value: object = None
+    has_suspended = False
+    while True:
+        try:
+            request = context.run(step, value)
+        except StopIteration:
+            return has_suspended
+        has_suspended = True
+        try:
+            step, value = work.send, (yield request)
+        except BaseException as error:
+            step, value = work.throw, error
 
 
 def _cancellations(task: asyncio.Task[Any] | None) -> int:

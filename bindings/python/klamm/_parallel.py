@@ -1,7 +1,6 @@
 """The parallel consumer. The C library polls, schedules and commits, and _handlers.py runs the attempts."""
 import atexit
 import threading
-import time
 from collections.abc import Callable, Iterable, Mapping
 from ctypes import Array, c_int64
 from typing import Any, ClassVar, Literal
@@ -10,7 +9,7 @@ from . import _arguments, _client, _library, errors
 from . import _c as c
 from ._client import Backend, Client
 from ._driver import Call, Driver, log, run
-from ._handlers import CHECK_INTERVAL, Handlers, Tasks, Threads
+from ._handlers import Handlers, Tasks, Threads
 from ._library import Handle
 from ._native import Record
 from ._serialization import AnyDeserializer, Decoder
@@ -79,7 +78,7 @@ class ParallelBackend(Backend):
         try:
             ended = self._ended = driver.start(c.parallel_consumer_start, handle, names, len(names))
             try:
-                await self._dispatch(driver, handle, ended, handlers)
+                await handlers.dispatch(driver, ended, _library.number(c.parallel_consumer_ready_descriptor, handle))
             except GeneratorExit:
                 raise  # nothing can wait any more, so abandon() does the rest
             except BaseException:
@@ -94,16 +93,6 @@ class ParallelBackend(Backend):
                 await self._close(0)  # does not suspend
         if (failure := _failure_of(handle, ended, handlers)) is not None:
             raise failure
-
-    async def _dispatch(self, driver: Driver, handle: Handle, ended: Call, handlers: Handlers) -> None:
-        ready = _library.number(c.parallel_consumer_ready_descriptor, handle)
-        next_check = 0.0
-        while not ended.is_done():
-            handlers.start_ready(self.concurrency)  # eager tasks may finish at once, and must not starve the loop
-            if time.monotonic() >= next_check:
-                next_check = time.monotonic() + CHECK_INTERVAL
-                handlers.cancel_abandoned()
-            await driver.until(ended.is_done, CHECK_INTERVAL, ready)
 
     async def _stop_after_interruption(self, driver: Driver, handle: Handle, ended: Call, handlers: Handlers) -> None:
         """Threads get drain_timeout, and tasks are cancelled. Another interruption ends the wait."""

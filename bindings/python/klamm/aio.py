@@ -196,7 +196,7 @@ async def consume_transform_produce(
 
 
 class ParallelConsumer(ParallelBase):
-    """Works like klamm.ParallelConsumer, but runs each attempt in a task. Any thread may call stop()."""
+    """Works like klamm.ParallelConsumer, but with tasks instead of threads. Any thread may call stop()."""
 
     _blocks = False
 
