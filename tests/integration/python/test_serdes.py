@@ -3,18 +3,20 @@ import dataclasses
 import enum
 import io
 import json
+import runpy
 import select
 import socket
 import subprocess
 import sys
 import uuid
-from datetime import UTC, date, datetime
+from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
 
 import fastavro
 import pydantic
 import pytest
 from google.protobuf import descriptor_pb2, message_factory
+from klammtest.run import ROOT
 
 import klamm.testing
 from klamm import SerializationContext, errors
@@ -46,6 +48,8 @@ SIZE = {"type": "enum", "name": "Size", "symbols": ["S", "L"]}
 TIME, DATE = {"type": "long", "logicalType": "timestamp-millis"}, {"type": "int", "logicalType": "date"}
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
 UUID = {"type": "string", "logicalType": "uuid"}
+CLOCK = {"type": "int", "logicalType": "time-millis"}
+DURATION = {"type": "fixed", "name": "Duration", "size": 12, "logicalType": "duration"}
 LINES = array(record("Line", size=SIZE, price=MONEY))
 ORDER = record(
     "shop.Order", id=UUID, at=TIME, lines=LINES, gift=["null", "Line"], note=["null", "string"], count="long"
@@ -133,6 +137,8 @@ def test_records_with_equal_fields_keep_their_type(registry, carry, style):
 @pytest.mark.parametrize(
     "kind, value",
     [("int", 2**31), ("long", 1.7), ("long", True), ("boolean", "false"), (array("string"), "abc"), (UUID, "abc")]
+    + [(CLOCK, time(1, tzinfo=UTC)), (array("int"), 20 * [1] + [2**31]), (array("long"), 20 * [1] + [1.7])]
+    + [([record("Paid", id="int"), record("Sent")], model("dataclass", "Lost", id=int)(1))]
     + [(TIME, datetime(2026, 1, 1)), (record("In", note=(["null", "string"], None)), {"ntoe": "x"})],
 )
 def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind, value):
@@ -191,6 +197,68 @@ def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
             reader.deserialize(data[:size], context)
 
 
+def untagged(value):
+    """Leaves the choice of a union's type to the serializer, except among records."""
+    if isinstance(value, tuple):
+        return (value[0], untagged(value[1])) if "." in value[0] and isinstance(value[1], dict) else untagged(value[1])
+    if isinstance(value, dict):
+        return {key: untagged(item) for key, item in value.items()}
+    return list(map(untagged, value)) if isinstance(value, list) else value
+
+
+def test_avro_agrees_with_fastavro_on_random_schemas(registry, monkeypatch):
+    """Compares the underlying types. differential_avro.py lists the cases that fastavro resolves unlike Java."""
+    monkeypatch.syspath_prepend(folder := ROOT / "tests" / "conformance" / "differential_avro")
+    harness, resolved = runpy.run_path(folder / "differential_avro.py"), 0
+    for seed in range(150):
+        case, context = harness["Case"](seed, 4), SerializationContext(f"random-{seed}")
+        texts = [json.dumps(record("R", a=part)).replace("logicalType", "plain") for part in (case.writer, case.reader)]
+        (written, wanted), writer = map(json.loads, texts), AvroSerializer(registry, texts[0])
+        same, converting = AvroDeserializer(registry), AvroDeserializer(registry, wanted)
+        for value in case.values:
+            fastavro.schemaless_writer(out := io.BytesIO(), written, {"a": value})
+            ours = writer.serialize({"a": untagged(value)}, context)
+            data = ours[:5] + out.getvalue()
+            theirs = fastavro.schemaless_reader(io.BytesIO(data[5:]), written)
+            assert repr(fastavro.schemaless_reader(io.BytesIO(ours[5:]), written)) == repr(theirs), seed
+            assert repr(same.deserialize(data, context)) == repr(theirs), seed
+            try:
+                theirs = fastavro.schemaless_reader(io.BytesIO(data[5:]), written, wanted)
+            except (fastavro.read.SchemaResolutionError, TypeError):
+                continue
+            for pair in harness["leaves"](converting.deserialize(data, context), theirs):
+                assert harness["fastavro_difference"](*pair), seed
+            resolved += 1
+    assert resolved > 300
+
+
+@pytest.mark.parametrize("kind, item", [("float", 0.5), ("boolean", True), ("long", -(2**63)), ("string", "é")])
+def test_a_long_avro_array_comes_back_equal(registry, carry, kind, item):
+    assert carry(AvroSerializer(registry, array(kind)), 70 * (item,), AvroDeserializer(registry)) == 70 * [item]
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_record_keeps_its_type_whatever_the_writers_union_holds(registry, carry, style):
+    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
+    Entry = model(style, "Entry", event=Paid | Lost | None)
+    old = record("Log", event=["null", record("Lost", id="int")], unused=[record("Paid", id="int"), record("Sent")])
+    value = {"event": {"id": 1}, "unused": {}}
+    for into in (Entry, Entry | None):
+        assert carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, into=into)).event == Lost(id=1)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_class_may_ask_for_the_underlying_type(registry, carry, style):
+    Row = model(style, "Row", at=list[int], id=str, day=int, price=float)
+    old = record("R", at=array(TIME), id=UUID, price=MONEY)
+    new = record("R", at=array(TIME | {"logicalType": "timestamp-micros"}), id=UUID, price=MONEY, day=(DATE, 3))
+    value = {"at": [5], "id": str(uuid.uuid4()), "price": Decimal("1.5")}
+    row = carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, new, into=Row))
+    assert row == Row(at=[5000], id=value["id"], day=3, price=1.5)
+
+
+REUSED = record("R", b=("int", 0), a=("int", 0))
+REUSED["fields"][0]["aliases"] = ["a"]
 RENAMED = record("New") | {"aliases": ["Old"], "fields": [{"name": "b", "aliases": ["a"], "type": "bytes"}]}
 
 
@@ -202,6 +270,16 @@ RENAMED = record("New") | {"aliases": ["Old"], "fields": [{"name": "b", "aliases
         (["null", "int"], None, "int", "cannot read null as int"),
         ("int", 1, DATE, date(1970, 1, 2)),
         (MONEY, Decimal("1.25"), MONEY | {"scale": 3}, Decimal("1.25")),
+        (MONEY, Decimal("1.500"), MONEY, Decimal("1.50")),
+        (MONEY, (123456789012).to_bytes(5), MONEY, Decimal("1234567890.12")),
+        ({"type": "bytes", "logicalType": "decimal"}, b"1", MONEY | {"scale": 10}, b"1"),
+        (TIME, 2**63 - 1, TIME, 2**63 - 1),
+        (CLOCK, -1, CLOCK, -1),
+        (DURATION, b"\1" + bytes(11), DURATION, b"\1" + bytes(11)),
+        (DURATION, timedelta(45), DURATION | {"logicalType": ""}, bytes([0, 0, 0, 0, 45]) + bytes(7)),
+        ([DATE, "long"], 5, [DATE, "long"], 5),
+        (record("R", a=(UUID, "")), {}, record("R", a=UUID, b=(["bytes", "int"], 1)), {"a": "", "b": 1}),
+        (record("R", a="int"), {"a": 1}, REUSED, {"a": 1, "b": 0}),
         (SIZE, "L", SIZE | {"symbols": ["X", "S"], "default": "X"}, "X"),
         (SIZE, "L", SIZE | {"symbols": ["S"]}, "the reader's enum has no symbol L"),
         (record("Old", never=TIME, a="string"), {"never": 2**63 - 1, "a": "x"}, RENAMED, {"b": b"x"}),
@@ -282,6 +360,20 @@ def test_protobuf_checks_the_type_of_the_message(registry, context, register, me
     assert "renamed" in caplog.text
 
 
+def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry, messages):
+    message, Order = messages["shop.Order"], model("pydantic", "Order", note=(str, "none"))
+    assert (
+        carry(ProtobufSerializer(registry, message), {}, ProtobufDeserializer(registry, message, into=Order)) == Order()
+    )
+
+
+@pytest.mark.parametrize("kind, text", [(Decimal, "1.000000000000000001"), (float, "NaN"), (int, f"{2**60 + 1}.0")])
+def test_json_keeps_the_numbers_of_other_clients(registry, context, register, kind, text):
+    data = register({}, "JSON") + f'{{"a": {text}}}'.encode()
+    row = JsonDeserializer(registry, into=model("dataclass", "R", a=kind)).deserialize(data, context)
+    assert repr(row.a) == repr(kind(Decimal(text)))
+
+
 def test_json_is_validated_with_references_and_without_downloads(registry, context):
     registry.register_schema("cents", Schema('{"type": "integer"}', "JSON"))
     with socket.create_server(("127.0.0.1", 0)) as server:
@@ -294,7 +386,7 @@ def test_json_is_validated_with_references_and_without_downloads(registry, conte
             with pytest.raises(errors.SerializationError, match=reason):
                 writer.serialize(value, context)
         assert not select.select([server], [], [], 0)[0]
-    for data in (prefix + b"[" * 900_000, prefix + b"NaN", b"", b"{}", b"\0\x80\0\0\0{}"):
+    for data in (prefix + b"[" * 900_000, b"", b"{}", b"\0\x80\0\0\0{}"):
         with pytest.raises(errors.SerializationError):
             JsonDeserializer(registry).deserialize(data, context)
 

@@ -3,21 +3,22 @@
 fastavro's reader is not safe for a topic's data: it overflows the C stack on deep nesting, and believes any count of
 empty items. It also fails on good records if a reader's union names a type that the writer's schema defines in place.
 """
-import copy
+import functools
 import struct
 from collections.abc import Callable
 from typing import Any, NoReturn, TypeAlias
 
-from ._avro_schema import NAMED, PACKED, RANGES, RECORDS, AvroSchema, Node, label_of, logical_reader
+from ._avro_logical import from_logical, logical_class, to_logical
+from ._avro_schema import NAMED, PACKED, RANGES, RECORDS, AvroSchema, Node, label_of
 from ._base import read_long
-from ._models import Convert, in_field
+from ._models import Choices, Convert, Loader, NamedFields, field_choices, has_literal, in_field, is_model, item_choices
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 """Takes the data, a position, the depth and a cell with the number of values left. Returns a value and its end."""
 
 _MAX_DEPTH = 100
 _BASE_VALUES, _VALUES_PER_BYTE = 1 << 16, 4
-_MAX_DECIMAL_BYTES = 1024  # converting one takes quadratic time
+_UNDERLYING = {"int": int, "long": int, "string": str, "bytes": bytes, "fixed": bytes}
 _PROMOTIONS: dict[tuple[str, str], Convert] = {
     **{(written, wanted): float for written in ("int", "long", "float") for wanted in ("float", "double")},
     ("int", "long"): int,
@@ -94,7 +95,7 @@ def _choice(what: str, steps: list[Step]) -> Step:
     return step
 
 
-def _blocks(item: Step, key: Step | None = None) -> Step:
+def _blocks(item: Step, key: Step | None = None, packed: struct.Struct | None = None) -> Step:
     def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
         items: Any = {} if key else []
         while True:
@@ -104,6 +105,10 @@ def _blocks(item: Step, key: Step | None = None) -> Step:
             if count < 0:  # the block's size follows
                 count, at = -count, read_long(data, at)[1]
             _spend(count, depth, left)
+            if packed:
+                items += struct.unpack_from(f"<{count}{packed.format[-1]}", data, at)
+                at += count * packed.size
+                continue
             for _ in range(count):
                 if key:
                     name, at = key(data, at, depth, left)
@@ -122,21 +127,42 @@ def _enum(written: Node, wanted: Node) -> Step:
     return _choice("enum", steps)
 
 
-def _conversion(written: Node, wanted: Node | None) -> Convert | None:
+def _conversion(inner: Step, written: Node, wanted: Node | None, choices: Choices) -> Step:
     if wanted is None:
-        return None
+        return inner
     promote = None if written["type"] == wanted["type"] else _PROMOTIONS[written["type"], wanted["type"]]
-    if not logical_reader(wanted):
-        return promote
-    node = written if logical_reader(written) else wanted  # the writer knows the unit and the scale
-    read, is_decimal = logical_reader(node), node["logicalType"] == "decimal"
+    if not (kind := logical_class(wanted)):
+        return _converted(inner, promote)
+    takes_underlying = _UNDERLYING[wanted["type"]] in choices
+    if takes_underlying and kind not in choices:
+        if logical_class(written) is kind and any(written.get(k) != wanted.get(k) for k in ("logicalType", "scale")):
+            return _converted(_converted(inner, to_logical(written, True)), lambda value: from_logical(value, wanted))
+        return _converted(inner, promote)
+    is_required = kind in choices and not takes_underlying
+    if logical_class(written):  # the writer knows the unit and the scale
+        return _converted(inner, to_logical(written, is_required))
+    return _converted(_converted(inner, promote), to_logical(wanted, is_required))
 
-    def convert(value: Any) -> Any:
-        if is_decimal and len(value) > _MAX_DECIMAL_BYTES:
-            raise ValueError(f"a decimal has more than {_MAX_DECIMAL_BYTES} bytes")
-        return read(promote(value) if promote and node is wanted else value, node, None)
 
-    return convert
+def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] | None:
+    """Returns the classes that a record may become, or None if they are meant for other records."""
+    models = list(filter(is_model, choices))
+    if named := [kind for kind in models if kind.__name__ == record["name"].rpartition(".")[2]]:
+        models = named
+    elif any(kind.__name__ == label_of(other).rpartition(".")[2] for kind in models for other in union):
+        return None
+    return models if len(models) < 2 or all(map(has_literal, models)) else None
+
+
+def _sources(written: Node, wanted: Node) -> dict[str, Node]:
+    """Returns the reader's field for each name of the writer's that has one. A name wins over an alias."""
+    names = {field["name"] for field in written["fields"]}
+    found = {field["name"]: field for field in wanted["fields"] if field["name"] in names}
+    for field in wanted["fields"]:
+        aliases = [alias for alias in field.get("aliases", ()) if alias in names and alias not in found]
+        if aliases and field["name"] not in names:
+            found[aliases[0]] = field
+    return found
 
 
 def _similarity(written: Node, wanted: Node) -> int:
@@ -152,12 +178,16 @@ def _similarity(written: Node, wanted: Node) -> int:
 
 
 class Decoder:
-    """`makers` has a function for some of the reader's records, by name, that replaces the record's dict."""
+    """`choices` decide between a union's classes, and between a logical type and its underlying type.
 
-    def __init__(self, writer: AvroSchema, reader: AvroSchema, makers: dict[str, Convert]) -> None:
-        self._writer, self._reader, self._makers = writer, reader, makers
-        self._named: dict[tuple[int, int], Step] = {}
-        self._step = self._compile(writer.root, reader.root)
+    With `for_encoder`, records keep their names and get no defaults.
+    """
+
+    def __init__(self, writer: AvroSchema, reader: AvroSchema, choices: Choices = (), for_encoder: bool = False):
+        self._writer, self._reader, self._for_encoder = writer, reader, for_encoder
+        self._named: dict[tuple[object, ...], Step] = {}
+        self._defaults = self if reader is writer else Decoder(reader, reader)
+        self._step = self._compile(writer.root, reader.root, choices)
 
     def decode(self, data: bytes) -> Any:
         """Ignores any bytes after the value, as Java does."""
@@ -166,61 +196,81 @@ class Decoder:
         except (IndexError, struct.error):
             raise ValueError("the data ends too early") from None
 
-    def _compile(self, written: Any, wanted: Any) -> Step:
+    def _compile(self, written: Any, wanted: Any, choices: Choices) -> Step:
         """`wanted` is None for a value that the reader drops."""
         written = self._writer.node(written)
         kind = written["type"]
         if kind == "union":
-            return _choice("union", [self._compile(branch, wanted) for branch in written["branches"]])
-        if wanted is not None and self._reader is self._writer:  # searching a large union takes quadratic time
-            wanted = written
-        elif wanted is not None:
+            wanted = wanted if wanted is None else self._reader.node(wanted)
+            return _choice("union", [self._compile(branch, wanted, choices) for branch in written["branches"]])
+        union: list[Node] = []
+        if wanted is not None:
             node = self._reader.node(wanted)
-            choices = node["branches"] if node["type"] == "union" else [node]
-            wanted = max(choices, key=lambda choice: _similarity(written, choice), default=node)
+            union, wanted = node["branches"] if node["type"] == "union" else [node], written
+            if self._reader is not self._writer:  # searching a large union takes quadratic time
+                wanted = max(union, key=lambda branch: _similarity(written, branch), default=node)
             if not _similarity(written, wanted):
-                return _failing(f"cannot read {label_of(written)} as {' or '.join(map(label_of, choices))}")
-        if kind in RECORDS or kind == "enum":
-            if (key := (id(written), id(wanted))) not in self._named:
-                self._named[key] = lambda *arguments: self._named[key](*arguments)  # for a record inside itself
-                made = _enum(written, wanted or written) if kind == "enum" else self._record(written, wanted)
-                self._named[key] = made
-            return self._named[key]
+                return _failing(f"cannot read {label_of(written)} as {' or '.join(map(label_of, union))}")
+        if kind in RECORDS:
+            return self._model(written, wanted, union, choices)
+        if kind == "enum":
+            return self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written))
         if kind == "array":
-            return _blocks(self._compile(written["items"], wanted and wanted["items"]))
+            items = self._writer.node(written["items"])
+            item = self._compile(items, wanted and wanted["items"], item_choices(choices, of_map=False))
+            is_same = not wanted or self._reader.node(wanted["items"])["type"] == items["type"]
+            return _blocks(item, packed=PACKED.get(items["type"]) if is_same else None)
         if kind == "map":
-            return _blocks(self._compile(written["values"], wanted and wanted["values"]), _scalar({"type": "string"}))
+            item = self._compile(written["values"], wanted and wanted["values"], item_choices(choices, of_map=True))
+            return _blocks(item, _scalar({"type": "string"}))
         if kind == "bytes" and written is self._writer.root:  # Confluent's clients write it without its length
-            return _converted(lambda data, *_: (data, len(data)), _conversion(written, wanted))
-        return _converted(_scalar(written), _conversion(written, wanted))
+            return _conversion(lambda data, *_: (data, len(data)), written, wanted, choices)
+        return _conversion(_scalar(written), written, wanted, choices)
 
-    def _record(self, written: Node, wanted: Node | None) -> Step:
-        sources = {field["name"] for field in written["fields"]}
-        targets, defaults = {}, {}
-        for field in wanted["fields"] if wanted else ():
-            if source := next((name for name in (field["name"], *field.get("aliases", ())) if name in sources), None):
-                targets[source] = field
-                sources.remove(source)
-            elif "default" in field:
-                defaults[field["name"]] = self._reader.default(field["type"], field["default"])
-            else:
+    def _once(self, key: tuple[object, ...], make: Callable[[], Step]) -> Step:
+        if key not in self._named:
+            self._named[key] = lambda *arguments: self._named[key](*arguments)  # for a record inside itself
+            self._named[key] = make()
+        return self._named[key]
+
+    def _model(self, written: Node, wanted: Node | None, union: list[Node], choices: Choices) -> Step:
+        models = _models_for(wanted, union, choices) if wanted else []
+        if models is None:
+            return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
+        step = self._once((id(written), id(wanted), *models), lambda: self._record(written, wanted, models or []))
+        if wanted and self._for_encoder:
+            return _converted(step, functools.partial(NamedFields, wanted["name"]))
+        is_chosen = len(models) == 1 < sum(map(is_model, choices))
+        return _converted(step, Loader(models[0]).load if is_chosen else None)
+
+    def _default(self, field: Node, choices: Choices) -> Step:
+        encoded = self._reader.default(field["type"], field["default"])
+        read = self._defaults._compile(field["type"], field["type"], choices)
+        return lambda data, at, depth, left: (read(encoded, 0, 0, [_BASE_VALUES])[0], at)
+
+    def _record(self, written: Node, wanted: Node | None, models: list[Any]) -> Step:
+        hints = {name: choices for kind in models for name, choices in field_choices(kind).items()}
+        targets, fields = _sources(written, wanted) if wanted else {}, []
+        for field in written["fields"]:
+            name, kind = map(targets.get(field["name"], {}).get, ("name", "type"))
+            fields.append((name, self._compile(field["type"], kind, hints.get(name or "", ()))))
+        count, found = len(fields), {name for name, _ in fields}
+        for field in [field for field in wanted["fields"] if field["name"] not in found] if wanted else ():
+            if "default" not in field:
                 return _failing(f"the reader's field {field['name']} has no default, and the writer's schema lacks it")
-        pairs = [(field, targets.get(field["name"], {})) for field in written["fields"]]
-        fields = [(target.get("name"), self._compile(field["type"], target.get("type"))) for field, target in pairs]
-        is_mutable = any(isinstance(default, (list, dict)) for default in defaults.values())
+            if not self._for_encoder:
+                fields.append((field["name"], self._default(field, hints.get(field["name"], ()))))
 
         def step(data: bytes, at: int, depth: int, left: list[int]) -> tuple[Any, int]:
-            _spend(len(fields), depth, left)
+            _spend(count, depth, left)
             record = {}
             try:
                 for name, read in fields:
                     record[name], at = read(data, at, depth + 1, left)
             except (ValueError, OverflowError) as error:
                 raise in_field(name or "?", error) from None
-            if sources:  # the dropped fields
+            if None in found:  # the dropped fields
                 del record[None]
-            if defaults:
-                record |= copy.deepcopy(defaults) if is_mutable else defaults
             return record, at
 
-        return _converted(step, self._makers.get(wanted["name"]) if wanted else None)
+        return step

@@ -1,21 +1,24 @@
-"""Encodes Avro. fastavro converts the logical types.
+"""Encodes Avro.
 
-Its own writer turns 1.7 into the long 1, and "false" into true. Checking a value first costs more than writing it here.
+fastavro's writer turns 1.7 into the long 1, and "false" into true. Checking a value first costs more than writing it
+here, except in a long array of one primitive type.
 """
-import datetime
-import decimal
+import contextlib
 import enum
+import io
 import numbers
+import struct
 import uuid
 from collections.abc import Mapping
 from typing import Any
 
-from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, label_of, logical_type
+from ._avro_logical import from_logical, logical_class
+from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, block, label_of, with_length
 from ._base import Write, needs_extra, write_long
 from ._models import Convert, Mismatch, NamedFields, expected, fields_of, in_field, is_model, named_fields_of
 
 with needs_extra("avro"):
-    from fastavro.write import LOGICAL_WRITERS
+    from fastavro import schemaless_writer
 
 _PRIMITIVES: dict[str, tuple[type, ...]] = {
     "null": (type(None),),
@@ -27,18 +30,7 @@ _PRIMITIVES: dict[str, tuple[type, ...]] = {
     "string": (str,),
     "bytes": (bytes, bytearray),
 }
-_LOGICAL: dict[str, type] = {
-    **{f"long-{local}timestamp-{unit}": datetime.datetime for local in ("", "local-") for unit in ("millis", "micros")},
-    **dict.fromkeys(("int-time-millis", "long-time-micros"), datetime.time),
-    **dict.fromkeys(("bytes-decimal", "fixed-decimal"), decimal.Decimal),
-    "int-date": datetime.date,
-    "string-uuid": uuid.UUID,
-    "fixed-duration": datetime.timedelta,
-}
-
-
-def _with_length(data: bytes) -> bytes:
-    return write_long(len(data)) + data
+_LONG_ARRAY = 16
 
 
 def _write_text(text: str) -> bytes:
@@ -46,16 +38,12 @@ def _write_text(text: str) -> bytes:
     return write_long(len(data)) + data
 
 
-def _block(items: list[bytes]) -> bytes:
-    return write_long(len(items)) + b"".join(items) + b"\0" if items else b"\0"
-
-
-_ENCODERS: dict[str, Write] = {"null": lambda _: b"", "string": _write_text, "bytes": _with_length, "fixed": bytes}
+_ENCODERS: dict[str, Write] = {"null": lambda _: b"", "string": _write_text, "bytes": with_length, "fixed": bytes}
 _ENCODERS |= dict.fromkeys(RANGES, write_long) | {kind: packed.pack for kind, packed in PACKED.items()}
 
 
 def _scalar(node: Node, encode: Write) -> Write:
-    kind, logical = str(node["type"]), _LOGICAL.get(logical_type(node))
+    kind, logical = str(node["type"]), logical_class(node)
     classes = _PRIMITIVES[{"enum": "string", "fixed": "bytes"}.get(kind, kind)]
     usual, name = classes[0], node["logicalType"] if logical else node.get("name", kind)
     allowed = RANGES[kind] if usual is int else frozenset(node["symbols"]) if kind == "enum" else None
@@ -64,7 +52,7 @@ def _scalar(node: Node, encode: Write) -> Write:
     def write(value: Any) -> bytes:
         if type(value) is not usual:
             if logical and isinstance(value, logical):
-                value = LOGICAL_WRITERS[logical_type(node)](_check_logical(value, name), node)
+                value = from_logical(value, node)
             if isinstance(value, enum.Enum):
                 return write(value.value)
             if isinstance(value, bool) or not isinstance(value, classes):
@@ -74,28 +62,57 @@ def _scalar(node: Node, encode: Write) -> Write:
             raise Mismatch(f"{value!r} is not a valid {name}")
         return encode(str(uuid.UUID(value)) if logical is uuid.UUID else value)
 
+    if usual is int:
+        least, limit = RANGES[kind].start, RANGES[kind].stop
+        return lambda value: encode(value) if type(value) is int and least <= value < limit else write(value)
     return write
 
 
-def _check_logical(value: Any, name: str) -> Any:
-    if isinstance(value, datetime.datetime):
-        if name == "date":
-            raise expected(name, value)
-        if (value.tzinfo is None) != name.startswith("local"):
-            raise Mismatch(f"{name} needs a datetime {'without' if value.tzinfo else 'with'} a time zone")
-    return value
+class _Encoded(bytes):
+    """A field's default."""
 
 
-def _items(value: Any) -> Any:
-    if not isinstance(value, (list, tuple, set, frozenset)):
-        raise expected("a list", value)
-    return value
+def _shortcuts(node: Node) -> dict[type, tuple[bytes, Write]]:
+    """Returns the classes whose instances need no check and no search, each with its union index and its encoder."""
+    found: dict[type, tuple[bytes, Write]] = {_Encoded: (b"", bytes)}
+    is_union = node["type"] == "union"
+    for index, branch in enumerate(node["branches"] if is_union else [node]):
+        if (kind := branch["type"]) in ("enum", "fixed"):  # it takes some of the strings or bytes
+            break
+        if kind in ("null", "boolean", "double", "string", "bytes") and not logical_class(branch):
+            found[_PRIMITIVES[kind][0]] = write_long(index) if is_union else b"", _ENCODERS[kind]
+    return found
+
+
+def _array(node: Node, item: Write) -> Write:
+    kind = node["type"]
+    usual = _PRIMITIVES[kind][0] if kind in _PRIMITIVES and not logical_class(node) else None
+
+    def write(value: Any) -> bytes:
+        if not isinstance(value, (list, tuple, set, frozenset)):
+            raise expected("a list", value)
+        if usual and len(value) >= _LONG_ARRAY and set(map(type, value)) == {usual}:
+            if kind in PACKED:
+                return write_long(len(value)) + struct.pack(f"<{len(value)}{PACKED[kind].format[-1]}x", *value)
+            if usual is not int or (min(value) in RANGES[kind] and max(value) in RANGES[kind]):
+                schemaless_writer(out := io.BytesIO(), {"type": "array", "items": kind}, list(value))
+                return out.getvalue()
+        return block([item(one) for one in value])
+
+    return write
+
+
+def _rank(node: Node) -> int:
+    """Orders a union's types. A logical type changes the meaning of a plain value, and floats lose digits."""
+    return 1 if logical_class(node) else {"double": 2, "float": 3}.get(node["type"], 0)
 
 
 def _choose_record(records: list[Node], value: Any) -> str | None:
     """Returns the record with the name of the value's class, or else the only one with the value's fields."""
     name = value.name if isinstance(value, NamedFields) else type(value).__name__
     found = [record["name"] for record in records if name in (record["name"], record["name"].rpartition(".")[2])]
+    if not found and len(records) > 1 and (isinstance(value, NamedFields) or is_model(type(value))):
+        raise Mismatch(f"the union has no record {name}: rename the class, or pass a tuple of a name and the value")
     if len(found) != 1:
         keys, found = fields_of(value).keys(), []
         exact: list[str] = []
@@ -120,20 +137,22 @@ class _Compiler:
         if node["type"] in RECORDS:
             return self._records.get(id(node)) or self._record(node)
         if node["type"] == "union":
-            return self._union(node["branches"])
+            return self._union(node)
         if node["type"] == "array":
-            item = self.compile(node["items"])
-            return lambda value: _block([item(one) for one in (value if type(value) is list else _items(value))])
+            return _array(self._schema.node(node["items"]), self.compile(node["items"]))
         if node["type"] == "map":
             key, item = self.compile("string"), self.compile(node["values"])
-            return lambda value: _block([key(k) + item(v) for k, v in fields_of(value).items()])
+            return lambda value: block([key(k) + item(v) for k, v in fields_of(value).items()])
         if node["type"] == "enum":
             return _scalar(node, {symbol: write_long(i) for i, symbol in enumerate(node["symbols"])}.__getitem__)
         return _scalar(node, _ENCODERS[node["type"]])
 
     def _record(self, node: Node) -> Write:
         names = {field["name"] for field in node["fields"]}
-        defaults = {f["name"]: self._schema.default(f["type"], f["default"]) for f in node["fields"] if "default" in f}
+        defaults = {}
+        for field in node["fields"]:
+            with contextlib.suppress(KeyError, ValueError):  # an invalid default counts as none
+                defaults[field["name"]] = _Encoded(self._schema.default(field["type"], field["default"]))
 
         def write(value: Any) -> bytes:
             value = value if type(value) is dict else self._fields_of(value)
@@ -145,19 +164,25 @@ class _Compiler:
                     raise Mismatch(f"the field {min(missing)!r} is missing, and has no default")
             parts = []
             try:
-                for name, field in fields:
-                    parts.append(field(value[name]))
+                for name, shortcuts, general in fields:
+                    item = value[name]
+                    prefix, encode = shortcuts.get(type(item), general)
+                    parts.append(prefix + encode(item))
             except ValueError as error:
                 raise in_field(name, error) from None
             return b"".join(parts)
 
         self._records[id(node)] = write
-        fields = [(field["name"], self.compile(field["type"])) for field in node["fields"]]
+        fields = [
+            (f["name"], _shortcuts(self._schema.node(f["type"])), (b"", self.compile(f["type"])))
+            for f in node["fields"]
+        ]
         return write
 
-    def _union(self, nodes: list[Node]) -> Write:
+    def _union(self, union: Node) -> Write:
+        nodes, shortcuts = union["branches"], _shortcuts(union)
         indexes = {label_of(node): write_long(index) for index, node in enumerate(nodes)}
-        nodes = sorted(nodes, key=lambda node: {"double": 1, "float": 2}.get(node["type"], 0))  # these lose digits
+        nodes = sorted(nodes, key=_rank)
         labels = list(map(label_of, nodes))
         branches = dict(zip(labels, map(self.compile, nodes)))
         records = [node for node in nodes if node["type"] in RECORDS]
@@ -165,13 +190,15 @@ class _Compiler:
         only = (set(labels) - {"null"}).pop() if len(set(labels) - {"null"}) == 1 else None
 
         def write(value: Any) -> bytes:
+            if shortcut := shortcuts.get(type(value)):
+                return shortcut[0] + shortcut[1](value)
             if value is None and "null" in branches:
                 return indexes["null"]
             if type(value) is tuple and len(value) == 2 and value[0] in labels:
                 if "array" not in branches or value[0] not in others:  # otherwise it may be an array of strings
                     return indexes[value[0]] + branches[value[0]](value[1])
             label = only
-            if not label and (isinstance(value, Mapping) or is_model(type(value))):
+            if records and not label and (isinstance(value, Mapping) or is_model(type(value))):
                 label = _choose_record(records, value)
             if label:
                 return indexes[label] + branches[label](value)

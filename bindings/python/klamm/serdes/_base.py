@@ -56,6 +56,8 @@ def parsing_schema() -> Iterator[None]:
 
 def write_long(number: int) -> bytes:
     """Returns a number of at most 64 bits as a zigzag varint."""
+    if 0 <= number < 64:
+        return _BYTES[2 * number]
     number, out = (number << 1) ^ (number >> 63), b""
     while number > 127:
         out += _BYTES[number & 127 | 128]

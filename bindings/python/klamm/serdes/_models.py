@@ -12,6 +12,8 @@ from types import NoneType, UnionType
 from typing import Any, TypeAlias
 
 Convert: TypeAlias = abc.Callable[[Any], Any]
+Choices: TypeAlias = tuple[Any, ...]
+"""The types that the application's class allows for a value. It is empty if the class does not say."""
 
 _FROM_TEXT: dict[Any, Convert] = {
     kind: kind.fromisoformat for kind in (datetime.datetime, datetime.date, datetime.time)
@@ -100,14 +102,29 @@ def _with_names(value: Any, dumped: Any) -> Any:
     return NamedFields(type(value).__name__, fields)
 
 
+class LongNumber(float):
+    """A JSON number that keeps its text, because a float may lose some of its digits."""
+
+    def __init__(self, text: str) -> None:
+        self._text = text
+
+    def __str__(self) -> str:
+        return self._text
+
+
 def _load_scalar(kind: type, value: Any) -> Any:
     found = type(value)
     if found is kind:
         return value
-    if (found is str and kind in _FROM_TEXT) or (found in (int, float) and kind is decimal.Decimal):
+    is_number = found in (int, float, LongNumber, decimal.Decimal)
+    if (found is str and kind in _FROM_TEXT) or (is_number and kind is decimal.Decimal):
         return _FROM_TEXT[kind](str(value))
-    if (found, kind) in ((int, float), (uuid.UUID, str)) or (found is float and kind is int and value.is_integer()):
+    if (is_number and kind is float) or (found is uuid.UUID and kind is str):
         return kind(value)
+    if is_number and kind is int and float(value).is_integer():
+        exact = decimal.Decimal(str(value) if found is LongNumber else value)
+        if exact == int(exact):
+            return int(exact)
     raise expected(kind.__name__, value)
 
 
@@ -146,33 +163,48 @@ def _fields(kind: Any) -> list[tuple[str, Any, bool]]:
     return [(f.name, hints[f.name], f.default is missing and f.default_factory is missing) for f in fields]
 
 
+def choices_of(*hints: Any) -> Choices:
+    """Returns the types that the annotations allow, without unions."""
+    found: list[Any] = []
+    for hint in map(_unwrapped, hints):
+        if getattr(hint, "__pydantic_root_model__", False):
+            found += choices_of(_fields(hint)[0][1])
+        else:
+            found += choices_of(*typing.get_args(hint)) if is_union(hint) else [hint]
+    return tuple(hint for index, hint in enumerate(found) if hint not in found[:index])
+
+
+def item_choices(choices: Choices, of_map: bool) -> Choices:
+    """Returns the types for a list's items, or a map's values."""
+    items: list[Any] = []
+    for hint in choices:
+        kind: Any = typing.get_origin(hint)
+        if isinstance(kind, type) and issubclass(kind, abc.Mapping) == of_map:
+            items += typing.get_args(hint)[1 if of_map else 0 :]
+    return choices_of(*items)
+
+
+@functools.lru_cache(1024)
+def field_choices(kind: Any) -> dict[str, Choices]:
+    """Returns the types for a model's fields, under each name that it may accept."""
+    found: dict[str, Choices] = {}
+    for name, field in kind.model_fields.items() if _fields(kind) and is_pydantic(kind) else ():
+        aliases = getattr(field.validation_alias, "choices", [field.validation_alias])
+        found |= {alias: choices_of(field.annotation) for alias in (name, *aliases) if isinstance(alias, str)}
+    return found | {name: choices_of(hint) for name, hint, _ in _fields(kind)}
+
+
+def has_literal(kind: Any) -> bool:
+    return any(typing.get_origin(hint) is typing.Literal for _, hint, _ in _fields(kind))
+
+
 class Loader:
     """Makes instances of a type from plain values. An unsupported annotation raises TypeError in the constructor."""
 
     def __init__(self, into: Any) -> None:
         self._models: dict[Any, Convert] = {}
+        self.needs_digits = False
         self.load = self._compile(Any if into is None else into)
-        self.classes: dict[str, list[Any]] = {}
-        """The models that the type mentions, by name."""
-        self._collect(into, set())
-
-    def _collect(self, hint: Any, seen: set[int]) -> None:
-        hint = _unwrapped(hint)
-        if id(hint) not in seen:
-            seen.add(id(hint))
-            if is_model(hint):
-                self.classes.setdefault(hint.__name__, []).append(hint)
-            for inner in [field[1] for field in _fields(hint)] if is_model(hint) else typing.get_args(hint):
-                self._collect(inner, seen)
-
-    def by_name(self, name: str) -> Convert:
-        """Returns the function that turns an Avro record into the class of its name."""
-
-        def refuse(value: Any) -> None:
-            raise Mismatch(f"the record {name} needs exactly one class of that name")
-
-        found = self.classes.get(name.rpartition(".")[2], [])
-        return Loader(found[0]).load if len(found) == 1 else refuse
 
     def _compile(self, hint: Any) -> Convert:
         hint = _unwrapped(hint)
@@ -180,6 +212,7 @@ class Loader:
         if kind in (Any, object):
             return lambda value: value
         if kind in _SCALARS:
+            self.needs_digits |= kind in (int, decimal.Decimal)
             return functools.partial(_load_scalar, kind)
         if kind is typing.Literal:
             return functools.partial(_load_literal, arguments)
@@ -188,6 +221,7 @@ class Loader:
         if isinstance(kind, enum.EnumType):
             return kind
         if is_pydantic(kind):
+            kind.model_rebuild()  # an unresolved annotation must fail now, not on each record
             return functools.partial(kind.model_validate, strict=False)
         if is_model(kind):
             return self._models.get(kind) or self._dataclass(kind)

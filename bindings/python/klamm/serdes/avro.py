@@ -1,14 +1,13 @@
 """Avro with a Schema Registry. It needs the extra klamm[avro]."""
-import functools
 import json
 from typing import Any, TypeVar, overload
 
 from .._types import Config
 from ._avro_reader import Decoder
-from ._avro_schema import RECORDS, AvroSchema
+from ._avro_schema import AvroSchema
 from ._avro_writer import encoder
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
-from ._models import Loader, NamedFields, is_union
+from ._models import Loader, choices_of
 from ._registry import AnySchema, Call, RegisteredSchema, Schema, SchemaRegistry, as_schema
 
 __all__ = ["AvroDeserializer", "AvroSerializer"]
@@ -47,7 +46,7 @@ class AvroSerializer(SchemaSerializer):
         encode = encoder(target)
         if (own.root, own.named) == (target.root, target.named):
             return b"", encode
-        convert = Decoder(own, target, {name: functools.partial(NamedFields, name) for name in target.named}).decode
+        convert = Decoder(own, target, for_encoder=True).decode
         encode_own = encoder(own)
         return b"", lambda value: encode(convert(encode_own(value)))
 
@@ -76,14 +75,10 @@ class AvroDeserializer(SchemaDeserializer[T]):
 
     def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None):
         super().__init__(registry)
-        self._schema, self._loader, self._is_union = _checked(schema), Loader(into), is_union(into)
+        self._schema, self._load, self._choices = _checked(schema), Loader(into).load, choices_of(into)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject), has_defaults=False)
         reader = AvroSchema(self._schema, call.imports(self._schema)) if self._schema else written
-        names = {reader.root["name"]} if self._is_union and reader.root["type"] in RECORDS else set()
-        for union in reader.alternatives():
-            if any(name.rpartition(".")[2] in self._loader.classes for name in union):
-                names.update(union)
-        decode, load = Decoder(written, reader, {n: self._loader.by_name(n) for n in names}).decode, self._loader.load
+        decode, load = Decoder(written, reader, self._choices).decode, self._load
         return lambda data, header: load(decode(data))

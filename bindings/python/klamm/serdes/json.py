@@ -4,12 +4,12 @@ import decimal
 import enum
 import json
 import uuid
-from typing import Any, NoReturn, TypeVar, overload
+from typing import Any, TypeVar, overload
 from urllib.parse import urljoin
 
 from .._types import Config
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, parsing_schema
-from ._models import Loader, fields_of, is_pydantic
+from ._models import Loader, LongNumber, fields_of, is_pydantic
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
 
 with needs_extra("json"):
@@ -30,12 +30,9 @@ def _plain(value: Any) -> Any:
     return list(value) if isinstance(value, (set, frozenset)) else fields_of(value, "json")
 
 
-def _refuse_constant(name: str) -> NoReturn:
-    raise ValueError(f"JSON has no {name}")
-
-
 _encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
-_decode = json.JSONDecoder(parse_constant=_refuse_constant).decode
+_decode = json.JSONDecoder().decode  # takes NaN, which confluent-kafka writes
+_decode_exactly = json.JSONDecoder(parse_float=lambda text: LongNumber(text) if len(text) > 16 else float(text)).decode
 
 
 def _validator(schema: Schema, imports: Imports) -> Any:
@@ -105,9 +102,10 @@ class JsonDeserializer(SchemaDeserializer[T]):
 
     def __init__(self, registry: SchemaRegistry, *, into: Any = None):
         super().__init__(registry)
-        self._into, self._load = into, Loader(into).load
+        self._into, self._loader = into, Loader(into)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         if is_pydantic(self._into):
             return lambda data, header: self._into.model_validate_json(data)
-        return lambda data, header: self._load(_decode(data.decode()))
+        load, decode = self._loader.load, _decode_exactly if self._loader.needs_digits else _decode
+        return lambda data, header: load(decode(data.decode()))

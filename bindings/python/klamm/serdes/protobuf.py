@@ -7,13 +7,14 @@ import enum
 import re
 import uuid
 from collections.abc import Iterator, Mapping, MutableSequence
+from types import NoneType
 from typing import Any, TypeAlias, TypeVar, overload
 
 from .._driver import log
 from .._types import Config
 from ..errors import SerializationError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
-from ._models import Loader, fields_of, is_model
+from ._models import Choices, Loader, choices_of, field_choices, fields_of, is_model, item_choices
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
 with needs_extra("protobuf"):
@@ -107,7 +108,7 @@ def _to_argument(value: Any) -> Any:
     return value.value if isinstance(value, enum.Enum) else value
 
 
-def _from_message(message: Any) -> Any:
+def _from_message(message: Any, choices: Choices) -> Any:
     """Unlike MessageToDict(), keeps 64-bit numbers and bytes as they are."""
     match message.DESCRIPTOR.full_name:
         case "google.protobuf.Timestamp":
@@ -116,19 +117,25 @@ def _from_message(message: Any) -> Any:
             return message.ToTimedelta()
         case "google.protobuf.Struct":
             return json_format.MessageToDict(message)
-    return {
-        f.name: None if f.has_presence and not message.HasField(f.name) else _from_field(f, getattr(message, f.name))
-        for f in message.DESCRIPTOR.fields
-    }
+    hints, fields = next((field_choices(kind) for kind in choices if is_model(kind)), {}), {}
+    for field in message.DESCRIPTOR.fields:
+        allowed = hints.get(field.name, ())
+        if not field.has_presence or message.HasField(field.name):
+            fields[field.name] = _from_field(field, getattr(message, field.name), allowed)
+        elif not allowed or NoneType in allowed or Any in allowed or object in allowed:  # or else the class's default
+            fields[field.name] = None
+    return fields
 
 
-def _from_field(field: Any, value: Any) -> Any:
+def _from_field(field: Any, value: Any, choices: Choices) -> Any:
     if isinstance(value, Message):
-        return _from_message(value)
+        return _from_message(value, choices)
     if isinstance(value, Mapping):
-        return {key: _from_field(field.message_type.fields_by_name["value"], value[key]) for key in value}
+        field, choices = field.message_type.fields_by_name["value"], item_choices(choices, of_map=True)
+        return {key: _from_field(field, value[key], choices) for key in value}
     if isinstance(value, MutableSequence):
-        return [_from_field(field, item) for item in value]
+        choices = item_choices(choices, of_map=False) if field.message_type else ()
+        return [_from_field(field, item, choices) for item in value]
     symbol = field.enum_type and field.enum_type.values_by_number.get(value)
     return symbol.name if symbol else value
 
@@ -218,6 +225,7 @@ class ProtobufDeserializer(SchemaDeserializer[T]):
     def __init__(self, registry: SchemaRegistry, message_type: object, *, into: object = None):
         super().__init__(registry)
         self._class, self._load = _checked(message_type), None if into is None else Loader(into).load
+        self._choices = choices_of(into)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         name, messages = self._class.DESCRIPTOR.full_name, _messages(writer.schema.text)
@@ -237,6 +245,6 @@ class ProtobufDeserializer(SchemaDeserializer[T]):
             message = self._class.FromString(data[end:] if header is None else data)
             if not message.IsInitialized():
                 raise ValueError(f"required fields are missing: {', '.join(message.FindInitializationErrors())}")
-            return self._load(_from_message(message)) if self._load else message
+            return self._load(_from_message(message, self._choices)) if self._load else message
 
         return read
