@@ -37,6 +37,8 @@ def setting(key: str, value: object) -> str:
         return os.fsdecode(value)
     if isinstance(value, (int, float)):
         return str(value)
+    if str(key).endswith(("serializer", "partitioner")):
+        raise TypeError(f"config[{key!r}] cannot be an object: pass it to the client as {key.replace('.', '_')}=")
     if callable(value):
         raise TypeError(f"config[{key!r}] cannot be a function: use exceptions, logging, metrics() or token_provider")
     raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)

@@ -9,7 +9,7 @@ from . import _arguments, _library, errors
 from . import _c as c
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
-from ._driver import Call, run
+from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import Record
 from ._reader import Reader, first_offsets
@@ -423,6 +423,9 @@ class ConsumerBase(Client[ConsumerBackend], Generic[K, V]):
         returns_bytes = key_deserializer is None and value_deserializer is None
         decoder = None if returns_bytes else Decoder(key_deserializer, value_deserializer)
         self._start(ConsumerBackend(config, token_provider, isinstance(self, BlockingClient), decoder))
+        for role, function in ("key", key_deserializer), ("value", value_deserializer):
+            if function is None and "Byte" not in self._backend.config.get(f"{role}.deserializer", "Byte"):
+                log.warning("%s.deserializer is ignored, so you get bytes: pass %s_deserializer= instead", role, role)
         try:
             if topics is not None:
                 self.subscribe(topics)

@@ -31,8 +31,9 @@ class _Existing(Kit):
 
 
 def _has_kafka_fixture(plugin: object) -> bool:
+    fixture_type = type(vars(_Fixtures)["kafka"])
     for name, member in getattr(plugin, "__dict__", {}).items():
-        if type(member) is type(vars(_Fixtures)["kafka"]):
+        if type(member) is fixture_type:
             fixture = getattr(member, "_pytestfixturefunction", member)  # before pytest 8.4, it is a marked function
             if (getattr(fixture, "name", None) or name) == "kafka":
                 return True

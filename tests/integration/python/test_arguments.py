@@ -62,6 +62,10 @@ def test_common_mistakes(caplog):
         klamm.Producer(NOWHERE | {"linger.ms": None})
     with pytest.raises(TypeError, match="topics must be a list, not str"):
         klamm.Consumer(NOWHERE, "orders")
+    with pytest.raises(TypeError, match="as value_serializer="):
+        klamm.Producer(NOWHERE | {"value.serializer": str})
+    with klamm.Consumer(NOWHERE | {"key.deserializer": "org.apache.kafka.common.serialization.StringDeserializer"}):
+        assert "pass key_deserializer=" in caplog.text
     with klamm.Producer(NOWHERE | {"lingr.ms": 5}) as producer:
         assert any(line[:2] == ("klamm", logging.WARNING) and "lingr.ms" in line[2] for line in caplog.record_tuples)
         with pytest.raises(TypeError, match="pickle"):
