@@ -22,6 +22,7 @@ from klamm.serdes.avro import AvroDeserializer, AvroSerializer
 
 log = logging.getLogger("orders")
 PRICES = {"tea": 300, "cake": 450}  # in cents
+HTTP_TIMEOUTS = {"max.block.ms": 20_000, "request.timeout.ms": 10_000, "delivery.timeout.ms": 20_000}  # then status 503
 ORDER_SCHEMA = """{"type": "record", "name": "shop.Order", "fields": [
     {"name": "id", "type": "string"}, {"name": "customer", "type": "string"}, {"name": "item", "type": "string"}]}"""
 INVOICE_SCHEMA = """{"type": "record", "name": "shop.Invoice", "fields": [
@@ -43,6 +44,8 @@ async def charge(order: Order, cents: int) -> None:
 async def bill(invoices, record) -> None:
     """Handles one order. An exception has it retried, and the customer's later orders wait for that."""
     order = record.value
+    if order is None:
+        raise klamm.Reject("the record has no value")
     if order.item not in PRICES:
         raise klamm.Reject(f"we do not sell {order.item}")
     await charge(order, PRICES[order.item])
@@ -63,7 +66,7 @@ async def lifespan(app: fastapi.FastAPI):
     registry = SchemaRegistry({"schema.registry.url": os.environ.get("REGISTRY_URL", "http://localhost:8081")})
     klamm.otel.instrument()
     async with (
-        klamm.aio.Producer(config, value_serializer=AvroSerializer(registry, ORDER_SCHEMA)) as orders,
+        klamm.aio.Producer(HTTP_TIMEOUTS | config, value_serializer=AvroSerializer(registry, ORDER_SCHEMA)) as orders,
         klamm.aio.Producer(config, value_serializer=AvroSerializer(registry, INVOICE_SCHEMA)) as invoices,
     ):
         consumer = klamm.aio.ParallelConsumer(

@@ -22,7 +22,7 @@ CASES = {  # the title, and the fraction of confluent-kafka's cost that is the g
     "send_callback": ("send with a callback", 3),
     "send_asyncio": ("send with asyncio, awaiting each future", 3),
     "read_batches": ("read in batches", 3),
-    "read_singly": ("read singly", 6),
+    "read_singly": ("read singly", 3),
     "read_batches_asyncio": ("read in batches with asyncio", 3),
     "read_singly_asyncio": ("read singly with asyncio", 100),
     "send_avro": ("send dicts as Avro", 1),

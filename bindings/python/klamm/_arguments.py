@@ -80,6 +80,18 @@ def function(name: str, value: T, may_be_async: bool = False) -> T:
     return value
 
 
+def takes_one_argument(name: str, value: Any, argument: str) -> None:
+    """Otherwise each call would fail, and every record would look bad."""
+    try:
+        signature = inspect.signature(value, follow_wrapped=False)
+    except (TypeError, ValueError):  # None, or a built-in without a signature
+        return
+    try:
+        signature.bind(None)
+    except TypeError:
+        raise TypeError(f"{name} must take {argument} as its only argument, but takes {signature}") from None
+
+
 def partition(name: str, value: object) -> TopicPartition:
     if not isinstance(value, tuple) or len(value) != 2:
         raise wrong_type(name, "a TopicPartition", value)

@@ -57,6 +57,22 @@ def _describe(error: BaseException) -> tuple[bytes, bytes]:
     return name.encode(errors="replace"), text.replace("\0", "\\0").encode(errors="replace")
 
 
+def _deciding(error: BaseException) -> BaseException:
+    """Returns the member of an exception group, such as a TaskGroup's, that blames the record least."""
+    if not isinstance(error, ExceptionGroup):
+        return error
+    return min(
+        map(_deciding, error.exceptions),
+        key=lambda e: (not _ends_run(e), not isinstance(e, errors.RegistryUnavailableError), isinstance(e, Reject)),
+    )
+
+
+def _ends_run(error: BaseException) -> bool:
+    if isinstance(error, RuntimeError) and getattr(threading, "_SHUTTING_DOWN", False):
+        return b"shutdown" in _describe(error)[1]  # executors refuse work once the main thread ends, before atexit
+    return isinstance(error, errors.RegistryAccessError) or not isinstance(error, (Exception, asyncio.CancelledError))
+
+
 class Handlers(abc.ABC):
     """The calls of the handler in one run()."""
 
@@ -125,7 +141,7 @@ class Handlers(abc.ABC):
                 )
             attempt._end(c.VERDICT_SUCCEEDED)
         except BaseException as error:
-            self._on_exception(attempt, error)
+            self._on_exception(attempt, _deciding(error))
         finally:
             attempt._end()
 
@@ -143,11 +159,15 @@ class Handlers(abc.ABC):
         except errors.RecordDeserializationError as error:
             if not self._is_stopping():
                 self._fail(attempt, c.VERDICT_REJECTED, error)
+        except (errors.KafkaError, MemoryError) as error:  # the decoder passes on what does not blame the record
+            if _ends_run(error):
+                raise
+            self._fail(attempt, c.VERDICT_POSTPONED, error)
         return None
 
     def _on_exception(self, attempt: Attempt, error: BaseException) -> None:
         is_cancelled = isinstance(error, asyncio.CancelledError)
-        if isinstance(error, errors.RegistryAccessError) or not (is_cancelled or isinstance(error, Exception)):
+        if _ends_run(error):
             self._abort(TypeError(*error.args) if isinstance(error, _Misuse) else error)
         elif isinstance(error, Reject):
             self._fail(attempt, c.VERDICT_REJECTED, error)
@@ -273,7 +293,11 @@ class Tasks(Handlers):
     def _cancel(self, tasks: set[asyncio.Task[None]]) -> None:
         for task in tasks - self._cancelled:
             self._cancelled.add(task)
-            task.cancel()
+            # asyncio.run() cancels all tasks. But the count may also be a timeout's, so only defer the cancellation.
+            if task.cancelling() and _cancellations(self._caller) > self._earlier_cancellations:
+                self._loop.call_later(self._consumer.drain_timeout, task.cancel)
+            else:
+                task.cancel()
 
     def _forget(self, task: asyncio.Task[None]) -> None:
         attempt = self._tasks.pop(task)
@@ -292,7 +316,7 @@ class Tasks(Handlers):
             )
         try:
             result = await result
-        except Reject:
+        except (Reject, ExceptionGroup):
             self._raise_swallowed_cancellation()
             raise
         self._raise_swallowed_cancellation()

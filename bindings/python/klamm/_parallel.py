@@ -43,6 +43,7 @@ class ParallelBackend(Backend):
     ) -> None:
         self._options, self.decoder = options, decoder
         self.concurrency: int = options.concurrency
+        self.drain_timeout: float = max(options.drain_timeout_ms, 0) / 1000
         self.is_stopping = False
         self.last_metrics: list[Metric] = []
         self._only_run = threading.Lock()
@@ -71,6 +72,7 @@ class ParallelBackend(Backend):
         names = _arguments.texts("topics", topics)
         if not callable(handler):
             raise _arguments.wrong_type("handler", "callable", handler)
+        _arguments.takes_one_argument("handler", handler, "the record")
         if not self._only_run.acquire(blocking=False):
             raise errors.IllegalStateError("run() was already called: create a new ParallelConsumer")
         driver, handle = self.check_usable()
@@ -173,6 +175,8 @@ class ParallelBase(Client[ParallelBackend]):
             drain_timeout_ms=_millis("drain_timeout", drain_timeout),
             session_timeout_ms=_millis("session_timeout", session_timeout),
         )
+        if dead_letter_topic == "":
+            raise ValueError("dead_letter_topic must be the name of a topic, or None")
         if dead_letter_topic is not None:
             options.dead_letter_topic = _arguments.text("dead_letter_topic", dead_letter_topic)
         is_raw = key_deserializer is None and value_deserializer is None

@@ -69,6 +69,7 @@ def _checked(name: str, given: Any, kind: type) -> tuple[Any, bool]:
         return _arguments.function(name, getattr(given, "serialize" if kind is Serializer else "deserialize")), True
     if isinstance(given, type) and issubclass(given, kind):
         raise TypeError(f"{name} must be an instance of {given.__name__}, not the class")
+    _arguments.takes_one_argument(name, given, "the key or value")
     return _arguments.function(name, given), False
 
 

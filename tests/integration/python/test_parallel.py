@@ -132,6 +132,7 @@ def test_these_end_the_run_and_leave_the_record_unfinished(kind, kafka, member, 
     endings = [
         (lambda: throw(SystemExit()), pytest.raises(SystemExit)),
         (lambda: throw(errors.RegistryAccessError()), pytest.raises(errors.RegistryAccessError)),
+        (lambda: throw(ExceptionGroup("", [OSError(), errors.RegistryAccessError()])), pytest.raises(klamm.KafkaError)),
         (lambda: asyncio.sleep(0), pytest.raises(TypeError, match="returned a coroutine")),
         (lambda: (yield), pytest.raises(TypeError, match="returned a generator")),
         (lambda: consumer.stop() or throw(OSError("the database is closed")), contextlib.nullcontext()),
@@ -336,3 +337,50 @@ def test_mistakes_are_reported_with_python_names(member):
         asyncio.run(klamm.aio.ParallelConsumer(member).run(["t"], print))
     with pytest.raises(errors.IllegalStateError, match="only in a handler"):
         klamm.current_attempt()
+
+
+def test_mistakes_and_outages_of_the_application_make_no_dead_letters(kafka, member):
+    with pytest.raises(TypeError, match="only argument"):
+        klamm.ParallelConsumer(member, value_deserializer=lambda value, context: value)
+    failures, seen = [errors.KafkaTimeoutError()], []
+    consumer = klamm.ParallelConsumer(member, **STRICT, value_deserializer=lambda _: failures and throw(failures.pop()))
+    with pytest.raises(TypeError, match="only argument"):
+        run(consumer, lambda record, attempt: None)
+    run(consumer, lambda record: seen.append(record.offset) or consumer.stop())
+    assert seen == [0]
+
+
+def test_an_executor_that_refuses_work_at_exit_makes_no_dead_letters(kafka, member):
+    text = f"""
+        import concurrent.futures, threading
+        consumer, pool = klamm.ParallelConsumer({member}, **{STRICT}), concurrent.futures.ThreadPoolExecutor()
+        started = threading.Event()
+        def handle(record):
+            started.set()
+            if record.offset == 9:
+                consumer.stop()
+            while True:
+                pool.submit(int).result()
+        threading.Thread(target=consumer.run, args=(["t"], handle)).start()
+        started.wait()
+    """
+    assert "shutdown" in script(kafka, text) and kafka.values("dead") == []
+
+
+def test_the_end_of_the_loop_cancels_each_handler_once(member):
+    async def handle(record):
+        try:
+            await barrier.wait()
+            await asyncio.Future()
+        finally:
+            await asyncio.sleep(0.1)
+            cleaned.append(record)
+
+    async def main():
+        running = asyncio.create_task(klamm.aio.ParallelConsumer(member).run(["t"], handle))
+        await barrier.wait()
+        return running
+
+    barrier, cleaned = asyncio.Barrier(11), []
+    asyncio.run(main())
+    assert len(cleaned) == 10

@@ -402,3 +402,10 @@ def test_the_extras_are_optional():
                 __import__(f"klamm.serdes.{extra}")
     """
     subprocess.run([sys.executable, "-c", script], check=True)
+
+
+def test_a_class_that_no_record_can_fill_is_refused():
+    schema = {"type": "record", "name": "Empty", "fields": []}
+    with pytest.raises(TypeError, match="no field 'item'"):
+        registry = SchemaRegistry({"schema.registry.url": "http://127.0.0.1:1"})
+        AvroDeserializer(registry, schema, into=dataclasses.make_dataclass("Empty", [("item", str)]))

@@ -55,6 +55,8 @@ def _scalar(node: Node, encode: Write) -> Write:
                 value = from_logical(value, node)
             if isinstance(value, enum.Enum):
                 return write(value.value)
+            if kind == "string" and isinstance(value, uuid.UUID):
+                value = str(value)
             if isinstance(value, bool) or not isinstance(value, classes):
                 raise expected(name, value)
             value = usual(value)

@@ -232,7 +232,7 @@ class Loader:
         if kind in (list, set, frozenset, abc.Sequence) or (kind is tuple and arguments[1:] == (...,)):
             item, make = self._compile(arguments[0] if arguments else Any), list if kind is abc.Sequence else kind
             return lambda value: make(map(item, _checked(value, list)))
-        raise TypeError(f"cannot deserialize into {hint!r}: use a dataclass with simpler types, or a pydantic model")
+        raise TypeError(f"cannot deserialize into {hint!r}: use a pydantic model, or a dataclass with plain types")
 
     def _dataclass(self, kind: Any) -> Convert:
         def load(value: Any) -> Any:

@@ -1,4 +1,5 @@
 """Avro with a Schema Registry. It needs the extra klamm[avro]."""
+import dataclasses
 import json
 from typing import Any, TypeVar, overload
 
@@ -19,6 +20,15 @@ def _checked(schema: AnySchema | None) -> Schema | None:
     if own and not own.references:
         AvroSchema(own, [])
     return own
+
+
+def _check_fields(root: Any, into: Any) -> None:
+    """Refuses a class that no record of the reader's schema can fill."""
+    if isinstance(root, dict) and "fields" in root:
+        names = {field["name"] for field in root["fields"]}
+        for field in dataclasses.fields(into):
+            if field.init and field.default is field.default_factory and field.name not in names:  # both are MISSING
+                raise TypeError(f"the schema has no field {field.name!r}: add it, or give it a default in the class")
 
 
 class AvroSerializer(SchemaSerializer):
@@ -76,6 +86,8 @@ class AvroDeserializer(SchemaDeserializer[T]):
     def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: object = None):
         super().__init__(registry)
         self._schema, self._load, self._choices = _checked(schema), Loader(into).load, choices_of(into)
+        if self._schema and dataclasses.is_dataclass(into) and not hasattr(into, "__pydantic_fields__"):
+            _check_fields(json.loads(self._schema.text), into)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject), has_defaults=False)
