@@ -294,7 +294,7 @@ class Tasks(Handlers):
         for task in tasks - self._cancelled:
             self._cancelled.add(task)
             # asyncio.run() cancels all tasks. But the count may also be a timeout's, so only defer the cancellation.
-            if task.cancelling() and _cancellations(self._caller) > self._earlier_cancellations:
+            if task.cancelling() and self._is_run_cancelled():
                 self._loop.call_later(self._consumer.drain_timeout, task.cancel)
             else:
                 task.cancel()
@@ -307,7 +307,10 @@ class Tasks(Handlers):
 
     def _is_stopping(self) -> bool:
         # When asyncio.run() cancels all tasks, a handler may resume before run() does.
-        return super()._is_stopping() or _cancellations(self._caller) > self._earlier_cancellations
+        return super()._is_stopping() or self._is_run_cancelled()
+
+    def _is_run_cancelled(self) -> bool:
+        return _cancellations(self._caller) > self._earlier_cancellations
 
     async def _complete(self, result: object) -> object:
         if not isinstance(result, (CoroutineType, Awaitable)):
@@ -324,7 +327,8 @@ class Tasks(Handlers):
 
     def _raise_swallowed_cancellation(self) -> None:
         # The count alone would not do, because a failed TaskGroup leaves it raised before Python 3.13.
-        if self._is_stopping() and _cancellations(asyncio.current_task()):
+        task = asyncio.current_task()
+        if _cancellations(task) and (task in self._cancelled or self._is_run_cancelled()):
             raise asyncio.CancelledError
 
     async def _wait(self, future: concurrent.futures.Future[Any], attempt: Attempt) -> None:

@@ -384,3 +384,17 @@ def test_the_end_of_the_loop_cancels_each_handler_once(member):
     barrier, cleaned = asyncio.Barrier(11), []
     asyncio.run(main())
     assert len(cleaned) == 10
+
+
+async def test_a_handler_that_has_caught_a_failed_task_group_finishes_during_a_stop(member, committed):
+    async def handle(record):
+        consumer.stop()
+        try:
+            async with asyncio.TaskGroup() as group:
+                group.create_task(asyncio.to_thread(throw, OSError()))
+        except ExceptionGroup:
+            pass
+
+    consumer = klamm.aio.ParallelConsumer(member, **STRICT)
+    await consumer.run(["t"], handle)
+    assert committed() == 1
