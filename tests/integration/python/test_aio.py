@@ -124,7 +124,7 @@ async def test_a_block_commits_all_of_its_records_or_none(kafka, member):
             async with producer.transaction():
                 failing = asyncio.create_task(producer.send("bad name", b"credit"))
                 await producer.send("out", b"debit")
-        assert failing.exception()
+        assert failing.exception() or failing.result().exception()  # the future has it if the metadata came first
         with pytest.raises(errors.ProducerFencedError):
             async with producer.transaction():
                 raise foreign
