@@ -98,11 +98,12 @@ class ProducerBackend(Backend):
 
     # ---- sending
 
-    def start_send(self, record: Outgoing) -> _Waiter | None:
+    def start_send(self, record: Outgoing, was_refused: bool = False) -> _Waiter | None:
         """Queues a record, or returns the argument for wait_and_send()."""
         topic = _arguments.instance("topic", record[0], str)
         waiter = _Waiter(record, time.monotonic() + self._max_block + _GRACE, self._transaction, self._encoder)
-        return None if self._serialize(waiter) and topic not in self.waiting and self._try_send(waiter) else waiter
+        may_send = self._serialize(waiter) and not was_refused and topic not in self.waiting
+        return None if may_send and self._try_send(waiter) else waiter
 
     def _serialize(self, waiter: _Waiter) -> bool:
         if waiter.lookup:

@@ -93,7 +93,8 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
         if must_queue or not try_send(self._mailbox, topic, value, key, headers, partition, timestamp, future):
             if backend is not self._use():  # a forked child has another loop
                 backend, future = self._backend, SendFuture(loop=self._backend.driver.attach())
-            if waiter := backend.start_send((topic, value, key, headers, partition, timestamp, future)):
+            record = topic, value, key, headers, partition, timestamp, future
+            if waiter := backend.start_send(record, was_refused=self._mailbox is not None):
                 await backend.wait_and_send(waiter)
         self._sends_left -= 1
         if not self._sends_left:
