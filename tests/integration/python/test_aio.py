@@ -54,9 +54,11 @@ async def test_a_waiting_send_stays_in_its_transaction(kafka):
     async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
         await producer.init_transactions()
         producer.begin_transaction()
+        kafka.hold_requests("Metadata")
         late = asyncio.create_task(producer.send("t", b"aborted"))
         await asyncio.sleep(0)
         await producer.abort_transaction()
+        kafka.release("Metadata")
         async with producer.transaction():
             kept = asyncio.create_task(producer.send("t", b"kept"))
             await asyncio.sleep(0)
@@ -123,6 +125,7 @@ async def test_a_block_commits_all_of_its_records_or_none(kafka, member):
         with pytest.raises(errors.TransactionAbortableError, match="bad name"):
             async with producer.transaction():
                 failing = asyncio.create_task(producer.send("bad name", b"credit"))
+                await asyncio.sleep(0)  # starts it inside the block, even if the next send need not wait
                 await producer.send("out", b"debit")
         assert failing.exception() or failing.result().exception()  # the future has it if the metadata came first
         with pytest.raises(errors.ProducerFencedError):
