@@ -37,7 +37,7 @@ klamm_optimize_less(klamm_controller)
 klamm_optimize_less(klamm_handlers ${src}/handlers/00_produce.cc ${src}/handlers/01_fetch.cc)
 klamm_optimize_less(klamm_replication ${src}/replication/replica_fetcher.cc)
 klamm_optimize_less(klamm_node)
-klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_client klamm_http_server)
+klamm_layer(klamm_faults ${src}/faults DEPENDS klamm_server klamm_coordinator klamm_client klamm_http_server)
 klamm_optimize_less(klamm_faults)
 
 # The embeddable broker: everything but main().

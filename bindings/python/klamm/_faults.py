@@ -148,6 +148,14 @@ class Faults(abc.ABC):
         """
         self._run("move-leader", {"timeout": timeout}, topic=topic, partition=partition, node=node)
 
+    def expire_members(self, group: str, *, client: str | None = None, timeout: float = TIMEOUT) -> None:
+        """Removes the members of a group as if their sessions had timed out, or only those with one client.id.
+
+        The others rebalance, and a removed member that is still running joins again. The group need not exist.
+        Raises KafkaTimeoutError if the group has no working coordinator for `timeout` seconds.
+        """
+        self._run("expire-members", {"client": client, "timeout": timeout}, group=group)
+
     def fail_requests(self, api: str, error: str, **which: Unpack[RequestFilter]) -> None:
         """Responds to the next requests of an API with an error, without applying them.
 

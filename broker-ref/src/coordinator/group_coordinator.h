@@ -70,6 +70,8 @@ class GroupCoordinator {
 
   /// Returns the current number of groups on this broker.
   [[nodiscard]] std::size_t groupCount() const noexcept;
+  /// Gives fault commands access to the shards.
+  [[nodiscard]] ShardHost<GroupShard>& shards() noexcept { return host_; }
 
  private:
   using Runtime = ShardRuntime<GroupShard>;

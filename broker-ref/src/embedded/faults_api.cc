@@ -84,6 +84,11 @@ void Faults::moveLeader(std::string_view topic, int partition, int node, Millis 
   runScenario(fmt::format("move-leader {} {} {} timeout={}ms", word(topic), partition, node, timeout.count()));
 }
 
+void Faults::expireMembers(std::string_view group, std::string_view clientId, Millis timeout) {
+  runScenario(
+      fmt::format("expire-members {}{} timeout={}ms", word(group), option("client", clientId), timeout.count()));
+}
+
 void Faults::failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter) {
   runScenario(fmt::format("fail-requests {} {} {}", word(api), errorName(error), options(filter)));
 }

@@ -93,6 +93,8 @@ struct Board {
   /// The client whose connections a node must close: its nameHash(), kEveryClient, or 0. The node takes the value when
   /// the injector next connects, so that an idle node need not poll.
   std::array<std::atomic<std::uint64_t>, kSlots> drops = {};
+  /// The nameHash() of the key of the order that a node may carry out, or 0.
+  std::array<std::atomic<std::uint64_t>, kSlots> orders = {};
   std::array<RequestFault, 64> requests = {};
   std::atomic<bool> hasRequestFaults = false;
 };

@@ -196,6 +196,14 @@ Injector::Output Injector::moveLeader(const Command& command) {
   });
 }
 
+Injector::Output Injector::expireMembers(const Command& command) {
+  const TimePoint deadline = requestDeadline(command);
+  return retry(command.time, [&]() -> Output {
+    KLAMM_TRY(tryExpireMembers(board_, nodes_, command, deadline));
+    return {};
+  });
+}
+
 Injector::Output Injector::failRequests(const Command& command) {
   return addRequestFault(Action::FailRequest, command);
 }

@@ -10,6 +10,7 @@
 #include "client/socket_network_client.h"
 #include "config/node_config.h"
 #include "coordinator/shard_of.h"
+#include "faults/orders.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
 #include "protocol/43_elect_leaders.h"
@@ -72,6 +73,7 @@ template <class Request>
   if (!response && response.error().retriable())
     return fail(ErrorCode::NetworkException, broker.address.toString() + " does not respond");
   if (!response || response->errorCode == ErrorCode::None) return response;
+  if constexpr (std::is_same_v<Request, Order>) return fail(response->errorCode, response->errorMessage.value_or(""));
   return fail(response->errorCode,
               fmt::format("{} failed with {}", Request::kInfo.name, errorName(response->errorCode)));
 }
@@ -120,6 +122,17 @@ template <class Request>
   for (Slot other = 1; other <= board.nodes; ++other)
     if (board.links[slot][other].isCut || board.links[other][slot].isCut) return true;
   return false;
+}
+
+[[nodiscard]] Status sendOrder(Board& board, Slot slot, const Peer& broker, Order order) {
+  order.memberId = std::to_string(systemRandom().next());
+  std::uint64_t key = nameHash(order.memberId);
+  if (std::uint64_t none = 0; !board.orders[slot].compare_exchange_strong(none, key))
+    return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", board.ids[slot]));
+  const auto response = sendRequest(broker, order);
+  board.orders[slot].compare_exchange_strong(key, 0);  // the node must ignore an order that arrives late
+  if (response) return {};
+  return fail(response.error().code(), fmt::format("node {}: {}", board.ids[slot], response.error().context()));
 }
 
 }  // namespace
@@ -174,6 +187,16 @@ Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& 
     if (!board.drops[slot].compare_exchange_strong(client, 0)) return {};  // the node has taken the value
   }
   return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", board.ids[slot]));
+}
+
+Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
+  KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(board, nodes, command, deadline));
+  const auto slot = board.slotOf(id);
+  const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
+  if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
+  Order order{.groupId = command.group};
+  if (!command.clientId.empty()) order.instanceId = command.clientId;
+  return sendOrder(board, *slot, *broker, order);
 }
 
 Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {

@@ -21,6 +21,9 @@ namespace klamm::broker::faults {
 /// Makes a broker close the connections of `command.clientId`, or of all clients.
 [[nodiscard]] Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& command);
 
+/// Makes the coordinator remove the members of `command.group`, or only those with `command.clientId`.
+[[nodiscard]] Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, TimePoint deadline);
+
 /// Takes the next step towards making `command.node` the leader. Succeeds once every serving broker names that leader,
 /// except for brokers with a cut link.
 [[nodiscard]] Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline);

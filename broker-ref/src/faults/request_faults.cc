@@ -7,6 +7,7 @@
 
 #include "faults/decorators.h"
 #include "faults/error_response.h"
+#include "faults/orders.h"
 #include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"
@@ -128,7 +129,8 @@ class RequestFaults final : public server::RequestHook {
   ~RequestFaults() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
-    if (!board_.hasRequestFaults || dispatch.request.clientId == kInjectorClientId) return false;
+    if (dispatch.request.clientId == kInjectorClientId) return serveOrder(dispatch, {&board_, slot_});
+    if (!board_.hasRequestFaults) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
     while (const std::optional<Match> match = oldestMatch(dispatch, skipped)) {
       if (match->skips()) {

@@ -108,6 +108,12 @@ class KLAMM_EXPORT Faults {
   /// the three above connect to the first listener of each broker, with that broker's own credentials.
   void moveLeader(std::string_view topic, int partition, int node, std::chrono::milliseconds timeout = kTimeout);
 
+  /// Removes the members of a group as if their sessions had timed out, or only those with this `client.id`. The others
+  /// rebalance, and a removed member that is still running joins again. Waits for the group's coordinator. The group
+  /// need not exist.
+  void expireMembers(std::string_view group, std::string_view clientId = {},
+                     std::chrono::milliseconds timeout = kTimeout);
+
   /// Responds to the next requests of an API with `error`, without applying them.
   void failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter = {});
   /// Applies the next requests of an API, then responds with `error`.

@@ -392,7 +392,8 @@ protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
                                 .groupInstanceId = identity.groupInstanceId,
                                 .errorCode = member ? ErrorCode::None : member.error().code()});
   }
-  if (!leaving.empty()) remove(group, leaving, "a LeaveGroup request names it", now, step);
+  if (!leaving.empty())
+    remove(group, leaving, shown(request.members.front().reason.value_or("a LeaveGroup request names it")), now, step);
   return response;
 }
 
