@@ -261,7 +261,7 @@ class LocalCluster {
 #ifdef KLAMM_WITH_BROKER
     std::vector<std::int32_t> ids;
     for (const ClusterNode& node : nodes_) ids.push_back(node.id);
-    const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids));
+    const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids, faultPort_.has_value()));
     const auto file = arguments_.text("scenario");
     const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
     if (file) orThrow(faults::parseScenario(scenario, *shared.board));
@@ -270,7 +270,8 @@ class LocalCluster {
     if (!startAll(processes)) return codeOfUnfinishedStart();
     const auto registry = startRegistry();
     ui::Timeline timeline;
-    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested, faultRecorder(timeline));
+    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested, shared.journal,
+                              faultRecorder(timeline));
     std::optional<ui::Console> console;
     if (uiPort_) {
       const ui::OwnCluster own{[&] { return ownNodes(*shared.board, processes); },

@@ -1,8 +1,10 @@
 """One method for each fault command. A test compares them with the broker's commands.def."""
 import abc
+import dataclasses
+import json
 from typing import Literal, TypeAlias, TypedDict, Unpack
 
-from . import _arguments
+from . import _arguments, errors
 
 TIMEOUT = 30.0
 Peer: TypeAlias = int | Literal["clients"]
@@ -23,6 +25,30 @@ class RequestFilter(TypedDict, total=False):
     """Selects only the requests for this topic. The fault applies to the whole request, including its other topics."""
     group: str | None
     """Selects only the requests that name this group. Produce and Fetch requests name none."""
+
+
+@dataclasses.dataclass(frozen=True)
+class RecordedRequest:
+    """A request that a client has sent. A text is empty if it does not apply. Java's clients have no counterpart."""
+
+    number: int
+    """From 1, in the order in which the nodes have read the requests."""
+    time: int
+    """Milliseconds since 1970."""
+    node: int
+    api: str
+    client: str
+    """The client.id."""
+    group: str
+    """The first group that the request names."""
+    detail: str
+    """For a commit, its offsets, as in "offset 5, 7". For EndTxn, "commit" or "abort"."""
+    fault: str
+    """The fault that it met, such as "fail-request" or "hold-response"."""
+    error: str
+    """An error in the response, such as "UNKNOWN_MEMBER_ID"."""
+    topics: list[str]
+    """Sorted. Has only the first ones if the request's texts exceed about 1,000 bytes."""
 
 
 def _word(name: str, value: object) -> str:
@@ -170,6 +196,14 @@ class Faults(abc.ABC):
         """
         self._run("fail-responses", _filter(which), api=api, error=error)
 
+    def drop_requests(self, api: str, **which: Unpack[RequestFilter]) -> None:
+        """Closes the connections of the next requests of an API, without applying them. Other connections stay open."""
+        self._run("drop-requests", _filter(which), api=api)
+
+    def drop_responses(self, api: str, **which: Unpack[RequestFilter]) -> None:
+        """Applies the next requests of an API, then closes their connections instead of responding."""
+        self._run("drop-responses", _filter(which), api=api)
+
     def hold_requests(self, api: str, **which: Unpack[RequestFilter]) -> None:
         """Holds the next requests of an API until release(). Later requests on the same connection wait too."""
         self._run("hold-requests", _filter(which), api=api)
@@ -184,6 +218,21 @@ class Faults(abc.ABC):
         Raises KafkaTimeoutError after `timeout` seconds.
         """
         return int(self._run("await-held", {"count": count, "timeout": timeout}, api=api))
+
+    def drop_held(self, api: str) -> None:
+        """Ends all request faults of an API. Its held requests and responses are lost, and their connections close."""
+        self._run("drop-held", api=api)
+
+    def requests(self, api: str | None = None, *, after: int = 0) -> list[RecordedRequest]:
+        """Returns all requests, or those of one API, whose number is above `after`.
+
+        Leaves out the requests of the nodes and of the test kit. Raises IllegalStateError if more than 16,384 requests
+        of any API have followed `after`.
+        """
+        lines = [json.loads(line) for line in self._run("requests", {"api": api, "after": after}).split("\n")[:-1]]
+        if lines and "lost" in lines[0]:
+            raise errors.IllegalStateError(f"the journal has overflowed: it starts after request {lines[0]['lost']}")
+        return [RecordedRequest(**line) for line in lines]
 
     def release(self, api: str) -> None:
         """Ends all request faults of an API, and lets its held requests and responses continue."""

@@ -23,10 +23,10 @@ from typing import Any, Self
 
 from . import Admin, Consumer, NewTopic, Producer, Record, TopicPartition, _arguments, errors
 from ._client import setting
-from ._faults import TIMEOUT, Faults, Peer, RequestFilter
+from ._faults import TIMEOUT, Faults, Peer, RecordedRequest, RequestFilter
 from ._types import Config, Data, Headers
 
-__all__ = ["Cluster", "Faults", "Kit", "Peer", "RequestFilter"]
+__all__ = ["Cluster", "Faults", "Kit", "Peer", "RecordedRequest", "RequestFilter"]
 
 _RETRY_MS = 10
 _HOUR = 3600

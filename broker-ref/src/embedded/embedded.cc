@@ -23,6 +23,7 @@
 #include "config/provided_values.h"
 #include "faults/http.h"
 #include "faults/injector.h"
+#include "faults/journal.h"
 #include "log/disk.h"
 #include "log/meta_properties.h"
 #include "raft/format.h"
@@ -56,7 +57,8 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   bool hasWarned = false;  ///< about the settings, which are the same for every node and restart
   std::string clusterId;   ///< empty for a standalone node
   std::optional<faults::Board> board;
-  Mutex mutex;  ///< guards `nodes`
+  std::shared_ptr<faults::Journal> journal;  ///< null without a fault port
+  Mutex mutex;                               ///< guards `nodes`
   std::vector<Node> nodes;
   class Control;
   std::unique_ptr<faults::Nodes> control;
@@ -215,7 +217,8 @@ void Embedded::State::setUpFaults() {
   for (const Node& node : nodes) ids.push_back(node.id);
   board.emplace(ids);
   control = std::make_unique<Control>(*this);
-  injector.emplace(*board, *control, isEnding);
+  if (options.faultPort) journal.reset(static_cast<faults::Journal*>(::calloc(1, sizeof(faults::Journal))), ::free);
+  injector.emplace(*board, *control, isEnding, journal.get());
 }
 
 std::string Embedded::State::voters() const {
@@ -260,7 +263,7 @@ Status Embedded::State::bind(Node& node) {
                              .logRequests = options.logRequests,
                              .durable = isKept,
                              .clusterId = clusterId,
-                             .faults = {&*board, static_cast<Slot>(node.id)}});
+                             .faults = {&*board, static_cast<Slot>(node.id), journal.get()}});
   if (!bound) return fail(bound.error());
   KLAMM_TRY(storeUsers(*config, isKept));
   node.broker = *std::move(bound);

@@ -4,10 +4,13 @@
 #include <klamm/broker/faults.h>
 #include <klamm/exceptions.h>
 
+#include <cmath>
+#include <sstream>
 #include <utility>
 
 #include "faults/command.h"
 #include "faults/http.h"
+#include "json/json.h"
 
 namespace klamm::broker {
 namespace {
@@ -36,6 +39,24 @@ namespace {
                      filter.skip) +
          options(ConnectionFilter{filter.node, filter.clientId}) + option("topic", filter.topic) +
          option("group", filter.group);
+}
+
+[[nodiscard]] RecordedRequest parseRecordedRequest(std::string_view line) {
+  const JsonTree json = JsonTree::parse(line).value_or(JsonTree());
+  if (const JsonTree* lost = json.find("lost"))
+    throwError(Error(ErrorCode::IllegalState, "the journal has overflowed: it starts after request " + lost->text));
+  const auto at = [&](std::string_view key) { return json.find(key) != nullptr ? *json.find(key) : JsonTree(); };
+  RecordedRequest request{std::llround(at("number").number),
+                          std::llround(at("time").number),
+                          static_cast<int>(at("node").number),
+                          at("api").text,
+                          at("client").text,
+                          at("group").text,
+                          at("detail").text,
+                          at("fault").text,
+                          at("error").text};
+  for (const JsonTree& topic : at("topics").items) request.topics.push_back(topic.text);
+  return request;
 }
 
 }  // namespace
@@ -95,6 +116,13 @@ void Faults::failRequests(std::string_view api, ErrorCode error, const RequestFi
 void Faults::failResponses(std::string_view api, ErrorCode error, const RequestFilter& filter) {
   runScenario(fmt::format("fail-responses {} {} {}", word(api), errorName(error), options(filter)));
 }
+void Faults::dropRequests(std::string_view api, const RequestFilter& filter) {
+  runScenario(fmt::format("drop-requests {} {}", word(api), options(filter)));
+}
+void Faults::dropResponses(std::string_view api, const RequestFilter& filter) {
+  runScenario(fmt::format("drop-responses {} {}", word(api), options(filter)));
+}
+void Faults::dropHeld(std::string_view api) { runScenario(fmt::format("drop-held {}", word(api))); }
 void Faults::holdRequests(std::string_view api, const RequestFilter& filter) {
   runScenario(fmt::format("hold-requests {} {}", word(api), options(filter)));
 }
@@ -105,6 +133,13 @@ int Faults::awaitHeld(std::string_view api, int count, Millis timeout) {
   return std::stoi(runScenario(fmt::format("await-held {} count={} timeout={}ms", word(api), count, timeout.count())));
 }
 void Faults::release(std::string_view api) { runScenario(fmt::format("release {}", word(api))); }
+
+std::vector<RecordedRequest> Faults::requests(std::string_view api, std::int64_t after) {
+  std::istringstream lines(runScenario(fmt::format("requests{} after={}", option("api", api), after)));
+  std::vector<RecordedRequest> found;
+  for (std::string line; std::getline(lines, line);) found.push_back(parseRecordedRequest(line));
+  return found;
+}
 
 void Faults::heal() { runScenario("heal"); }
 

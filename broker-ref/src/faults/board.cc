@@ -11,16 +11,23 @@
 #include <new>
 
 #include "base/platform/files.h"
+#include "faults/journal.h"
 
 namespace klamm::broker::faults {
 namespace {
+
+constexpr std::size_t kSharedBytes = sizeof(Board) + sizeof(Journal);
+
+[[nodiscard]] Journal* journalAfter(Board* board) {
+  return board->hasSharedJournal ? reinterpret_cast<Journal*>(board + 1) : nullptr;
+}
 
 [[nodiscard]] tl::unexpected<Error> sharedMemoryError() {
   return fail(ErrorCode::IoFailed, fmt::format("cannot share memory for faults: {}", std::strerror(errno)));
 }
 
 [[nodiscard]] Result<void*> map(int descriptor) {
-  void* memory = ::mmap(nullptr, sizeof(Board), PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
+  void* memory = ::mmap(nullptr, kSharedBytes, PROT_READ | PROT_WRITE, MAP_SHARED, descriptor, 0);
   if (memory == MAP_FAILED) return sharedMemoryError();
   return memory;
 }
@@ -45,21 +52,23 @@ Slot Board::senderOf(std::string_view clientId) const {
   return kClientSlot;
 }
 
-Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds) {
+Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds, bool hasJournal) {
   if (nodeIds.size() >= kSlots)
     return fail(ErrorCode::InvalidConfig, fmt::format("faults need a cluster of at most {} nodes", kSlots - 1));
   const int descriptor = platform::openAnonymousFile("klamm-faults");
-  if (descriptor < 0 || ::ftruncate(descriptor, sizeof(Board)) != 0) return sharedMemoryError();
+  if (descriptor < 0 || ::ftruncate(descriptor, kSharedBytes) != 0) return sharedMemoryError();
   KLAMM_TRY_ASSIGN(void* memory, map(descriptor));
-  return SharedBoard{new (memory) Board(nodeIds), descriptor};
+  auto* board = new (memory) Board(nodeIds);
+  board->hasSharedJournal = hasJournal;
+  return SharedBoard{board, descriptor, journalAfter(board)};
 }
 
 Result<Attachment> attachToInheritedBoard(Slot slot) {
   struct stat file = {};
-  if (slot >= kSlots || ::fstat(kBoardDescriptor, &file) != 0 || file.st_size != static_cast<off_t>(sizeof(Board)))
+  if (slot >= kSlots || ::fstat(kBoardDescriptor, &file) != 0 || file.st_size != static_cast<off_t>(kSharedBytes))
     return fail(ErrorCode::InvalidConfig, "--fault-slot only works under 'klamm cluster start' of the same version");
   KLAMM_TRY_ASSIGN(void* memory, map(kBoardDescriptor));
-  return Attachment{static_cast<Board*>(memory), slot};
+  return Attachment{static_cast<Board*>(memory), slot, journalAfter(static_cast<Board*>(memory))};
 }
 
 }  // namespace klamm::broker::faults

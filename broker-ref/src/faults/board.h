@@ -46,7 +46,7 @@ struct DiskFault {
   }
 };
 
-enum class Action : std::uint8_t { FailRequest, FailResponse, HoldRequest, HoldResponse };
+enum class Action : std::uint8_t { FailRequest, FailResponse, HoldRequest, HoldResponse, DropRequest, DropResponse };
 /// Exceeds every count, and leaves room to add the requests to skip.
 inline constexpr std::uint32_t kUnlimited = 0x80000000;
 
@@ -67,6 +67,7 @@ struct RequestFault {
   std::atomic<std::uint64_t> group = 0;   ///< nameHash()
   std::atomic<std::uint32_t> count = 0;
   std::array<std::atomic<std::uint32_t>, kSlots> held = {};
+  std::atomic<bool> dropsHeld = false;  ///< set when the fault ends
 };
 static_assert(std::atomic<RequestFault::Ticket>::is_always_lock_free);
 
@@ -97,12 +98,16 @@ struct Board {
   std::array<std::atomic<std::uint64_t>, kSlots> orders = {};
   std::array<RequestFault, 64> requests = {};
   std::atomic<bool> hasRequestFaults = false;
+  bool hasSharedJournal = false;
 };
+
+class Journal;
 
 /// Connects one node to a board. Without a board, the node runs no fault code.
 struct Attachment {
   Board* board = nullptr;
   Slot slot = 0;
+  Journal* journal = nullptr;  ///< null if requests are not recorded
 };
 
 /// The file descriptor on which a node's process inherits the board.
@@ -112,8 +117,9 @@ inline constexpr int kBoardDescriptor = 3;
 struct SharedBoard {
   Board* board = nullptr;
   int descriptor = -1;
+  Journal* journal = nullptr;
 };
-[[nodiscard]] Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds);
+[[nodiscard]] Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds, bool hasJournal);
 [[nodiscard]] Result<Attachment> attachToInheritedBoard(Slot slot);
 
 }  // namespace klamm::broker::faults

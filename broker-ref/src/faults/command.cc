@@ -110,8 +110,9 @@ template <class Field, class Value>
   if (kind == "TIME") return store(command.time, parseTime(word));
   if (kind == "TOPIC") return store(command.topic, parseName(word));
   if (kind == "GROUP") return store(command.group, parseName(word));
-  if (kind == "SKIP") return store(command.skip, parseNumber(word));
+  if (kind == "SKIP" || kind == "NUMBER") return store(command.skip, parseNumber(word));
   if (kind == "PARTITION") return store(command.partition, parseNumber(word));
+  command.hasApi |= kind == "API";
   if (kind == "API") return store(command.api, parseApi(word));
   if (kind == "ERROR") return store(command.error, parseError(word));
   if (kind == "ID") return store(command.clientId, parseName(word));

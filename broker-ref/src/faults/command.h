@@ -23,9 +23,10 @@ struct Command {
   std::string topic = {};
   std::int32_t partition = 0;
   protocol::ApiKey api = {};
+  bool hasApi = false;
   ErrorCode error = ErrorCode::None;
   std::uint32_t count = 1;
-  std::uint32_t skip = 0;
+  std::uint32_t skip = 0;  ///< also the number of a request in the journal
   std::string clientId = {};
   std::string group = {};
 };

@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "faults/journal.h"
 #include "faults/leaders.h"
 #include "protocol/api_table.h"
 
@@ -28,7 +29,8 @@ constexpr RequestFault::Ticket kEnded{0, 0};
 
 [[nodiscard]] bool isFree(const RequestFault& fault) {
   const RequestFault::Ticket ticket = fault.ticket;
-  const bool isExhausted = ticket.remaining == 0 && fault.error != ErrorCode::None;
+  const bool isExhausted =
+      ticket.remaining == 0 && fault.action != Action::HoldRequest && fault.action != Action::HoldResponse;
   return (ticket.serial == 0 || isExhausted) &&
          std::all_of(fault.held.begin(), fault.held.end(), [](const auto& count) { return count == 0; });
 }
@@ -48,7 +50,7 @@ Result<std::string> Injector::run(std::string_view scenario) {
     const std::int64_t time = systemClock().wallMillis();
     const Output output = (this->*kMethods[command.row])(command);
     if (!output) return fail(output.error().code(), command.place + output.error().context());
-    if (*output) printed += fmt::format("{}\n", **output);
+    if (*output) printed += (*output)->index() == 0 ? fmt::format("{}\n", get<0>(**output)) : get<1>(**output);
     if (listener_ && !*output && kMethods[command.row] != &Injector::sleep) listener_(command.text, time);
   }
   return printed;
@@ -210,6 +212,12 @@ Injector::Output Injector::failRequests(const Command& command) {
 Injector::Output Injector::failResponses(const Command& command) {
   return addRequestFault(Action::FailResponse, command);
 }
+Injector::Output Injector::dropRequests(const Command& command) {
+  return addRequestFault(Action::DropRequest, command);
+}
+Injector::Output Injector::dropResponses(const Command& command) {
+  return addRequestFault(Action::DropResponse, command);
+}
 Injector::Output Injector::holdRequests(const Command& command) {
   return addRequestFault(Action::HoldRequest, command);
 }
@@ -251,13 +259,25 @@ Injector::Output Injector::awaitHeld(const Command& command) {
   });
 }
 
+Injector::Output Injector::requests(const Command& command) {
+  if (journal_ == nullptr) return fail(ErrorCode::IllegalState, "only a cluster with a fault port records requests");
+  return journal_->print(command.skip, command.hasApi ? std::optional(command.api) : std::nullopt);
+}
+
+Injector::Output Injector::dropHeld(const Command& command) {
+  return endRequestFaults(command.api, command.time, true);
+}
+
 Injector::Output Injector::release(const Command& command) { return endRequestFaults(command.api, command.time); }
 
-Injector::Output Injector::endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout) {
+Injector::Output Injector::endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout, bool dropsHeld) {
   {
     const MutexLock lock(mutex_);
-    for (RequestFault& fault : board_.requests)
-      if (!api || fault.api == *api) fault.ticket = kEnded;
+    for (RequestFault& fault : board_.requests) {
+      if ((api && fault.api != *api) || fault.ticket.load().serial == 0) continue;
+      fault.dropsHeld = dropsHeld;
+      fault.ticket = kEnded;
+    }
     if (!api) board_.hasRequestFaults = false;
   }
   return retry(timeout, [&]() -> Output {

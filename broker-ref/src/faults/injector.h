@@ -6,6 +6,7 @@
 #include <optional>
 #include <string>
 #include <string_view>
+#include <variant>
 
 #include "base/mutex.h"
 #include "faults/command.h"
@@ -20,15 +21,16 @@ class Injector {
   using Listener = std::function<void(std::string_view command, std::int64_t time)>;
 
   /// Setting `isCancelled` ends all waits and fails the remaining commands.
-  Injector(Board& board, Nodes& nodes, const std::atomic<bool>& isCancelled, Listener listener = {})
-      : board_(board), nodes_(nodes), isCancelled_(isCancelled), listener_(std::move(listener)) {}
+  Injector(Board& board, Nodes& nodes, const std::atomic<bool>& isCancelled, Journal* journal = nullptr,
+           Listener listener = {})
+      : board_(board), nodes_(nodes), isCancelled_(isCancelled), journal_(journal), listener_(std::move(listener)) {}
 
   /// Parses the whole scenario, runs it up to the first failure, and returns its output.
   [[nodiscard]] Result<std::string> run(std::string_view scenario);
 
  private:
-  /// The node id that a command prints, if any.
-  using Output = Result<std::optional<std::int32_t>>;
+  /// The node id or the lines that a command prints, if any.
+  using Output = Result<std::optional<std::variant<std::int32_t, std::string>>>;
 #define KLAMM_COMMAND(method, syntax, summary) Output method(const Command& command);
 #include "faults/commands.def"
 #undef KLAMM_COMMAND
@@ -37,12 +39,13 @@ class Injector {
   Output retry(Millis timeout, const std::function<Output()>& attempt);
   Output addRequestFault(Action action, const Command& command);
   /// Ends the request faults of one API, or of all APIs if `api` is unset.
-  Output endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout);
+  Output endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout, bool dropsHeld = false);
   void forgetHeld(Slot node);
 
   Board& board_;
   Nodes& nodes_;
   const std::atomic<bool>& isCancelled_;
+  const Journal* journal_;
   const Listener listener_;
   Mutex mutex_;  ///< held while request faults are added or ended
   std::uint32_t lastSerial_ KLAMM_GUARDED_BY(mutex_) = 0;

@@ -1,4 +1,4 @@
-// Fails and holds requests and responses.
+// Fails, drops and holds requests and responses, and records requests in the journal.
 
 #include <algorithm>
 #include <functional>
@@ -8,6 +8,7 @@
 #include "faults/decorators.h"
 #include "faults/error_response.h"
 #include "faults/orders.h"
+#include "faults/journal.h"
 #include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"
@@ -26,6 +27,9 @@ using server::Dispatch;
 
 /// A node closes the connection of a request that would exceed this limit.
 constexpr std::size_t kMaxHeld = 1024;
+/// In the order of Action.
+constexpr const char* kActionNames[] = {"fail-request",  "fail-response", "hold-request",
+                                        "hold-response", "drop-request",  "drop-response"};
 
 /// Clients ignore a Metadata response without brokers, including its errors.
 void addBrokers(const Dispatch& dispatch, protocol::MetadataResponse& response) {
@@ -69,12 +73,13 @@ void respond(const Dispatch& dispatch, const Result<Parts>& frame) {
   return fetch && fetch->sessionEpoch > 0 ? std::optional(fetch->sessionId) : std::nullopt;
 }
 
-/// Returns whether a request concerns the topic and the group of a fault.
-[[nodiscard]] bool hasSubjectsOf(const RequestFault& fault, const Dispatch& dispatch) {
-  if (fault.topic == 0 && fault.group == 0) return true;
+void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::NetworkException, "injected fault")); }
+
+/// Returns the subjects of a request, with the sorted names of all its topics.
+[[nodiscard]] Subjects resolvedSubjects(const Dispatch& dispatch) {
   const protocol::MessageInfo* type = protocol::apiInfo(dispatch.request.api).request;
   const std::shared_ptr<void> request(type->create(), type->destroy);
-  if (!protocol::decodeInto({request.get(), type}, dispatch.body, dispatch.request.apiVersion)) return false;
+  if (!protocol::decodeInto({request.get(), type}, dispatch.body, dispatch.request.apiVersion)) return {};
   Subjects subjects = subjectsOf({request.get(), type});
   if (const auto session = continuedSession(dispatch)) {
     for (const SessionPartitionKey& key : dispatch.broker.fetches.sessions().keysOf(*session)) {
@@ -84,6 +89,16 @@ void respond(const Dispatch& dispatch, const Result<Parts>& frame) {
   }
   for (const Uuid& id : subjects.topicIds)
     if (const image::TopicImage* topic = dispatch.broker.image->topic(id)) subjects.topics.push_back(topic->name);
+  std::erase(subjects.topics, "");
+  std::sort(subjects.topics.begin(), subjects.topics.end());
+  subjects.topics.erase(std::unique(subjects.topics.begin(), subjects.topics.end()), subjects.topics.end());
+  return subjects;
+}
+
+/// Returns whether a request concerns the topic and the group of a fault.
+[[nodiscard]] bool hasSubjectsOf(const RequestFault& fault, const Dispatch& dispatch) {
+  if (fault.topic == 0 && fault.group == 0) return true;
+  const Subjects subjects = resolvedSubjects(dispatch);
   const auto contains = [](const std::vector<std::string>& names, std::uint64_t hash) {
     return hash == 0 ||
            std::any_of(names.begin(), names.end(), [hash](const auto& name) { return nameHash(name) == hash; });
@@ -99,6 +114,7 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
       : dispatch_(std::move(dispatch)), loop_(dispatch_.broker.loop), callback_(std::move(callback)) {}
 
   void respond(protocol::ConstMessage body, std::int16_t version) override {
+    dispatch_.target->reportErrors(body, version);
     frame_ = protocol::encodeResponseFrame(dispatch_.request.api, body, version, dispatch_.request.correlationId);
     deliver();
   }
@@ -125,14 +141,13 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
 class RequestFaults final : public server::RequestHook {
  public:
   RequestFaults(net::Loop& loop, Attachment node)
-      : board_(*node.board), slot_(node.slot), timer_(loop, [this] { poll(); }) {}
+      : board_(*node.board), slot_(node.slot), journal_(node.journal), timer_(loop, [this] { poll(); }) {}
   ~RequestFaults() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
     if (dispatch.request.clientId == kInjectorClientId) return serveOrder(dispatch, {&board_, slot_});
-    if (!board_.hasRequestFaults) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
-    while (const std::optional<Match> match = oldestMatch(dispatch, skipped)) {
+    while (const std::optional<Match> match = board_.hasRequestFaults ? oldestMatch(dispatch, skipped) : std::nullopt) {
       if (match->skips()) {
         if (claim(*match)) skipped = match->ticket.serial;
         continue;
@@ -140,13 +155,16 @@ class RequestFaults final : public server::RequestHook {
       // An incremental fetch omits unchanged partitions, so the error could not be reported for them. End the session,
       // which makes the client send a full fetch.
       if (match->error != ErrorCode::None && !concernsWholeRequest(match->error) && continuedSession(dispatch)) {
+        record(dispatch, "", ErrorCode::FetchSessionIdNotFound);
         respond(dispatch, errorFrame(dispatch, ErrorCode::FetchSessionIdNotFound));
         return true;
       }
       if (!claim(*match)) continue;
+      record(dispatch, kActionNames[static_cast<std::size_t>(match->action)], match->error);
       apply(*match, dispatch);
       return true;
     }
+    record(dispatch, "", ErrorCode::None);
     return false;
   }
 
@@ -165,8 +183,20 @@ class RequestFaults final : public server::RequestHook {
   };
   struct Held {
     Match match;
+    Dispatch dispatch;
     std::function<void()> resume;
   };
+
+  void record(const Dispatch& dispatch, const char* fault, ErrorCode injected) {
+    if (journal_ == nullptr || board_.senderOf(dispatch.request.clientId) != kClientSlot) return;
+    auto [texts, ids, groups, detail] = resolvedSubjects(dispatch);
+    const bool hasGroup = namesGroups(dispatch.request.api) && !groups.empty();
+    texts.insert(texts.begin(), {dispatch.request.clientId, hasGroup ? groups.front() : "", detail, fault});
+    const std::uint64_t number = journal_->add(dispatch.request.api, board_.ids[slot_], texts);
+    journal_->setError(number, injected);
+    if (injected != ErrorCode::None) return;
+    dispatch.target->onError = [journal = journal_, number](ErrorCode error) { journal->setError(number, error); };
+  }
 
   [[nodiscard]] bool selects(const RequestFault& fault, const server::RequestContext& request) const {
     if (fault.api != request.api || (fault.node != kAnySlot && fault.node != slot_)) return false;
@@ -201,6 +231,10 @@ class RequestFaults final : public server::RequestHook {
         return dispatch.serve(std::make_shared<Capture>(
             dispatch,
             [dispatch, frame = errorFrame(dispatch, match.error)](const Result<Parts>&) { respond(dispatch, frame); }));
+      case Action::DropRequest:
+        return drop(dispatch);
+      case Action::DropResponse:
+        return dispatch.serve(std::make_shared<Capture>(dispatch, [dispatch](const auto&) { drop(dispatch); }));
       case Action::HoldRequest:
         return hold(match, dispatch, [dispatch] { dispatch.serve(dispatch.target); });
       case Action::HoldResponse:
@@ -214,7 +248,7 @@ class RequestFaults final : public server::RequestHook {
     if (match.isReleased()) return resume();
     if (held_.size() >= kMaxHeld)
       return dispatch.target->close(Error(ErrorCode::IllegalState, "too many requests are being held"));
-    held_.push_back({match, std::move(resume)});
+    held_.push_back({match, dispatch, std::move(resume)});
     ++match.fault->held[slot_];
     if (!timer_.isSet()) timer_.setAfter(kPollInterval);
   }
@@ -222,7 +256,7 @@ class RequestFaults final : public server::RequestHook {
   void poll() {
     held_.remove_if([this](const Held& held) {
       if (!held.match.isReleased()) return false;
-      held.resume();
+      held.match.fault->dropsHeld ? drop(held.dispatch) : held.resume();
       --held.match.fault->held[slot_];
       return true;
     });
@@ -236,6 +270,7 @@ class RequestFaults final : public server::RequestHook {
 
   Board& board_;
   Slot slot_;
+  Journal* journal_;
   std::list<Held> held_;
   Timer timer_;
 };

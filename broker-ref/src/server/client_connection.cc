@@ -54,6 +54,7 @@ class ClientConnection::Target final : public FrameTarget {
     auto frame = protocol::encodeResponseFrame(context_.api, body, version, context_.correlationId);
     if (!frame) return close(frame.error());
     if (metrics_ != nullptr) count(frame->size(), errorsIn(body, version));
+    reportErrors(body, version);
     logRequest("");
     finish(*std::move(frame));
   }

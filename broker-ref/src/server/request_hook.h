@@ -1,10 +1,12 @@
 #pragma once
 // Lets fault injection take over a request before its handler runs.
 
+#include <functional>
 #include <memory>
 #include <utility>
 
 #include "server/handler_table.h"
+#include "server/request_metrics.h"
 
 namespace klamm::broker::server {
 
@@ -12,6 +14,14 @@ namespace klamm::broker::server {
 class FrameTarget : public ResponseTarget {
  public:
   virtual void sendFrame(Parts frame) = 0;
+  /// Passes the errors in a response to onError, if that is set.
+  void reportErrors(protocol::ConstMessage body, std::int16_t version) const {
+    if (!onError) return;
+    for (const auto& counted : errorsIn(body, version))
+      if (counted.first != ErrorCode::None) onError(counted.first);
+  }
+
+  std::function<void(ErrorCode)> onError;  ///< a hook may set this before the handler runs
 };
 
 /// A request that is ready for its handler. Threading: the loop.

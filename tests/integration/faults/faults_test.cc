@@ -6,6 +6,7 @@
 #include <csignal>
 #include <filesystem>
 
+#include "faults/journal.h"
 #include "fixture.h"
 #include "protocol/00_produce.h"
 #include "protocol/03_metadata.h"
@@ -269,6 +270,47 @@ TEST_P(EveryWay, DropsTheSelectedConnections) {
   cluster().pause(2);
   INJECT("drop-connections", dropConnections());
   EXPECT_THROW(INJECT("drop-connections node=2", dropConnections({.node = 2})), IllegalStateException);
+}
+
+TEST_P(EveryWay, DropsOneRequestOrResponseAndRecordsItDespiteAKill) {
+  start(1);
+  cluster().holdResponses("ApiVersions");
+  const auto bystander = ping(1);
+  cluster().awaitHeld("ApiVersions");
+  INJECT("drop-requests CreateTopics", dropRequests("CreateTopics"));
+  INJECT("drop-responses CreateTopics", dropResponses("CreateTopics"));
+  cluster().holdRequests("CreateTopics");
+  EXPECT_TRUE(create("lost").isDisconnected());
+  EXPECT_TRUE(create("stored").isDisconnected());
+  const auto held = create("lost");
+  cluster().awaitHeld("CreateTopics");
+  INJECT("drop-held CreateTopics", dropHeld("CreateTopics"));
+  EXPECT_TRUE(held.isDisconnected());
+  EXPECT_TRUE(bystander.isStalled());
+  EXPECT_EQ(errorOf(create("lost")), ErrorCode::None);
+  EXPECT_EQ(errorOf(create("stored", {1}, "a \"b\"\n")), ErrorCode::TopicAlreadyExists);
+  EXPECT_TRUE(exists("stored", 30s));
+  cluster().kill(1);
+  std::string journal;
+  for (const RecordedRequest& one : cluster().requests({}, 1))
+    journal += fmt::format("{} {} {} {}{};", one.number, one.client, one.topics.at(0), one.fault, one.error);
+  EXPECT_EQ(journal,
+            "2 test lost drop-request;3 test stored drop-response;4 test lost hold-request;5 test lost ;"
+            "6 a \"b\"\n stored TOPIC_ALREADY_EXISTS;");
+  EXPECT_EQ(cluster().requests("ApiVersions").size(), 1U);
+}
+
+TEST(Journal, NeedsAFaultPort) { EXPECT_THROW((void)Embedded::start().requests(), IllegalStateException); }
+
+TEST(Journal, ReportsAnOverflowAndLeavesOutTopicsThatDoNotFit) {
+  const auto journal = std::make_unique<faults::Journal>();
+  for (std::uint64_t i = 0; i <= faults::Journal::kCapacity; ++i) journal->add(ApiKey::Fetch, 1, {"", "", "", ""});
+  EXPECT_EQ(journal->print(0, ApiKey::Produce), "{\"lost\":1}\n");
+  EXPECT_EQ(journal->print(1, ApiKey::Produce), "");
+  const std::string huge(30000, 'x');
+  journal->add(ApiKey::Produce, 1, {huge, huge, huge, "", "short", huge});
+  journal->setError(2, ErrorCode::NotCoordinator);  // its entry has been reused
+  EXPECT_TRUE(journal->print(2, ApiKey::Produce).ends_with("[\"short\"],\"error\":\"\"}\n"));
 }
 
 TEST_F(FaultTest, FindsCoordinatorsAndTheControllerAgainAfterAKill) {

@@ -78,14 +78,16 @@ def test_every_fault_command_has_a_method_with_all_its_arguments():
     samples = dict(NODE=2, FROM="clients", TO=3, PARTITION=4, N=5, SKIP=6, COUNT="all", TIME=0.25)
     definitions = (ROOT / "broker-ref/src/faults/commands.def").read_text()
     faults, methods = Recorder(), {name for name in vars(testing.Faults) if not name.startswith("_")}
-    for verb, syntax, summary in re.findall(r'^KLAMM_COMMAND\(\w+, "(?!sleep)([a-z-]+)(.*?)", (.*)', definitions, re.M):
+    for verb, syntax, summary in re.findall(
+        r'^KLAMM_COMMAND\(\w+, "(?!sleep|requests)([a-z-]+)(.*?)", (.*)', definitions, re.M
+    ):
         arguments = [samples.get(kind, kind) for kind in re.findall(r" (\w+)", syntax)]
         options = {name: samples.get(kind, kind) for name, kind in re.findall(r"(\w+)=(\w+)", syntax)}
         methods.remove(name := verb.replace("-", "_"))
         assert getattr(faults, name)(*arguments, **options) == (7 if "Prints" in summary else None)
         words = [verb, *map(str, arguments), *(f"{name}={value}" for name, value in options.items())]
         assert faults.line == " ".join(words).replace("0.25", "250ms")
-    assert methods == {"run_scenario"}
+    assert methods == {"run_scenario", "requests"}
 
 
 @pytest.mark.kafka(users={"abe": "a", "admin": 'b\\n"'}, acls=True, tls=True)

@@ -38,6 +38,7 @@ struct EmbeddedOptions {
   /// Logs one line per request.
   bool logRequests = false;
   /// If set, accepts fault commands over HTTP on this port of 127.0.0.1, from any local user. 0 picks a free port.
+  /// Also turns on the journal that requests() reads.
   std::optional<std::uint16_t> faultPort = {};
   /// Passwords by user name. If there are any, clients must log in with PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512. A data
   /// directory that has been used before keeps its SCRAM credentials.

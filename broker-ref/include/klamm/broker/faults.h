@@ -7,9 +7,11 @@
 #include <klamm/error.h>
 
 #include <chrono>
+#include <cstdint>
 #include <optional>
 #include <string>
 #include <string_view>
+#include <vector>
 
 namespace klamm::broker {
 
@@ -41,6 +43,20 @@ struct ConnectionFilter {
   std::optional<int> node = {};
   /// Selects only the connections with this `client.id`. If empty, connections between nodes are skipped.
   std::string clientId = {};
+};
+
+/// A request that a client has sent. A text is empty if it does not apply.
+struct RecordedRequest {
+  std::int64_t number = 0;  ///< from 1, in the order in which the nodes have read the requests
+  std::int64_t time = 0;    ///< milliseconds since 1970
+  int node = 0;
+  std::string api = {};
+  std::string client = {};               ///< the `client.id`
+  std::string group = {};                ///< the first one that it names
+  std::string detail = {};               ///< "offset 5, 7" for a commit, and "commit" or "abort" for EndTxn
+  std::string fault = {};                ///< such as "fail-request" or "hold-response"
+  std::string error = {};                ///< an error in the response, such as "UNKNOWN_MEMBER_ID"
+  std::vector<std::string> topics = {};  ///< sorted; only the first ones if the texts exceed about 1,000 bytes
 };
 
 /// Injects faults into a cluster. Each call returns when its fault is in effect.
@@ -118,12 +134,22 @@ class KLAMM_EXPORT Faults {
   void failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter = {});
   /// Applies the next requests of an API, then responds with `error`.
   void failResponses(std::string_view api, ErrorCode error, const RequestFilter& filter = {});
+  /// Closes the connections of the next requests of an API, without applying them. Other connections stay open.
+  void dropRequests(std::string_view api, const RequestFilter& filter = {});
+  /// Applies the next requests of an API, then closes their connections instead of responding.
+  void dropResponses(std::string_view api, const RequestFilter& filter = {});
   /// Holds the next requests of an API until release(). Later requests on the same connection wait too.
   void holdRequests(std::string_view api, const RequestFilter& filter = {});
   /// Applies the next requests of an API, then holds their responses until release().
   void holdResponses(std::string_view api, const RequestFilter& filter = {});
   /// Waits until `count` requests or responses of an API are being held. Returns a node that holds one.
   int awaitHeld(std::string_view api, int count = 1, std::chrono::milliseconds timeout = kTimeout);
+  /// Ends all request faults of an API. Its held requests and responses are lost, and their connections close.
+  void dropHeld(std::string_view api);
+  /// Returns the requests of an API, or all if `api` is empty, whose number is above `after`. Leaves out those of the
+  /// nodes and the test kit. Throws IllegalStateException if the cluster has no fault port, or if more than 16,384
+  /// requests of any API have followed `after`.
+  [[nodiscard]] std::vector<RecordedRequest> requests(std::string_view api = {}, std::int64_t after = 0);
   /// Ends all request faults of an API and lets its held requests and responses continue.
   void release(std::string_view api);
 

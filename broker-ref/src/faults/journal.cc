@@ -1,0 +1,59 @@
+#include "faults/journal.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/peer_text.h"
+#include "json/json.h"
+#include "protocol/api_table.h"
+
+namespace klamm::broker::faults {
+
+std::uint64_t Journal::add(protocol::ApiKey api, std::int32_t node, const std::vector<std::string>& texts) {
+  std::string joined;
+  for (const std::string& text : texts) joined += shortened(text.substr(0, text.find('\0')), 256) + '\0';
+  const std::uint64_t number = ++last_;
+  Entry& entry = entries_[number % kCapacity];
+  entry.number = 0;
+  entry.time = systemClock().wallMillis();
+  entry.node = node;
+  entry.api = api;
+  entry.error = ErrorCode::None;
+  std::copy_n(joined.begin(), entry.size = std::min(joined.size(), entry.texts.size()), entry.texts.begin());
+  return entry.number = number;
+}
+
+void Journal::setError(std::uint64_t number, ErrorCode error) {
+  if (Entry& entry = entries_[number % kCapacity]; entry.number == number) entry.error = error;
+}
+
+std::string Journal::Entry::json() const {
+  const std::string joined(texts.begin(), texts.begin() + size);
+  std::vector<std::string> parts;
+  for (std::size_t at = 0, end = 0; (end = joined.find('\0', at)) != std::string::npos; at = end + 1)
+    parts.push_back(jsonString(joined.substr(at, end - at)));
+  if (parts.size() < 4) return {};  // it is being overwritten
+  return fmt::format(R"({{"number":{},"time":{},"node":{},"api":"{}","client":{},"group":{},"detail":{},"fault":{},)"
+                     "\"topics\":[{}],\"error\":\"{}\"}}\n",
+                     number.load(), time.load(), node.load(), protocol::apiInfo(api).name, parts[0], parts[1], parts[2],
+                     parts[3], fmt::join(parts.begin() + 4, parts.end(), ","),
+                     error == ErrorCode::None ? "" : errorName(error));
+}
+
+std::string Journal::print(std::uint64_t after, std::optional<protocol::ApiKey> api) const {
+  const std::uint64_t last = last_;
+  std::uint64_t lost = std::max(last, kCapacity) - kCapacity;
+  std::string lines;
+  for (std::uint64_t number = std::max(after, lost) + 1; number <= last; ++number) {
+    const Entry& entry = entries_[number % kCapacity];
+    const std::string line = entry.number == number && entry.api == api.value_or(entry.api) ? entry.json() : "";
+    if (last_ >= number + kCapacity) lost = number;
+    if (lost < number) lines += line;
+  }
+  return lost > after ? fmt::format("{{\"lost\":{}}}\n{}", lost, lines) : lines;
+}
+
+}  // namespace klamm::broker::faults
