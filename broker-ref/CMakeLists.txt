@@ -48,7 +48,13 @@ klamm_optimize_less(klamm_broker)
 set_property(TARGET klamm_broker PROPERTY UNITY_BUILD OFF)  # klamm-broker links only the objects that it needs
 target_include_directories(klamm_broker PUBLIC ${public})
 target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_producer klamm_consumer klamm_admin)
-klamm_public_target(klamm_embedded klamm::broker "${public};${PROJECT_SOURCE_DIR}/libclient/include" klamm_broker)
+
+# The explorer is a tool that uses only the broker's public interface. C++ tests get it with the broker's library.
+set(explore ${PROJECT_SOURCE_DIR}/tools/explore)
+klamm_layer(klamm_explore ${explore} INCLUDES ${PROJECT_SOURCE_DIR}/tools ${explore}/include DEPENDS klamm_broker)
+klamm_compile_alone(${explore}/embedded.cc)  # otherwise the klamm program would contain a broker
+klamm_optimize_less(klamm_explore)
+klamm_public_target(klamm_embedded klamm::broker "${public};${explore}/include;${PROJECT_SOURCE_DIR}/libclient/include" klamm_explore)
 
 # Each batch of the top layers includes most headers of the layers below, which is a third of its time.
 if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")

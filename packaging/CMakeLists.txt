@@ -10,7 +10,8 @@ set(KLAMM_SOVERSION 1)
 set(client_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
                   klamm_producer klamm_consumer klamm_admin klamm_processing)
 set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator
-                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http_server klamm_faults klamm_broker)
+                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http_server klamm_faults klamm_broker
+                  klamm_explore)
 # The client layers that the broker depends on. The broker's shared library includes them.
 set(common_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
                   klamm_producer klamm_consumer klamm_admin)
@@ -107,7 +108,8 @@ if(KLAMM_BUILD_BROKER)
   endif()
   klamm_installed(klamm_broker_shared SHARED klamm_broker EXPORT broker MAP ${PROJECT_SOURCE_DIR}/broker-ref/klamm_broker.map
                   OBJECTS ${common_layers} ${broker_layers})
-  install(DIRECTORY ${PROJECT_SOURCE_DIR}/broker-ref/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
+  install(DIRECTORY ${PROJECT_SOURCE_DIR}/broker-ref/include/klamm ${PROJECT_SOURCE_DIR}/tools/explore/include/klamm
+          DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   klamm_link_flags(broker_flags ${broker_needs})
   klamm_pkg_config(klamm_broker "A Kafka-compatible broker inside a process" klamm "${broker_flags}")
   install(TARGETS klamm-broker RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT klamm-broker)

@@ -25,9 +25,9 @@ klamm_compile_settings(klamm_ui_assets)
 target_include_directories(klamm_ui_assets PRIVATE ${src})
 
 # All commands. They are a library, so that tests can link them.
-set(elsewhere "/(manual_)?main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*")
+set(elsewhere "/(manual_)?main[.]cc|/schemas/formats/[^/]*|/registry/[^/]*|/tools/explore/[^/]*")
 if(NOT KLAMM_BUILD_BROKER)
-  string(APPEND elsewhere "|/kafka/storage/[^/]*")  # formats directories with the broker's code
+  string(APPEND elsewhere "|/kafka/storage/[^/]*|/cluster/explore/[^/]*")  # they use the broker's code
 endif()
 klamm_layer(klamm_tools ${src} EXCEPT "(${elsewhere})$" SOURCES ${src}/registry/command.cc INCLUDES ${src} DEPENDS klamm klamm_base
             PRIVATE klamm_record klamm_protocol klamm_net klamm_client klamm_security klamm_processing klamm_config klamm_http_server
@@ -35,7 +35,7 @@ klamm_layer(klamm_tools ${src} EXCEPT "(${elsewhere})$" SOURCES ${src}/registry/
 target_compile_definitions(klamm_tools PUBLIC KLAMM_VERSION="${PROJECT_VERSION}")
 if(KLAMM_BUILD_BROKER)
   target_compile_definitions(klamm_tools PRIVATE KLAMM_WITH_BROKER)
-  target_link_libraries(klamm_tools PRIVATE klamm_raft klamm_faults)
+  target_link_libraries(klamm_tools PRIVATE klamm_raft klamm_faults klamm_explore)
 endif()
 
 add_executable(klamm-cli main.cc)

@@ -14,7 +14,7 @@ if(NOT (KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS))
 endif()
 
 # Each public header must compile on its own.
-foreach(include libclient/include broker-ref/include tools/registry/include)
+foreach(include libclient/include broker-ref/include tools/explore/include tools/registry/include)
   file(GLOB_RECURSE headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR}/${include} ${PROJECT_SOURCE_DIR}/${include}/*.h)
   if(NOT KLAMM_HAS_PROTOBUF)
     list(REMOVE_ITEM headers klamm/serdes/protobuf.h)

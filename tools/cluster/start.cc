@@ -230,12 +230,8 @@ class LocalCluster {
 
   int runCommand(const std::string& faultUrl) const {
     if (!uiLink_.empty()) say("ui " + uiLink_);
-    PropertyMap variables{{"KLAMM_BOOTSTRAP", servers_},
-                          {"KAFKA_BOOTSTRAP_SERVERS", servers_},
-                          {"KLAMM_FAULTS", faultUrl},
-                          {"KLAMM_UI", uiLink_},
-                          {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory_).string()}};
-    if (registryPort_) variables["SCHEMA_REGISTRY_URL"] = registryUrl_;  // otherwise the user's own value stays
+    PropertyMap variables = clusterVariables(servers_, faultUrl, directory_, registryUrl_);
+    variables["KLAMM_UI"] = uiLink_;
     const int code = Supervisor::run(command_, variables);
     Supervisor::stopRequested = true;  // cancels the fault commands that still wait
     return code;
@@ -321,14 +317,8 @@ class LocalCluster {
 int startCluster(const Arguments& arguments) { return LocalCluster(arguments, {}).run(); }
 
 int runWithCluster(const Command& command, const Call& call) {
-  const std::vector<std::string>& words = call.words;
-  const auto dashes = std::ranges::find(words, "--");
-  const UsageError noCommand("put the command after two dashes: " + call.name + " -- COMMAND");
-  if (dashes == words.end() && !words.empty() && !words.front().starts_with('-')) throw noCommand;
-  const auto arguments = readCall(command, {call.name, {words.begin(), dashes}});
-  if (!arguments) return 0;
-  if (words.end() - dashes < 2) throw noCommand;
-  return LocalCluster(*arguments, {dashes + 1, words.end()}).run();
+  auto wrapped = readWrappingCall(command, call);
+  return wrapped ? LocalCluster(wrapped->arguments, std::move(wrapped->command)).run() : 0;
 }
 
 }  // namespace

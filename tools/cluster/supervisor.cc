@@ -11,6 +11,7 @@
 #include <cstdio>
 #include <cstdlib>
 #include <cstring>
+#include <filesystem>
 
 #include "base/platform/children.h"
 #include "common/tools.h"
@@ -70,6 +71,27 @@ void onClusterSignal(int number, siginfo_t* sender, void*) {
 }
 
 }  // namespace
+
+std::optional<WrappingCall> readWrappingCall(const Command& command, const Call& call) {
+  const std::vector<std::string>& words = call.words;
+  const auto dashes = std::ranges::find(words, "--");
+  const UsageError noCommand("put the command after two dashes: " + call.name + " -- COMMAND");
+  if (dashes == words.end() && !words.empty() && !words.front().starts_with('-')) throw noCommand;
+  const auto arguments = readCall(command, {call.name, {words.begin(), dashes}});
+  if (!arguments) return std::nullopt;
+  if (words.end() - dashes < 2) throw noCommand;
+  return WrappingCall{*arguments, {dashes + 1, words.end()}};
+}
+
+PropertyMap clusterVariables(const std::string& servers, const std::string& faultUrl, const std::string& directory,
+                             const std::string& registryUrl) {
+  PropertyMap variables{{"KLAMM_BOOTSTRAP", servers},
+                        {"KAFKA_BOOTSTRAP_SERVERS", servers},
+                        {"KLAMM_FAULTS", faultUrl},
+                        {"KLAMM_CLUSTER_DIR", std::filesystem::absolute(directory).string()}};
+  if (!registryUrl.empty()) variables["SCHEMA_REGISTRY_URL"] = registryUrl;  // otherwise the user's own value stays
+  return variables;
+}
 
 Supervisor::Supervisor(bool stopsOnEof, std::optional<int> parent) {
   struct sigaction action{};

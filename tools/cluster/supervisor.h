@@ -11,6 +11,18 @@
 
 namespace klamm::tools {
 
+/// The call of a tool that runs another command, which follows two dashes.
+struct WrappingCall {
+  Arguments arguments;
+  std::vector<std::string> command;
+};
+/// Returns nullopt if it has handled --help or --version. Throws UsageError.
+[[nodiscard]] std::optional<WrappingCall> readWrappingCall(const Command& command, const Call& call);
+
+/// Returns the environment variables that describe a cluster to such a command. `registryUrl` may be empty.
+[[nodiscard]] PropertyMap clusterVariables(const std::string& servers, const std::string& faultUrl,
+                                           const std::string& directory, const std::string& registryUrl);
+
 /// Handles SIGINT, SIGTERM, SIGQUIT and SIGHUP. A process has at most one. Threading: the main thread.
 class Supervisor {
  public:

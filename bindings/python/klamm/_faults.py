@@ -42,7 +42,7 @@ class RecordedRequest:
     group: str
     """The first group that the request names."""
     detail: str
-    """For a commit, its offsets, as in "offset 5, 7". For EndTxn, "commit" or "abort"."""
+    """For a commit, "offset 5, 7". For EndTxn, "commit" or "abort". Otherwise, it can be "transactional"."""
     fault: str
     """The fault that it met, such as "fail-request" or "hold-response"."""
     error: str

@@ -21,6 +21,7 @@ class SubjectReader final : public protocol::ConstVisitor {
   [[nodiscard]] Subjects read(protocol::ConstMessage request) {
     request.info->ops->read(request.object, *this);
     if (!isKeyAGroup_) found_.groups.clear();
+    if (isTransactional_ && found_.detail.empty()) found_.detail = "transactional";
     return std::move(found_);
   }
 
@@ -41,6 +42,7 @@ class SubjectReader final : public protocol::ConstVisitor {
 
   void text(const Field& field, const std::string* value) override {
     if (value == nullptr || value->empty()) return;
+    if (field.name == "transactionalId") isTransactional_ = true;
     if (isTopic(field.name)) found_.topics.push_back(*value);
     if (isGroup(field.name)) found_.groups.push_back(*value);
   }
@@ -71,6 +73,7 @@ class SubjectReader final : public protocol::ConstVisitor {
   std::string_view list_;
   Resource resource_ = Resource::Broker;
   bool isKeyAGroup_ = true;
+  bool isTransactional_ = false;
 };
 
 [[nodiscard]] bool namesTopicsAndGroups(protocol::ApiKey api) {

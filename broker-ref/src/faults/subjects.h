@@ -14,7 +14,7 @@ struct Subjects {
   std::vector<std::string> topics;
   std::vector<Uuid> topicIds;
   std::vector<std::string> groups;
-  std::string detail;  ///< the offsets of a commit, or how a transaction ends
+  std::string detail;  ///< see RecordedRequest
 };
 
 [[nodiscard]] Subjects subjectsOf(protocol::ConstMessage request);

@@ -1,0 +1,164 @@
+#include "cluster/explore/program.h"
+
+#include <fmt/format.h>
+#include <klamm/admin.h>
+#include <klamm/consumer.h>
+#include <sys/wait.h>
+
+#include <map>
+#include <optional>
+#include <set>
+#include <thread>
+
+#include "common/tools.h"
+#include "faults/board.h"
+
+namespace klamm::tools {
+namespace {
+
+using explore::Failure;
+
+constexpr std::uint64_t kMaxOutputMib = 64;
+constexpr Millis kCommandPollInterval{5};
+constexpr Millis kLagInterval{20};
+constexpr Millis kLagTimeout{1000};
+/// How long a command's children may outlive it. After SIGTERM, a shell ends at once while its child shuts down.
+constexpr Millis kTimeForChildren{100};
+constexpr Millis kTimeForChildrenToStop{10'000};
+
+/// Finds out whether groups have committed all their input.
+class LagProbe {
+ public:
+  explicit LagProbe(PropertyMap client) : config_(configOf(std::move(client))) {}
+
+  /// Returns a clause that says why a group is not done, or an empty string.
+  [[nodiscard]] std::string lagOf(const std::vector<std::string>& groups, explore::Trial& trial) {
+    try {
+      std::map<std::string, OffsetMap> committed;  // read before all ends, because one group may feed another
+      for (const std::string& group : groups) {
+        if (trial.topicsOf(group).empty()) return fmt::format("group {} had read no topic", group);
+        committed[group] =
+            admin_.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = kLagTimeout}).values.at(group).get();
+      }
+      for (const auto& [group, offsets] : committed)
+        for (const std::string& topic : trial.topicsOf(group))
+          if (hasRecordsAfter(offsets, topic)) return fmt::format("group {} had not committed all of {}", group, topic);
+      return {};
+    } catch (const KafkaException& error) {  // a node may be restarting
+      return fmt::format("the lag could not be read ({})", error.what());
+    }
+  }
+
+ private:
+  using Reader = Consumer<std::string, std::string>;
+
+  [[nodiscard]] static Config configOf(PropertyMap client) {
+    Config config{{"retry.backoff.ms", 10}, {"reconnect.backoff.ms", 10}};
+    for (const auto& [key, value] : client) config.set(key, value);
+    config.set("client.id", std::string(broker::faults::kInjectorClientId)).setLogger(nullptr);
+    return config;
+  }
+
+  /// Reads the gap to the end, because a group never commits past a transaction's marker unless a record follows it.
+  [[nodiscard]] bool hasRecordsAfter(const OffsetMap& committed, const std::string& topic) {
+    const TimePoint deadline = systemClock().now() + kLagTimeout;
+    std::map<TopicPartition, OffsetSpec> latest;
+    for (const PartitionInfo& info : reader_.partitionsFor(topic, kLagTimeout))
+      latest.emplace(TopicPartition{topic, info.partition}, OffsetSpec::latest());
+    const auto ends = admin_.listOffsets(latest, {.timeout = kLagTimeout});
+    for (const auto& [partition, end] : ends.values) {
+      const std::int64_t offset = committed.contains(partition) ? committed.at(partition).offset : 0;
+      if (offset >= end.get().offset) continue;
+      if (unread_.contains(partition) && unread_[partition] >= offset) return true;
+      reader_.assign({partition});
+      reader_.seek(partition, offset);
+      while (reader_.position(partition, kLagTimeout) < end.get().offset) {
+        const auto records = reader_.poll(kCommandPollInterval);
+        for (const auto& record : records) unread_[partition] = record.offset;
+        if (!records.empty() || systemClock().now() >= deadline) return true;
+      }
+    }
+    return false;
+  }
+
+  Config config_;
+  Admin admin_{config_};
+  Reader reader_{Config(config_)
+                     .set("isolation.level", "read_committed")
+                     .set("auto.offset.reset", "earliest")
+                     .set("allow.auto.create.topics", "false")
+                     .set("fetch.max.wait.ms", "20")};
+  std::map<TopicPartition, std::int64_t> unread_;  ///< the latest record that has been seen
+};
+
+/// One start of the program.
+class Incarnation {
+ public:
+  Incarnation(const Program& program, explore::Trial& trial) : program_(program), trial_(trial) {
+    if (!program.untilCommitted.empty()) probe_.emplace(program.client);
+  }
+
+  [[nodiscard]] Failure run() {
+    Failure failure = awaitCommand("program", tree_, program_.limits, [this] { return poll(); });
+    if (failure.isFinal && probe_) failure.what += isStopping_ ? " although it got SIGTERM" : " while " + lag_;
+    if (failure.isFinal || trial_.isCrashDue()) return failure;
+    const int status = tree_.state().status.value_or(0);
+    if (isStopping_ && (WIFSIGNALED(status) ? WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 128 + SIGTERM))
+      failure.what.clear();
+    awaitChildren();
+    return failure;
+  }
+
+ private:
+  /// Returns true if the program must crash now.
+  bool poll() {
+    if (probe_ && !isStopping_ && !trial_.isCrashDue() && systemClock().now() >= nextProbe_) {
+      lag_ = probe_->lagOf(program_.untilCommitted, trial_);
+      nextProbe_ = systemClock().now() + kLagInterval;
+      isStopping_ = lag_.empty();
+      if (isStopping_ && !trial_.isCrashDue()) tree_.terminate();
+    }
+    return trial_.isCrashDue();
+  }
+
+  void awaitChildren() {
+    const TimePoint deadline = systemClock().now() + (isStopping_ ? kTimeForChildrenToStop : kTimeForChildren);
+    while (!tree_.await(kCommandPollInterval, [](const auto& state) { return state.isGone; })) {
+      if (trial_.isCrashDue() || program_.limits.isCancelled()) return;
+      if (systemClock().now() >= deadline) return trial_.note("The program left processes behind, which were killed.");
+    }
+  }
+
+  const Program& program_;
+  explore::Trial& trial_;
+  std::optional<LagProbe> probe_;
+  ProcessTree tree_{program_.launch};
+  std::string lag_;
+  TimePoint nextProbe_ = {};
+  bool isStopping_ = false;
+};
+
+}  // namespace
+
+Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimits& limits,
+                     const std::function<bool()>& isEnough) {
+  const TimePoint deadline = systemClock().now() + limits.timeout;
+  const auto hasFlooded = [](const ProcessTree::State& state) { return state.printedBytes > kMaxOutputMib << 20U; };
+  while (!tree.await(kCommandPollInterval, [&](const auto& state) { return state.status || hasFlooded(state); })) {
+    if (limits.isCancelled()) throw ToolError("it was interrupted");
+    if (isEnough && isEnough()) return {};
+    if (systemClock().now() >= deadline) return {explore::hangOf(name, limits.timeout), tree.state().output, true};
+  }
+  const ProcessTree::State state = tree.state();
+  if (hasFlooded(state))
+    return {fmt::format("the {} printed more than {} MiB", name, kMaxOutputMib), state.output, true};
+  const int status = state.status.value_or(0);
+  if (WIFSIGNALED(status)) return {fmt::format("the {} died of signal {}", name, WTERMSIG(status)), state.output};
+  return {status == 0 ? "" : fmt::format("the {} exited with code {}", name, WEXITSTATUS(status)), state.output};
+}
+
+Failure Program::run(explore::Trial& trial) const {
+  return trial.supervise(separation, [&] { return Incarnation(*this, trial).run(); });
+}
+
+}  // namespace klamm::tools

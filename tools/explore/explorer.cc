@@ -1,0 +1,121 @@
+#include "explore/explorer.h"
+
+#include <fmt/format.h>
+
+#include <utility>
+
+namespace klamm::explore {
+namespace {
+
+constexpr int kMaxRepeat = 1000;
+
+[[nodiscard]] bool isSameFailure(const Finding& finding, Fault fault, const Outcome& outcome) {
+  fault.ordinal = finding.fault.ordinal;
+  return finding.failure.what == outcome.failure.what && finding.isReached == outcome.isReached &&
+         (!outcome.isReached || fault.text() == finding.fault.text());
+}
+
+}  // namespace
+
+Explorer::Explorer(Settings settings)
+    : settings_(std::move(settings)),
+      replay_(settings_.replay ? std::optional(Fault::parse(*settings_.replay)) : std::nullopt),
+      repeat_(settings_.repeat.value_or(replay_ ? 1 : 3)) {
+  settings_.selection.check();
+  if (repeat_ < 1 || repeat_ > kMaxRepeat) rejectOption(fmt::format("repeat must be 1 to {}", kMaxRepeat));
+  if (replay_ && settings_.separation)
+    plan(*settings_.separation);
+  else
+    queue_.resize(replay_ ? 1 : 2);
+}
+
+std::optional<Fault> Explorer::next() {
+  if (queue_.empty() || report_.error) return std::nullopt;
+  Fault fault = std::move(queue_.front());
+  queue_.pop_front();
+  ++running_;
+  return fault;
+}
+
+std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
+  --running_;
+  report_.notes.insert(outcome.notes.begin(), outcome.notes.end());
+  const bool isMissed = !outcome.isReached && fault.kind != Kind::None;
+  if (outcome.error) {
+    if (!report_.error) report_.error = outcome.error;
+  } else if (!isPlanned_) {
+    addBaseline(outcome);
+  } else {
+    Tally& tally = tallies_[fault.text()];
+    ++tally.runs;
+    if (outcome.failure && ++tally.failures == 1) addFailure(fault, outcome);
+    if (!outcome.failure && !isMissed) ++tally.passes;
+    if (!outcome.failure && isMissed && tally.runs == 1 && !replay_) queue_.push_back(fault);
+  }
+  ++finished_;
+  const char* verdict = outcome.error ? "stopped" : outcome.failure ? "FAILED" : isMissed ? "not reached" : "passed";
+  return fmt::format("[{}/{}] {}: {}", finished_,
+                     isPlanned_ ? std::to_string(finished_ + running_ + queue_.size()) : "?",
+                     fault.kind == Kind::None ? "without a fault" : fault.text(), verdict);
+}
+
+void Explorer::addBaseline(const Outcome& outcome) {
+  if (report_.error) return;
+  if (outcome.failure) {
+    report_.error = {outcome.failure.what + " in a run without a fault", outcome.failure.output};
+    if (!baselines_.empty()) report_.notes.insert("The first run passed. Does the test keep state between runs?");
+    return;
+  }
+  baselines_.push_back(outcome.history);
+  if (isDone()) plan(outcome.separation);
+}
+
+void Explorer::plan(Separation separation) {
+  isPlanned_ = true;
+  bool hasSkipped = false;
+  if (replay_) {
+    hasSkipped = replay_->needs() > separation;
+    if (!hasSkipped) queue_.resize(static_cast<std::size_t>(repeat_), *replay_);
+  } else {
+    Plan plan = makePlan(baselines_[0], baselines_[1], settings_.selection);
+    hasSkipped = std::erase_if(plan.faults, [&](const Fault& fault) { return fault.needs() > separation; }) > 0;
+    queue_.assign(plan.faults.begin(), plan.faults.end());
+    report_.notes.merge(plan.notes);
+  }
+  if (hasSkipped)
+    report_.notes.insert(fmt::format("Skipped crashes{}, which find most bugs. To try them, {}.",
+                                     separation == Separation::None ? " and rejections" : "", settings_.howToSeparate));
+  if (queue_.empty()) report_.error = {"no fault applies to this program"};
+  if (!replay_ && baselines_[0].empty()) report_.error = {"the program sent no request to the cluster of its run"};
+}
+
+void Explorer::addFailure(const Fault& fault, const Outcome& outcome) {
+  for (Finding& finding : report_.findings)
+    if (isSameFailure(finding, fault, outcome)) return finding.similar.push_back(fault.text());
+  report_.findings.emplace_back(fault, outcome).replay = replayCommand(fault);
+  if (!replay_) queue_.insert(queue_.end(), static_cast<std::size_t>(repeat_ - 1), fault);
+}
+
+std::string Explorer::replayCommand(const Fault& fault) const {
+  return settings_.beforeFault + shellWord(fault.text()) + settings_.afterFault;
+}
+
+Report Explorer::report() const {
+  Report report = report_;
+  for (const auto& [fault, tally] : tallies_) {
+    if (tally.passes + tally.failures == 0) {
+      report.unreached.push_back(fault);
+      continue;
+    }
+    report.runs += replay_ ? tally.passes + tally.failures : 1;
+    report.failed += replay_ ? tally.failures : tally.failures > 0;
+  }
+  for (Finding& finding : report.findings) {
+    finding.attempts = tallies_.at(finding.fault.text()).runs;
+    finding.failures = tallies_.at(finding.fault.text()).failures;
+  }
+  if (report.runs == 0 && !report.error) report.error = {"no fault was reached"};
+  return report;
+}
+
+}  // namespace klamm::explore

@@ -1,0 +1,210 @@
+#include "explore/planner.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+#include <klamm/exceptions.h>
+
+#include <algorithm>
+#include <iterator>
+#include <map>
+#include <span>
+#include <sstream>
+#include <utility>
+
+#include "base/text.h"
+#include "protocol/api_table.h"
+
+namespace klamm::explore {
+namespace {
+
+using Names = std::set<std::string>;
+
+/// In the order of Kind.
+constexpr std::string_view kKindNames[] = {"none",   "lose-request", "lose-response", "kill-node",
+                                           "reject", "evict",        "crash-before",  "crash-after"};
+constexpr auto kFaultNames = std::span(kKindNames).subspan(1);
+
+/// The number of other requests depends on timing.
+constexpr std::string_view kDefaultApis[] = {"Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn"};
+
+/// Revoked permissions, because they say nothing about the record: a correct program may skip an invalid one.
+constexpr std::pair<std::string_view, std::string_view> kRejections[] = {
+    {"Produce", "TOPIC_AUTHORIZATION_FAILED"},     {"Fetch", "TOPIC_AUTHORIZATION_FAILED"},
+    {"ListOffsets", "TOPIC_AUTHORIZATION_FAILED"}, {"OffsetCommit", "GROUP_AUTHORIZATION_FAILED"},
+    {"OffsetFetch", "GROUP_AUTHORIZATION_FAILED"}, {"TxnOffsetCommit", "GROUP_AUTHORIZATION_FAILED"},
+    {"JoinGroup", "GROUP_AUTHORIZATION_FAILED"},   {"EndTxn", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"}};
+
+[[nodiscard]] bool isListed(const auto& names, std::string_view name) {
+  return std::find(std::begin(names), std::end(names), name) != std::end(names);
+}
+
+[[nodiscard]] Kind kindNamed(std::string_view name) {
+  if (!isListed(kFaultNames, name))
+    rejectOption(fmt::format("unknown fault '{}': use {}", name, fmt::join(kFaultNames, ", ")));
+  return static_cast<Kind>(std::ranges::find(kKindNames, name) - kKindNames);
+}
+
+void checkApi(std::string_view name) {
+  if (std::ranges::none_of(protocol::allApis(), [&](const protocol::ApiInfo& api) { return api.name == name; }))
+    rejectOption(fmt::format("unknown API '{}': use Kafka's names, such as Produce or OffsetCommit", name));
+}
+
+[[nodiscard]] Requests seriesIn(const Requests& requests, const Fault& series) {
+  Requests found;
+  std::ranges::copy_if(requests, std::back_inserter(found), [&](const auto& one) { return series.counts(one); });
+  return found;
+}
+
+[[nodiscard]] Names clientsOf(const Requests& requests) {
+  Names names;
+  for (const RecordedRequest& request : requests) names.insert(request.client);
+  return names;
+}
+
+[[nodiscard]] Names topicsOf(const Requests& requests) {
+  Names names;
+  for (const RecordedRequest& request : requests) names.insert(request.topics.begin(), request.topics.end());
+  return names;
+}
+
+/// Returns the names that both runs have used. The empty name, which matches any, replaces all others.
+[[nodiscard]] Names stableNames(const Names& first, const Names& second) {
+  Names stable;
+  for (const std::string& name : first) stable.insert(second.contains(name) && isWord(name) ? name : "");
+  return stable;
+}
+
+class Planner {
+ public:
+  Planner(const Requests& first, const Requests& second, const Selection& selection)
+      : first_(first), second_(second), selection_(selection) {}
+
+  [[nodiscard]] Plan plan() {
+    std::vector<std::string> apis = selection_.apis;
+    if (apis.empty()) apis.assign(std::begin(kDefaultApis), std::end(kDefaultApis));
+    for (const std::string& api : apis) addApi(api);
+    const auto joined = std::ranges::find_if(first_, isFromMember);
+    for (const auto& [number, point] : points_) addFaults(point, joined != first_.end() && joined->number < number);
+    if (points_.empty())
+      plan_.notes.insert(fmt::format("The fault points are these requests: {}.", fmt::join(apis, ", ")));
+    for (const std::string& client : selection_.clients)
+      if (!clientsOf(first_).contains(client)) plan_.notes.insert(fmt::format("No client has the id {}.", client));
+    return plan_;
+  }
+
+ private:
+  void addApi(const std::string& api) {
+    const Requests sent = seriesIn(first_, {.api = api});
+    if (sent.empty() && !selection_.apis.empty()) plan_.notes.insert(fmt::format("The program sent no {}.", api));
+    if (std::ranges::any_of(sent, [](const auto& request) { return !request.fault.empty(); })) {
+      plan_.notes.insert(fmt::format("Skipped {}, because the test injects its own faults there.", api));
+      return;
+    }
+    for (const std::string& client : stableNames(clientsOf(sent), clientsOf(seriesIn(second_, {.api = api})))) {
+      if (!selection_.clients.empty() && !isListed(selection_.clients, client)) continue;
+      const Fault series{.api = api, .client = client};
+      // A rare topic, such as one for dead letters, must not get lost in the middle of a series.
+      Names topics = stableNames(topicsOf(seriesIn(sent, series)), topicsOf(seriesIn(second_, series)));
+      if (api != "Produce" || topics.size() < 2) topics = {""};
+      for (const std::string& topic : topics) addSeries({.api = api, .client = client, .topic = topic});
+    }
+  }
+
+  void addSeries(Fault point) {
+    const Requests sent = seriesIn(first_, point);
+    const auto again = std::ssize(seriesIn(second_, point));
+    const auto count = selection_.all ? std::ssize(sent) : std::clamp<std::ptrdiff_t>(again, 1, std::ssize(sent));
+    for (point.ordinal = 1; point.ordinal <= count; ++point.ordinal) {
+      if (selection_.all || point.ordinal <= 2 || point.ordinal == count)
+        points_[sent[static_cast<std::size_t>(point.ordinal - 1)].number] = point;
+    }
+  }
+
+  void addFaults(Fault fault, bool hasJoined) {
+    for (const std::string_view name : kFaultNames) {
+      fault.kind = kindNamed(name);
+      if (!selection_.faults.empty() && !isListed(selection_.faults, name)) continue;
+      if (fault.kind == Kind::Evict && !hasJoined) continue;
+      if (fault.kind == Kind::Reject && rejectionOf(fault.api).empty()) continue;
+      plan_.faults.push_back(fault);
+    }
+  }
+
+  const Requests& first_;
+  const Requests& second_;
+  const Selection& selection_;
+  std::map<std::int64_t, Fault> points_;  ///< by their request in the first run, which can belong to several series
+  Plan plan_;
+};
+
+}  // namespace
+
+Fault Fault::parse(std::string_view text) {
+  if (trimmed(text) == kKindNames[0]) return {};
+  std::istringstream words{std::string(text)};
+  std::string name;
+  std::string point;
+  words >> name >> point;
+  const std::size_t mark = point.find('#');
+  Fault fault{kindNamed(name), point.substr(0, mark), parseDecimal<int>(point.substr(mark + 1)).value_or(0)};
+  bool isValid = fault.ordinal > 0;
+  for (std::string word; words >> word;) {
+    std::string& value = word.starts_with("client=") ? fault.client : fault.topic;
+    value = word.substr(word.find('=') + 1);
+    isValid &= (word.starts_with("client=") || word.starts_with("topic=")) && isWord(value);
+  }
+  if (!isValid) rejectOption(fmt::format("expected a fault such as 'evict Produce#2 client=billing', got '{}'", text));
+  checkApi(fault.api);
+  if (fault.kind == Kind::Reject && rejectionOf(fault.api).empty()) rejectOption("cannot reject " + fault.api);
+  return fault;
+}
+
+std::string Fault::text() const {
+  const std::string_view name = kKindNames[static_cast<std::size_t>(kind)];
+  return kind == Kind::None ? std::string(name) : fmt::format("{} {}#{}{}", name, api, ordinal, filter());
+}
+
+std::string Fault::filter() const {
+  return (client.empty() ? "" : " client=" + client) + (topic.empty() ? "" : " topic=" + topic);
+}
+
+bool Fault::counts(const RecordedRequest& request) const {
+  return request.api == api && (client.empty() || request.client == client) &&
+         (topic.empty() || isListed(request.topics, topic));
+}
+
+Separation Fault::needs() const {
+  return isCrash() ? Separation::Process : kind == Kind::Reject ? Separation::Function : Separation::None;
+}
+
+void Selection::check() const {
+  for (const std::string& name : faults) (void)kindNamed(name);
+  for (const std::string& name : apis) checkApi(name);
+  for (const std::string& name : clients)
+    if (!isWord(name)) rejectOption(fmt::format("the client id '{}' must be a single word", name));
+}
+
+Plan makePlan(const Requests& first, const Requests& second, const Selection& selection) {
+  return Planner(first, second, selection).plan();
+}
+
+std::string_view rejectionOf(std::string_view api) {
+  for (const auto& [name, error] : kRejections)
+    if (name == api) return error;
+  return {};
+}
+
+bool isDefaultApi(std::string_view api) { return isListed(kDefaultApis, api); }
+
+bool isFromMember(const RecordedRequest& request) {
+  return request.api == "JoinGroup" || request.api == "Heartbeat" || request.api == "ConsumerGroupHeartbeat";
+}
+
+bool isWord(std::string_view name) {
+  return !name.empty() && name.size() < 250 && name.front() != '#' &&
+         std::ranges::all_of(name, [](unsigned char c) { return c > ' '; });
+}
+
+void rejectOption(const std::string& message) { throwError(Error(ErrorCode::InvalidConfig, message)); }
+
+}  // namespace klamm::explore

@@ -1,0 +1,67 @@
+#pragma once
+// Chooses the faults to try, from the requests of runs without a fault.
+
+#include <klamm/broker/faults.h>
+
+#include <cstdint>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+namespace klamm::explore {
+
+using broker::RecordedRequest;
+using Requests = std::vector<RecordedRequest>;
+
+enum class Kind : std::uint8_t { None, LoseRequest, LoseResponse, KillNode, Reject, Evict, CrashBefore, CrashAfter };
+
+/// How far the program is separate from its check. Each level allows more faults.
+enum class Separation : std::uint8_t { None, Function, Process };
+
+/// One fault at one request, written as "crash-before Produce#2 client=billing", or "none".
+struct Fault {
+  Kind kind = Kind::None;
+  std::string api = {};
+  int ordinal = 0;          ///< from 1, among the requests that counts() accepts
+  std::string client = {};  ///< empty: any
+  std::string topic = {};   ///< empty: any
+
+  /// Throws InvalidConfigurationException.
+  [[nodiscard]] static Fault parse(std::string_view text);
+  [[nodiscard]] std::string text() const;
+  /// Returns the client and the topic as options of a fault command, each after a space.
+  [[nodiscard]] std::string filter() const;
+  [[nodiscard]] bool counts(const RecordedRequest& request) const;
+  [[nodiscard]] bool isCrash() const { return kind == Kind::CrashBefore || kind == Kind::CrashAfter; }
+  [[nodiscard]] Separation needs() const;
+};
+
+/// What the user wants explored. An empty list selects the default.
+struct Selection {
+  bool all = false;  ///< every request, instead of the first two and the last of each series
+  std::vector<std::string> faults = {};
+  std::vector<std::string> apis = {};
+  std::vector<std::string> clients = {};
+
+  /// Throws InvalidConfigurationException for an unknown name.
+  void check() const;
+};
+
+struct Plan {
+  std::vector<Fault> faults;
+  std::set<std::string> notes;  ///< what was left out, and why
+};
+
+/// Takes the requests of two runs, so that it can recognise generated names and varying batches.
+[[nodiscard]] Plan makePlan(const Requests& first, const Requests& second, const Selection& selection);
+
+/// Returns an error that clients do not retry, or an empty string if the API has none.
+[[nodiscard]] std::string_view rejectionOf(std::string_view api);
+[[nodiscard]] bool isDefaultApi(std::string_view api);
+[[nodiscard]] bool isFromMember(const RecordedRequest& request);
+/// Returns whether a fault command can take this name.
+[[nodiscard]] bool isWord(std::string_view name);
+[[noreturn]] void rejectOption(const std::string& message);
+
+}  // namespace klamm::explore

@@ -1,0 +1,222 @@
+#include "explore/report.h"
+
+#include <fmt/format.h>
+#include <fmt/ranges.h>
+
+#include <algorithm>
+#include <cctype>
+#include <sstream>
+
+#include "base/peer_text.h"
+#include "base/text.h"
+#include "json/json.h"
+
+namespace klamm::explore {
+namespace {
+
+using Lines = std::vector<std::string>;
+
+constexpr std::ptrdiff_t kLinesBefore = 4;
+constexpr std::ptrdiff_t kLinesAfter = 7;
+constexpr std::size_t kOutputLines = 12;
+
+struct Wording {
+  std::string_view clause;  ///< {0} is the request, {1} "stored" or "applied", {2} the node and {3} the error
+  std::string_view mark;    ///< in the timeline
+  std::string_view produceHint;
+  std::string_view otherHint;
+};
+
+constexpr std::string_view kResendHint =
+    "The client cannot know that the records were stored. Without enable.idempotence, a retry stores them twice.";
+constexpr std::string_view kUnknownHint =
+    "A call that fails may still have taken effect. Retry it instead of repeating the work.";
+constexpr std::string_view kEvictHint =
+    "A rebalance can take partitions away at any time. Drop unfinished work, and go back to the committed offsets.";
+constexpr std::string_view kRepeatHint =
+    "A restart repeats the work since the last commit. Make that harmless, or put work and offsets in one transaction.";
+
+/// In the order of Kind.
+constexpr Wording kWordings[] = {
+    {},
+    {"The program's {0} was lost with its connection", "lost",
+     "Let the producer retry, with enable.idempotence to keep the order, and check the result of every send.",
+     "Not every client repeats a lost request. Check the result of the call, and retry it."},
+    {"The response to the program's {0} was lost", "applied, but its response is lost", kResendHint, kUnknownHint},
+    {"Node {2} {1} the program's {0} but died before it responded", "applied, but gets no response", kResendHint,
+     kUnknownHint},
+    {"The program's {0} was rejected with {3}", "rejected",
+     "flush() need not report a failed send. Check every result before you commit, and seek back after an abort.",
+     "A failed commit or an abort does not move the consumer. Seek back to the committed offsets, or exit."},
+    {"The program was removed from its group just before its {0} arrived", "arrives after the next event", kEvictHint,
+     kEvictHint},
+    {"The program crashed before its {0} was {1}", "never arrives",
+     "A send is lost in a crash until it is acknowledged. Only then commit the input, or mark it as done.",
+     kRepeatHint},
+    {"The program crashed just after its {0} was {1}", "applied", kRepeatHint,
+     "A restart skips all committed input, and repeats the rest. Commit exactly the work that is durable."}};
+
+[[nodiscard]] const Wording& wordingOf(const Fault& fault) { return kWordings[static_cast<std::size_t>(fault.kind)]; }
+
+[[nodiscard]] std::string_view hintOf(const Finding& finding) {
+  if (!finding.isReached) return "The test also fails without a fault. It may be flaky, or keep state between runs.";
+  return finding.fault.api == "Produce" ? wordingOf(finding.fault).produceHint : wordingOf(finding.fault).otherHint;
+}
+
+[[nodiscard]] std::string ordinalText(int number) {
+  constexpr const char* kEndings[] = {"th", "st", "nd", "rd"};
+  return fmt::format("{}{}", number, kEndings[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : number % 10]);
+}
+
+/// Removes colours and other control characters, and shortens the line.
+[[nodiscard]] std::string plainLine(std::string_view line) {
+  std::string plain;
+  for (std::size_t at = 0; at < line.size(); ++at) {
+    if (line.substr(at).starts_with("\x1b["))
+      at = std::min(line.find_first_not_of("0123456789;?", at + 2), line.size());
+    else
+      plain += static_cast<unsigned char>(line[at]) < ' ' ? ' ' : line[at];
+  }
+  return shortened(plain.erase(plain.find_last_not_of(' ') + 1), 240);
+}
+
+/// Keeps both ends, because Java starts a stack trace with its message and Python ends it that way.
+[[nodiscard]] std::string excerptOf(const std::string& output) {
+  Lines lines;
+  std::istringstream stream(output);
+  for (std::string line; std::getline(stream, line);)
+    if (!trimmed(line).empty()) lines.push_back(plainLine(line));
+  if (lines.size() > kOutputLines) *lines.erase(lines.begin() + 4, lines.end() - (kOutputLines - 4)) = "...";
+  return fmt::to_string(fmt::join(lines, "\n"));
+}
+
+[[nodiscard]] std::string quotedOutput(const std::string& excerpt) {
+  std::string text;
+  std::istringstream stream(excerpt);
+  for (std::string line; std::getline(stream, line);) text += "   | " + line + "\n";
+  return text;
+}
+
+[[nodiscard]] bool isHit(const Fault& fault, const RecordedRequest& request) {
+  return fault.counts(request) && !request.fault.empty();
+}
+
+[[nodiscard]] std::string subjectOf(const RecordedRequest& request) {
+  Lines parts = request.topics;
+  if (parts.empty() && !request.group.empty()) parts.push_back(request.group);
+  if (!request.detail.empty()) parts.push_back(request.detail);
+  return shortened(plainLine(fmt::to_string(fmt::join(parts, ", "))), 60);
+}
+
+[[nodiscard]] std::string summaryOf(const Fault& fault, const Outcome& outcome) {
+  if (fault.kind == Kind::None) return fmt::format("Without a fault, {}.", outcome.failure.what);
+  if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.what);
+  const auto found = std::ranges::find_if(outcome.history, [&](const auto& one) { return isHit(fault, one); });
+  const RecordedRequest hit = found == outcome.history.end() ? RecordedRequest() : *found;
+  std::string request = ordinalText(fault.ordinal) + " " + fault.api;
+  if (!subjectOf(hit).empty()) request += " (" + subjectOf(hit) + ")";
+  return fmt::format(fmt::runtime(wordingOf(fault).clause), request, fault.api == "Produce" ? "stored" : "applied",
+                     hit.node, rejectionOf(fault.api)) +
+         fmt::format(", and {}.", outcome.failure.what);
+}
+
+[[nodiscard]] bool isWorthShowing(const Fault& fault, const RecordedRequest& entry) {
+  if (isFromMember(entry) && entry.error.empty() == (entry.api == "JoinGroup")) return true;
+  return entry.api.empty() || entry.api == fault.api || isDefaultApi(entry.api);
+}
+
+[[nodiscard]] Lines timelineOf(const Fault& fault, const Requests& history) {
+  Lines lines;
+  std::ptrdiff_t centre = -1;
+  int ordinal = 0;
+  for (const RecordedRequest& entry : history) {
+    if (!isWorthShowing(fault, entry)) continue;
+    std::string text = entry.api + (fault.counts(entry) ? fmt::format("#{}", ++ordinal) : "");
+    text = entry.api.empty() ? "** " + entry.detail
+                             : fmt::format("{:<17} {}: {}", text, shortened(entry.client, 30), subjectOf(entry));
+    if (!entry.error.empty()) text += " -> " + entry.error;
+    if (centre < 0 && isHit(fault, entry)) {
+      centre = std::ssize(lines);
+      text += fmt::format("   <== {}", wordingOf(fault).mark);
+    }
+    lines.push_back(plainLine(fmt::format("{:>6} ms  {}", entry.time - history.front().time, text)));
+  }
+  if (centre < 0) centre = std::ssize(lines);
+  const auto omit = [&](std::ptrdiff_t from, std::ptrdiff_t to) {
+    if (to - from > 1)
+      *lines.erase(lines.begin() + from, lines.begin() + to - 1) = fmt::format("{:11}({} more)", "", to - from);
+  };
+  omit(centre + 1 + kLinesAfter, std::ssize(lines));
+  omit(0, centre - kLinesBefore);
+  return lines;
+}
+
+[[nodiscard]] std::string runsText(int count) { return fmt::format("{} run{}", count, count == 1 ? "" : "s"); }
+
+[[nodiscard]] std::string textOf(const Finding& finding) {
+  std::string text = finding.summary + "\n" + quotedOutput(finding.failure.output);
+  for (const std::string& line : finding.timeline) text += "   " + line + "\n";
+  text += fmt::format("   Hint: {}\n", hintOf(finding));
+  if (!finding.similar.empty())
+    text += fmt::format("   Also fails with: {}\n", shortened(fmt::to_string(fmt::join(finding.similar, ", ")), 200));
+  return text + fmt::format("   Fails in {} of {}. To replay it:\n     {}\n", finding.failures,
+                            runsText(finding.attempts), finding.replay);
+}
+
+[[nodiscard]] std::string jsonList(const auto& texts) {
+  Lines items;
+  for (const std::string& text : texts) items.push_back(jsonString(text));
+  return fmt::format("[{}]", fmt::join(items, ","));
+}
+
+[[nodiscard]] std::string jsonOf(const Finding& finding) {
+  return fmt::format(R"({{"fault":{},"summary":{},"failure":{},"output":{},"timeline":{},"hint":{},"replay":{},)"
+                     R"("failures":{},"attempts":{},"similar":{}}})",
+                     jsonString(finding.fault.text()), jsonString(finding.summary), jsonString(finding.failure.what),
+                     jsonString(finding.failure.output), jsonList(finding.timeline), jsonString(hintOf(finding)),
+                     jsonString(finding.replay), finding.failures, finding.attempts, jsonList(finding.similar));
+}
+
+}  // namespace
+
+Finding::Finding(const Fault& cause, const Outcome& outcome)
+    : fault(cause),
+      isReached(outcome.isReached),
+      failure{outcome.failure.what, excerptOf(outcome.failure.output)},
+      summary(summaryOf(cause, outcome)),
+      timeline(timelineOf(cause, outcome.history)) {}
+
+std::string Report::text() const {
+  std::string text;
+  for (std::size_t i = 0; i < findings.size(); ++i) text += fmt::format("{}. {}\n", i + 1, textOf(findings[i]));
+  if (!unreached.empty()) text += "Not reached, because the program sent fewer requests in these runs:\n";
+  for (const std::string& fault : unreached) text += "   " + fault + "\n";
+  for (const std::string& note : notes) text += note + "\n";
+  if (error)
+    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete", error.what,
+                        quotedOutput(excerptOf(error.output)));
+  if (runs == 0) return text;
+  return text + fmt::format("{}, {} failed{}\n", runsText(runs), failed,
+                            unreached.empty() ? "" : fmt::format(", {} not reached", unreached.size()));
+}
+
+std::string Report::json() const {
+  constexpr const char* kResults[] = {"passed", "failed", "unexplored"};
+  Lines items;
+  for (const Finding& finding : findings) items.push_back(jsonOf(finding));
+  return fmt::format(R"({{"result":"{}","runs":{},"failed":{},"findings":[{}],"unreached":{},"notes":{},"error":{}}})",
+                     kResults[exitCode()], runs, failed, fmt::join(items, ","), jsonList(unreached), jsonList(notes),
+                     error ? jsonString(trimmed(error.what + "\n" + excerptOf(error.output))) : "null");
+}
+
+std::string shellWord(std::string_view word) {
+  const auto isPlain = [](unsigned char c) {
+    return std::isalnum(c) != 0 || std::string_view("-_./=:,+@").find(static_cast<char>(c)) != std::string_view::npos;
+  };
+  if (!word.empty() && std::ranges::all_of(word, isPlain)) return std::string(word);
+  std::string quoted = "'";
+  for (const char c : word) quoted += c == '\'' ? std::string("'\\''") : std::string(1, c);
+  return quoted + "'";
+}
+
+}  // namespace klamm::explore

@@ -1,0 +1,218 @@
+#include "explore/trial.h"
+
+#include <fmt/format.h>
+#include <klamm/exceptions.h>
+
+#include <algorithm>
+#include <exception>
+#include <thread>
+
+#include "base/process.h"
+
+namespace klamm::explore {
+namespace {
+
+constexpr int kMaxRestarts = 3;
+constexpr Millis kWatchInterval{40};
+/// The program runs on for this long before a crash, so that it does whatever it does without waiting for the response.
+constexpr Millis kTimeToRunOn{30};
+/// An entry gets its error with the response, so the latest ones are read again.
+constexpr std::int64_t kReadAgain = 32;
+constexpr std::size_t kMaxRequests = 200'000;
+
+/// In the order of Kind.
+constexpr std::string_view kCommands[] = {"",
+                                          "drop-requests",
+                                          "drop-responses",
+                                          "hold-responses",
+                                          "fail-requests",
+                                          "hold-requests",
+                                          "hold-requests",
+                                          "hold-responses"};
+
+[[nodiscard]] std::string_view commandOf(const Fault& fault) { return kCommands[static_cast<std::size_t>(fault.kind)]; }
+[[nodiscard]] bool holds(const Fault& fault) { return commandOf(fault).starts_with("hold"); }
+
+}  // namespace
+
+std::string hangOf(std::string_view step, Millis timeout) {
+  return fmt::format("the {} was still running after {:g} s", step, std::chrono::duration<double>(timeout).count());
+}
+
+void Trial::guarded(const std::function<void()>& commands) {
+  try {
+    if (!outcome_.error) commands();
+  } catch (const std::exception& error) {
+    outcome_.error = {fmt::format("a command to the cluster failed in the run '{}'", fault_.text()), error.what()};
+  }
+}
+
+void Trial::open() {
+  guarded([this] {
+    const Requests earlier = readJournal(latest_);
+    opened_ = latest_ = earlier.empty() ? latest_ : earlier.back().number;
+    arm();
+  });
+  const MutexLock lock(mutex_);
+  topics_.clear();
+  members_.clear();
+  isCrashDue_ = false;
+  isOpen_ = true;
+  watcher_ = startThread([this] { guarded([this] { watch(); }); });
+}
+
+void Trial::arm() {
+  const auto seen = std::ranges::count_if(requests_, [this](const auto& one) { return fault_.counts(one.second); });
+  isArmed_ = !outcome_.isReached && seen < fault_.ordinal;
+  if (!isArmed_) return;
+  cluster_.runScenario(fmt::format("{} {} {} skip={}{}", commandOf(fault_), fault_.api,
+                                   fault_.kind == Kind::Reject ? rejectionOf(fault_.api) : "",
+                                   fault_.ordinal - 1 - seen, fault_.filter()));
+}
+
+void Trial::watch() {
+  for (; isOpen_; refresh()) {
+    if (isArmed_ && holds(fault_)) {
+      injectIfHeld(kWatchInterval);
+      continue;
+    }
+    const MutexLock lock(mutex_);
+    if (closed_.waitUntil(mutex_, systemClock().now() + kWatchInterval, [this] { return !isOpen_; })) return;
+  }
+}
+
+void Trial::stopWatching() {
+  {
+    const MutexLock lock(mutex_);
+    isOpen_ = false;
+  }
+  closed_.notifyAll();
+  if (watcher_.joinable()) watcher_.join();
+}
+
+void Trial::close() {
+  if (!isOpen_) return;
+  stopWatching();
+  guarded([this] {
+    if (isArmed_ && holds(fault_)) injectIfHeld({});  // a program can end without waiting for its last response
+    if (isArmed_) cluster_.release(fault_.api);
+    if (isCrashDue_) cluster_.dropHeld(fault_.api);
+    refresh();
+  });
+}
+
+void Trial::injectIfHeld(Millis timeout) {
+  int node = 0;
+  try {
+    node = cluster_.awaitHeld(fault_.api, 1, timeout);
+  } catch (const TimeoutException&) {
+    return;
+  }
+  isArmed_ = false;
+  outcome_.isReached = true;
+  refresh();
+  inject(node);
+}
+
+void Trial::inject(int node) {
+  if (fault_.isCrash()) {
+    std::this_thread::sleep_for(kTimeToRunOn);
+    isCrashDue_ = true;
+  } else if (fault_.kind == Kind::Evict) {
+    addEvent("the program's members are removed from their groups");
+    outcome_.isReached = expireMembers();
+    cluster_.release(fault_.api);
+  } else {  // the node must come back, because it may have the only replica of a partition
+    addEvent(fmt::format("node {} is killed and restarted", node));
+    cluster_.runScenario(fmt::format("kill {0}\nrelease {1}\nrestart {0}", node, fault_.api));
+  }
+}
+
+bool Trial::expireMembers() {
+  bool hasExpired = false;
+  for (const auto& [group, client] : members_) {
+    hasExpired |= isWord(group);
+    if (isWord(group))
+      cluster_.runScenario("expire-members " + group + (isWord(client) ? " client=" + client : ""));
+    else
+      note(
+          "Members cannot be removed from a group whose id is not a single word, so a restart waits for their "
+          "sessions.");
+  }
+  return hasExpired;
+}
+
+Failure Trial::supervise(Separation separation, const std::function<Failure()>& start) {
+  outcome_.separation = separation;
+  for (int restarts = 0;; ++restarts) {
+    open();
+    Failure failure = start();
+    close();
+    if (separation == Separation::None || failure.isFinal) return failure;
+    const bool needsRestart = isCrashDue_ || (failure && outcome_.isReached && restarts < kMaxRestarts);
+    if (needsRestart) addEvent((isCrashDue_ ? "the program is killed" : failure.what) + ", and starts again");
+    guarded([&] {
+      expireMembers();
+      // A successor with another transactional id would wait for the timeout of an open transaction. And the check
+      // must see the markers of the last one.
+      if (hasTransactions_) cluster_.runScenario(needsRestart ? "advance 1m" : "advance 0ms");
+    });
+    if (failure && restarts == kMaxRestarts) failure.what += fmt::format(" even after {} restarts", restarts);
+    if (!needsRestart || outcome_.error) return failure;
+  }
+}
+
+Requests Trial::readJournal(std::int64_t after) {
+  constexpr std::string_view kLost = R"({"lost":)";
+  for (std::int64_t margin = 1;; margin *= 8) {
+    try {
+      return cluster_.requests({}, after);
+    } catch (const IllegalStateException&) {
+      const std::string lines = cluster_.runScenario(fmt::format("requests api=EndTxn after={}", after));
+      if (!lines.starts_with(kLost)) throw;
+      after = std::stoll(lines.substr(kLost.size())) + margin;
+    }
+  }
+}
+
+void Trial::refresh() {
+  const Requests recent = readJournal(std::max(opened_, latest_ - kReadAgain));
+  hasOverflowed_ |= requests_.size() >= kMaxRequests || (!recent.empty() && recent[0].number > latest_ + kReadAgain);
+  const MutexLock lock(mutex_);
+  for (const RecordedRequest& request : recent) {
+    latest_ = request.number;
+    outcome_.isReached |= !holds(fault_) && fault_.counts(request) && !request.fault.empty();
+    hasTransactions_ |= request.detail == "transactional" || request.api.find("Txn") != std::string::npos;
+    if (requests_.size() >= kMaxRequests) continue;
+    requests_[request.number] = request;
+    if (isFromMember(request)) members_.emplace(request.group, request.client);
+    if (!request.group.empty()) topics_[request.group].insert(request.topics.begin(), request.topics.end());
+  }
+}
+
+void Trial::addEvent(std::string text) {
+  outcome_.history.push_back({.number = latest_, .time = systemClock().wallMillis(), .detail = std::move(text)});
+}
+
+std::set<std::string> Trial::topicsOf(const std::string& group) {
+  const MutexLock lock(mutex_);
+  return topics_[group];
+}
+
+void Trial::note(std::string sentence) {
+  const MutexLock lock(mutex_);
+  notes_.insert(std::move(sentence));
+}
+
+Outcome Trial::outcome(Failure failure) {
+  if (hasOverflowed_) note("The program sent too many requests to record them all. Give it less input.");
+  Outcome outcome = outcome_;
+  outcome.failure = std::move(failure);
+  for (const auto& request : requests_) outcome.history.push_back(request.second);
+  std::ranges::stable_sort(outcome.history, {}, [](const auto& one) { return std::pair(one.number, one.api.empty()); });
+  const MutexLock lock(mutex_);
+  outcome.notes = notes_;
+  return outcome;
+}
+
+}  // namespace klamm::explore

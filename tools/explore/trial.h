@@ -1,0 +1,82 @@
+#pragma once
+// Injects the fault of one run, using only the fault commands that any test can use.
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/thread.h"
+#include "explore/outcome.h"
+
+namespace klamm::explore {
+
+/// A run's cluster sets these to 1, because the default of 50 partitions takes long to create and to delete.
+inline constexpr const char* kInternalPartitionKeys[] = {"offsets.topic.num.partitions",
+                                                         "transaction.state.log.num.partitions"};
+
+/// Returns Failure::what for a step that has taken too long.
+[[nodiscard]] std::string hangOf(std::string_view step, Millis timeout);
+
+/// Requests belong to the program, and can meet the fault, only between open() and close(). Meanwhile, a thread reads
+/// the journal and waits for the chosen request. A failed fault command becomes Outcome::error.
+///
+/// Threading: one thread. The cluster must have a journal, and must be running until close() has returned.
+class Trial {
+ public:
+  Trial(broker::Faults& cluster, Fault fault) : cluster_(cluster), fault_(std::move(fault)) {}
+  ~Trial() { stopWatching(); }
+
+  void open();
+  /// Does nothing unless the trial is open.
+  void close();
+  /// Calls `start` between open() and close(). If the program is separate from its check, restarts it as a supervisor
+  /// would. `start` must kill the program and return when isCrashDue().
+  [[nodiscard]] Failure supervise(Separation separation, const std::function<Failure()>& start);
+
+  [[nodiscard]] bool isCrashDue() const { return isCrashDue_; }
+  /// Returns the topics whose offsets the program has read or committed for a group since open().
+  [[nodiscard]] std::set<std::string> topicsOf(const std::string& group);
+  /// Adds a sentence to the report.
+  void note(std::string sentence);
+  [[nodiscard]] Outcome outcome(Failure failure);
+
+ private:
+  void guarded(const std::function<void()>& commands);
+  void arm();
+  void watch();
+  void stopWatching();
+  void injectIfHeld(Millis timeout);
+  void inject(int node);
+  /// Returns false if the program has joined no group.
+  bool expireMembers();
+  [[nodiscard]] Requests readJournal(std::int64_t after);
+  void refresh();
+  void addEvent(std::string text);
+
+  broker::Faults& cluster_;
+  const Fault fault_;
+  Thread watcher_;
+  std::atomic<bool> isOpen_ = false;
+  std::atomic<bool> isCrashDue_ = false;
+
+  // These belong to the watcher while it runs.
+  bool isArmed_ = false;
+  bool hasOverflowed_ = false;
+  bool hasTransactions_ = false;
+  std::int64_t opened_ = 0;  ///< the last request before open()
+  std::int64_t latest_ = 0;
+  std::map<std::int64_t, RecordedRequest> requests_;
+  std::set<std::pair<std::string, std::string>> members_;  ///< group and client
+  Outcome outcome_;                                        ///< its history has only the events
+
+  Mutex mutex_;
+  std::map<std::string, std::set<std::string>> topics_ KLAMM_GUARDED_BY(mutex_);
+  std::set<std::string> notes_ KLAMM_GUARDED_BY(mutex_);
+  CondVar closed_;
+};
+
+}  // namespace klamm::explore
