@@ -2,6 +2,7 @@
 import abc
 import dataclasses
 import json
+from datetime import timedelta
 from typing import Literal, TypeAlias, TypedDict, Unpack
 
 from . import _arguments, errors
@@ -181,6 +182,16 @@ class Faults(abc.ABC):
         Raises KafkaTimeoutError if the group has no working coordinator for `timeout` seconds.
         """
         self._run("expire-members", {"client": client, "timeout": timeout}, group=group)
+
+    def advance(self, seconds: float | timedelta, *, timeout: float = TIMEOUT) -> None:
+        """Makes the records, producer ids, committed offsets and transactions that exist now older.
+
+        Blocks until the running nodes have expired, aborted and compacted what is due, and raises KafkaTimeoutError if
+        that takes more than `timeout` seconds. Clocks and sessions do not move. advance(0) only waits for the markers
+        of the transactions that are ending.
+        """
+        amount = seconds.total_seconds() if isinstance(seconds, timedelta) else seconds
+        self._run("advance", {"timeout": timeout}, seconds=amount)
 
     def fail_requests(self, api: str, error: str, **which: Unpack[RequestFilter]) -> None:
         """Responds to the next requests of an API with an error, without applying them.

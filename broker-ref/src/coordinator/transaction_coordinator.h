@@ -36,6 +36,8 @@ class TransactionCoordinator {
   /// Responds with one transaction or an error.
   void describe(const std::string& id, Respond<TransactionList> respond);
   void list(TransactionShard::Filter filter, Respond<TransactionList> respond);
+  /// Gives fault commands access to the shards.
+  [[nodiscard]] ShardHost<TransactionShard>& shards() noexcept { return host_; }
 
  private:
   using Runtime = ShardRuntime<TransactionShard>;

@@ -109,6 +109,9 @@ void Faults::expireMembers(std::string_view group, std::string_view clientId, Mi
   runScenario(
       fmt::format("expire-members {}{} timeout={}ms", word(group), option("client", clientId), timeout.count()));
 }
+void Faults::advance(Millis time, Millis timeout) {
+  runScenario(fmt::format("advance {}ms timeout={}ms", time.count(), timeout.count()));
+}
 
 void Faults::failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter) {
   runScenario(fmt::format("fail-requests {} {} {}", word(api), errorName(error), options(filter)));

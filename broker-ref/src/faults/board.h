@@ -12,6 +12,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "protocol/api_key.h"
+#include "work/ages.h"
 
 namespace klamm::broker::faults {
 
@@ -75,6 +76,9 @@ static_assert(std::atomic<RequestFault::Ticket>::is_always_lock_free);
 [[nodiscard]] std::uint64_t nameHash(std::string_view name);
 inline constexpr std::uint64_t kEveryClient = 2;
 
+/// What `advance` expects of a node. The others will soon replace a node that is FailingOver, but not one that is Away.
+enum class Presence : std::uint8_t { Serving, FailingOver, Away };
+
 /// The injector writes the board and the nodes read it. It contains no pointers or locks, so processes can share it,
 /// and a node that is killed or paused blocks nobody. A fault is in effect as soon as it is stored.
 ///
@@ -96,6 +100,10 @@ struct Board {
   std::array<std::atomic<std::uint64_t>, kSlots> drops = {};
   /// The nameHash() of the key of the order that a node may carry out, or 0.
   std::array<std::atomic<std::uint64_t>, kSlots> orders = {};
+  Jumps jumps = {};
+  /// These two are valid only during `advance`. It does not wait for transactions that begin after this wall time.
+  std::atomic<std::int64_t> advanceBegan = 0;
+  std::array<std::atomic<Presence>, kSlots> presence = {};
   std::array<RequestFault, 64> requests = {};
   std::atomic<bool> hasRequestFaults = false;
   bool hasSharedJournal = false;

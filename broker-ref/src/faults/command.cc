@@ -11,6 +11,7 @@
 
 #include "base/peer_text.h"
 #include "base/read_file.h"
+#include "base/text.h"
 #include "base/time_text.h"
 #include "faults/subjects.h"
 #include "protocol/api_table.h"
@@ -75,6 +76,14 @@ constexpr std::string_view kServedApis[] = {
   return expected("a duration of at most an hour, such as 250ms or 5s", word);
 }
 
+[[nodiscard]] Result<Millis> parseJump(std::string_view word) {
+  // parseShortDuration() takes only 49 days in milliseconds, which is the unit that the C++ and Python methods send.
+  const auto millis = word.ends_with("ms") ? parseDecimal<Millis::rep>(word.substr(0, word.size() - 2)) : std::nullopt;
+  const Millis time = millis ? Millis(*millis) : parseShortDuration(word).value_or(Millis(-1));
+  if (time >= Millis(0) && time <= std::chrono::days(36'500)) return time;
+  return expected("a duration of at most 36500d, such as 250ms, 5s, 10m, 2h or 8d", word);
+}
+
 [[nodiscard]] Result<protocol::ApiKey> parseApi(std::string_view word) {
   const bool isServed = std::find(std::begin(kServedApis), std::end(kServedApis), word) != std::end(kServedApis);
   for (const protocol::ApiInfo& api : protocol::allApis())
@@ -108,6 +117,7 @@ template <class Field, class Value>
     return command.to != command.from ? Status() : expected("a different node for the other end of the link", word);
   }
   if (kind == "TIME") return store(command.time, parseTime(word));
+  if (kind == "DURATION") return store(command.duration, parseJump(word));
   if (kind == "TOPIC") return store(command.topic, parseName(word));
   if (kind == "GROUP") return store(command.group, parseName(word));
   if (kind == "SKIP" || kind == "NUMBER") return store(command.skip, parseNumber(word));

@@ -20,6 +20,7 @@ struct Command {
   Slot from = kClientSlot;
   Slot to = kClientSlot;
   Millis time = std::chrono::seconds(30);  ///< a delay or a timeout
+  Millis duration = {};                    ///< how far to advance
   std::string topic = {};
   std::int32_t partition = 0;
   protocol::ApiKey api = {};

@@ -15,6 +15,8 @@ namespace klamm::broker::faults {
 namespace {
 
 constexpr Millis kMaxBackoff{20};
+/// A client's coarse clock must have passed a jump's instant, or its next record would count as old.
+constexpr Millis kClientClockLag{20};
 constexpr RequestFault::Ticket kEnded{0, 0};
 
 [[nodiscard]] tl::unexpected<Error> notYet(std::string reason) {
@@ -204,6 +206,33 @@ Injector::Output Injector::expireMembers(const Command& command) {
     KLAMM_TRY(tryExpireMembers(board_, nodes_, command, deadline));
     return {};
   });
+}
+
+Injector::Output Injector::advance(const Command& command) {
+  const TimePoint deadline = systemClock().now() + command.time;
+  // With real waiting, the work that is due now would be done at the start, and its results would age too.
+  KLAMM_TRY(settle(command, deadline, command.duration > Millis(0)));
+  if (command.duration == Millis(0)) return {};
+  const std::int64_t instant = systemClock().wallMillis();
+  std::this_thread::sleep_for(kClientClockLag);
+  if (const MutexLock lock(mutex_); !board_.jumps.add(instant, command.duration.count()))
+    return fail(ErrorCode::IllegalState, fmt::format("time can advance only {} times", board_.jumps.list.size()));
+  if (const Status settled = settle(command, deadline, true); !settled)
+    return fail(settled.error().code(), "the time has advanced, but " + settled.error().context());
+  return {};
+}
+
+Status Injector::settle(const Command& command, TimePoint deadline, bool runsChecks) {
+  board_.advanceBegan = systemClock().wallMillis();
+  for (const Task task : {Task::EndTransactions, Task::StartChecks, Task::FinishChecks}) {
+    const auto attempt = [&]() -> Output {
+      KLAMM_TRY(tryOnAllBrokers(board_, nodes_, task, command.time == Millis(0) ? TimePoint::max() : deadline));
+      return {};
+    };
+    KLAMM_TRY(retry(std::max(std::chrono::ceil<Millis>(deadline - systemClock().now()), Millis(0)), attempt));
+    if (!runsChecks) break;
+  }
+  return {};
 }
 
 Injector::Output Injector::failRequests(const Command& command) {

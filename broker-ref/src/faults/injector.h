@@ -40,6 +40,8 @@ class Injector {
   Output addRequestFault(Action action, const Command& command);
   /// Ends the request faults of one API, or of all APIs if `api` is unset.
   Output endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout, bool dropsHeld = false);
+  /// Lets the transactions end that are due. With `runsChecks`, also expires and compacts everything that is due.
+  Status settle(const Command& command, TimePoint deadline, bool runsChecks);
   void forgetHeld(Slot node);
 
   Board& board_;
@@ -47,7 +49,7 @@ class Injector {
   const std::atomic<bool>& isCancelled_;
   const Journal* journal_;
   const Listener listener_;
-  Mutex mutex_;  ///< held while request faults are added or ended
+  Mutex mutex_;  ///< held while request faults are added or ended, and while a jump is added
   std::uint32_t lastSerial_ KLAMM_GUARDED_BY(mutex_) = 0;
 };
 

@@ -10,7 +10,6 @@
 #include "client/socket_network_client.h"
 #include "config/node_config.h"
 #include "coordinator/shard_of.h"
-#include "faults/orders.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
 #include "protocol/43_elect_leaders.h"
@@ -124,14 +123,15 @@ template <class Request>
   return false;
 }
 
-[[nodiscard]] Status sendOrder(Board& board, Slot slot, const Peer& broker, Order order) {
+/// Returns the node's sumOfLeaderEpochs().
+[[nodiscard]] Result<std::int32_t> sendOrder(Board& board, Slot slot, const Peer& broker, Order order) {
   order.memberId = std::to_string(systemRandom().next());
   std::uint64_t key = nameHash(order.memberId);
   if (std::uint64_t none = 0; !board.orders[slot].compare_exchange_strong(none, key))
     return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", board.ids[slot]));
   const auto response = sendRequest(broker, order);
   board.orders[slot].compare_exchange_strong(key, 0);  // the node must ignore an order that arrives late
-  if (response) return {};
+  if (response) return response->memberEpoch;
   return fail(response.error().code(), fmt::format("node {}: {}", board.ids[slot], response.error().context()));
 }
 
@@ -194,9 +194,37 @@ Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, Time
   const auto slot = board.slotOf(id);
   const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
   if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
-  Order order{.groupId = command.group};
+  Order order{.groupId = command.group, .memberEpoch = static_cast<std::int32_t>(Task::ExpireMembers)};
   if (!command.clientId.empty()) order.instanceId = command.clientId;
-  return sendOrder(board, *slot, *broker, order);
+  KLAMM_TRY(sendOrder(board, *slot, *broker, order));
+  return {};
+}
+
+Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline) {
+  std::size_t running = 0;
+  bool isCut = false;
+  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+    running += nodes.state(slot) == NodeState::Serving || nodes.state(slot) == NodeState::Starting ? 1 : 0;
+    isCut |= hasCutLink(board, slot);
+  }
+  const bool canElect = !isCut && running > board.nodes / 2;
+  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+    const NodeState state = nodes.state(slot);
+    if (state == NodeState::Starting && canElect)
+      return fail(ErrorCode::NetworkException, fmt::format("node {} has not joined the cluster", board.ids[slot]));
+    const Presence absence = state == NodeState::Stopped && canElect ? Presence::FailingOver : Presence::Away;
+    board.presence[slot] = state == NodeState::Serving ? Presence::Serving : absence;
+  }
+  std::optional<std::int32_t> previous;
+  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+    const auto broker = servingBroker(nodes, slot, deadline);
+    if (!broker) continue;
+    KLAMM_TRY_ASSIGN(const auto sum, sendOrder(board, slot, *broker, {.memberEpoch = static_cast<std::int32_t>(task)}));
+    // Otherwise each of two brokers might leave a partition to the other.
+    if (canElect && std::exchange(previous, sum).value_or(sum) != sum)
+      return fail(ErrorCode::LeaderNotAvailable, "the brokers do not agree on the leaders");
+  }
+  return {};
 }
 
 Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {

@@ -4,6 +4,7 @@
 
 #include "faults/command.h"
 #include "faults/nodes.h"
+#include "faults/orders.h"
 
 namespace klamm::broker::faults {
 
@@ -23,6 +24,9 @@ namespace klamm::broker::faults {
 
 /// Makes the coordinator remove the members of `command.group`, or only those with `command.clientId`.
 [[nodiscard]] Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, TimePoint deadline);
+
+/// Gives every serving broker one task of `advance`. Succeeds if all are done, and know the same leaders.
+[[nodiscard]] Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline);
 
 /// Takes the next step towards making `command.node` the leader. Succeeds once every serving broker names that leader,
 /// except for brokers with a cut link.

@@ -41,12 +41,28 @@ void expireMembers(BrokerContext& broker, const Order& order, const OrderDone& d
   });
 }
 
+void carryOut(const Order& order, BrokerContext& broker, Aging& aging, const OrderDone& done) {
+  const auto task = static_cast<Task>(order.memberEpoch);
+  if (task == Task::ExpireMembers) return expireMembers(broker, order, done);
+  Status status;
+  if (task == Task::EndTransactions) status = aging.endTransactions(broker);
+  if (task == Task::StartChecks) aging.startChecks(broker);
+  if (task == Task::FinishChecks) status = aging.finishChecks(broker);
+  return status ? done(ErrorCode::None, "") : done(status.error().code(), status.error().context());
+}
+
 }  // namespace
 
-bool serveOrder(const server::Dispatch& dispatch, Attachment node) {
-  if (dispatch.request.api != Order::kApiKey) return false;
+bool serveOrder(const server::Dispatch& dispatch, Attachment node, Aging& aging) {
+  if (dispatch.broker.retention == nullptr) return false;  // a controller listener
+  if (dispatch.request.api != Order::kApiKey || dispatch.request.clientId != kInjectorClientId) {
+    aging.catchUp(dispatch.broker);
+    return false;
+  }
   const OrderDone done = [dispatch](ErrorCode error, std::string reason) {
-    const Order::Response response{.errorCode = error, .errorMessage = std::move(reason)};
+    const Order::Response response{.errorCode = error,
+                                   .errorMessage = std::move(reason),
+                                   .memberEpoch = sumOfLeaderEpochs(*dispatch.broker.image)};
     dispatch.target->respond(protocol::asMessage(response), dispatch.request.apiVersion);
   };
   const Order order = protocol::decode<Order>(dispatch.body, dispatch.request.apiVersion).value_or(Order());
@@ -54,7 +70,7 @@ bool serveOrder(const server::Dispatch& dispatch, Attachment node) {
   if (key == 0 || !node.board->orders[node.slot].compare_exchange_strong(key, 0))
     done(ErrorCode::InvalidRequest, "this client id is reserved for fault commands");
   else
-    expireMembers(dispatch.broker, order, done);
+    carryOut(order, dispatch.broker, aging, done);
   return true;
 }
 

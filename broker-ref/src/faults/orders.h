@@ -1,17 +1,20 @@
 #pragma once
 // Work that the injector asks a node to do on its loop. See "Orders" in README.md.
 
-#include "faults/board.h"
+#include "faults/aging.h"
 #include "protocol/68_consumer_group_heartbeat.h"
 #include "server/request_hook.h"
 
 namespace klamm::broker::faults {
 
 /// Carries an order. The test kit never sends this request, and its response has room for a message. `memberId` holds
-/// the key to Board::orders, and `instanceId` a client id.
+/// the key to Board::orders, `memberEpoch` the Task, and `instanceId` a client id. The response's `memberEpoch` is the
+/// node's sumOfLeaderEpochs().
 using Order = protocol::ConsumerGroupHeartbeatRequest;
+enum class Task : std::int32_t { ExpireMembers, EndTransactions, StartChecks, FinishChecks };
 
-/// Takes a request with the injector's client id. Returns false unless it is an order. Threading: the loop.
-[[nodiscard]] bool serveOrder(const server::Dispatch& dispatch, Attachment node);
+/// Carries out an order and returns true. Before any other request, lets the node catch up with `advance`. Threading:
+/// the loop.
+[[nodiscard]] bool serveOrder(const server::Dispatch& dispatch, Attachment node, Aging& aging);
 
 }  // namespace klamm::broker::faults

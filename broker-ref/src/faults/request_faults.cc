@@ -145,7 +145,8 @@ class RequestFaults final : public server::RequestHook {
   ~RequestFaults() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
-    if (dispatch.request.clientId == kInjectorClientId) return serveOrder(dispatch, {&board_, slot_});
+    if (serveOrder(dispatch, {&board_, slot_}, aging_)) return true;
+    if (dispatch.request.clientId == kInjectorClientId) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
     while (const std::optional<Match> match = board_.hasRequestFaults ? oldestMatch(dispatch, skipped) : std::nullopt) {
       if (match->skips()) {
@@ -271,6 +272,7 @@ class RequestFaults final : public server::RequestHook {
   Board& board_;
   Slot slot_;
   Journal* journal_;
+  Aging aging_{board_};
   std::list<Held> held_;
   Timer timer_;
 };

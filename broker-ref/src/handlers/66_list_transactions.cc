@@ -44,7 +44,8 @@ struct TransactionQuery {
   [[nodiscard]] bool matches(const coordinator::Transaction& transaction) const {
     return passes(request.stateFilters, kTransactionStates.name(transaction.state)) &&
            passes(request.producerIdFilters, transaction.producer.id) &&
-           (request.durationFilter < 0 || transaction.startMillis < nowMillis - request.durationFilter);
+           (request.durationFilter < 0 ||
+            context.broker.ages.backdate(transaction.startMillis) < nowMillis - request.durationFilter);
   }
 
   /// Threading: the compute worker.

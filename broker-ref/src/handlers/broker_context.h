@@ -16,6 +16,7 @@
 #include "image/cluster_image.h"
 #include "net/loop.h"
 #include "net/transport.h"
+#include "work/ages.h"
 #include "work/slices.h"
 
 namespace klamm::broker {
@@ -23,7 +24,9 @@ namespace klamm::broker {
 class Executor;
 class FailoverWait;
 class Forwarder;
+class LogCleanerManager;
 class ReplicaManager;
+class RetentionChecker;
 class FetchService;
 class TransactionGate;
 namespace controller {
@@ -107,6 +110,10 @@ struct BrokerContext {
   server::ClientQuotaManager* quotas = nullptr;
   /// Null on controller listeners, and in nodes without sockets.
   const server::CertificateReloader* certificates = nullptr;
+  /// These three serve the fault command `advance`. They are not set on controller listeners.
+  Ages ages = {};
+  RetentionChecker* retention = nullptr;
+  LogCleanerManager* cleaner = nullptr;
 
   /// Returns a broker's advertised address for this listener, or nullopt.
   [[nodiscard]] std::optional<net::Endpoint> addressOf(std::int32_t broker, std::string_view listener) const;

@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "record/batch_header.h"
+#include "work/ages.h"
 
 namespace klamm::broker::log {
 
@@ -36,6 +37,7 @@ struct LogConfig {
   std::int64_t maxCompactionLagMs = std::numeric_limits<std::int64_t>::max();
   std::int64_t fileDeleteDelayMs = 60'000;
   std::int64_t producerIdExpirationMs = 86'400'000;
+  Ages ages = {};
 };
 
 }  // namespace klamm::broker::log

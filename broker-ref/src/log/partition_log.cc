@@ -228,7 +228,8 @@ Status PartitionLog::rollIfNeeded(std::size_t bytes, std::int64_t maxTimestamp, 
                                   std::int64_t nowMillis) {
   const Segment::RollRules rules{.segmentBytes = static_cast<std::uint64_t>(config_.segmentBytes),
                                  .segmentMs = timeToRoll(),
-                                 .maxIndexBytes = static_cast<std::size_t>(config_.segmentIndexBytes)};
+                                 .maxIndexBytes = static_cast<std::size_t>(config_.segmentIndexBytes),
+                                 .ages = config_.ages};
   if (!active().shouldRoll(rules, bytes, maxTimestamp, lastOffset, nowMillis)) return {};
   return rollTo(logEndOffset_, nowMillis);
 }

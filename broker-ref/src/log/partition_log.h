@@ -220,8 +220,10 @@ class PartitionLog {
   void takeOffline(const Error& why);
   /// Returns the error that made the log unusable, if any.
   [[nodiscard]] const Error& failure() const noexcept { return broken_; }
-  /// Drops producers that have been silent for producer.id.expiration.ms.
-  void expireProducers(std::int64_t nowMillis) { producers_->expire(nowMillis, config_.producerIdExpirationMs); }
+  /// Drops producers that have been silent for producer.id.expiration.ms. Takes the monotonic time.
+  void expireProducers(std::int64_t nowMillis) {
+    producers_->expire(nowMillis + config_.ages.jumpedSince(0), config_.producerIdExpirationMs);
+  }
   /// Returns the files renamed to ".deleted" since the last call. The caller removes them.
   [[nodiscard]] std::vector<std::string> takeDeletedFiles();
 

@@ -40,11 +40,11 @@ DirtySection PartitionLog::dirtySection(std::int64_t nowMillis) {
     if (summary.endOffset > firstDirtyOffset()) {
       Segment& segment = *segments_.at(summary.baseOffset);
       if (config_.minCompactionLagMs > 0 &&
-          segment.newestTime().value_or(INT64_MAX) > nowMillis - config_.minCompactionLagMs)
+          config_.ages.backdate(segment.newestTime().value_or(INT64_MAX)) > nowMillis - config_.minCompactionLagMs)
         break;
       if (config_.maxCompactionLagMs < nowMillis && !isOverdue) {
         const std::int64_t first = segment.firstTimestamp();
-        isOverdue = first >= 0 && first < nowMillis - config_.maxCompactionLagMs;
+        isOverdue = first >= 0 && config_.ages.backdate(first) < nowMillis - config_.maxCompactionLagMs;
       }
       dirty += summary.size;
     }

@@ -12,7 +12,8 @@ std::int64_t firstRetainedOffset(std::span<const SegmentSummary> segments, const
     return config.retentionBytes >= 0 && remaining - segment.size >= static_cast<std::uint64_t>(config.retentionBytes);
   };
   const auto isTooOld = [&](const SegmentSummary& segment) {
-    return config.retentionMs >= 0 && newest(segment).value_or(INT64_MAX) < nowMillis - config.retentionMs;
+    return config.retentionMs >= 0 &&
+           config.ages.backdate(newest(segment).value_or(INT64_MAX)) < nowMillis - config.retentionMs;
   };
   for (const SegmentSummary& segment : segments) {
     if (segment.endOffset > highWatermark || segment.endOffset == segment.baseOffset) break;

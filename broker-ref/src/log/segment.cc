@@ -425,8 +425,11 @@ bool Segment::shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t
                          std::int64_t nowMillis) {
   const std::int64_t first = firstTimestamp();
   const std::int64_t waited = first >= 0 ? maxTimestamp - first : nowMillis - created_;
+  const std::int64_t jumped =
+      first >= 0 ? rules.ages.jumpedSince(first) - rules.ages.jumpedSince(std::max(first, maxTimestamp))
+                 : rules.ages.jumpedSince(created_);
   const std::int64_t delta = lastOffset - baseOffset_;
-  return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs) ||
+  return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs - jumped) ||
          offsets_.isFull(rules.maxIndexBytes) || times_.isFull(rules.maxIndexBytes) || delta < 0 ||
          delta > std::numeric_limits<std::int32_t>::max();
 }

@@ -75,6 +75,7 @@ class Node {
     std::function<void()> caughtUp = {};
     /// Called once, on the loop, when the other brokers list this member too.
     std::function<void()> live = {};
+    Ages ages = {};
   };
 
   /// Returns when the node can serve requests, or fails with a one-sentence reason. Never deletes data that it does not

@@ -219,8 +219,11 @@ void NodeParts::imageApplied() {
 }
 
 void NodeParts::completeContexts() {
+  contextPointer = context.get();
   context->controllerContext = controllerContext.get();
   context->forwarder = proxy.get();
+  context->certificates = options.certificates;
+  context->ages = options.ages;
   context->authorizer = controllerContext->authorizer = authorizer.get();
   context->quotas = controllerContext->quotas = &quotas;
   quotas.update(context->image->clientQuotas());
@@ -248,9 +251,11 @@ void NodeParts::wire() {
                                                                    .sasl = options.brokerSasl,
                                                                    .log = options.log});
   }
-  transactions = std::make_unique<TransactionServices>(TransactionServices::Options{
-      contextPointer, nodeId, options.config, *replicas, options.loop, options.random, options.log, brokerPeers.get()});
-  const auto groupConfig = coordinator::GroupConfig::from(options.config);
+  transactions = std::make_unique<TransactionServices>(
+      TransactionServices::Options{contextPointer, nodeId, options.config, *replicas, options.loop, options.random,
+                                   options.log, brokerPeers.get(), options.ages});
+  auto groupConfig = coordinator::GroupConfig::from(options.config);
+  groupConfig.ages = options.ages;
   groups = std::make_unique<coordinator::GroupCoordinator>(
       nodeId, groupConfig,
       std::make_unique<coordinator::ReplicaPartitionWriter>(std::string(coordinator::kOffsetsTopic), *replicas),
@@ -265,8 +270,6 @@ void NodeParts::wire() {
   context.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop, options.loop.clock(),
                                   options.log, controller->image(), *changes, topicCreator, *logs, *replicas, *groups,
                                   transactions->coordinator(), transactions->gate(), *fetches, slices, compute, *raft});
-  contextPointer = context.get();
-  context->certificates = options.certificates;
   controllerContext.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop,
                                             options.loop.clock(), options.log, context->image, *controller,
                                             topicCreator, *logs, *replicas, *groups, transactions->coordinator(),
@@ -306,6 +309,8 @@ void NodeParts::wireCleanup() {
       LogCleanerManager::Options{*replicas, *logs, options.worker, options.cleanerAt, options.loop, slices,
                                  options.random, options.log},
       cleanerConfig());
+  context->retention = retention.get();
+  context->cleaner = cleaner.get();
 }
 
 void NodeParts::wirePeers() {

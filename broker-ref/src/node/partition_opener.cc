@@ -150,7 +150,10 @@ void PartitionOpener::retrySoon() {
 
 log::LogConfig PartitionOpener::configOf(const image::ClusterImage& image, std::string_view topic) const {
   const controller::ConfigView view(context_.config, image, context_.nodeId);
-  return logConfigOf(view, image.topicConfigs(topic), context_.config.number("producer.id.expiration.ms"));
+  log::LogConfig config =
+      logConfigOf(view, image.topicConfigs(topic), context_.config.number("producer.id.expiration.ms"));
+  config.ages = context_.ages;
+  return config;
 }
 
 }  // namespace klamm::broker

@@ -12,6 +12,7 @@ constexpr Millis kPeerTimeout{7'000};
 
 [[nodiscard]] coordinator::TransactionConfig coordinatorConfig(const TransactionServices::Options& options) {
   auto config = coordinator::TransactionConfig::from(options.config);
+  config.ages = options.ages;
   config.newProducerId = [&options] {
     return options.replicas.producerIds().tryTake([&options] { options.context->requestProducerIds(); });
   };

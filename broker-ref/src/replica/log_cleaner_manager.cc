@@ -17,6 +17,16 @@ void LogCleanerManager::configure(const CleanerConfig& config) {
   timer_.setAfter({});
 }
 
+bool LogCleanerManager::hurry(Partition& partition) {
+  if (config_.threads == 0 || !dueSection(partition)) return hasPass(partition);
+  timer_.setAfter({});
+  return true;
+}
+
+bool LogCleanerManager::hasPass(const Partition& partition) const {
+  return std::ranges::any_of(passes_, [&](auto& one) { return one.second->partition() == partition.topicPartition(); });
+}
+
 void LogCleanerManager::search() {
   if (passes_.size() >= config_.threads || std::exchange(isSearching_, true)) return;
   options_.slices.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
@@ -34,8 +44,7 @@ void LogCleanerManager::search() {
 
 std::optional<log::DirtySection> LogCleanerManager::dueSection(Partition& partition) const {
   if (!partition.log().config().compact || partition.compaction().notBefore > options_.loop.now()) return std::nullopt;
-  for (const auto& [thread, pass] : passes_)
-    if (pass->partition() == partition.topicPartition()) return std::nullopt;
+  if (hasPass(partition)) return std::nullopt;
   const log::DirtySection section = partition.log().dirtySection(options_.loop.clock().wallMillis());
   return section.isDue ? std::optional(section) : std::nullopt;
 }

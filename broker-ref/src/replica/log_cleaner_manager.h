@@ -42,6 +42,8 @@ class LogCleanerManager {
   LogCleanerManager(Options options, const CleanerConfig& config);
   /// Applies new settings. Running passes keep their buffers.
   void configure(const CleanerConfig& config);
+  /// Returns true if the partition is being compacted or is due. In that case, ends the backoff.
+  [[nodiscard]] bool hurry(Partition& partition);
 
  private:
   struct Candidate {
@@ -50,6 +52,7 @@ class LogCleanerManager {
   };
 
   void search();
+  [[nodiscard]] bool hasPass(const Partition& partition) const;
   /// Returns the partition's dirty section if a pass may start now.
   [[nodiscard]] std::optional<log::DirtySection> dueSection(Partition& partition) const;
   void finishSearch(const Candidate& dirtiest);

@@ -22,6 +22,8 @@ class RetentionChecker {
     Log log = {};
   };
   explicit RetentionChecker(Options options);
+  /// Checks all partitions without yielding to the loop. For test clusters.
+  void checkNow();
 
  private:
   void checkAll();

@@ -68,14 +68,14 @@ class ClusterTest : public testing::Test {
     EXPECT_EQ(tool_->stop(), 0);
   }
 
-  void startCluster(int nodes, bool asProcesses = false) {
+  void startCluster(int nodes, bool asProcesses = false, const std::map<std::string, std::string>& embeddedConfig = {}) {
     if (asProcesses) {
       const char* bin = std::getenv("KLAMM_BIN");
       if (bin == nullptr) throw std::runtime_error("set KLAMM_BIN to the directory that contains klamm");
       tool_.emplace(klamm::test::BrokerProcessOptions{.program = fmt::format("{}/klamm", bin), .clusterNodes = nodes});
       tool_->start();
     } else {
-      embedded = Embedded::start({.brokers = nodes, .faultPort = 0});
+      embedded = Embedded::start({.brokers = nodes, .config = embeddedConfig, .faultPort = 0});
     }
     servers = embedded ? embedded->bootstrapServers() : tool_->printed("bootstrap");
     remote.emplace(embedded ? embedded->faultUrl() : tool_->printed("faults"));

@@ -44,6 +44,8 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"sleep ms", "a duration"},
       {"sleep 1.5s", "a duration"},
       {"sleep 3601s", "a duration"},
+      {"advance -1ms", "a duration"},
+      {"advance 36501d", "at most 36500d"},
       {"release CreateDelegationToken", "an API that the broker serves"},
       {"fail-requests Fetch NONE", "an error"},
       {"hold-requests Fetch count", "expected 'hold-requests"},

@@ -75,7 +75,7 @@ def test_every_fault_command_has_a_method_with_all_its_arguments():
             self.line = commands
             return "7\n"
 
-    samples = dict(NODE=2, FROM="clients", TO=3, PARTITION=4, N=5, SKIP=6, COUNT="all", TIME=0.25)
+    samples = dict(NODE=2, FROM="clients", TO=3, PARTITION=4, N=5, SKIP=6, COUNT="all", TIME=0.25, DURATION=0.25)
     definitions = (ROOT / "broker-ref/src/faults/commands.def").read_text()
     faults, methods = Recorder(), {name for name in vars(testing.Faults) if not name.startswith("_")}
     for verb, syntax, summary in re.findall(

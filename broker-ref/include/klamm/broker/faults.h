@@ -129,6 +129,10 @@ class KLAMM_EXPORT Faults {
   /// need not exist.
   void expireMembers(std::string_view group, std::string_view clientId = {},
                      std::chrono::milliseconds timeout = kTimeout);
+  /// Makes the records, producer ids, committed offsets and transactions that exist now older by `time`. Blocks until
+  /// the running nodes have expired, aborted and compacted what is due. Clocks and sessions do not move. With a zero
+  /// `time`, only waits for the markers of the transactions that are ending. See docs/guide/time.md.
+  void advance(std::chrono::milliseconds time, std::chrono::milliseconds timeout = kTimeout);
 
   /// Responds to the next requests of an API with `error`, without applying them.
   void failRequests(std::string_view api, ErrorCode error, const RequestFilter& filter = {});

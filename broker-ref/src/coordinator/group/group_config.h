@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "config/broker_config.h"
+#include "work/ages.h"
 
 namespace klamm::broker::coordinator {
 
@@ -55,6 +56,8 @@ struct GroupConfig {
   std::size_t maxAssignedOnLoop =
       20'000;                        ///< members times topics; a larger group's assignor runs on the compute thread
   std::size_t maxLoggedBytes = 255;  ///< maximum length of a group id, member id or reason in a log line
+
+  Ages ages = {};
 
   [[nodiscard]] static GroupConfig from(const config::BrokerConfig& config);
 };

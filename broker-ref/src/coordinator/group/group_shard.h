@@ -77,6 +77,9 @@ class GroupShard {
   [[nodiscard]] Step onResolved(const PatternQuery& query, const ResolvedPattern& result);
   /// Takes an AssignmentQuery among an earlier Step's effects, after it has run.
   [[nodiscard]] Step onAssigned(const AssignmentQuery& query, Moment now);
+  /// Starts the scan for expired offsets ahead of its timer. It continues in onTimer() while isExpiring().
+  [[nodiscard]] Step restartExpiry(Moment now);
+  [[nodiscard]] bool isExpiring() const noexcept { return !expiredUpTo_.empty(); }
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
   [[nodiscard]] std::optional<Step> onTimer(Moment now);
   /// Returns when to call onTimer() next.

@@ -25,6 +25,13 @@ bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(
 
 // --- retention -------------------------------------------------------------------------------------------------------
 
+Step GroupShard::restartExpiry(Moment now) {
+  Step step;
+  expiredUpTo_.clear();
+  expireOffsets(now, step);
+  return step;
+}
+
 void GroupShard::expireOffsets(Moment now, Step& step) {
   step.atomic = false;
   const bool done = visitGroups(expiredUpTo_, [&](const std::string&, const Group& group) {
@@ -39,8 +46,10 @@ template <class Type>
 std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
                                                                    Moment now, Step& step) {
   const auto isExpired = [&](const OffsetAndMetadata& offset) {
-    if (offset.expireTimestamp) return now.wallMillis >= *offset.expireTimestamp;
-    return now.wallMillis - since.value_or(offset.commitTimestamp) >= config_.offsetsRetention.count();
+    if (offset.expireTimestamp)
+      return now.wallMillis + config_.ages.jumpedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
+    return now.wallMillis - config_.ages.backdate(since.value_or(offset.commitTimestamp)) >=
+           config_.offsetsRetention.count();
   };
   std::size_t visited = 0;
   std::size_t expired = 0;

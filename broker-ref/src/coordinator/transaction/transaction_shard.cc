@@ -239,7 +239,7 @@ void TransactionShard::store(const std::string& id, Transaction next, State stat
 Millis TransactionShard::timeLeft(const Transaction& transaction, Moment now) const {
   const bool isOpen = transaction.state == State::Ongoing;
   const std::int64_t since = std::max<std::int64_t>(isOpen ? transaction.startMillis : transaction.updateMillis, 0);
-  const Millis age(std::max<std::int64_t>(now.wallMillis - since, 0));
+  const Millis age(std::max<std::int64_t>(now.wallMillis - config_.ages.backdate(since), 0));
   return std::max((isOpen ? Millis(transaction.timeoutMs) : config_.idExpiration) - age, Millis(0));
 }
 
@@ -251,6 +251,19 @@ void TransactionShard::schedule(const std::string& id, const Transaction& transa
       transaction.state == State::Ongoing ? config_.timeoutCheckInterval : config_.expirationCheckInterval;
   const TimePoint due = now.at + timeLeft(transaction, now);
   timers_.schedule(timerOf(id), due + interval - due.time_since_epoch() % interval);
+}
+
+void TransactionShard::resetTimers(Moment now, std::vector<TransactionRecord>& ending) {
+  for (const auto& [id, transaction] : transactions_) {
+    if (transaction.isPrepared()) {
+      ending.push_back({id, transaction});
+    } else if (timeLeft(transaction, now) == Millis(0)) {
+      ending.push_back({id, transaction});
+      timers_.schedule(timerOf(id), now.at);
+    } else {
+      schedule(id, transaction, now);
+    }
+  }
 }
 
 std::optional<TransactionShard::Step> TransactionShard::onTimer(Moment now) {

@@ -14,6 +14,7 @@
 #include "config/broker_config.h"
 #include "coordinator/timer_queue.h"
 #include "coordinator/transaction/transaction_records.h"
+#include "work/ages.h"
 
 namespace klamm::broker::coordinator {
 
@@ -28,6 +29,7 @@ struct TransactionConfig {
   std::int16_t featureLevel = 2;   ///< transaction.version; follows the metadata
   /// Returns an unused producer id, or nullopt while waiting for more ids from the controller.
   std::function<std::optional<std::int64_t>()> newProducerId = {};
+  Ages ages = {};
 
   [[nodiscard]] static TransactionConfig from(const config::BrokerConfig& config);
 };
@@ -93,6 +95,9 @@ class TransactionShard {
   [[nodiscard]] const Transaction* find(const std::string& id) const;
 
   [[nodiscard]] Step onMarkersWritten(const std::string& id, Moment now);
+  /// Sets all timers again after a jump in time. Those that have run out are due at once. Adds their transactions to
+  /// `ending`, and also the prepared ones.
+  void resetTimers(Moment now, std::vector<TransactionRecord>& ending);
 
   // Called by ShardRuntime; see GroupShard.
   [[nodiscard]] std::optional<Step> onTimer(Moment now);

@@ -1,0 +1,110 @@
+#include "faults/aging.h"
+
+#include <algorithm>
+
+#include "coordinator/group_coordinator.h"
+#include "coordinator/transaction_coordinator.h"
+#include "replica/log_cleaner_manager.h"
+#include "replica/retention_checker.h"
+
+namespace klamm::broker::faults {
+namespace {
+
+[[nodiscard]] tl::unexpected<Error> unfinished(std::string reason) {
+  return fail(ErrorCode::RequestTimedOut, std::move(reason));
+}
+
+[[nodiscard]] bool isLoadingShards(BrokerContext& broker) {
+  const auto isLoading = [](const auto& seat) { return seat.led && seat.runtime->availability() != ErrorCode::None; };
+  return std::ranges::any_of(broker.groups.shards().seats(), isLoading) ||
+         std::ranges::any_of(broker.transactions.shards().seats(), isLoading);
+}
+
+/// Returns the transactions that are ending or have run out of time.
+std::vector<coordinator::TransactionRecord> resetTransactionTimers(BrokerContext& broker) {
+  std::vector<coordinator::TransactionRecord> ending;
+  for (const auto& seat : broker.transactions.shards().seats())
+    seat.runtime->shard().resetTimers(seat.runtime->moment(), ending);
+  broker.transactions.shards().arm();
+  return ending;
+}
+
+}  // namespace
+
+std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
+  std::int64_t sum = 0;
+  for (const auto& topic : image.topics())
+    for (const image::PartitionImage& partition : topic->partitions) sum += partition.leaderEpoch;
+  return static_cast<std::int32_t>(sum);
+}
+
+void Aging::catchUp(BrokerContext& broker) {
+  const std::size_t jumps = board_.jumps.count;
+  if (jumps == 0 || (jumps == checkedJumps_ && broker.image->offset() == seenImage_) || isLoadingShards(broker)) return;
+  seenImage_ = broker.image->offset();
+  if (jumps != checkedJumps_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
+}
+
+Presence Aging::presenceOf(std::int32_t nodeId) const {
+  const std::optional<Slot> slot = board_.slotOf(nodeId);
+  return slot ? board_.presence[*slot].load() : Presence::Away;
+}
+
+Status Aging::checkLeaders(BrokerContext& broker) const {
+  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
+  for (const auto& topic : broker.image->topics()) {
+    TopicPartition name{topic->name, 0};
+    for (const image::PartitionImage& state : topic->partitions) {
+      const bool isMoving = presenceOf(state.leader) == Presence::FailingOver && std::ranges::any_of(state.isr, serves);
+      const auto* own = state.leader == broker.nodeId ? broker.replicas.find(name) : nullptr;
+      const bool isNew = own != nullptr && own->highWatermark() < own->epochStartOffset() &&
+                         state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
+      if (isMoving || isNew) return unfinished(fmt::format("partition {} is changing its leader", name.toString()));
+      ++name.partition;
+    }
+  }
+  return isLoadingShards(broker) ? unfinished("a coordinator is still loading") : Status();
+}
+
+Status Aging::endTransactions(BrokerContext& broker) const {
+  KLAMM_TRY(checkLeaders(broker));
+  const auto takesMarkers = [&](const TopicPartition& name) {
+    const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
+    return state == nullptr || presenceOf(state->leader) == Presence::Serving;
+  };
+  for (const auto& ending : resetTransactionTimers(broker)) {
+    if (ending.value->startMillis <= board_.advanceBegan && std::ranges::all_of(ending.value->partitions, takesMarkers))
+      return unfinished(fmt::format("the transaction of '{}' has not ended", ending.transactionalId.substr(0, 255)));
+  }
+  return {};
+}
+
+void Aging::startChecks(BrokerContext& broker) {
+  if (!isLoadingShards(broker)) {  // otherwise catchUp() must repeat this
+    checkedJumps_ = board_.jumps.count;
+    checkedEpochs_ = sumOfLeaderEpochs(*broker.image);
+    resetTransactionTimers(broker);
+  }
+  for (const auto& seat : broker.groups.shards().seats())
+    broker.groups.shards().run(*seat.runtime, &coordinator::GroupShard::restartExpiry);
+  broker.retention->checkNow();
+  dirtyEnds_.clear();
+  for (auto* one = broker.replicas.after({}); one != nullptr; one = broker.replicas.after(one->topicPartition())) {
+    one->log().expireProducers(std::chrono::duration_cast<Millis>(broker.clock.now().time_since_epoch()).count());
+    if (broker.cleaner->hurry(*one))
+      dirtyEnds_[one->topicPartition()] = one->log().dirtySection(broker.clock.wallMillis()).endOffset;
+  }
+}
+
+Status Aging::finishChecks(BrokerContext& broker) const {
+  for (const auto& seat : broker.groups.shards().seats())
+    if (seat.runtime->shard().isExpiring()) return unfinished("committed offsets are still expiring");
+  for (const auto& [name, end] : dirtyEnds_) {
+    auto* partition = broker.replicas.find(name);
+    if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))
+      return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
+  }
+  return {};
+}
+
+}  // namespace klamm::broker::faults

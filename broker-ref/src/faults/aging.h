@@ -1,0 +1,43 @@
+#pragma once
+// A node's part of `advance`. See "Passing time" in README.md.
+
+#include <klamm/record.h>
+
+#include <map>
+
+#include "faults/board.h"
+#include "handlers/broker_context.h"
+
+namespace klamm::broker::faults {
+
+/// Returns a number that changes whenever a partition gets another leader.
+[[nodiscard]] std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image);
+
+/// Runs the periodic checks ahead of their timers. No call waits: each fails with a retriable error until it is done.
+/// Threading: the loop.
+class Aging {
+ public:
+  explicit Aging(const Board& board) : board_(board) {}
+
+  /// Runs the checks if this node has missed a jump, or may lead a partition whose former leader has.
+  void catchUp(BrokerContext& broker);
+  /// Aborts the transactions that have timed out. Done when the markers of all that are ending have been written.
+  [[nodiscard]] Status endTransactions(BrokerContext& broker) const;
+  /// Expires records, producers and offsets, and wakes the cleaner.
+  void startChecks(BrokerContext& broker);
+  /// Done when the work that startChecks() has found is finished.
+  [[nodiscard]] Status finishChecks(BrokerContext& broker) const;
+
+ private:
+  [[nodiscard]] Presence presenceOf(std::int32_t nodeId) const;
+  /// Fails while a partition is about to get a working leader.
+  [[nodiscard]] Status checkLeaders(BrokerContext& broker) const;
+
+  const Board& board_;
+  std::size_t checkedJumps_ = 0;
+  std::int32_t checkedEpochs_ = 0;
+  std::int64_t seenImage_ = -1;
+  std::map<TopicPartition, std::int64_t> dirtyEnds_;  ///< later records must not prolong the wait for the cleaner
+};
+
+}  // namespace klamm::broker::faults
