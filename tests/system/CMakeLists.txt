@@ -95,6 +95,7 @@ klamm_on_kafka(system.status kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR
 klamm_system_test(retention TIER full TARGETS programs)
 klamm_system_test(edge_settings TIER full TARGETS programs)
 klamm_system_test(consumer_group_log STARTS_KAFKA TIER full TARGETS programs NEEDS kafka)
+klamm_system_test(time TIER full TARGETS programs NEEDS kafka streams confluent)
 klamm_system_test(compacted_state TIER full TARGETS programs NEEDS kafka streams kcat)
 
 foreach(name quorum_tools quorum_kafka voters kafka_broker security_tools_kafka verifiable_kafka logins_kafka)

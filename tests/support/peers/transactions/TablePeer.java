@@ -6,6 +6,7 @@ import java.util.Map;
 import java.util.TreeMap;
 import java.util.concurrent.Future;
 import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.consumer.ConsumerGroupMetadata;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
 import org.apache.kafka.clients.consumer.OffsetAndMetadata;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -22,6 +23,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class TablePeer {
     private static final Map<String, KafkaProducer<String, String>> PRODUCERS = new HashMap<>();
     private static final Map<String, KafkaConsumer<String, String>> CONSUMERS = new HashMap<>();
+    private static final Map<String, ConsumerGroupMetadata> IDENTITIES = new HashMap<>();
     private static String bootstrap;
 
     private static Map<String, Object> settings(List<String> pairs) {
@@ -68,7 +70,7 @@ public final class TablePeer {
     private static void offset(String[] words) {
         var consumer = consumer("group.id=" + words[1]);
         var offsets = Map.of(new TopicPartition(words[2], 0), new OffsetAndMetadata(Long.parseLong(words[3])));
-        if (words.length > 4) PRODUCERS.get(words[4]).sendOffsetsToTransaction(offsets, consumer.groupMetadata());
+        if (words.length > 4) PRODUCERS.get(words[4]).sendOffsetsToTransaction(offsets, IDENTITIES.getOrDefault(words[1], consumer.groupMetadata()));
         else consumer.commitSync(offsets);
     }
 
@@ -89,7 +91,7 @@ public final class TablePeer {
         List<String> words = new ArrayList<>();
         var consumer = consumer("isolation.level=" + isolation);
         consumer.assign(List.of(partition));
-        consumer.seek(partition, 0);
+        consumer.seekToBeginning(List.of(partition));
         // A late marker moves the end, and lets the cleaner remove records in favour of those past the old end.
         while (consumer.position(partition) < consumer.endOffsets(List.of(partition)).get(partition)) {
             for (var record : consumer.poll(Duration.ofMillis(100)))
@@ -98,6 +100,19 @@ public final class TablePeer {
         words.add(0, String.valueOf(consumer.position(partition)));
         consumer.unsubscribe();
         return String.join(" ", words);
+    }
+
+    private static void join(String group, String topic, List<String> pairs) {
+        var settings = settings(pairs);
+        settings.putAll(Map.of("group.id", group, "enable.auto.commit", "false"));
+        var member = new KafkaConsumer<>(settings, new StringDeserializer(), new StringDeserializer());
+        member.subscribe(List.of(topic));
+        CONSUMERS.put("group.id=" + group, member);
+    }
+
+    private static String poll(KafkaConsumer<String, String> member) {
+        member.poll(Duration.ofMillis(10));
+        return String.valueOf(member.assignment().size());
     }
 
     private static void addMetrics(List<String> words, String stage, Map<MetricName, ? extends Metric> metrics) {
@@ -142,6 +157,9 @@ public final class TablePeer {
             case "committed" -> { return committed(words[1], new TopicPartition(words[2], 0)); }
             case "delete" -> delete(words[1]);
             case "read" -> { return read(new TopicPartition(words[1], 0), words[2]); }
+            case "join" -> join(words[1], words[2], List.of(words).subList(3, words.length));
+            case "poll" -> { return poll(consumer("group.id=" + words[1])); }
+            case "remember" -> IDENTITIES.put(words[1], consumer("group.id=" + words[1]).groupMetadata());
             case "measure" -> { return measure(words[1], words[2], List.of(words).subList(3, words.length)); }
             default -> throw new IllegalArgumentException("unknown command " + words[0]);
         }

@@ -53,8 +53,7 @@ class Peer:
         return values
 
 
-def main():
-    peer = Peer()
+def serve(peer):
     for command, *arguments in map(str.split, sys.stdin):
         try:
             print("ok", *getattr(peer, command)(*arguments) or [], flush=True)
@@ -62,4 +61,5 @@ def main():
             print("error", error, flush=True)
 
 
-main()
+if __name__ == "__main__":
+    serve(Peer())

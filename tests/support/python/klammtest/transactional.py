@@ -20,6 +20,7 @@ PEER_COMMANDS = {
     "aiokafka": lambda: [peers.aiokafka(), SOURCES / "aiokafka_peer.py"],
     "kafkajs": lambda: ["env", f"NODE_PATH={peers.kafkajs()}", "node", SOURCES / "kafkajs_peer.js"],
     "table": lambda: kafka.java("TablePeer", class_path=peers.java_peers()),
+    "confluent-table": lambda: [peers.confluent(), SOURCES / "table_peer.py"],
 }
 
 
