@@ -376,7 +376,7 @@ def check_examples(installed, work):
 
 def expect_only_public_flags(build):
     """Checks that the parent project's sources get Klamm's public headers, and no other directory or definition."""
-    public = {f"-I{ROOT}/libclient/include", f"-I{ROOT}/broker-ref/include"}
+    public = {f"-I{ROOT}/{part}/include" for part in ("libclient", "broker-ref", "tools/explore")}
     entries = json.loads((build / "compile_commands.json").read_text())
     commands = [entry["command"] for entry in entries if "/downstream/" in entry["file"]]
     expect(commands, "the parent project compiles nothing")

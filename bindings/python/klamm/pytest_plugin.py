@@ -10,9 +10,12 @@ from typing import Any
 import pytest
 
 from . import Admin, errors
+from ._pytest_explore import Exploration
 from .testing import Cluster, Kit
 
 _CLUSTER = pytest.StashKey[Cluster]()
+_EXPLORATION = pytest.StashKey[Exploration]()
+_REPORT = "kafka exploration"  # a property of the test, which pytest-xdist and --junitxml carry
 
 
 class _Existing(Kit):
@@ -28,6 +31,9 @@ class _Existing(Kit):
 
     def run_scenario(self, commands: str) -> str:
         pytest.skip("fault commands do not work with --klamm-bootstrap")
+
+    def run(self, *arguments: object, **options: object) -> str:
+        pytest.skip("run() does not work with --klamm-bootstrap")
 
 
 def _has_kafka_fixture(plugin: object) -> bool:
@@ -48,22 +54,37 @@ def pytest_addoption(parser: pytest.Parser, pluginmanager: pytest.PytestPluginMa
         metavar="HOST:PORT,...",
         help="use this cluster for the kafka fixture, and skip the tests that need faults or broker settings",
     )
+    parser.getgroup("klamm").addoption(
+        "--klamm-replay", metavar="FAULT", help="in tests with kafka(explore=True), try only this fault, or none"
+    )
 
 
 def pytest_configure(config: pytest.Config) -> None:
     config.addinivalue_line(
         "markers",
-        "kafka(nodes=1, config=None, users=None, acls=False, tls=False, registry=False): options for the kafka fixture",
+        "kafka(nodes=1, config=None, users=None, acls=False, tls=False, registry=False, explore=False): "
+        "options for the kafka fixture",
     )
+
+
+def _marked_options(item: pytest.Item) -> dict[str, Any]:
+    options: dict[str, Any] = {}
+    for marker in item.iter_markers("kafka"):  # the closest comes first
+        keywords = {name: value for name, value in marker.kwargs.items() if name != "explore"}
+        options = inspect.signature(Cluster).bind(*marker.args, **keywords).arguments | options
+    return options
+
+
+def _marked_explore(item: pytest.Item) -> object:
+    values = (marker.kwargs["explore"] for marker in item.iter_markers("kafka") if "explore" in marker.kwargs)
+    return False if item.config.getoption("klamm_bootstrap") else next(values, False)
 
 
 class _Fixtures:
     @pytest.fixture
     def kafka(self, request: pytest.FixtureRequest) -> Iterator[Kit]:
         """A new klamm.testing.Cluster. Pass its arguments with a marker: @pytest.mark.kafka(nodes=3)."""
-        options: dict[str, Any] = {}
-        for marker in request.node.iter_markers("kafka"):  # the closest comes first
-            options = inspect.signature(Cluster).bind(*marker.args, **marker.kwargs).arguments | options
+        options = _marked_options(request.node)
         if servers := request.config.getoption("klamm_bootstrap"):
             yield from _use_existing(servers, **options)
         else:
@@ -85,9 +106,49 @@ def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[
                 admin.delete_topics([topic])
 
 
-@pytest.hookimpl(hookwrapper=True)  # the old form also works with pytest 7
-def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, Any, None]:
+@pytest.hookimpl(hookwrapper=True, trylast=True)  # the old form also works with pytest 7
+def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any, None]:
+    with pytest.MonkeyPatch.context() as patch:
+        if (explore := _marked_explore(item)) is not False and not item.config.getoption("setuponly", False):
+            item.stash.setdefault(_EXPLORATION, Exploration(item)).explore(explore)
+            patch.setenv("KLAMM_FAULT", "none")
+        yield
+
+
+@pytest.hookimpl(hookwrapper=True, trylast=True)
+def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
+    run = item.stash[_EXPLORATION].run if _EXPLORATION in item.stash and _CLUSTER in item.stash else None
+    with run.body(item.stash[_CLUSTER]) if run else contextlib.nullcontext():
+        yield
+
+
+@pytest.hookimpl(specname="pytest_runtest_call", tryfirst=True)
+def pytest_runtest_call_after_exploring(item: pytest.Item) -> None:
+    if not (exploration := item.stash.get(_EXPLORATION, None)):
+        return
+    if _CLUSTER not in item.stash:
+        pytest.fail("kafka(explore=...) needs Klamm's fixture kafka", pytrace=False)
+    if not exploration.passed:
+        del item.stash[_CLUSTER]  # its log has nothing to do with the findings
+        pytest.fail(exploration.text, pytrace=False)
+    if exploration.text:
+        item.user_properties.append((_REPORT, exploration.text))
+
+
+def pytest_terminal_summary(terminalreporter: Any) -> None:
+    reports = terminalreporter.stats.get("passed", [])
+    texts = [(one.nodeid, entry[1]) for one in reports for entry in one.user_properties if entry[0] == _REPORT]
+    if texts:
+        terminalreporter.section("Kafka exploration")
+    for test, text in texts:
+        terminalreporter.line("\n  ".join([test, *text.splitlines()]))
+
+
+@pytest.hookimpl(hookwrapper=True)
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
     report = (yield).get_result()
+    if _EXPLORATION in item.stash and (run := item.stash[_EXPLORATION].run):
+        run.add(item, call)
     if _CLUSTER not in item.stash:
         return
     if report.failed:

@@ -18,19 +18,32 @@ import tempfile
 import time
 import warnings
 import weakref
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Self
 
 from . import Admin, Consumer, NewTopic, Producer, Record, TopicPartition, _arguments, errors
 from ._client import setting
+from ._explorer import KLAMM, Session
 from ._faults import TIMEOUT, Faults, Peer, RecordedRequest, RequestFilter
 from ._types import Config, Data, Headers
 
-__all__ = ["Cluster", "Faults", "Kit", "Peer", "RecordedRequest", "RequestFilter"]
+__all__ = ["Cluster", "Faults", "Kit", "Peer", "ProgramError", "RecordedRequest", "RequestFilter"]
 
 _RETRY_MS = 10
 _HOUR = 3600
 _START_AND_STOP_TIMEOUT = 60
+
+
+class ProgramError(AssertionError):
+    """A program of Cluster.run() has failed. Java's clients have no counterpart."""
+
+    def __init__(self, reason: str, output: str) -> None:
+        super().__init__(reason, output)
+        self.reason = reason
+        self.output = output
+
+    def __str__(self) -> str:
+        return "\n".join([self.reason, *self.output[-4000:].splitlines()])
 
 
 class _Call:
@@ -214,9 +227,8 @@ class _Tool:
         self._final_log = ""
         self.description: dict[str, Any] = {}
         self.log = tempfile.TemporaryFile("a+b", buffering=0)
-        program = pathlib.Path(__file__).parent / "bin" / "klamm"
         self._process = subprocess.Popen(
-            [program, "cluster", "start", "--json", "--stop-on-eof", f"--parent={self._owner}", *options],
+            [KLAMM, "cluster", "start", "--json", "--stop-on-eof", f"--parent={self._owner}", *options],
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=self.log,
@@ -287,6 +299,7 @@ class Cluster(Kit):
             if ":" in _arguments.instance("a name in users", user, str):
                 raise ValueError("a name in users must not contain a colon")
             options.append(f"--user={user}:{_arguments.instance('a password in users', password, str)}")
+        self._session: Session | None = None  # set while the test is being explored
         self._tool = _Tool(options)
         self._finalizer = weakref.finalize(self, self._tool.stop)
         self._finalizer.atexit = False  # clients flush at exit, and the tool stops by itself afterwards
@@ -329,6 +342,63 @@ class Cluster(Kit):
             raise errors.IllegalStateError("the cluster has no schema registry: pass registry=True")
         return str(self._tool.description["registry"])
 
+    def run(
+        self,
+        command: Sequence[str | os.PathLike[str]],
+        *,
+        until_committed: str | Sequence[str] = (),
+        env: Mapping[str, str] | None = None,
+        cwd: str | os.PathLike[str] = ".",
+        timeout: float = 60,
+    ) -> str:
+        """Runs a program, waits until it ends, then prints and returns the last MiB of its output and error output.
+
+        The program gets this process's environment, the variables of `klamm explore`, such as KAFKA_BOOTSTRAP_SERVERS,
+        and `env`. KLAMM_RUN_DIR is `directory / "run"`. For a service that never exits, name its group or groups in
+        `until_committed`: it gets SIGTERM when they have no lag. Processes that it leaves behind are killed.
+
+        In a test with @pytest.mark.kafka(explore=True), only such programs meet faults. The explorer also crashes
+        them, and restarts them up to three times.
+
+        Raises ProgramError if the program fails, prints more than 64 MiB, or runs for more than `timeout` seconds.
+        """
+        self._check_open()
+        if not (words := [_raw(word) for word in _arguments.items("command", command)]):
+            raise ValueError("command must not be empty")
+        groups = [until_committed] if isinstance(until_committed, str) else until_committed
+        variables = {"KLAMM_FAULT": "none", **os.environ, **self._variables(), **(env or {})}
+        arguments = dict(
+            command=words,
+            directory=_raw(os.path.abspath(cwd)),
+            environment={_raw(name): _raw(value) for name, value in variables.items()},
+            timeout=round(min(_arguments.seconds("timeout", timeout), 24 * _HOUR) * 1000),
+            groups=[_arguments.instance("until_committed", group, str) for group in groups],
+            client=self._config,
+        )
+        with contextlib.ExitStack() as stack:
+            if not (session := self._session):
+                session = stack.enter_context(contextlib.closing(Session()))
+                session.call("open", url=self.fault_url)
+            with session.while_running():
+                result = session.call("run", **arguments)
+        print(result["output"], end="")
+        if result["failure"]:
+            raise ProgramError(result["failure"], result["output"])
+        return str(result["output"])
+
+    def _variables(self) -> dict[str, str]:
+        (self.directory / "run").mkdir(exist_ok=True)
+        ready = self._tool.description | {"run": str(self.directory / "run")}
+        keys = {
+            "KAFKA_BOOTSTRAP_SERVERS": "bootstrap",
+            "KLAMM_BOOTSTRAP": "bootstrap",
+            "KLAMM_FAULTS": "faults",
+            "KLAMM_CLUSTER_DIR": "directory",
+            "KLAMM_RUN_DIR": "run",
+            "SCHEMA_REGISTRY_URL": "registry",
+        }
+        return {name: ready[key] for name, key in keys.items() if key in ready}
+
     def logs(self) -> str:
         """Returns the log lines of all nodes, and the fault commands between them. Also works after close()."""
         return self._tool.read_log()
@@ -358,6 +428,11 @@ class Cluster(Kit):
     def _call(self, timeout: float) -> _Call:
         self._check_open()
         return super()._call(timeout)
+
+
+def _raw(text: str | os.PathLike[str]) -> str:
+    """Returns one character for each byte that the system would get, because JSON cannot carry other encodings."""
+    return os.fsencode(text).decode("latin-1")
 
 
 def _read_properties(file: pathlib.Path) -> dict[str, str]:

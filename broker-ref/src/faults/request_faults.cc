@@ -7,8 +7,8 @@
 
 #include "faults/decorators.h"
 #include "faults/error_response.h"
-#include "faults/orders.h"
 #include "faults/journal.h"
+#include "faults/orders.h"
 #include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"

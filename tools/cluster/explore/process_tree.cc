@@ -48,7 +48,7 @@ class Executable {
     sigset_t none;
     sigemptyset(&none);
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
-    platform::environment() = &pointers_[launch_.command.size() + 1];
+    platform::setEnvironment(&pointers_[launch_.command.size() + 1]);
     if (::chdir(launch_.directory.c_str()) == 0) ::execvp(pointers_.front(), pointers_.data());
     const std::string_view reason = errno == ENOENT ? "no such file or directory\n" : "it is not executable\n";
     writeBytes(STDERR_FILENO, problem_.data(), problem_.size());
@@ -117,7 +117,7 @@ class Keeper {
 
 PropertyMap ownEnvironment() {
   PropertyMap variables;
-  for (char** entry = platform::environment(); *entry != nullptr; ++entry)
+  for (auto entry = platform::environment(); *entry != nullptr; ++entry)
     if (const char* equals = std::strchr(*entry, '='))
       variables.emplace(std::string(*entry, static_cast<std::size_t>(equals - *entry)), equals + 1);
   return variables;

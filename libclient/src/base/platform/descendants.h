@@ -20,8 +20,8 @@ extern "C" char** environ;
 
 namespace klamm::platform {
 
-/// Returns the variables that execvp() passes on.
-[[nodiscard]] inline char**& environment() noexcept { return environ; }
+/// Replaces the variables that execvp() passes on.
+inline void setEnvironment(char** variables) noexcept { environ = variables; }
 
 #ifdef __linux__
 
