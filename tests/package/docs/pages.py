@@ -9,6 +9,7 @@ A fence is ```LANGUAGE WORDS...:
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
     properties NAME   written to the file NAME
+    java, go, js NAME written to the file NAME, in a project that has a Kafka client for that language
     any language      with "not run: REASON", or for cpp "compiled only: REASON"
 """
 import dataclasses
@@ -109,7 +110,7 @@ def info_of(info):
 def checked(block):
     if block.excuse == "not run" or (block.excuse and block.language == "cpp"):
         return block
-    if block.language == "properties" and len(block.words) == 1:
+    if block.language in ("properties", "java", "go", "js") and len(block.words) == 1:
         return block
     if block.language not in WORDS:
         raise PageError(

@@ -7,6 +7,7 @@ and /tmp/ and build/release/bin with this run's folders.
 """
 import argparse
 import contextlib
+import json
 import os
 import pathlib
 import re
@@ -18,7 +19,7 @@ import time
 
 from klammtest import peers
 from klammtest.broker import KlammBroker
-from klammtest.run import BIN, reserve_ports
+from klammtest.run import BIN, reserve_ports, run
 
 import pages
 
@@ -67,6 +68,7 @@ class Page:
         self.programs = pathlib.Path(programs)
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="klamm-docs-"))
         self.started = []
+        self.environment = dict(os.environ)
         self.ports = dict(zip(PORTS, reserve_ports(len(PORTS))))
 
     def run(self):
@@ -133,7 +135,27 @@ class Page:
             )
 
     def run_properties(self, block):
-        (self.folder / block.words[0]).write_text(self.here(block.code))
+        file = self.folder / block.words[0]
+        file.parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(self.here(block.code))
+
+    def run_java(self, block):
+        shutil.copy(peers.junit(), self.folder)
+        self.run_properties(block)
+
+    def run_js(self, block):
+        self.environment["NODE_PATH"] = str(peers.kafkajs())
+        self.run_properties(block)
+
+    def run_go(self, block):
+        for name in ("go.mod", "go.sum"):
+            shutil.copy(peers.SOURCES / "franz" / name, self.folder)
+        go, environment = peers.go_command()
+        # The page has its own HOME, where Go would fetch and compile everything again.
+        names = "GOROOT", "GOCACHE", "GOMODCACHE", "GOENV", "CGO_ENABLED"
+        self.environment |= json.loads(run(go, "env", "-json", *names, env=environment, cwd=self.folder).stdout)
+        self.environment["PATH"] = f"{self.environment['GOROOT']}/bin:{self.environment['PATH']}"
+        self.run_properties(block)
 
     def command(self, block, command):
         if {"background", "broker"} & set(block.words):
@@ -152,8 +174,8 @@ class Page:
 
     def place(self):
         environment = dict(
-            os.environ,
-            PATH=f"{BIN}:{os.environ['PATH']}",
+            self.environment,
+            PATH=f"{BIN}:{self.environment['PATH']}",
             DOCS_SERVERS=f"localhost:{self.ports['9092']}",
             DOCS_REGISTRY=f"http://localhost:{self.ports['8081']}",
             PYTHONPATH=str(BIN.parent / "python"),
