@@ -8,6 +8,7 @@ A fence is ```LANGUAGE WORDS...:
     python            run with the built package: by pytest if it has a function named test_*, else as a script
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
+    python NAME       written to the file NAME; python3 then has the package and other Kafka clients
     properties NAME   written to the file NAME
     java, go, js NAME written to the file NAME, in a project that has a Kafka client for that language
     any language      with "not run: REASON", or for cpp "compiled only: REASON"
@@ -110,7 +111,7 @@ def info_of(info):
 def checked(block):
     if block.excuse == "not run" or (block.excuse and block.language == "cpp"):
         return block
-    if block.language in ("properties", "java", "go", "js") and len(block.words) == 1:
+    if block.language in ("properties", "python", "java", "go", "js") and len(block.words) == 1:
         return block
     if block.language not in WORDS:
         raise PageError(

@@ -107,6 +107,9 @@ class Page:
     run_test = run_c = run_program
 
     def run_python(self, block):
+        if block.words:
+            self.environment["PATH"] = f"{pathlib.Path(peers.pytest()).parent}:{self.environment['PATH']}"
+            return self.run_properties(block)
         python = peers.otel_python() if "klamm.otel" in block.code else peers.pytest()
         self.expect([python, self.python_file(block)], block.output)
 
