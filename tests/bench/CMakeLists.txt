@@ -61,5 +61,6 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/serdes.py --quick)
   klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates TIMEOUT 120
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/security.py --rounds 2 --records 10000)
+  klamm_test(bench.explore TIER bench TARGETS programs NEEDS pytest TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py --quick)
   klamm_test(bench.quotas TIER bench TARGETS programs TIMEOUT 120 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quotas.py)
 endif()

@@ -144,8 +144,8 @@ def page(results, pictures):
 Clients and brokers shared one machine. {conditions(results.runs_in_use()[0])}{caveats(results)}
 See the [goals and all figures](figures.md), the [method](method.md), and the pages on [replication](replication.md),
 [transactions](transactions.md), [consumer groups](groups.md), [parallel processing](processing.md), [Avro](serdes.md),
-[the quick commands](console.md), [Python](python.md), [tracing](tracing.md) and
-[compaction](cleaner.md).
+[the quick commands](console.md), [Python](python.md), [tracing](tracing.md),
+[compaction](cleaner.md) and [the explorer](explore.md).
 
 {shown}
 

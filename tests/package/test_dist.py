@@ -101,6 +101,7 @@ printf '%s\n' listeners=SASL_PLAINTEXT://:0 sasl.enabled.mechanisms=OAUTHBEARER 
   sasl.oauthbearer.{jwks.endpoint.url=https://localhost/,expected.audience=a,expected.issuer=b} >oauth.properties
 klamm-broker oauth.properties 2>oauth.log && false
 grep -q 'install the package lib' oauth.log
+klamm explore --setup 'klamm topics --create --topic t' --check 'klamm tail t | grep tea' -- klamm send t tea &>run.log
 test -z "$(consume || true)"
 cp -a /etc/ssl{,.away}; cp certificate.pem /usr/local/share/ca-certificates/test.crt; update-ca-certificates &>ca.log
 test "$(consume)" = tea

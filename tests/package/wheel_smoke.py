@@ -46,6 +46,22 @@ def test_a_record_arrives_with_each_codec(kafka):
         assert [record.value for _, record in zip(codecs, consumer)] == codecs == kafka.values("orders")
 
 
+@pytest.mark.kafka(explore=True)
+def test_an_order_survives_each_fault_but_not_its_retention(kafka):
+    kafka.create_topic("orders")
+    kafka.run([SCRIPTS / "klamm", "send", "orders", "tea"])
+    assert set(kafka.values("orders")) == {b"tea"}
+    kafka.advance(8 * 86400)
+    assert kafka.values("orders") == []
+
+
+def test_the_explorer_finds_a_duplicate():
+    steps = ["--setup", "./klamm topics --create --topic t", "--check", 'test "$(./klamm tail t)" = tea']
+    command = ["./klamm", "explore", "--json", *steps, "--", "./klamm", "send", "t", "tea"]
+    report = json.loads(subprocess.run(command, cwd=SCRIPTS, stdout=subprocess.PIPE).stdout)
+    assert [finding["fault"].split()[0] for finding in report["findings"]] == ["crash-after"]
+
+
 @pytest.mark.kafka(registry=True)
 def test_protobuf_passes_through_the_registry(kafka):
     pathlib.Path("order.proto").write_text('syntax = "proto3"; message Order { string item = 1; }')

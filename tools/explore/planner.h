@@ -33,6 +33,7 @@ struct Fault {
   /// Returns the client and the topic as options of a fault command, each after a space.
   [[nodiscard]] std::string filter() const;
   [[nodiscard]] bool counts(const RecordedRequest& request) const;
+  [[nodiscard]] bool hits(const RecordedRequest& request) const { return counts(request) && !request.fault.empty(); }
   [[nodiscard]] bool isCrash() const { return kind == Kind::CrashBefore || kind == Kind::CrashAfter; }
   [[nodiscard]] Separation needs() const;
 };

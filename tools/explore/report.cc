@@ -97,13 +97,9 @@ constexpr Wording kWordings[] = {
   return text;
 }
 
-[[nodiscard]] bool isHit(const Fault& fault, const RecordedRequest& request) {
-  return fault.counts(request) && !request.fault.empty();
-}
-
 [[nodiscard]] std::string subjectOf(const RecordedRequest& request) {
   Lines parts = request.topics;
-  if (parts.empty() && !request.group.empty()) parts.push_back(request.group);
+  if (parts.empty() && !request.group.empty()) parts.push_back("group " + request.group);
   if (!request.detail.empty()) parts.push_back(request.detail);
   return shortened(plainLine(fmt::to_string(fmt::join(parts, ", "))), 60);
 }
@@ -111,7 +107,7 @@ constexpr Wording kWordings[] = {
 [[nodiscard]] std::string summaryOf(const Fault& fault, const Outcome& outcome) {
   if (fault.kind == Kind::None) return fmt::format("Without a fault, {}.", outcome.failure.what);
   if (!outcome.isReached) return fmt::format("The fault was not reached, but {}.", outcome.failure.what);
-  const auto found = std::ranges::find_if(outcome.history, [&](const auto& one) { return isHit(fault, one); });
+  const auto found = std::ranges::find_if(outcome.history, [&](const auto& one) { return fault.hits(one); });
   const RecordedRequest hit = found == outcome.history.end() ? RecordedRequest() : *found;
   std::string request = ordinalText(fault.ordinal) + " " + fault.api;
   if (!subjectOf(hit).empty()) request += " (" + subjectOf(hit) + ")";
@@ -135,7 +131,7 @@ constexpr Wording kWordings[] = {
     text = entry.api.empty() ? "** " + entry.detail
                              : fmt::format("{:<17} {}: {}", text, shortened(entry.client, 30), subjectOf(entry));
     if (!entry.error.empty()) text += " -> " + entry.error;
-    if (centre < 0 && isHit(fault, entry)) {
+    if (centre < 0 && fault.hits(entry)) {
       centre = std::ssize(lines);
       text += fmt::format("   <== {}", wordingOf(fault).mark);
     }
@@ -154,9 +150,9 @@ constexpr Wording kWordings[] = {
 [[nodiscard]] std::string runsText(int count) { return fmt::format("{} run{}", count, count == 1 ? "" : "s"); }
 
 [[nodiscard]] std::string textOf(const Finding& finding) {
-  std::string text = finding.summary + "\n" + quotedOutput(finding.failure.output);
+  std::string text = finding.summary + "\n" + quotedOutput(finding.failure.output) + "\n";
   for (const std::string& line : finding.timeline) text += "   " + line + "\n";
-  text += fmt::format("   Hint: {}\n", hintOf(finding));
+  text += fmt::format("\n   Hint: {}\n", hintOf(finding));
   if (!finding.similar.empty())
     text += fmt::format("   Also fails with: {}\n", shortened(fmt::to_string(fmt::join(finding.similar, ", ")), 200));
   return text + fmt::format("   Fails in {} of {}. To replay it:\n     {}\n", finding.failures,

@@ -55,6 +55,7 @@ void Trial::open() {
   });
   const MutexLock lock(mutex_);
   topics_.clear();
+  idleSince_.reset();
   members_.clear();
   isCrashDue_ = false;
   isOpen_ = true;
@@ -180,8 +181,12 @@ void Trial::refresh() {
   hasOverflowed_ |= requests_.size() >= kMaxRequests || (!recent.empty() && recent[0].number > latest_ + kReadAgain);
   const MutexLock lock(mutex_);
   for (const RecordedRequest& request : recent) {
-    latest_ = request.number;
-    outcome_.isReached |= !holds(fault_) && fault_.counts(request) && !request.fault.empty();
+    const bool isHit = fault_.hits(request);
+    const bool mayLoseCommit = isHit && (fault_.api == "OffsetCommit" || fault_.kind == Kind::KillNode);
+    const bool isWork = isDefaultApi(request.api) || request.api == "JoinGroup";
+    if (request.number > latest_ && (idleSince_ ? isWork : mayLoseCommit)) idleSince_ = systemClock().now();
+    latest_ = std::max(latest_, request.number);
+    outcome_.isReached |= isHit && !holds(fault_);
     hasTransactions_ |= request.detail == "transactional" || request.api.find("Txn") != std::string::npos;
     if (requests_.size() >= kMaxRequests) continue;
     requests_[request.number] = request;
@@ -197,6 +202,11 @@ void Trial::addEvent(std::string text) {
 std::set<std::string> Trial::topicsOf(const std::string& group) {
   const MutexLock lock(mutex_);
   return topics_[group];
+}
+
+Duration Trial::idleAfterLostCommit() {
+  const MutexLock lock(mutex_);
+  return idleSince_ ? systemClock().now() - *idleSince_ : Duration();
 }
 
 void Trial::note(std::string sentence) {

@@ -4,6 +4,7 @@
 #include <atomic>
 #include <functional>
 #include <map>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -40,6 +41,9 @@ class Trial {
   [[nodiscard]] bool isCrashDue() const { return isCrashDue_; }
   /// Returns the topics whose offsets the program has read or committed for a group since open().
   [[nodiscard]] std::set<std::string> topicsOf(const std::string& group);
+  /// Returns how long the program has not written, committed or joined, if its fault may have cost it a commit since
+  /// open(). Returns 0 otherwise.
+  [[nodiscard]] Duration idleAfterLostCommit();
   /// Adds a sentence to the report.
   void note(std::string sentence);
   [[nodiscard]] Outcome outcome(Failure failure);
@@ -76,6 +80,7 @@ class Trial {
   Mutex mutex_;
   std::map<std::string, std::set<std::string>> topics_ KLAMM_GUARDED_BY(mutex_);
   std::set<std::string> notes_ KLAMM_GUARDED_BY(mutex_);
+  std::optional<TimePoint> idleSince_ KLAMM_GUARDED_BY(mutex_);
   CondVar closed_;
 };
 

@@ -68,7 +68,8 @@ class ClusterTest : public testing::Test {
     EXPECT_EQ(tool_->stop(), 0);
   }
 
-  void startCluster(int nodes, bool asProcesses = false, const std::map<std::string, std::string>& embeddedConfig = {}) {
+  void startCluster(int nodes, bool asProcesses = false,
+                    const std::map<std::string, std::string>& embeddedConfig = {}) {
     if (asProcesses) {
       const char* bin = std::getenv("KLAMM_BIN");
       if (bin == nullptr) throw std::runtime_error("set KLAMM_BIN to the directory that contains klamm");

@@ -3,6 +3,7 @@ import contextlib
 import os
 import pathlib
 import re
+import shlex
 import signal
 import subprocess
 import sys
@@ -143,3 +144,67 @@ def test_a_killed_pytest_leaves_nothing_even_if_it_has_forked(start_pytest, tmp_
     while left := leftovers(tmp_path):
         assert time.monotonic() < deadline, left
         time.sleep(0.02)
+
+
+def test_an_exploration_renews_only_function_fixtures_and_prints_a_command_that_replays(start_pytest, tmp_path):
+    source = """
+        import klamm
+        pytestmark = pytest.mark.kafka(explore={"faults": ["lose-response"], "repeat": 1})
+
+        @pytest.fixture(scope="module", autouse=True)
+        def database():
+            os.mkdir(f"once-{os.getpid()}")
+
+        def send(kafka, value, idempotence):
+            with klamm.Producer(kafka.client_config() | {"enable.idempotence": idempotence}) as producer:
+                producer.send("t", value)
+
+        @pytest.fixture
+        def filled(kafka):
+            kafka.create_topic("t")
+            send(kafka, b"setup", False)
+            return kafka
+
+        @pytest.mark.parametrize("idempotence", [True, False])
+        def test_once(filled, idempotence):
+            send(filled, b"a", idempotence)
+            assert filled.values("t") == [b"setup", b"a"]
+
+        @pytest.mark.kafka(explore={"timeout": 0.1})
+        def test_hangs(kafka):
+            time.sleep(200)
+
+        def test_skips(kafka):
+            pytest.skip()
+        """
+    output = start_pytest(source, "-W", "error").communicate(timeout=200)[0]
+    for part in ("2 failed, 1 passed, 1 skipped", "still running after 0.1 s", "test_once[True]\n  1 run, 0 failed"):
+        assert part in output
+    replay = shlex.split(re.search(r"^ +pytest (.*)", output, re.M)[1])
+    assert replay == ["test_it.py::test_once[False]", "--klamm-replay", "lose-response Produce#1"]
+    assert "1st Produce (t) was lost" in start_pytest(source, *replay, "-n", "1").communicate(timeout=200)[0]
+    assert leftovers(tmp_path) == []
+
+
+def test_an_exploration_crashes_each_program_of_a_test_and_spares_the_rest(start_pytest):
+    source = """
+        import klamm
+        SEND = [klamm.__path__[0] + "/bin/klamm", "send", "t"]
+
+        @pytest.mark.kafka(explore={"faults": ["crash-after"]})
+        def test_programs(kafka):
+            kafka.create_topic("t")
+            kafka.run([*SEND, "a"])
+            with klamm.Producer(kafka.client_config()) as producer:
+                producer.send("t", "-")
+            kafka.run([*SEND, "b"])
+            ordinal = os.environ["KLAMM_FAULT"].partition("#")[2][:1]
+            assert b"".join(kafka.values("t")) == {"": b"a-b", "1": b"aa-b", "2": b"a-bb"}[ordinal]
+
+        def test_without_exploring(kafka):
+            assert kafka.run(["sh", "-c", "echo $A $KLAMM_FAULT; pwd"], env={"A": "é"}, cwd="/") == "é none\\n/\\n"
+            with pytest.raises(klamm.testing.ProgramError, match="cannot run missing"):
+                kafka.run(["missing"])
+        """
+    output = start_pytest(source).communicate(timeout=200)[0]
+    assert "2 runs, 0 failed\n2 passed" in output, output

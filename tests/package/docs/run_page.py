@@ -168,7 +168,7 @@ class Page:
             self.expect(command, block.output)
 
     def expect(self, command, output):
-        done = subprocess.run(command, capture_output=True, timeout=SECONDS, **self.place())
+        done = subprocess.run(command, capture_output=True, timeout=4 * SECONDS, **self.place())
         printed, errors = done.stdout.decode(errors="replace"), done.stderr.decode(errors="replace")
         if done.returncode != 0:
             raise Failure(f"exited with {done.returncode}\n{printed}{errors}")

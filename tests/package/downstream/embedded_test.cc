@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <klamm/broker/embedded.h>
+#include <klamm/broker/explore.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
 
@@ -21,6 +22,15 @@ TEST(Orders, ComeBackFromTheBrokerInside) {
     for (const auto& record : consumer.poll(std::chrono::milliseconds(100))) value = record.value.value_or("null");
   }
   EXPECT_EQ(value, "first");
+}
+
+TEST(Orders, SurviveALostResponse) {
+  const auto order = [](const klamm::broker::TestRun& run) {
+    klamm::Producer<std::string, std::string> producer(run.kafka.clientConfig());
+    run.require(producer.send({.topic = "orders", .value = "tea"}).get().offset == 0, "it was stored twice");
+  };
+  const auto report = klamm::broker::explore({.program = order, .faults = {"lose-response"}});
+  EXPECT_TRUE(report.passed) << report.text;
 }
 
 TEST(Broker, SaysWhichSettingItRefuses) {

@@ -22,6 +22,8 @@ constexpr std::uint64_t kMaxOutputMib = 64;
 constexpr Millis kCommandPollInterval{5};
 constexpr Millis kLagInterval{20};
 constexpr Millis kLagTimeout{1000};
+/// A sixth of the default timeout is twice the default interval of automatic commits.
+constexpr int kIdleShare = 6;
 /// How long a command's children may outlive it. After SIGTERM, a shell ends at once while its child shuts down.
 constexpr Millis kTimeForChildren{100};
 constexpr Millis kTimeForChildrenToStop{10'000};
@@ -115,10 +117,21 @@ class Incarnation {
     if (probe_ && !isStopping_ && !trial_.isCrashDue() && systemClock().now() >= nextProbe_) {
       lag_ = probe_->lagOf(program_.untilCommitted, trial_);
       nextProbe_ = systemClock().now() + kLagInterval;
-      isStopping_ = lag_.empty();
+      isStopping_ = lag_.empty() || hasGivenUpCommit();
       if (isStopping_ && !trial_.isCrashDue()) tree_.terminate();
     }
     return trial_.isCrashDue();
+  }
+
+  /// A correct service may leave a failed commit to its next record, which never comes. The check then decides.
+  bool hasGivenUpCommit() {
+    const std::chrono::duration<double> limit = program_.limits.timeout / kIdleShare;
+    if (program_.separation == explore::Separation::None || trial_.idleAfterLostCommit() < limit) return false;
+    trial_.note(
+        fmt::format("After some failed commits, the program was idle for {:.3g} s despite its lag. It was then "
+                    "stopped and checked.",
+                    limit.count()));
+    return true;
   }
 
   void awaitChildren() {

@@ -1,0 +1,46 @@
+// The explorer's form for C++ tests.
+#include <gtest/gtest.h>
+#include <klamm/broker/explore.h>
+#include <klamm/producer.h>
+
+#include <thread>
+
+namespace klamm::broker {
+namespace {
+
+ExploreReport explorePayment(bool isIdempotent, bool readsResult) {
+  const auto pay = [&](const TestRun& run) {
+    Config config = run.kafka.clientConfig().set("enable.idempotence", isIdempotent ? "true" : "false");
+    Producer<std::string, std::string> producer(config.set("client.id", "shop"));
+    auto sent = producer.send({.topic = "paid", .value = "10"});
+    producer.flush();
+    if (readsResult) (void)sent.get();
+  };
+  return explore({.setup = [](const TestRun& run) { run.kafka.createTopic("paid"); },
+                  .program = pay,
+                  .check = [](const TestRun& run) { run.require(run.kafka.values("paid").size() == 1, "not once"); },
+                  .repeat = 1});
+}
+
+TEST(Explore, FindsDuplicatesAndAnIgnoredError) {
+  EXPECT_EQ(explorePayment(false, false).findings,
+            (std::vector<std::string>{"lose-response Produce#1 client=shop", "kill-node Produce#1 client=shop",
+                                      "reject Produce#1 client=shop"}));
+}
+
+TEST(Explore, RestartsACorrectProgramThatThrows) {
+  const ExploreReport report = explorePayment(true, true);
+  EXPECT_TRUE(report.passed && report.text.ends_with("4 runs, 0 failed\n")) << report.text;
+}
+
+TEST(Explore, StopsAProgramThatHangs) {
+  const auto hang = [](const TestRun& run) {
+    while (!run.stop.stop_requested()) std::this_thread::yield();
+  };
+  const ExploreReport report = explore({.program = hang, .timeout = std::chrono::milliseconds(10)});
+  EXPECT_FALSE(report.passed);
+  EXPECT_NE(report.text.find("the program was still running after 0.01 s"), std::string::npos) << report.text;
+}
+
+}  // namespace
+}  // namespace klamm::broker

@@ -1,0 +1,100 @@
+#include "explore/explorer.h"
+
+#include <gtest/gtest.h>
+#include <klamm/exceptions.h>
+
+#include <functional>
+
+namespace klamm::explore {
+namespace {
+
+using Texts = std::vector<std::string>;
+
+RecordedRequest produce(const std::string& client, const std::string& topic = "t") {
+  return {.api = "Produce", .client = client, .topics = {topic}};
+}
+
+Requests numbered(Requests requests) {
+  std::int64_t number = 0;
+  for (RecordedRequest& request : requests) request.number = ++number;
+  return requests;
+}
+
+Texts planOf(const Requests& first, const Requests& second, const Selection& selection = {.faults = {"reject"}}) {
+  Texts texts;
+  for (const Fault& fault : makePlan(numbered(first), numbered(second), selection).faults)
+    texts.push_back(Fault::parse(fault.text()).text());
+  return texts;
+}
+
+TEST(Planner, TakesTheFirstTwoRequestsAndTheLastThatBothRunsHaveSent) {
+  const Requests six(6, produce("a"));
+  EXPECT_EQ(planOf(six, Requests(5, produce("a"))),
+            (Texts{"reject Produce#1 client=a", "reject Produce#2 client=a", "reject Produce#5 client=a"}));
+  EXPECT_EQ(planOf(six, six, {.all = true, .faults = {"reject"}}).size(), 6U);
+}
+
+TEST(Planner, ReachesARareTopicInTheMiddle) {
+  Requests requests(7, produce("a"));
+  requests[3] = produce("a", "dead");
+  EXPECT_EQ(planOf(requests, requests).at(2), "reject Produce#1 client=a topic=dead");
+}
+
+TEST(Planner, CountsWithoutNamesThatAreGeneratedOrHaveSpaces) {
+  EXPECT_EQ(planOf({produce("a1", "x1"), produce("b c", "y1")}, {produce("a2", "x2"), produce("b c", "y2")}),
+            (Texts{"reject Produce#1", "reject Produce#2"}));
+}
+
+TEST(Planner, EvictsOnlyAfterAJoinAndLeavesTheTestsOwnFaultsAlone) {
+  const Requests requests{produce("a"), {.api = "JoinGroup"}, produce("a"), {.api = "EndTxn", .fault = "hold-request"}};
+  EXPECT_EQ(planOf(requests, requests, {.faults = {"evict"}}), Texts{"evict Produce#2 client=a"});
+}
+
+TEST(Planner, RejectsMalformedFaults) {
+  for (const char* text : {"", "evict", "evict 3", "evict Produce", "evict Produce#0", "evict Prod#1", "none Produce#1",
+                           "evict Produce#1 client=", "evict Produce#1 node=1", "reject Metadata#1"})
+    EXPECT_THROW((void)Fault::parse(text), InvalidConfigurationException) << text;
+}
+
+/// Explores a program of three requests. `change` gets the outcome of each run with a fault.
+Report explored(const std::function<void(const Fault&, Outcome&)>& change) {
+  Explorer explorer({.selection = {.faults = {"kill-node", "crash-after"}}, .beforeFault = "again "});
+  while (const auto fault = explorer.next()) {
+    Outcome outcome{.isReached = fault->kind != Kind::None, .history = numbered(Requests(3, produce("it's")))};
+    if (outcome.isReached) change(*fault, outcome);
+    explorer.finish(*fault, outcome);
+  }
+  return explorer.report();
+}
+
+TEST(Explorer, GroupsEqualFailuresAndCountsTheirRepetitions) {
+  int runs = 0;
+  const Report report = explored([&](const Fault& fault, Outcome& outcome) {
+    if (++runs != 4 && fault.ordinal > 1) outcome.failure = {"the check failed", "\x1b[31mlost\x1b[0m\n"};
+  });
+  EXPECT_EQ(runs, 5);
+  EXPECT_EQ(report.exitCode(), 1);
+  ASSERT_EQ(report.findings.size(), 1U);
+  for (const char* part : {"| lost\n", "Also fails with: kill-node Produce#3", "Fails in 2 of 3 runs",
+                           R"(again 'kill-node Produce#2 client=it'\''s')", "Skipped crashes", "3 runs, 2 failed"})
+    EXPECT_NE(report.text().find(part), std::string::npos) << part << " is not in\n" << report.text();
+}
+
+TEST(Explorer, NeverCountsAnUnreachedFaultAsPassed) {
+  int runs = 0;
+  const Report some =
+      explored([&](const Fault& fault, Outcome& outcome) { outcome.isReached = ++runs > 1 && fault.ordinal < 3; });
+  EXPECT_TRUE(some.text().ends_with("2 runs, 0 failed, 1 not reached\n")) << some.text();
+  EXPECT_EQ(explored([](const Fault&, Outcome& outcome) { outcome.isReached = false; }).exitCode(), 2);
+}
+
+TEST(Explorer, DoesNotPassIfALaterSetupFails) {
+  const Report report = explored([](const Fault& fault, Outcome& outcome) {
+    if (fault.ordinal == 2) outcome.error = {"the setup failed"};
+  });
+  EXPECT_EQ(report.runs, 1);
+  EXPECT_EQ(report.exitCode(), 2);
+}
+
+}  // namespace
+}  // namespace klamm::explore
