@@ -5,6 +5,7 @@
 #include <klamm/exceptions.h>
 
 #include <algorithm>
+#include <functional>
 #include <iterator>
 #include <map>
 #include <span>
@@ -17,7 +18,7 @@
 namespace klamm::explore {
 namespace {
 
-using Names = std::set<std::string>;
+using Names = std::set<std::string, std::greater<>>;  // the empty name comes last
 
 /// In the order of Kind.
 constexpr std::string_view kKindNames[] = {"none",   "lose-request", "lose-response", "kill-node",
@@ -83,7 +84,7 @@ class Planner {
     std::vector<std::string> apis = selection_.apis;
     if (apis.empty()) apis.assign(std::begin(kDefaultApis), std::end(kDefaultApis));
     for (const std::string& api : apis) addApi(api);
-    const auto joined = std::ranges::find_if(first_, isFromMember);
+    const auto joined = std::ranges::find_if(first_, isJoin);
     for (const auto& [number, point] : points_) addFaults(point, joined != first_.end() && joined->number < number);
     if (points_.empty())
       plan_.notes.insert(fmt::format("The fault points are these requests: {}.", fmt::join(apis, ", ")));
@@ -113,11 +114,14 @@ class Planner {
   void addSeries(Fault point) {
     const Requests sent = seriesIn(first_, point);
     const auto again = std::ssize(seriesIn(second_, point));
-    const auto count = selection_.all ? std::ssize(sent) : std::clamp<std::ptrdiff_t>(again, 1, std::ssize(sent));
-    for (point.ordinal = 1; point.ordinal <= count; ++point.ordinal) {
-      if (selection_.all || point.ordinal <= 2 || point.ordinal == count)
-        points_[sent[static_cast<std::size_t>(point.ordinal - 1)].number] = point;
+    const auto count = selection_.all ? std::ssize(sent) : again;
+    std::vector<std::pair<std::int64_t, Fault>> own;  // a series without a name also counts those with one
+    for (const RecordedRequest& request : sent) {
+      const bool isOwn = covered_.insert(request.number).second || (!point.client.empty() && !point.topic.empty());
+      if ((++point.ordinal <= count || own.empty()) && isOwn) own.emplace_back(request.number, point);
     }
+    if (!selection_.all && own.size() > 3) own.erase(own.begin() + 2, own.end() - 1);
+    points_.insert(own.begin(), own.end());
   }
 
   void addFaults(Fault fault, bool hasJoined) {
@@ -134,6 +138,7 @@ class Planner {
   const Requests& second_;
   const Selection& selection_;
   std::map<std::int64_t, Fault> points_;  ///< by their request in the first run, which can belong to several series
+  std::set<std::int64_t> covered_;        ///< the requests of all series so far
   Plan plan_;
 };
 
@@ -196,8 +201,8 @@ std::string_view rejectionOf(std::string_view api) {
 
 bool isDefaultApi(std::string_view api) { return isListed(kDefaultApis, api); }
 
-bool isFromMember(const RecordedRequest& request) {
-  return request.api == "JoinGroup" || request.api == "Heartbeat" || request.api == "ConsumerGroupHeartbeat";
+bool isJoin(const RecordedRequest& request) {
+  return request.api == "JoinGroup" || (request.api == "ConsumerGroupHeartbeat" && request.detail == "join");
 }
 
 bool isWord(std::string_view name) {

@@ -117,7 +117,7 @@ constexpr Wording kWordings[] = {
 }
 
 [[nodiscard]] bool isWorthShowing(const Fault& fault, const RecordedRequest& entry) {
-  if (isFromMember(entry) && entry.error.empty() == (entry.api == "JoinGroup")) return true;
+  if (entry.error.empty() ? isJoin(entry) : entry.api.ends_with("Heartbeat")) return true;
   return entry.api.empty() || entry.api == fault.api || isDefaultApi(entry.api);
 }
 
@@ -185,7 +185,7 @@ Finding::Finding(const Fault& cause, const Outcome& outcome)
 std::string Report::text() const {
   std::string text;
   for (std::size_t i = 0; i < findings.size(); ++i) text += fmt::format("{}. {}\n", i + 1, textOf(findings[i]));
-  if (!unreached.empty()) text += "Not reached, because the program sent fewer requests in these runs:\n";
+  if (!unreached.empty()) text += "Not reached, so neither passed nor failed (the number of requests can vary):\n";
   for (const std::string& fault : unreached) text += "   " + fault + "\n";
   for (const std::string& note : notes) text += note + "\n";
   if (error)

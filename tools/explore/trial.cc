@@ -47,16 +47,17 @@ void Trial::guarded(const std::function<void()>& commands) {
   }
 }
 
-void Trial::open() {
-  guarded([this] {
+void Trial::open(bool ownsMembers) {
+  guarded([&] {
     const Requests earlier = readJournal(latest_);
     opened_ = latest_ = earlier.empty() ? latest_ : earlier.back().number;
+    for (const RecordedRequest& request : earlier)
+      if (ownsMembers && isJoin(request)) requests_[request.number] = request;
     arm();
   });
   const MutexLock lock(mutex_);
-  topics_.clear();
+  activeGroups_.clear();
   idleSince_.reset();
-  members_.clear();
   isCrashDue_ = false;
   isOpen_ = true;
   watcher_ = startThread([this] { guarded([this] { watch(); }); });
@@ -130,8 +131,11 @@ void Trial::inject(int node) {
 }
 
 bool Trial::expireMembers() {
+  std::set<std::pair<std::string, std::string>> members;
+  for (const auto& [number, request] : requests_)
+    if (isJoin(request)) members.emplace(request.group, request.client);
   bool hasExpired = false;
-  for (const auto& [group, client] : members_) {
+  for (const auto& [group, client] : members) {
     hasExpired |= isWord(group);
     if (isWord(group))
       cluster_.runScenario("expire-members " + group + (isWord(client) ? " client=" + client : ""));
@@ -145,6 +149,10 @@ bool Trial::expireMembers() {
 
 Failure Trial::supervise(Separation separation, const std::function<Failure()>& start) {
   outcome_.separation = separation;
+  {
+    const MutexLock lock(mutex_);
+    topics_.clear();
+  }
   for (int restarts = 0;; ++restarts) {
     open();
     Failure failure = start();
@@ -183,15 +191,16 @@ void Trial::refresh() {
   for (const RecordedRequest& request : recent) {
     const bool isHit = fault_.hits(request);
     const bool mayLoseCommit = isHit && (fault_.api == "OffsetCommit" || fault_.kind == Kind::KillNode);
-    const bool isWork = isDefaultApi(request.api) || request.api == "JoinGroup";
+    const bool isWork = isDefaultApi(request.api) || isJoin(request);
     if (request.number > latest_ && (idleSince_ ? isWork : mayLoseCommit)) idleSince_ = systemClock().now();
     latest_ = std::max(latest_, request.number);
     outcome_.isReached |= isHit && !holds(fault_);
     hasTransactions_ |= request.detail == "transactional" || request.api.find("Txn") != std::string::npos;
     if (requests_.size() >= kMaxRequests) continue;
     requests_[request.number] = request;
-    if (isFromMember(request)) members_.emplace(request.group, request.client);
-    if (!request.group.empty()) topics_[request.group].insert(request.topics.begin(), request.topics.end());
+    if (request.group.empty() || request.topics.empty()) continue;
+    activeGroups_.insert(request.group);
+    topics_[request.group].insert(request.topics.begin(), request.topics.end());
   }
 }
 
@@ -201,7 +210,7 @@ void Trial::addEvent(std::string text) {
 
 std::set<std::string> Trial::topicsOf(const std::string& group) {
   const MutexLock lock(mutex_);
-  return topics_[group];
+  return activeGroups_.contains(group) ? topics_[group] : std::set<std::string>();
 }
 
 Duration Trial::idleAfterLostCommit() {

@@ -31,7 +31,8 @@ class Trial {
   Trial(broker::Faults& cluster, Fault fault) : cluster_(cluster), fault_(std::move(fault)) {}
   ~Trial() { stopWatching(); }
 
-  void open();
+  /// With `ownsMembers`, the members that have joined earlier belong to the program too.
+  void open(bool ownsMembers = false);
   /// Does nothing unless the trial is open.
   void close();
   /// Calls `start` between open() and close(). If the program is separate from its check, restarts it as a supervisor
@@ -39,7 +40,8 @@ class Trial {
   [[nodiscard]] Failure supervise(Separation separation, const std::function<Failure()>& start);
 
   [[nodiscard]] bool isCrashDue() const { return isCrashDue_; }
-  /// Returns the topics whose offsets the program has read or committed for a group since open().
+  /// Returns the topics whose offsets the program has read or committed for a group, also before a restart. Returns
+  /// none until it has done so since open().
   [[nodiscard]] std::set<std::string> topicsOf(const std::string& group);
   /// Returns how long the program has not written, committed or joined, if its fault may have cost it a commit since
   /// open(). Returns 0 otherwise.
@@ -74,11 +76,11 @@ class Trial {
   std::int64_t opened_ = 0;  ///< the last request before open()
   std::int64_t latest_ = 0;
   std::map<std::int64_t, RecordedRequest> requests_;
-  std::set<std::pair<std::string, std::string>> members_;  ///< group and client
-  Outcome outcome_;                                        ///< its history has only the events
+  Outcome outcome_;  ///< its history has only the events
 
   Mutex mutex_;
   std::map<std::string, std::set<std::string>> topics_ KLAMM_GUARDED_BY(mutex_);
+  std::set<std::string> activeGroups_ KLAMM_GUARDED_BY(mutex_);
   std::set<std::string> notes_ KLAMM_GUARDED_BY(mutex_);
   std::optional<TimePoint> idleSince_ KLAMM_GUARDED_BY(mutex_);
   CondVar closed_;

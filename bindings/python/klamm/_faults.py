@@ -43,7 +43,7 @@ class RecordedRequest:
     group: str
     """The first group that the request names."""
     detail: str
-    """For a commit, "offset 5, 7". For EndTxn, "commit" or "abort". Otherwise, it can be "transactional"."""
+    """One of "offset 5/7" (a commit of two partitions), "commit", "abort", "transactional" and "join" (KIP-848)."""
     fault: str
     """The fault that it met, such as "fail-request" or "hold-response"."""
     error: str

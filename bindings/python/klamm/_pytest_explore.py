@@ -104,6 +104,8 @@ class _Run:
                 self._session.call("close")
 
     def add(self, item: pytest.Item, call: pytest.CallInfo[None]) -> None:
+        if self._watchdog.has_fired and not call.excinfo:  # the test may have caught the interruption
+            self.failure = self._watchdog.message
         if self.failure or not call.excinfo:
             return
         error = call.excinfo.value
@@ -122,7 +124,8 @@ class _Run:
 class Exploration:
     """Does the explorer's runs without reporting them. The test's ordinary run follows, and reports the result."""
 
-    def __init__(self, item: pytest.Item) -> None:
+    def __init__(self, item: pytest.Item, timer: object) -> None:
+        self._timer = timer  # the settings of pytest-timeout, whose limit applies to each run
         self.run: _Run | None = None
         self.passed = True
         self.text = ""
@@ -151,16 +154,24 @@ class Exploration:
             self._run_once(step["fault"], keeps_output=bool(replay))
             if run.is_skipped and step["fault"] == "none":
                 return
-            self._show(session.call("finish", failure=run.failure, output=run.output)["progress"])
+            done = session.call("finish", failure=run.failure, output=run.output, skipped=run.is_skipped)
+            self._show(done["progress"])
         self.passed, self.text = step["passed"], step["text"].strip()
 
     def _run_once(self, fault: str, keeps_output: bool) -> None:
         item: Any = self._item
         properties = list(item.user_properties)
+        attributes = getattr(getattr(item, "instance", None), "__dict__", {})  # pytest keeps a method's `self`
+        before = dict(attributes)
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("KLAMM_FAULT", fault)
             runtestprotocol(item, log=False, nextitem=item.parent)  # which keeps the fixtures of wider scopes
         item.user_properties[:] = properties
+        attributes.clear()
+        attributes.update(before)
+        if self._timer:
+            item.ihook.pytest_timeout_cancel_timer(item=item)
+            item.ihook.pytest_timeout_set_timer(item=item, settings=self._timer)
         if not keeps_output or fault == "none":
             item._report_sections.clear()
 

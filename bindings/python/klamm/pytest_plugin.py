@@ -15,6 +15,7 @@ from .testing import Cluster, Kit
 
 _CLUSTER = pytest.StashKey[Cluster]()
 _EXPLORATION = pytest.StashKey[Exploration]()
+_TIMER = pytest.StashKey[object]()
 _REPORT = "kafka exploration"  # a property of the test, which pytest-xdist and --junitxml carry
 
 
@@ -110,7 +111,7 @@ def _use_existing(servers: str, nodes: int = 1, **settings: object) -> Iterator[
 def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any, None]:
     with pytest.MonkeyPatch.context() as patch:
         if (explore := _marked_explore(item)) is not False and not item.config.getoption("setuponly", False):
-            item.stash.setdefault(_EXPLORATION, Exploration(item)).explore(explore)
+            item.stash.setdefault(_EXPLORATION, Exploration(item, item.stash.get(_TIMER, None))).explore(explore)
             patch.setenv("KLAMM_FAULT", "none")
         yield
 
@@ -127,7 +128,7 @@ def pytest_runtest_call_after_exploring(item: pytest.Item) -> None:
     if not (exploration := item.stash.get(_EXPLORATION, None)):
         return
     if _CLUSTER not in item.stash:
-        pytest.fail("kafka(explore=...) needs Klamm's fixture kafka", pytrace=False)
+        pytest.fail("kafka(explore=...) needs Klamm's fixture kafka as an argument", pytrace=False)
     if not exploration.passed:
         del item.stash[_CLUSTER]  # its log has nothing to do with the findings
         pytest.fail(exploration.text, pytrace=False)
@@ -135,9 +136,18 @@ def pytest_runtest_call_after_exploring(item: pytest.Item) -> None:
         item.user_properties.append((_REPORT, exploration.text))
 
 
+@pytest.hookimpl(optionalhook=True, tryfirst=True)
+def pytest_timeout_set_timer(item: pytest.Item, settings: object) -> None:
+    item.stash[_TIMER] = settings
+
+
+def _is_report(entry: object) -> bool:
+    return isinstance(entry, (tuple, list)) and len(entry) == 2 and entry[0] == _REPORT
+
+
 def pytest_terminal_summary(terminalreporter: Any) -> None:
-    reports = terminalreporter.stats.get("passed", [])
-    texts = [(one.nodeid, entry[1]) for one in reports for entry in one.user_properties if entry[0] == _REPORT]
+    reports = [one for one in terminalreporter.stats.get("passed", []) if "kafka" in getattr(one, "keywords", ())]
+    texts = [(one.nodeid, entry[1]) for one in reports for entry in one.user_properties if _is_report(entry)]
     if texts:
         terminalreporter.section("Kafka exploration")
     for test, text in texts:

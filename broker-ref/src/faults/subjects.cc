@@ -52,8 +52,9 @@ class SubjectReader final : public protocol::ConstVisitor {
   void number(const Field& field, protocol::NumberKind, std::int64_t value) override {
     if (field.name == "resourceType") resource_ = static_cast<Resource>(value);
     if (field.name == "committed") found_.detail = value != 0 ? "commit" : "abort";
+    if (field.name == "memberEpoch" && value == 0) found_.detail = "join";
     if (field.name == "committedOffset")
-      found_.detail += (found_.detail.empty() ? "offset " : ", ") + std::to_string(value);
+      found_.detail += (found_.detail.empty() ? "offset " : "/") + std::to_string(value);
     if (field.name == "keyType") isKeyAGroup_ = value == 0;
   }
   void array(const Field& field, const protocol::ConstArray* list) override {

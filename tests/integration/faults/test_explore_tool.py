@@ -74,6 +74,11 @@ class ExploreTool(unittest.TestCase):
                 self.assertIn(reason, self.explore(2, *arguments)["error"])
         self.explore(2, "true", "--fault=typo")
 
+    def test_a_service_that_exits_with_lag_fails(self):
+        consume = "klamm console-consumer --topic t --group g --from-beginning --max-messages 1"
+        report = self.explore(2, consume, "--setup=klamm send t a b", "--until-committed=g")
+        self.assertIn("the program exited while group g had not committed all of t", report["error"])
+
     def test_no_signal_leaves_anything_behind(self):
         for count, (number, code) in enumerate([(signal.SIGINT, 130), (signal.SIGKILL, -signal.SIGKILL)], 1):
             tool = self.start(CHILD + "trap '' INT TERM; echo $$ >>pids; wait", "--setup", CHILD)

@@ -172,13 +172,19 @@ def test_an_exploration_renews_only_function_fixtures_and_prints_a_command_that_
 
         @pytest.mark.kafka(explore={"timeout": 0.1})
         def test_hangs(kafka):
-            time.sleep(200)
+            pytest.raises(BaseException, time.sleep, 200)
+
+        class TestState:
+            def test_is_new(self, filled, request):
+                request.node.user_properties.append({})
+                assert not vars(self)
+                self.sent = send(filled, b"a", True)
 
         def test_skips(kafka):
             pytest.skip()
         """
     output = start_pytest(source, "-W", "error").communicate(timeout=200)[0]
-    for part in ("2 failed, 1 passed, 1 skipped", "still running after 0.1 s", "test_once[True]\n  1 run, 0 failed"):
+    for part in ("2 failed, 2 passed, 1 skipped", "still running after 0.1 s", "test_once[True]\n  1 run, 0 failed"):
         assert part in output
     replay = shlex.split(re.search(r"^ +pytest (.*)", output, re.M)[1])
     assert replay == ["test_it.py::test_once[False]", "--klamm-replay", "lose-response Produce#1"]
@@ -205,6 +211,12 @@ def test_an_exploration_crashes_each_program_of_a_test_and_spares_the_rest(start
             assert kafka.run(["sh", "-c", "echo $A $KLAMM_FAULT; pwd"], env={"A": "é"}, cwd="/") == "é none\\n/\\n"
             with pytest.raises(klamm.testing.ProgramError, match="cannot run missing"):
                 kafka.run(["missing"])
+            config = {"group.id": "g", "auto.offset.reset": "earliest", "heartbeat.interval.ms": 10}
+            with klamm.Consumer(kafka.client_config() | config, topics=["t"]) as bystander:
+                kafka.produce("t", ["a"])
+                next(iter(bystander))
+                kafka.run(["sleep", "0.1"])
+                bystander.commit({("t", 0): 1})
         """
     output = start_pytest(source).communicate(timeout=200)[0]
     assert "2 runs, 0 failed\n2 passed" in output, output

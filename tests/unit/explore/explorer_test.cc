@@ -45,6 +45,11 @@ TEST(Planner, CountsWithoutNamesThatAreGeneratedOrHaveSpaces) {
             (Texts{"reject Produce#1", "reject Produce#2"}));
 }
 
+TEST(Planner, ReachesAGeneratedClientAmongTheRequestsOfAnother) {
+  const auto run = [](const char* name) { return Requests{produce("a"), produce("a"), produce(name), produce("a")}; };
+  EXPECT_EQ(planOf(run("pay-1"), run("pay-2")).at(2), "reject Produce#3");
+}
+
 TEST(Planner, EvictsOnlyAfterAJoinAndLeavesTheTestsOwnFaultsAlone) {
   const Requests requests{produce("a"), {.api = "JoinGroup"}, produce("a"), {.api = "EndTxn", .fault = "hold-request"}};
   EXPECT_EQ(planOf(requests, requests, {.faults = {"evict"}}), Texts{"evict Produce#2 client=a"});

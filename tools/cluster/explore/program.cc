@@ -22,6 +22,7 @@ constexpr std::uint64_t kMaxOutputMib = 64;
 constexpr Millis kCommandPollInterval{5};
 constexpr Millis kLagInterval{20};
 constexpr Millis kLagTimeout{1000};
+constexpr int kLastProbes = 50;
 /// A sixth of the default timeout is twice the default interval of automatic commits.
 constexpr int kIdleShare = 6;
 /// How long a command's children may outlive it. After SIGTERM, a shell ends at once while its child shuts down.
@@ -108,6 +109,7 @@ class Incarnation {
     if (isStopping_ && (WIFSIGNALED(status) ? WTERMSIG(status) == SIGTERM : WEXITSTATUS(status) == 128 + SIGTERM))
       failure.what.clear();
     awaitChildren();
+    if (probe_ && !isStopping_ && !failure && !awaitNoLag()) failure.what = "the program exited while " + lag_;
     return failure;
   }
 
@@ -132,6 +134,15 @@ class Incarnation {
                     "stopped and checked.",
                     limit.count()));
     return true;
+  }
+
+  /// The last commit can take a moment to show.
+  bool awaitNoLag() {
+    for (int probes = 0; probes < kLastProbes && !trial_.isCrashDue() && !program_.limits.isCancelled(); ++probes) {
+      if ((lag_ = probe_->lagOf(program_.untilCommitted, trial_)).empty()) return true;
+      std::this_thread::sleep_for(kLagInterval);
+    }
+    return false;
   }
 
   void awaitChildren() {

@@ -81,7 +81,7 @@ class ExploreSession {
 
   void open(const Json& call) {
     trial_.emplace(cluster_.emplace(call.at("url").get<std::string>()), fault_);
-    if (!hasProgram_) trial_->open();
+    if (!hasProgram_) trial_->open(true);
   }
 
   [[nodiscard]] Json run(const Json& call) {
@@ -102,8 +102,10 @@ class ExploreSession {
 
   [[nodiscard]] Json finish(const Json& call) {
     const explore::Failure failure{call.at("failure"), call.at("output")};
-    return {{"progress",
-             explorer_.value().finish(fault_, trial_ ? trial_->outcome(failure) : explore::Outcome{.error = failure})}};
+    explore::Outcome outcome;  // a run that the test has skipped counts as not reached
+    if (!call.at("skipped").get<bool>())
+      outcome = trial_ ? trial_->outcome(failure) : explore::Outcome{.error = failure};
+    return {{"progress", explorer_.value().finish(fault_, outcome)}};
   }
 
   const StopSignal& stop_;
