@@ -20,6 +20,11 @@ namespace {
          std::ranges::any_of(broker.transactions.shards().seats(), isLoading);
 }
 
+/// Returns true while the high watermark may be lower than under the former leader. Nothing past it can expire.
+[[nodiscard]] bool isNewLeader(const broker::Partition* partition) {
+  return partition != nullptr && partition->isLeader() && partition->highWatermark() < partition->epochStartOffset();
+}
+
 /// Returns the transactions that are ending or have run out of time.
 std::vector<coordinator::TransactionRecord> resetTransactionTimers(BrokerContext& broker) {
   std::vector<coordinator::TransactionRecord> ending;
@@ -40,6 +45,7 @@ std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
 
 void Aging::catchUp(BrokerContext& broker) {
   const std::size_t jumps = board_.jumps.count;
+  if (std::erase_if(newlyLed_, [&](auto& name) { return !isNewLeader(broker.replicas.find(name)); })) checkedJumps_ = 0;
   if (jumps == 0 || (jumps == checkedJumps_ && broker.image->offset() == seenImage_) || isLoadingShards(broker)) return;
   seenImage_ = broker.image->offset();
   if (jumps != checkedJumps_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
@@ -56,9 +62,9 @@ Status Aging::checkLeaders(BrokerContext& broker) const {
     TopicPartition name{topic->name, 0};
     for (const image::PartitionImage& state : topic->partitions) {
       const bool isMoving = presenceOf(state.leader) == Presence::FailingOver && std::ranges::any_of(state.isr, serves);
-      const auto* own = state.leader == broker.nodeId ? broker.replicas.find(name) : nullptr;
-      const bool isNew = own != nullptr && own->highWatermark() < own->epochStartOffset() &&
-                         state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
+      const auto* own = broker.replicas.find(name);
+      const bool isNew =
+          isNewLeader(own) && state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
       if (isMoving || isNew) return unfinished(fmt::format("partition {} is changing its leader", name.toString()));
       ++name.partition;
     }
@@ -87,12 +93,15 @@ void Aging::startChecks(BrokerContext& broker) {
   }
   for (const auto& seat : broker.groups.shards().seats())
     broker.groups.shards().run(*seat.runtime, &coordinator::GroupShard::restartExpiry);
-  broker.retention->checkNow();
   dirtyEnds_.clear();
-  for (auto* one = broker.replicas.after({}); one != nullptr; one = broker.replicas.after(one->topicPartition())) {
-    one->log().expireProducers(std::chrono::duration_cast<Millis>(broker.clock.now().time_since_epoch()).count());
-    if (broker.cleaner->hurry(*one))
-      dirtyEnds_[one->topicPartition()] = one->log().dirtySection(broker.clock.wallMillis()).endOffset;
+  for (TopicPartition name; auto* partition = broker.replicas.after(name);) {
+    name = partition->topicPartition();
+    log::PartitionLog& log = partition->log();
+    if (isNewLeader(partition)) newlyLed_.insert(name);
+    log.expireProducers(std::chrono::duration_cast<Millis>(broker.clock.now().time_since_epoch()).count());
+    if (broker.retention->check(*partition) && log.logStartOffset() == log.logEndOffset())
+      (void)log.roll(broker.clock.wallMillis());  // housekeeping would do this some seconds later, and retries
+    if (broker.cleaner->hurry(*partition)) dirtyEnds_[name] = log.dirtySection(broker.clock.wallMillis()).endOffset;
   }
 }
 

@@ -1,12 +1,12 @@
 #pragma once
 // A node's part of `advance`. See "Passing time" in README.md.
 
-#include <klamm/record.h>
-
 #include <map>
+#include <set>
 
 #include "faults/board.h"
 #include "handlers/broker_context.h"
+#include "replica/partition.h"
 
 namespace klamm::broker::faults {
 
@@ -37,6 +37,7 @@ class Aging {
   std::size_t checkedJumps_ = 0;
   std::int32_t checkedEpochs_ = 0;
   std::int64_t seenImage_ = -1;
+  std::set<TopicPartition> newlyLed_;                 ///< to check again when their high watermarks have risen
   std::map<TopicPartition, std::int64_t> dirtyEnds_;  ///< later records must not prolong the wait for the cleaner
 };
 

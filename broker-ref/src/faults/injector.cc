@@ -148,10 +148,7 @@ Injector::Output Injector::healLink(const Command& command) {
 Injector::Output Injector::dropConnections(const Command& command) {
   for (Slot slot = 1; slot <= board_.nodes; ++slot) {
     if (command.node != kAnySlot && command.node != slot) continue;
-    const auto attempt = [&]() -> Output {
-      KLAMM_TRY(tryDropConnections(board_, nodes_, slot, command));
-      return {};
-    };
+    const auto attempt = [&] { return noOutput(tryDropConnections(board_, nodes_, slot, command)); };
     KLAMM_TRY(retry(command.time, attempt));
   }
   return {};
@@ -194,18 +191,12 @@ Injector::Output Injector::controller(const Command& command) {
 
 Injector::Output Injector::moveLeader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&]() -> Output {
-    KLAMM_TRY(tryMoveLeader(board_, nodes_, command, deadline));
-    return {};
-  });
+  return retry(command.time, [&] { return noOutput(tryMoveLeader(board_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::expireMembers(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&]() -> Output {
-    KLAMM_TRY(tryExpireMembers(board_, nodes_, command, deadline));
-    return {};
-  });
+  return retry(command.time, [&] { return noOutput(tryExpireMembers(board_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::advance(const Command& command) {
@@ -225,10 +216,7 @@ Injector::Output Injector::advance(const Command& command) {
 Status Injector::settle(const Command& command, TimePoint deadline, bool runsChecks) {
   board_.advanceBegan = systemClock().wallMillis();
   for (const Task task : {Task::EndTransactions, Task::StartChecks, Task::FinishChecks}) {
-    const auto attempt = [&]() -> Output {
-      KLAMM_TRY(tryOnAllBrokers(board_, nodes_, task, command.time == Millis(0) ? TimePoint::max() : deadline));
-      return {};
-    };
+    const auto attempt = [&] { return noOutput(tryOnAllBrokers(board_, nodes_, task, requestDeadline(command))); };
     KLAMM_TRY(retry(std::max(std::chrono::ceil<Millis>(deadline - systemClock().now()), Millis(0)), attempt));
     if (!runsChecks) break;
   }

@@ -35,6 +35,7 @@ class Injector {
 #include "faults/commands.def"
 #undef KLAMM_COMMAND
 
+  static Output noOutput(const Status& status) { return status ? Output() : fail(status.error()); }
   /// Repeats `attempt` while it fails with a retriable error.
   Output retry(Millis timeout, const std::function<Output()>& attempt);
   Output addRequestFault(Action action, const Command& command);

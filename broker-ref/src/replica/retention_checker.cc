@@ -23,13 +23,6 @@ void RetentionChecker::checkAll() {
   }));
 }
 
-void RetentionChecker::checkNow() {
-  bool hasExpired = false;
-  for (TopicPartition cursor; Partition* partition = options_.replicas.after(cursor); hasExpired |= check(*partition))
-    cursor = partition->topicPartition();
-  if (hasExpired) options_.logs.housekeep(options_.worker);
-}
-
 bool RetentionChecker::check(Partition& partition) {
   if (!partition.isLeader()) return false;
   const std::int64_t start = partition.log().firstRetainedOffset(options_.loop.clock().wallMillis());

@@ -22,13 +22,11 @@ class RetentionChecker {
     Log log = {};
   };
   explicit RetentionChecker(Options options);
-  /// Checks all partitions without yielding to the loop. For test clusters.
-  void checkNow();
+  /// Checks one partition now. Returns true if any records have expired.
+  bool check(Partition& partition);
 
  private:
   void checkAll();
-  /// Returns true if any records have expired.
-  bool check(Partition& partition);
 
   Options options_;
   Timer timer_{options_.loop, [this] { checkAll(); }};

@@ -255,14 +255,11 @@ void TransactionShard::schedule(const std::string& id, const Transaction& transa
 
 void TransactionShard::resetTimers(Moment now, std::vector<TransactionRecord>& ending) {
   for (const auto& [id, transaction] : transactions_) {
-    if (transaction.isPrepared()) {
-      ending.push_back({id, transaction});
-    } else if (timeLeft(transaction, now) == Millis(0)) {
-      ending.push_back({id, transaction});
-      timers_.schedule(timerOf(id), now.at);
-    } else {
-      schedule(id, transaction, now);
-    }
+    const bool isDue = timeLeft(transaction, now) == Millis(0);
+    if (isDue || transaction.isPrepared()) ending.push_back({id, transaction});
+    if (transaction.isPrepared()) continue;  // its timer would complete it without the markers
+    schedule(id, transaction, now);
+    if (isDue) timers_.schedule(timerOf(id), now.at);
   }
 }
 
