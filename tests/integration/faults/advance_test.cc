@@ -94,6 +94,19 @@ TEST_F(Advance, DoesNotWaitForNodesThatCannotBeReplaced) {
   EXPECT_EQ(embedded->values("t"), Values());  // the new leader has caught up
 }
 
+TEST_F(Advance, WaitsForAnElection) {
+  start(3);
+  embedded->produce("t", {"old"});
+  const int node = cluster().controller();
+  cluster().moveLeader("t", 0, node);
+  cluster().holdRequests("Vote", {.count = kAllRequests});
+  cluster().kill(node);
+  EXPECT_THROW(cluster().advance(days(6), 100ms), TimeoutException);
+  cluster().heal();
+  cluster().advance(days(6));
+  EXPECT_EQ(startOffset(), 0);  // the first call has made no jump
+}
+
 TEST_F(Advance, AbortsATransactionWhicheverNodeHasJustDied) {
   start(3);
   for (const int node : {1, 2, 3}) {
