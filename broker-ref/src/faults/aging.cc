@@ -10,9 +10,7 @@
 namespace klamm::broker::faults {
 namespace {
 
-[[nodiscard]] tl::unexpected<Error> unfinished(std::string reason) {
-  return fail(ErrorCode::RequestTimedOut, std::move(reason));
-}
+constexpr ErrorCode kNotYet = ErrorCode::RequestTimedOut;
 
 [[nodiscard]] bool isLoadingShards(BrokerContext& broker) {
   const auto isLoading = [](const auto& seat) { return seat.led && seat.runtime->availability() != ErrorCode::None; };
@@ -45,7 +43,7 @@ std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
 
 void Aging::catchUp(BrokerContext& broker) {
   const std::size_t jumps = board_.jumps.count;
-  if (std::erase_if(newlyLed_, [&](auto& name) { return !isNewLeader(broker.replicas.find(name)); })) checkedJumps_ = 0;
+  if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); })) checkedJumps_ = 0;
   if (jumps == 0 || (jumps == checkedJumps_ && broker.image->offset() == seenImage_) || isLoadingShards(broker)) return;
   seenImage_ = broker.image->offset();
   if (jumps != checkedJumps_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
@@ -65,11 +63,11 @@ Status Aging::checkLeaders(BrokerContext& broker) const {
       const auto* own = broker.replicas.find(name);
       const bool isNew =
           isNewLeader(own) && state.isr.size() >= own->minInSyncReplicas() && std::ranges::all_of(state.isr, serves);
-      if (isMoving || isNew) return unfinished(fmt::format("partition {} is changing its leader", name.toString()));
+      if (isMoving || isNew) return fail(kNotYet, fmt::format("partition {} is changing its leader", name.toString()));
       ++name.partition;
     }
   }
-  return isLoadingShards(broker) ? unfinished("a coordinator is still loading") : Status();
+  return isLoadingShards(broker) ? fail(kNotYet, "a coordinator is still loading") : Status();
 }
 
 Status Aging::endTransactions(BrokerContext& broker) const {
@@ -80,7 +78,7 @@ Status Aging::endTransactions(BrokerContext& broker) const {
   };
   for (const auto& ending : resetTransactionTimers(broker)) {
     if (ending.value->startMillis <= board_.advanceBegan && std::ranges::all_of(ending.value->partitions, takesMarkers))
-      return unfinished(fmt::format("the transaction of '{}' has not ended", ending.transactionalId.substr(0, 255)));
+      return fail(kNotYet, fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }
   return {};
 }
@@ -107,11 +105,11 @@ void Aging::startChecks(BrokerContext& broker) {
 
 Status Aging::finishChecks(BrokerContext& broker) const {
   for (const auto& seat : broker.groups.shards().seats())
-    if (seat.runtime->shard().isExpiring()) return unfinished("committed offsets are still expiring");
+    if (seat.runtime->shard().isExpiring()) return fail(kNotYet, "committed offsets are still expiring");
   for (const auto& [name, end] : dirtyEnds_) {
     auto* partition = broker.replicas.find(name);
     if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))
-      return unfinished(fmt::format("partition {} is still being compacted", name.toString()));
+      return fail(kNotYet, fmt::format("partition {} is still being compacted", name.toString()));
   }
   return {};
 }

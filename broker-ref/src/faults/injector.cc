@@ -148,8 +148,7 @@ Injector::Output Injector::healLink(const Command& command) {
 Injector::Output Injector::dropConnections(const Command& command) {
   for (Slot slot = 1; slot <= board_.nodes; ++slot) {
     if (command.node != kAnySlot && command.node != slot) continue;
-    const auto attempt = [&] { return noOutput(tryDropConnections(board_, nodes_, slot, command)); };
-    KLAMM_TRY(retry(command.time, attempt));
+    KLAMM_TRY(retry(command.time, [&] { return noOutput(tryDropConnections(board_, nodes_, slot, command)); }));
   }
   return {};
 }

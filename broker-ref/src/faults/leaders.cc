@@ -196,8 +196,7 @@ Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, Time
   if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
   Order order{.groupId = command.group, .memberEpoch = static_cast<std::int32_t>(Task::ExpireMembers)};
   if (!command.clientId.empty()) order.instanceId = command.clientId;
-  KLAMM_TRY(sendOrder(board, *slot, *broker, order));
-  return {};
+  return sendOrder(board, *slot, *broker, order).map([](std::int32_t) {});
 }
 
 Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline) {
