@@ -41,19 +41,22 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
   --running_;
   report_.notes.insert(outcome.notes.begin(), outcome.notes.end());
   const bool isMissed = !outcome.isReached && fault.kind != Kind::None;
+  std::string verdict = outcome.error ? "stopped" : outcome.failure ? "FAILED" : isMissed ? "not reached" : "passed";
   if (outcome.error) {
     if (!report_.error) report_.error = outcome.error;
   } else if (!isPlanned_) {
     addBaseline(outcome);
+  } else if (outcome.failure && outcome.stop == Stop::WhenIdle && !fault.waitsLonger) {  // it may only have been slow
+    queue_.emplace_front(fault).waitsLonger = true;
+    verdict = "stopped too early";
   } else {
     Tally& tally = tallies_[fault.text()];
-    ++tally.runs;
+    if (++tally.runs > 1) verdict += fmt::format(" (attempt {})", tally.runs);
     if (outcome.failure && ++tally.failures == 1) addFailure(fault, outcome);
     if (!outcome.failure && !isMissed) ++tally.passes;
     if (!outcome.failure && isMissed && tally.runs == 1 && !replay_) queue_.push_back(fault);
   }
   ++finished_;
-  const char* verdict = outcome.error ? "stopped" : outcome.failure ? "FAILED" : isMissed ? "not reached" : "passed";
   return fmt::format("[{}/{}] {}: {}", finished_,
                      isPlanned_ ? std::to_string(finished_ + running_ + queue_.size()) : "?",
                      fault.kind == Kind::None ? "without a fault" : fault.text(), verdict);
@@ -62,7 +65,8 @@ std::string Explorer::finish(const Fault& fault, const Outcome& outcome) {
 void Explorer::addBaseline(const Outcome& outcome) {
   if (report_.error) return;
   if (outcome.failure) {
-    report_.error = {outcome.failure.what + " in a run without a fault", outcome.failure.output};
+    report_.error = {"even without a fault, " + outcome.failure.what, outcome.failure.output};
+    report_.baseline.emplace(Fault(), outcome).replay = replayCommand({});
     if (!baselines_.empty()) report_.notes.insert("The first run passed. Does the test keep state between runs?");
     return;
   }
@@ -85,7 +89,7 @@ void Explorer::plan(Separation separation) {
   if (hasSkipped)
     report_.notes.insert(fmt::format("Skipped crashes{}, which find most bugs. To try them, {}.",
                                      separation == Separation::None ? " and rejections" : "", settings_.howToSeparate));
-  if (queue_.empty()) report_.error = {"no fault applies to this program"};
+  if (queue_.empty()) report_.error = {hasSkipped ? "all faults were skipped" : "no fault applies to this program"};
   if (!replay_ && baselines_[0].empty()) report_.error = {"the program sent no request to the cluster of its run"};
 }
 

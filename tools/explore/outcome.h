@@ -17,10 +17,14 @@ struct Failure {
   explicit operator bool() const { return !what.empty(); }
 };
 
+/// Why the explorer has stopped a service.
+enum class Stop : std::uint8_t { Never, WithoutLag, WhenIdle };
+
 struct Outcome {
   Failure failure = {};
   Failure error = {};  ///< of the setup or the cluster, which ends the exploration
   bool isReached = false;
+  Stop stop = Stop::Never;
   /// The program's requests. An entry without an API is an event, such as a restart, that `detail` describes.
   Requests history = {};
   Separation separation = Separation::None;

@@ -87,7 +87,8 @@ class Planner {
     const auto joined = std::ranges::find_if(first_, isJoin);
     for (const auto& [number, point] : points_) addFaults(point, joined != first_.end() && joined->number < number);
     if (points_.empty())
-      plan_.notes.insert(fmt::format("The fault points are these requests: {}.", fmt::join(apis, ", ")));
+      plan_.notes.insert(fmt::format("The explorer looked for {}. If the program only reads, select the API Fetch.",
+                                     fmt::join(apis, ", ")));
     for (const std::string& client : selection_.clients)
       if (!clientsOf(first_).contains(client)) plan_.notes.insert(fmt::format("No client has the id {}.", client));
     return plan_;

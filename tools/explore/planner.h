@@ -23,9 +23,10 @@ enum class Separation : std::uint8_t { None, Function, Process };
 struct Fault {
   Kind kind = Kind::None;
   std::string api = {};
-  int ordinal = 0;          ///< from 1, among the requests that counts() accepts
-  std::string client = {};  ///< empty: any
-  std::string topic = {};   ///< empty: any
+  int ordinal = 0;           ///< from 1, among the requests that counts() accepts
+  std::string client = {};   ///< empty: any
+  std::string topic = {};    ///< empty: any
+  bool waitsLonger = false;  ///< the run checks a failure that followed Stop::WhenIdle
 
   /// Throws InvalidConfigurationException.
   [[nodiscard]] static Fault parse(std::string_view text);

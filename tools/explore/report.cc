@@ -46,9 +46,9 @@ constexpr Wording kWordings[] = {
     {"Node {2} {1} the program's {0} but died before it responded", "applied, but gets no response", kResendHint,
      kUnknownHint},
     {"The program's {0} was rejected with {3}", "rejected",
-     "flush() need not report a failed send. Check every result before you commit, and seek back after an abort.",
+     "flush() can succeed although a send has failed. Check every result, and never commit past a failed record.",
      "A failed commit or an abort does not move the consumer. Seek back to the committed offsets, or exit."},
-    {"The program was removed from its group just before its {0} arrived", "arrives after the next event", kEvictHint,
+    {"The program was removed from its group just before its {0} arrived", "arrives after the removal", kEvictHint,
      kEvictHint},
     {"The program crashed before its {0} was {1}", "never arrives",
      "A send is lost in a crash until it is acknowledged. Only then commit the input, or mark it as done.",
@@ -58,9 +58,27 @@ constexpr Wording kWordings[] = {
 
 [[nodiscard]] const Wording& wordingOf(const Fault& fault) { return kWordings[static_cast<std::size_t>(fault.kind)]; }
 
-[[nodiscard]] std::string_view hintOf(const Finding& finding) {
-  if (!finding.isReached) return "The test also fails without a fault. It may be flaky, or keep state between runs.";
-  return finding.fault.api == "Produce" ? wordingOf(finding.fault).produceHint : wordingOf(finding.fault).otherHint;
+[[nodiscard]] std::string_view hintWithoutFault(const Outcome& outcome) {
+  if (outcome.history.empty())
+    return "No request reached the cluster. Its address changes with each run; a command finds it in "
+           "KAFKA_BOOTSTRAP_SERVERS.";
+  if (outcome.stop == Stop::WithoutLag && !outcome.failure.isFinal)
+    return "The program may commit before its work is done, so that stopping it loses that work.";
+  if (outcome.stop == Stop::Never && outcome.failure.isFinal && outcome.separation != Separation::Function)
+    return "A service that never exits needs --until-committed (until_committed in pytest) with its group. It must "
+           "read "
+           "from the earliest offset, and commit the offset after its last record.";
+  return {};
+}
+
+[[nodiscard]] std::string_view hintOf(const Fault& fault, const Outcome& outcome) {
+  if (fault.kind == Kind::None) return hintWithoutFault(outcome);
+  if (!outcome.isReached) return "The test also fails without a fault. It may be flaky, or keep state between runs.";
+  if (outcome.failure.isFinal || outcome.stop == Stop::WhenIdle)
+    return "The program has stalled. Look for a call without a timeout, a dead thread, or input that it has skipped.";
+  if (fault.api == "OffsetCommit" && (fault.kind == Kind::Reject || fault.kind == Kind::Evict))
+    return "Any commit can fail, and its records then come again. Handle the error, and make repeating them harmless.";
+  return fault.api == "Produce" ? wordingOf(fault).produceHint : wordingOf(fault).otherHint;
 }
 
 [[nodiscard]] std::string ordinalText(int number) {
@@ -149,14 +167,15 @@ constexpr Wording kWordings[] = {
 
 [[nodiscard]] std::string runsText(int count) { return fmt::format("{} run{}", count, count == 1 ? "" : "s"); }
 
-[[nodiscard]] std::string textOf(const Finding& finding) {
-  std::string text = finding.summary + "\n" + quotedOutput(finding.failure.output) + "\n";
+[[nodiscard]] std::string detailsOf(const Finding& finding) {
+  std::string text = quotedOutput(finding.failure.output) + "\n";
   for (const std::string& line : finding.timeline) text += "   " + line + "\n";
-  text += fmt::format("\n   Hint: {}\n", hintOf(finding));
-  if (!finding.similar.empty())
-    text += fmt::format("   Also fails with: {}\n", shortened(fmt::to_string(fmt::join(finding.similar, ", ")), 200));
-  return text + fmt::format("   Fails in {} of {}. To replay it:\n     {}\n", finding.failures,
-                            runsText(finding.attempts), finding.replay);
+  if (!finding.timeline.empty()) text += "\n";
+  if (!finding.hint.empty()) text += fmt::format("   Hint: {}\n", finding.hint);
+  const std::string similar = fmt::to_string(fmt::join(finding.similar, ", "));
+  if (!similar.empty()) text += fmt::format("   Also fails with: {}\n", shortened(similar, 200));
+  const std::string count = fmt::format("Fails in {} of {} runs. ", finding.failures, finding.attempts);
+  return text + fmt::format("   {}To replay it:\n     {}\n", finding.attempts > 1 ? count : "", finding.replay);
 }
 
 [[nodiscard]] std::string jsonList(const auto& texts) {
@@ -169,7 +188,7 @@ constexpr Wording kWordings[] = {
   return fmt::format(R"({{"fault":{},"summary":{},"failure":{},"output":{},"timeline":{},"hint":{},"replay":{},)"
                      R"("failures":{},"attempts":{},"similar":{}}})",
                      jsonString(finding.fault.text()), jsonString(finding.summary), jsonString(finding.failure.what),
-                     jsonString(finding.failure.output), jsonList(finding.timeline), jsonString(hintOf(finding)),
+                     jsonString(finding.failure.output), jsonList(finding.timeline), jsonString(finding.hint),
                      jsonString(finding.replay), finding.failures, finding.attempts, jsonList(finding.similar));
 }
 
@@ -180,17 +199,19 @@ Finding::Finding(const Fault& cause, const Outcome& outcome)
       isReached(outcome.isReached),
       failure{outcome.failure.what, excerptOf(outcome.failure.output)},
       summary(summaryOf(cause, outcome)),
-      timeline(timelineOf(cause, outcome.history)) {}
+      timeline(timelineOf(cause, outcome.history)),
+      hint(hintOf(cause, outcome)) {}
 
 std::string Report::text() const {
   std::string text;
-  for (std::size_t i = 0; i < findings.size(); ++i) text += fmt::format("{}. {}\n", i + 1, textOf(findings[i]));
+  for (std::size_t i = 0; i < findings.size(); ++i)
+    text += fmt::format("{}. {}\n{}\n", i + 1, findings[i].summary, detailsOf(findings[i]));
+  if (error)
+    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete", error.what,
+                        baseline ? detailsOf(*baseline) : quotedOutput(excerptOf(error.output)));
   if (!unreached.empty()) text += "Not reached, so neither passed nor failed (the number of requests can vary):\n";
   for (const std::string& fault : unreached) text += "   " + fault + "\n";
   for (const std::string& note : notes) text += note + "\n";
-  if (error)
-    text += fmt::format("{}: {}.\n{}", runs == 0 ? "Nothing was explored" : "The exploration is incomplete", error.what,
-                        quotedOutput(excerptOf(error.output)));
   if (runs == 0) return text;
   return text + fmt::format("{}, {} failed{}\n", runsText(runs), failed,
                             unreached.empty() ? "" : fmt::format(", {} not reached", unreached.size()));

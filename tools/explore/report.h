@@ -1,6 +1,7 @@
 #pragma once
 // The result of an exploration, for people and as JSON.
 
+#include <optional>
 #include <set>
 #include <string>
 #include <string_view>
@@ -20,6 +21,7 @@ struct Finding {
   Failure failure;
   std::string summary;
   std::vector<std::string> timeline;
+  std::string_view hint;  ///< may be empty
   std::string replay;
   int failures = 0;
   int attempts = 0;
@@ -32,7 +34,8 @@ struct Report {
   std::vector<Finding> findings;
   std::vector<std::string> unreached;
   std::set<std::string> notes;
-  Failure error;  ///< why the exploration has ended early
+  Failure error;                    ///< why the exploration has ended early
+  std::optional<Finding> baseline;  ///< the run without a fault, if that is the reason
 
   /// Returns 0 if nothing has failed, 1 for findings, and 2 if the exploration has ended early without any.
   [[nodiscard]] int exitCode() const { return !findings.empty() ? 1 : error ? 2 : 0; }

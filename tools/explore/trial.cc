@@ -121,7 +121,6 @@ void Trial::inject(int node) {
     std::this_thread::sleep_for(kTimeToRunOn);
     isCrashDue_ = true;
   } else if (fault_.kind == Kind::Evict) {
-    addEvent("the program's members are removed from their groups");
     outcome_.isReached = expireMembers();
     cluster_.release(fault_.api);
   } else {  // the node must come back, because it may have the only replica of a partition
@@ -205,7 +204,8 @@ void Trial::refresh() {
 }
 
 void Trial::addEvent(std::string text) {
-  outcome_.history.push_back({.number = latest_, .time = systemClock().wallMillis(), .detail = std::move(text)});
+  const MutexLock lock(mutex_);
+  events_.push_back({.time = systemClock().wallMillis(), .detail = std::move(text)});
 }
 
 std::set<std::string> Trial::topicsOf(const std::string& group) {
@@ -213,9 +213,16 @@ std::set<std::string> Trial::topicsOf(const std::string& group) {
   return activeGroups_.contains(group) ? topics_[group] : std::set<std::string>();
 }
 
-Duration Trial::idleAfterLostCommit() {
+bool Trial::hasGivenUpCommit(Millis timeout) {
+  // A sixth of the default timeout is twice the default interval of automatic commits.
+  const Millis limit = timeout / (fault_.waitsLonger ? 2 : 6);
   const MutexLock lock(mutex_);
-  return idleSince_ ? systemClock().now() - *idleSince_ : Duration();
+  return idleSince_ && systemClock().now() - *idleSince_ >= limit;
+}
+
+void Trial::addStop(Stop stop, std::string_view reason) {
+  stop_ = std::max(stop_, stop);
+  addEvent(fmt::format("the program gets SIGTERM, because {}", reason));
 }
 
 void Trial::note(std::string sentence) {
@@ -228,8 +235,12 @@ Outcome Trial::outcome(Failure failure) {
   Outcome outcome = outcome_;
   outcome.failure = std::move(failure);
   for (const auto& request : requests_) outcome.history.push_back(request.second);
-  std::ranges::stable_sort(outcome.history, {}, [](const auto& one) { return std::pair(one.number, one.api.empty()); });
+  outcome.stop = stop_;
   const MutexLock lock(mutex_);
+  for (const RecordedRequest& event : events_) {
+    const auto isLater = [&](const RecordedRequest& request) { return request.time > event.time; };
+    outcome.history.insert(std::ranges::find_if(outcome.history, isLater), event);
+  }
   outcome.notes = notes_;
   return outcome;
 }

@@ -43,9 +43,11 @@ class Trial {
   /// Returns the topics whose offsets the program has read or committed for a group, also before a restart. Returns
   /// none until it has done so since open().
   [[nodiscard]] std::set<std::string> topicsOf(const std::string& group);
-  /// Returns how long the program has not written, committed or joined, if its fault may have cost it a commit since
-  /// open(). Returns 0 otherwise.
-  [[nodiscard]] Duration idleAfterLostCommit();
+  /// Returns true if the fault may have cost the program a commit since open(), and the program has since been idle for
+  /// a part of `timeout`. A correct service may leave a failed commit to its next record, which never comes.
+  [[nodiscard]] bool hasGivenUpCommit(Millis timeout);
+  /// Records that the program gets SIGTERM.
+  void addStop(Stop stop, std::string_view reason);
   /// Adds a sentence to the report.
   void note(std::string sentence);
   [[nodiscard]] Outcome outcome(Failure failure);
@@ -66,6 +68,7 @@ class Trial {
   broker::Faults& cluster_;
   const Fault fault_;
   Thread watcher_;
+  Stop stop_ = Stop::Never;
   std::atomic<bool> isOpen_ = false;
   std::atomic<bool> isCrashDue_ = false;
 
@@ -76,11 +79,12 @@ class Trial {
   std::int64_t opened_ = 0;  ///< the last request before open()
   std::int64_t latest_ = 0;
   std::map<std::int64_t, RecordedRequest> requests_;
-  Outcome outcome_;  ///< its history has only the events
+  Outcome outcome_;
 
   Mutex mutex_;
   std::map<std::string, std::set<std::string>> topics_ KLAMM_GUARDED_BY(mutex_);
   std::set<std::string> activeGroups_ KLAMM_GUARDED_BY(mutex_);
+  Requests events_ KLAMM_GUARDED_BY(mutex_);
   std::set<std::string> notes_ KLAMM_GUARDED_BY(mutex_);
   std::optional<TimePoint> idleSince_ KLAMM_GUARDED_BY(mutex_);
   CondVar closed_;

@@ -138,6 +138,9 @@ class Exploration:
                 self._explore(session, _settings(explore))
         except (TypeError, ValueError, errors.KafkaError) as error:
             self.passed, self.text = False, f"Nothing was explored: {error}"
+        except KeyboardInterrupt:
+            print(f"\n{self.text}", end="")
+            raise
         finally:
             self.run = None
             self._show("")
@@ -155,6 +158,7 @@ class Exploration:
             if run.is_skipped and step["fault"] == "none":
                 return
             done = session.call("finish", failure=run.failure, output=run.output, skipped=run.is_skipped)
+            self.text = done["findings"]
             self._show(done["progress"])
         self.passed, self.text = step["passed"], step["text"].strip()
 
@@ -182,7 +186,7 @@ class Exploration:
             return
         if config.getoption("verbose") > 0 or not os.isatty(1):
             if line and config.getoption("verbose") >= 0:
-                terminal.write_line(line)
+                terminal.write_line(f"{self._item.name} {line}")
         else:  # only the counter, after the dots; pytest must not count its width
             counter = line.partition(" ")[0]
             terminal.flush()

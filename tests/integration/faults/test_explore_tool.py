@@ -33,7 +33,7 @@ class ExploreTool(unittest.TestCase):
         tool = self.start(script, *options)
         output = tool.communicate(timeout=200)[0]
         self.assertEqual((tool.returncode, self.leftovers()), (code, []), output)
-        return json.loads(output or "null")
+        return json.loads(output)
 
     def pids(self):
         return (self.folder / "pids").read_text().split()
@@ -62,6 +62,7 @@ class ExploreTool(unittest.TestCase):
 
     def test_exit_code_2_says_why_nothing_was_explored(self):
         for reason, *arguments in (
+            ("unknown fault", "true", "--fault=typo"),
             ("sent no request", "true"),
             ("no fault applies", "klamm topics --list"),
             ("setup exited with code 4\nwhy", "true", "--setup=echo why; exit 4"),
@@ -72,7 +73,6 @@ class ExploreTool(unittest.TestCase):
         ):
             with self.subTest(reason):
                 self.assertIn(reason, self.explore(2, *arguments)["error"])
-        self.explore(2, "true", "--fault=typo")
 
     def test_a_service_that_exits_with_lag_fails(self):
         consume = "klamm console-consumer --topic t --group g --from-beginning --max-messages 1"

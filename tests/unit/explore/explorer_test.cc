@@ -93,6 +93,14 @@ TEST(Explorer, NeverCountsAnUnreachedFaultAsPassed) {
   EXPECT_EQ(explored([](const Fault&, Outcome& outcome) { outcome.isReached = false; }).exitCode(), 2);
 }
 
+TEST(Explorer, BlamesAnIdleServiceOnlyAfterWaitingLonger) {
+  const Report report = explored([](const Fault& fault, Outcome& outcome) {
+    outcome.stop = Stop::WhenIdle;
+    if (!fault.waitsLonger || fault.ordinal == 3) outcome.failure = {"the check failed"};
+  });
+  EXPECT_TRUE(report.text().ends_with("3 runs, 1 failed\n")) << report.text();
+}
+
 TEST(Explorer, DoesNotPassIfALaterSetupFails) {
   const Report report = explored([](const Fault& fault, Outcome& outcome) {
     if (fault.ordinal == 2) outcome.error = {"the setup failed"};

@@ -91,7 +91,7 @@ class ExploreCommand {
     const int jobs = arguments_.int32("jobs").value_or(1);
     if (jobs < 1 || jobs > kMaxJobs) throw UsageError(fmt::format("--jobs must be 1 to {}", kMaxJobs));
     if (jobs > 1 && arguments_.port("port").value_or(0) + arguments_.port("registry-port").value_or(0) != 0)
-      throw UsageError("--jobs needs free ports, because each run has its own cluster");
+      throw UsageError("--jobs cannot be combined with a fixed port, because each run has its own cluster");
     std::vector<Thread> workers;
     for (int job = 0; job < jobs; ++job) workers.push_back(startThread([this] { work(); }));
     for (Thread& worker : workers) worker.join();
@@ -99,7 +99,8 @@ class ExploreCommand {
     show("", true);
     const explore::Report report = explorer_.report();
     print(arguments_.has("json") ? report.json() + "\n" : report.text());
-    return stop_.stopped() != 0 ? stop_.exitCode() : report.exitCode();
+    if (stop_.stopped() != 0) return stop_.exitCode();
+    return lostOutput() != 0 && report.findings.empty() ? kNothingExplored : report.exitCode();
   }
 
  private:
@@ -120,14 +121,18 @@ class ExploreCommand {
 
   /// On a terminal, the next line replaces one that does not stay.
   void show(const std::string& line, bool stays) const {
-    if (!isTerminal(2) || arguments_.has("replay")) return say(line);
+    if (!rewritesLine_) return say(line);
     Output(2).write("\r\x1b[K" + (stays ? line + "\n" : line.substr(0, terminalWidth() - 1)));
   }
 
   [[nodiscard]] std::optional<explore::Fault> nextFault() {
     const MutexLock lock(mutex_);
     for (; !explorer_.isDone(); finished_.wait(mutex_))
-      if (auto fault = explorer_.next()) return fault;
+      if (auto fault = explorer_.next()) {
+        if (rewritesLine_)
+          show(counter_ + (fault->api.empty() ? "without a fault" : fault->text()) + ": running", false);
+        return fault;
+      }
     return std::nullopt;
   }
 
@@ -140,7 +145,9 @@ class ExploreCommand {
         outcome.error = {error.what()};
       }
       const MutexLock lock(mutex_);
-      show(explorer_.finish(*fault, outcome), static_cast<bool>(outcome.failure));
+      const std::string line = explorer_.finish(*fault, outcome);
+      counter_ = line.substr(0, line.find(' ') + 1);
+      show(line, static_cast<bool>(outcome.failure));
       finished_.notifyAll();
     }
   }
@@ -192,7 +199,9 @@ class ExploreCommand {
   const std::vector<std::string> clusterOptions_ = optionWords(arguments_, "nodes", "registry-port");
   const CommandLimits limits_{durationOption(arguments_, "timeout", std::chrono::seconds(60)),
                               [this] { return stop_.stopped() != 0; }};
+  const bool rewritesLine_ = isTerminal(2) && !arguments_.has("replay");
   Mutex mutex_;
+  std::string counter_ KLAMM_GUARDED_BY(mutex_);  ///< such as "[3/30] "
   CondVar finished_;
   explore::Explorer explorer_ KLAMM_GUARDED_BY(mutex_){settings()};
 };
@@ -209,6 +218,8 @@ int runExplorer(const Command& command, const Call& call) {
     return wrapped ? ExploreCommand(wrapped->arguments, std::move(wrapped->command), stop).run() : 0;
   } catch (const std::exception& error) {
     say(fmt::format("{}\nSee {} --help", error.what(), call.name));
+    if (std::count(call.words.begin(), std::ranges::find(call.words, "--"), "--json") != 0)
+      print(explore::Report{.error = {error.what()}}.json() + "\n");
     return kNothingExplored;
   }
 }

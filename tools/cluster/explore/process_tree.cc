@@ -50,7 +50,8 @@ class Executable {
     ::sigprocmask(SIG_SETMASK, &none, nullptr);
     platform::setEnvironment(&pointers_[launch_.command.size() + 1]);
     if (::chdir(launch_.directory.c_str()) == 0) ::execvp(pointers_.front(), pointers_.data());
-    const std::string_view reason = errno == ENOENT ? "no such file or directory\n" : "it is not executable\n";
+    const std::string_view reason =
+        errno == ENOENT ? "not found (without a slash, it must be on the PATH)\n" : "it is not executable\n";
     writeBytes(STDERR_FILENO, problem_.data(), problem_.size());
     writeBytes(STDERR_FILENO, reason.data(), reason.size());
     ::_exit(127);

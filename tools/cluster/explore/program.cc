@@ -23,8 +23,6 @@ constexpr Millis kCommandPollInterval{5};
 constexpr Millis kLagInterval{20};
 constexpr Millis kLagTimeout{1000};
 constexpr int kLastProbes = 50;
-/// A sixth of the default timeout is twice the default interval of automatic commits.
-constexpr int kIdleShare = 6;
 /// How long a command's children may outlive it. After SIGTERM, a shell ends at once while its child shuts down.
 constexpr Millis kTimeForChildren{100};
 constexpr Millis kTimeForChildrenToStop{10'000};
@@ -119,21 +117,20 @@ class Incarnation {
     if (probe_ && !isStopping_ && !trial_.isCrashDue() && systemClock().now() >= nextProbe_) {
       lag_ = probe_->lagOf(program_.untilCommitted, trial_);
       nextProbe_ = systemClock().now() + kLagInterval;
-      isStopping_ = lag_.empty() || hasGivenUpCommit();
-      if (isStopping_ && !trial_.isCrashDue()) tree_.terminate();
+      const bool hasCheck = program_.separation != explore::Separation::None;
+      if (lag_.empty())
+        stop(explore::Stop::WithoutLag, "it has committed all its input");
+      else if (hasCheck && trial_.hasGivenUpCommit(program_.limits.timeout))
+        stop(explore::Stop::WhenIdle, "it is idle, although " + lag_);
     }
     return trial_.isCrashDue();
   }
 
-  /// A correct service may leave a failed commit to its next record, which never comes. The check then decides.
-  bool hasGivenUpCommit() {
-    const std::chrono::duration<double> limit = program_.limits.timeout / kIdleShare;
-    if (program_.separation == explore::Separation::None || trial_.idleAfterLostCommit() < limit) return false;
-    trial_.note(
-        fmt::format("After some failed commits, the program was idle for {:.3g} s despite its lag. It was then "
-                    "stopped and checked.",
-                    limit.count()));
-    return true;
+  void stop(explore::Stop why, const std::string& reason) {
+    if (trial_.isCrashDue()) return;
+    isStopping_ = true;
+    trial_.addStop(why, reason);
+    tree_.terminate();
   }
 
   /// The last commit can take a moment to show.

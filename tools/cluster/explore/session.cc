@@ -105,7 +105,9 @@ class ExploreSession {
     explore::Outcome outcome;  // a run that the test has skipped counts as not reached
     if (!call.at("skipped").get<bool>())
       outcome = trial_ ? trial_->outcome(failure) : explore::Outcome{.error = failure};
-    return {{"progress", explorer_.value().finish(fault_, outcome)}};
+    const std::string progress = explorer_.value().finish(fault_, outcome);
+    const explore::Report report = explorer_->report();
+    return {{"progress", progress}, {"findings", report.findings.empty() ? "" : report.text()}};
   }
 
   const StopSignal& stop_;
