@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/group_coordinator.h"
+#include "coordinator/shard_of.h"
 #include "coordinator/transaction_coordinator.h"
 #include "replica/log_cleaner_manager.h"
 #include "replica/retention_checker.h"
@@ -45,6 +46,7 @@ void Aging::catchUp(BrokerContext& broker) {
   const std::size_t jumps = board_.jumps.count;
   if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); })) checkedJumps_ = 0;
   if (jumps == 0 || (jumps == checkedJumps_ && broker.image->offset() == seenImage_) || isLoadingShards(broker)) return;
+  if (broker.ages.jumpedSince(broker.clock.wallMillis()) > 0) return;  // the results would age too
   seenImage_ = broker.image->offset();
   if (jumps != checkedJumps_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
 }
@@ -72,11 +74,18 @@ Status Aging::checkLeaders(BrokerContext& broker) const {
 
 Status Aging::endTransactions(BrokerContext& broker) const {
   KLAMM_TRY(checkLeaders(broker));
+  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
   const auto takesMarkers = [&](const TopicPartition& name) {
     const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
-    return state == nullptr || presenceOf(state->leader) == Presence::Serving;
+    return state == nullptr || serves(state->leader);
   };
+  const auto shards = static_cast<std::int32_t>(broker.transactions.shards().seats().size());
   for (const auto& ending : resetTransactionTimers(broker)) {
+    const TopicPartition log{"__transaction_state", coordinator::shardOf(ending.transactionalId, shards)};
+    const auto* own = broker.replicas.find(log);
+    const image::PartitionImage* state = broker.image->partition(log.topic, log.partition);
+    if (own && state && state->isr.size() < own->minInSyncReplicas() && !std::ranges::all_of(state->replicas, serves))
+      continue;  // the coordinator cannot write until a node returns
     if (ending.value->startMillis <= board_.advanceBegan && std::ranges::all_of(ending.value->partitions, takesMarkers))
       return fail(kNotYet, fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }

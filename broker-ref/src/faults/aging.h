@@ -2,10 +2,14 @@
 // A node's part of `advance`. See "Passing time" in README.md.
 
 #include <map>
+#include <optional>
 #include <set>
+#include <string>
+#include <utility>
 
 #include "faults/board.h"
 #include "handlers/broker_context.h"
+#include "protocol/13_leave_group.h"
 #include "replica/partition.h"
 
 namespace klamm::broker::faults {
@@ -27,6 +31,9 @@ class Aging {
   void startChecks(BrokerContext& broker);
   /// Done when the work that startChecks() has found is finished.
   [[nodiscard]] Status finishChecks(BrokerContext& broker) const;
+
+  /// The id of the last `expire-members`, and its members. A retry must spare those that have joined since.
+  std::pair<std::optional<std::string>, protocol::LeaveGroupRequest> lastExpiry;
 
  private:
   [[nodiscard]] Presence presenceOf(std::int32_t nodeId) const;

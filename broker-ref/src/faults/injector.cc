@@ -7,6 +7,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/random.h"
 #include "faults/journal.h"
 #include "faults/leaders.h"
 #include "protocol/api_table.h"
@@ -195,7 +196,8 @@ Injector::Output Injector::moveLeader(const Command& command) {
 
 Injector::Output Injector::expireMembers(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return noOutput(tryExpireMembers(board_, nodes_, command, deadline)); });
+  const std::uint64_t id = systemRandom().next();
+  return retry(command.time, [&] { return noOutput(tryExpireMembers(board_, nodes_, command, id, deadline)); });
 }
 
 Injector::Output Injector::advance(const Command& command) {
@@ -203,10 +205,10 @@ Injector::Output Injector::advance(const Command& command) {
   // With real waiting, the work that is due now would be done at the start, and its results would age too.
   KLAMM_TRY(settle(command, deadline, command.duration > Millis(0)));
   if (command.duration == Millis(0)) return {};
-  const std::int64_t instant = systemClock().wallMillis();
-  std::this_thread::sleep_for(kClientClockLag);
-  if (const MutexLock lock(mutex_); !board_.jumps.add(instant, command.duration.count()))
+  // The jump must be on the board before any later timestamp exists, or that record would keep an old segment alive.
+  if (const MutexLock lock(mutex_); !board_.jumps.add(systemClock().wallMillis() + 1, command.duration.count()))
     return fail(ErrorCode::IllegalState, fmt::format("time can advance only {} times", board_.jumps.list.size()));
+  std::this_thread::sleep_for(kClientClockLag);
   if (const Status settled = settle(command, deadline, true); !settled)
     return fail(settled.error().code(), "the time has advanced, but " + settled.error().context());
   return {};

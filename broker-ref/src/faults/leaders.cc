@@ -189,12 +189,14 @@ Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& 
   return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", board.ids[slot]));
 }
 
-Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
+Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, std::uint64_t commandId,
+                        TimePoint deadline) {
   KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(board, nodes, command, deadline));
   const auto slot = board.slotOf(id);
   const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
   if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
   Order order{.groupId = command.group, .memberEpoch = static_cast<std::int32_t>(Task::ExpireMembers)};
+  order.rackId = std::to_string(commandId);
   if (!command.clientId.empty()) order.instanceId = command.clientId;
   return sendOrder(board, *slot, *broker, order).map([](std::int32_t) {});
 }

@@ -23,7 +23,8 @@ namespace klamm::broker::faults {
 [[nodiscard]] Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& command);
 
 /// Makes the coordinator remove the members of `command.group`, or only those with `command.clientId`.
-[[nodiscard]] Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, TimePoint deadline);
+[[nodiscard]] Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, std::uint64_t commandId,
+                                      TimePoint deadline);
 
 /// Gives every serving broker one task of `advance`. Succeeds if all are done, and know the same leaders.
 [[nodiscard]] Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline);

@@ -29,7 +29,7 @@ using OrderDone = std::function<void(ErrorCode, std::string)>;
 }
 
 /// Leaving removes members with the same code as a session timeout, but does not spare those with a parked request.
-void expireMembers(BrokerContext& broker, const Order& order, const OrderDone& done) {
+void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, const OrderDone& done) {
   const auto finish = [done = done, group = order.groupId](const protocol::LeaveGroupResponse& response) {
     done(response.errorCode, fmt::format("cannot change group {}: {}", group, errorName(response.errorCode)));
   };
@@ -37,13 +37,14 @@ void expireMembers(BrokerContext& broker, const Order& order, const OrderDone& d
   const ErrorCode error = broker.groups.shards().find(order.groupId, runtime);
   if (error != ErrorCode::None) return finish({.errorCode = error});
   broker.groups.shards().run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
-    return shard.leave(selectMembers(shard.groups(), order), finish, now);
+    if (aging.lastExpiry.first != order.rackId) aging.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
+    return shard.leave(aging.lastExpiry.second, finish, now);
   });
 }
 
 void carryOut(const Order& order, BrokerContext& broker, Aging& aging, const OrderDone& done) {
   const auto task = static_cast<Task>(order.memberEpoch);
-  if (task == Task::ExpireMembers) return expireMembers(broker, order, done);
+  if (task == Task::ExpireMembers) return expireMembers(broker, order, aging, done);
   Status status;
   if (task == Task::EndTransactions) status = aging.endTransactions(broker);
   if (task == Task::StartChecks) aging.startChecks(broker);

@@ -8,8 +8,8 @@
 namespace klamm::broker::faults {
 
 /// Carries an order. The test kit never sends this request, and its response has room for a message. `memberId` holds
-/// the key to Board::orders, `memberEpoch` the Task, and `instanceId` a client id. The response's `memberEpoch` is the
-/// node's sumOfLeaderEpochs().
+/// the key to Board::orders, `memberEpoch` the Task, `instanceId` a client id, and `rackId` the same id in all attempts
+/// of a command. The response's `memberEpoch` is the node's sumOfLeaderEpochs().
 using Order = protocol::ConsumerGroupHeartbeatRequest;
 enum class Task : std::int32_t { ExpireMembers, EndTransactions, StartChecks, FinishChecks };
 

@@ -113,6 +113,8 @@ void Node::close() {
   // clean.
   if (parts_->lifecycle && (isLive() || parts_->logs->cleanBrokerEpoch() != -1))
     parts_->logs->setBrokerEpoch(parts_->context->brokerEpoch);
+  parts_->context->cleaner = nullptr;
+  parts_->context->retention = nullptr;
   parts_->cleaner.reset();
   parts_->retention.reset();
   parts_->brokerWatch.reset();

@@ -135,6 +135,18 @@ TEST_F(Advance, ByZeroWaitsForMarkersAlsoAfterARestart) {
   EXPECT_GE(stableOffset(), 2);
 }
 
+TEST_F(Advance, ExpiresOldRecordsWhileAProducerIsRunning) {
+  start(1);
+  embedded->produce("t", {"old"});
+  TextProducer producer(embedded->clientConfig().set("linger.ms", "0"));
+  const auto sendOne = [&] { (void)producer.send({.topic = "t", .value = "v"}).get(); };
+  sendOne();
+  auto advanced = std::async(std::launch::async, [this] { cluster().advance(days(30)); });
+  while (advanced.wait_for(1ms) != std::future_status::ready) sendOne();
+  advanced.get();
+  EXPECT_GT(startOffset(), 0);
+}
+
 TEST_F(Advance, CausesNoElectionOrRebalanceUnderLoad) {
   // A busy machine must not cause an election either.
   startCluster(3, false, {{"controller.quorum.fetch.timeout.ms", "30000"}});
