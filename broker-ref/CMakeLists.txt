@@ -51,7 +51,7 @@ target_link_libraries(klamm_broker PUBLIC klamm_node klamm_faults PRIVATE klamm_
 
 # The explorer is a tool that uses only the broker's public interface. C++ tests get it with the broker's library.
 set(explore ${PROJECT_SOURCE_DIR}/tools/explore)
-klamm_layer(klamm_explore ${explore} INCLUDES ${PROJECT_SOURCE_DIR}/tools ${explore}/include DEPENDS klamm_broker)
+klamm_layer(klamm_explore ${explore} INCLUDES ${PROJECT_SOURCE_DIR}/tools ${explore}/include DEPENDS klamm_broker PRIVATE klamm_admin)
 klamm_compile_alone(${explore}/embedded.cc)  # otherwise the klamm program would contain a broker
 klamm_optimize_less(klamm_explore)
 klamm_public_target(klamm_embedded klamm::broker "${public};${explore}/include;${PROJECT_SOURCE_DIR}/libclient/include" klamm_explore)

@@ -37,9 +37,11 @@ class EmbeddedRun {
 
   [[nodiscard]] Outcome run() {
     if (const Failure failure = call("setup", options_.setup)) return {.error = failure};
+    const auto& users = options_.cluster.users;
+    const std::string user = options_.cluster.acls ? "admin" : users.empty() ? "" : users.begin()->first;
     Trial trial(kafka_, fault_);
-    const Failure failure =
-        trial.supervise(separationOf(options_), [this] { return call("program", options_.program); });
+    const Failure failure = trial.supervise(separationOf(options_), ownClient(kafka_.clientProperties(user)),
+                                            [this] { return call("program", options_.program); });
     return trial.outcome(failure ? failure : call("check", options_.check));
   }
 

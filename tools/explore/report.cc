@@ -98,12 +98,20 @@ constexpr Wording kWordings[] = {
   return shortened(plain.erase(plain.find_last_not_of(' ') + 1), 240);
 }
 
-/// Keeps both ends, because Java starts a stack trace with its message and Python ends it that way.
+[[nodiscard]] bool startsFailure(const std::string& line) {
+  constexpr std::string_view kSigns[] = {"AssertionError", "AssertionFailed", "--- FAIL",
+                                         "panic:",         "Exception in",    "  error: "};
+  return std::ranges::any_of(kSigns, [&](std::string_view sign) { return line.find(sign) != std::string::npos; });
+}
+
+/// Keeps the end, where Python has its message, and the lines from a test runner's first failure or else the start.
 [[nodiscard]] std::string excerptOf(const std::string& output) {
   Lines lines;
   std::istringstream stream(output);
   for (std::string line; std::getline(stream, line);)
     if (!trimmed(line).empty()) lines.push_back(plainLine(line));
+  if (const auto sign = std::ranges::find_if(lines, startsFailure); sign != lines.end() && lines.size() > kOutputLines)
+    lines.erase(lines.begin(), std::min(sign, lines.end() - kOutputLines));
   if (lines.size() > kOutputLines) *lines.erase(lines.begin() + 4, lines.end() - (kOutputLines - 4)) = "...";
   return fmt::to_string(fmt::join(lines, "\n"));
 }

@@ -1,6 +1,7 @@
 #include "explore/trial.h"
 
 #include <fmt/format.h>
+#include <klamm/admin.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
@@ -8,13 +9,17 @@
 #include <thread>
 
 #include "base/process.h"
+#include "faults/board.h"
 
 namespace klamm::explore {
 namespace {
 
 constexpr int kMaxRestarts = 3;
 constexpr Millis kWatchInterval{40};
-/// The program runs on for this long before a crash, so that it does whatever it does without waiting for the response.
+/// A longer await-held would back off, and a crash would come late.
+constexpr Millis kHeldWait{7};
+/// Before crash-before, the program gets time for whatever it does without waiting for the response. Crash-after gives
+/// it none, so that work in the background stays unfinished.
 constexpr Millis kTimeToRunOn{30};
 /// An entry gets its error with the response, so the latest ones are read again.
 constexpr std::int64_t kReadAgain = 32;
@@ -33,7 +38,21 @@ constexpr std::string_view kCommands[] = {"",
 [[nodiscard]] std::string_view commandOf(const Fault& fault) { return kCommands[static_cast<std::size_t>(fault.kind)]; }
 [[nodiscard]] bool holds(const Fault& fault) { return commandOf(fault).starts_with("hold"); }
 
+/// A successor with another transactional id would wait for their timeout. `advance` would also expire old records.
+void abortOpenTransactions(const Config& client) {
+  Admin admin(client);
+  for (const TransactionListing& transaction : admin.listTransactions().get())
+    if (transaction.state == "Ongoing") admin.forceTerminateTransaction(transaction.transactionalId).get();
+}
+
 }  // namespace
+
+Config ownClient(const std::map<std::string, std::string>& connection) {
+  Config config{{"retry.backoff.ms", 10}, {"reconnect.backoff.ms", 10}};
+  for (const auto& [key, value] : connection) config.set(key, value);
+  config.set("client.id", std::string(broker::faults::kInjectorClientId)).setLogger(nullptr);
+  return config;
+}
 
 std::string hangOf(std::string_view step, Millis timeout) {
   return fmt::format("the {} was still running after {:g} s", step, std::chrono::duration<double>(timeout).count());
@@ -75,7 +94,7 @@ void Trial::arm() {
 void Trial::watch() {
   for (; isOpen_; refresh()) {
     if (isArmed_ && holds(fault_)) {
-      injectIfHeld(kWatchInterval);
+      for (auto n = kWatchInterval / kHeldWait; n > 0 && isArmed_ && isOpen_; --n) injectIfHeld(kHeldWait);
       continue;
     }
     const MutexLock lock(mutex_);
@@ -112,15 +131,15 @@ void Trial::injectIfHeld(Millis timeout) {
   }
   isArmed_ = false;
   outcome_.isReached = true;
-  refresh();
   inject(node);
 }
 
 void Trial::inject(int node) {
   if (fault_.isCrash()) {
-    std::this_thread::sleep_for(kTimeToRunOn);
+    if (fault_.kind == Kind::CrashBefore) std::this_thread::sleep_for(kTimeToRunOn);
     isCrashDue_ = true;
   } else if (fault_.kind == Kind::Evict) {
+    refresh();
     outcome_.isReached = expireMembers();
     cluster_.release(fault_.api);
   } else {  // the node must come back, because it may have the only replica of a partition
@@ -146,7 +165,7 @@ bool Trial::expireMembers() {
   return hasExpired;
 }
 
-Failure Trial::supervise(Separation separation, const std::function<Failure()>& start) {
+Failure Trial::supervise(Separation separation, const Config& client, const std::function<Failure()>& start) {
   outcome_.separation = separation;
   {
     const MutexLock lock(mutex_);
@@ -161,9 +180,8 @@ Failure Trial::supervise(Separation separation, const std::function<Failure()>& 
     if (needsRestart) addEvent((isCrashDue_ ? "the program is killed" : failure.what) + ", and starts again");
     guarded([&] {
       expireMembers();
-      // A successor with another transactional id would wait for the timeout of an open transaction. And the check
-      // must see the markers of the last one.
-      if (hasTransactions_) cluster_.runScenario(needsRestart ? "advance 1m" : "advance 0ms");
+      if (hasTransactions_ && needsRestart) abortOpenTransactions(client);
+      if (hasTransactions_) cluster_.advance(Millis(0));  // waits for the markers, which the check must see
     });
     if (failure && restarts == kMaxRestarts) failure.what += fmt::format(" even after {} restarts", restarts);
     if (!needsRestart || outcome_.error) return failure;

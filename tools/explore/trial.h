@@ -1,6 +1,8 @@
 #pragma once
 // Injects the fault of one run, using only the fault commands that any test can use.
 
+#include <klamm/config.h>
+
 #include <atomic>
 #include <functional>
 #include <map>
@@ -22,6 +24,9 @@ inline constexpr const char* kInternalPartitionKeys[] = {"offsets.topic.num.part
 /// Returns Failure::what for a step that has taken too long.
 [[nodiscard]] std::string hangOf(std::string_view step, Millis timeout);
 
+/// Returns the settings for a client of the explorer, which neither meets faults nor appears in the journal.
+[[nodiscard]] Config ownClient(const std::map<std::string, std::string>& connection);
+
 /// Requests belong to the program, and can meet the fault, only between open() and close(). Meanwhile, a thread reads
 /// the journal and waits for the chosen request. A failed fault command becomes Outcome::error.
 ///
@@ -36,8 +41,8 @@ class Trial {
   /// Does nothing unless the trial is open.
   void close();
   /// Calls `start` between open() and close(). If the program is separate from its check, restarts it as a supervisor
-  /// would. `start` must kill the program and return when isCrashDue().
-  [[nodiscard]] Failure supervise(Separation separation, const std::function<Failure()>& start);
+  /// would. `start` must kill the program and return when isCrashDue(). `client` comes from ownClient().
+  [[nodiscard]] Failure supervise(Separation separation, const Config& client, const std::function<Failure()>& start);
 
   [[nodiscard]] bool isCrashDue() const { return isCrashDue_; }
   /// Returns the topics whose offsets the program has read or committed for a group, also before a restart. Returns

@@ -33,6 +33,26 @@ TEST(Explore, RestartsACorrectProgramThatThrows) {
   EXPECT_TRUE(report.passed && report.text.ends_with("4 runs, 0 failed\n")) << report.text;
 }
 
+TEST(Explore, AbortsTheTransactionOfAFailedStartAndKeepsOldRecords) {
+  int starts = 0;
+  const auto pay = [&](const TestRun& run) {
+    Config config = run.kafka.clientConfig().set("transaction.timeout.ms", "900000");
+    Producer<std::string, std::string> producer(config.set("transactional.id", std::to_string(++starts)));
+    producer.initTransactions();
+    producer.beginTransaction();
+    (void)producer.send({.topic = "paid", .value = "10"}).get();
+    producer.commitTransaction();
+  };
+  const auto report = explore({
+      .setup = [](const TestRun& run) { run.kafka.produce("paid", {"old"}); },
+      .program = pay,
+      .check = [](const TestRun& run) { EXPECT_EQ(run.kafka.values("paid"), (Values{"old", "10"})); },
+      .cluster = {.config = {{"log.retention.ms", "50000"}}},
+      .replay = "reject EndTxn#1",
+  });
+  EXPECT_TRUE(report.passed && starts == 2) << report.text;
+}
+
 TEST(Explore, StopsAProgramThatHangs) {
   const auto hang = [](const TestRun& run) {
     while (!run.stop.stop_requested()) std::this_thread::yield();

@@ -182,7 +182,8 @@ class ExploreCommand {
         return {.error = failure};
     broker::RemoteFaults faults(url);
     explore::Trial trial(faults, fault);
-    const PropertyMap client = consoleClient(arguments_, servers, cluster.value("clients", std::vector<std::string>()));
+    const PropertyMap login = consoleClient(arguments_, servers, cluster.value("clients", std::vector<std::string>()));
+    const Config client = explore::ownClient({login.begin(), login.end()});
     const auto failure =
         Program{launch(command_), limits_, separation_, arguments_.all("until-committed"), client}.run(trial);
     if (failure || !check_) return trial.outcome(failure);

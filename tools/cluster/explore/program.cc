@@ -11,7 +11,6 @@
 #include <thread>
 
 #include "common/tools.h"
-#include "faults/board.h"
 
 namespace klamm::tools {
 namespace {
@@ -30,7 +29,7 @@ constexpr Millis kTimeForChildrenToStop{10'000};
 /// Finds out whether groups have committed all their input.
 class LagProbe {
  public:
-  explicit LagProbe(PropertyMap client) : config_(configOf(std::move(client))) {}
+  explicit LagProbe(Config client) : config_(std::move(client)) {}
 
   /// Returns a clause that says why a group is not done, or an empty string.
   [[nodiscard]] std::string lagOf(const std::vector<std::string>& groups, explore::Trial& trial) {
@@ -52,13 +51,6 @@ class LagProbe {
 
  private:
   using Reader = Consumer<std::string, std::string>;
-
-  [[nodiscard]] static Config configOf(PropertyMap client) {
-    Config config{{"retry.backoff.ms", 10}, {"reconnect.backoff.ms", 10}};
-    for (const auto& [key, value] : client) config.set(key, value);
-    config.set("client.id", std::string(broker::faults::kInjectorClientId)).setLogger(nullptr);
-    return config;
-  }
 
   /// Reads the gap to the end, because a group never commits past a transaction's marker unless a record follows it.
   [[nodiscard]] bool hasRecordsAfter(const OffsetMap& committed, const std::string& topic) {
@@ -179,7 +171,7 @@ Failure awaitCommand(std::string_view name, ProcessTree& tree, const CommandLimi
 }
 
 Failure Program::run(explore::Trial& trial) const {
-  return trial.supervise(separation, [&] { return Incarnation(*this, trial).run(); });
+  return trial.supervise(separation, client, [&] { return Incarnation(*this, trial).run(); });
 }
 
 }  // namespace klamm::tools

@@ -92,7 +92,7 @@ class ExploreSession {
     Program program{.launch = {.directory = bytesOf(call.at("directory"))},
                     .limits = {Millis(call.at("timeout").get<std::int64_t>()), [this] { return isAbandoned(); }},
                     .untilCommitted = call.at("groups").get<Texts>(),
-                    .client = call.at("client").get<PropertyMap>()};
+                    .client = explore::ownClient(call.at("client").get<std::map<std::string, std::string>>())};
     for (const Json& word : call.at("command")) program.launch.command.push_back(bytesOf(word));
     for (const auto& [name, value] : call.at("environment").get<PropertyMap>())
       program.launch.environment[bytesOf(name)] = bytesOf(value);
