@@ -1,13 +1,13 @@
 """Copies a topic in upper case, exactly once.
 
-usage: upper_case.py BOOTSTRAP INPUT OUTPUT NAME blocking|asyncio
+usage: upper_case.py BOOTSTRAP INPUT OUTPUT NAME blocking|asyncio [CONSUMER_KEY=VALUE...]
 """
 import asyncio
 import sys
 
 import klamm
 
-servers, source, target, name, style = sys.argv[1:]
+servers, source, target, name, style, *settings = sys.argv[1:]
 reading = {
     "bootstrap.servers": servers,
     "group.id": name,
@@ -16,6 +16,7 @@ reading = {
     "enable.auto.commit": False,
     "isolation.level": "read_committed",
     "max.poll.records": 50,
+    **dict(setting.split("=") for setting in settings),
 }
 clients, finish = (klamm.aio, asyncio.run) if style == "asyncio" else (klamm, lambda result: result)
 consumer = clients.Consumer(reading, [source])

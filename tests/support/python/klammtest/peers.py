@@ -154,16 +154,16 @@ def streams_jar():
     return fetch_once("streams", artifact, fetch) / f"kafka-streams-{version}.jar"
 
 
-def compile_java(name, directory, libraries):
+def compile_java(name, directory, *libraries):
     """Compiles the programs in a directory of the peers. Returns their class path, without Kafka's jars."""
     sources = sorted((SOURCES / directory).glob("*.java"))
     digest = zlib.crc32(b"".join(source.read_bytes() for source in sources))
 
     def build(folder):
-        class_path = f"{kafka.jars()}/*:{libraries}"
+        class_path = ":".join(map(str, [kafka.jars() / "*", *libraries]))
         run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", class_path, "-d", folder, *sources)
 
-    return [libraries, fetch_once(name, f"the Java peers ({digest:08x})", build)]
+    return [*libraries, fetch_once(name, f"the Java peers ({digest:08x})", build)]
 
 
 def java_peers():
@@ -306,6 +306,17 @@ def go_program(name, **variables):
 
 def franz():
     return go_program("franz")
+
+
+def franz_program(source):
+    """Builds one Go file with the modules of the peer franz. Returns the program."""
+
+    def build(folder):
+        go, environment = go_command()
+        run(go, "build", "-buildvcs=false", "-o", folder, source, cwd=SOURCES / "franz", env=environment)
+
+    digest = zlib.crc32(source.read_bytes() + (SOURCES / "franz" / "go.mod").read_bytes())
+    return fetch_once(f"{source.stem}-go", f"{source.name} ({digest:08x})", build) / source.stem
 
 
 def confluent_go():
