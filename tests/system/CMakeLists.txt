@@ -121,6 +121,10 @@ klamm_on_kafka(system.registry kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_D
 klamm_test(system.registry_kills TIER full TARGETS programs TIMEOUT 600
            COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/registry/registry_kills.py --runs 1 --rounds 1)
 
+klamm_test(system.explored_programs TIER full FEATURES CURL SQLITE TARGETS programs example_programs klamm-processing-peer klamm-python
+           NEEDS kafka confluent franz kafkajs pytest fastapi TIMEOUT 900
+           COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore/explore.py --sample PROPERTIES COST 100 PROCESSORS 4)
+
 klamm_system_test(ui TIER quick TARGETS programs)
 klamm_on_kafka(system.ui kafka3 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/ui/test_ui.py AnyCluster TARGETS programs)
 klamm_system_test(browser TIER full FEATURES CURL PROTOBUF TARGETS programs NEEDS chromium)

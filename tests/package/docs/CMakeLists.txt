@@ -17,6 +17,7 @@ set(options_guide_examples example_programs NEEDS curl FEATURES SQLITE)
 set(options_guide_schemas evolving-schema FEATURES CURL)
 set(options_guide_tracing NEEDS otelpython FEATURES OPENTELEMETRY)
 set(options_guide_transactions exactly-once)
+set(options_guide_explore-recipes NEEDS kafka junit franz kafkajs)
 
 set(programs "")
 foreach(line ${listed})  # the pages come last

@@ -17,7 +17,7 @@ debian_packages() {
     tidy) echo clang-tidy=clang-tidy ;;
     qemu) echo qemu-aarch64=qemu-user ;;
     sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
-    kafka | olderkafka | streams | spring | parallelconsumer | avro | oteljava) echo "python3=python3 $java" ;;
+    kafka | olderkafka | streams | spring | junit | parallelconsumer | avro | oteljava) echo "python3=python3 $java" ;;
     confluent | aiokafka | kafkapython | schemas | otelpython) echo "$pip" ;;
     pytest | fastapi) echo "python3-dev $pip" ;;
     packers) echo "python3-dev $pip strip=binutils" ;;
@@ -45,7 +45,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
-downloads=' kafka olderkafka streams spring parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

@@ -134,9 +134,13 @@ def oidc():
     return npm_install("oidc", OIDC)
 
 
+def kafka_version():
+    return next(kafka.jars().glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
+
+
 def streams_jar():
     """Fetches Kafka Streams. Omits RocksDB, which is large and unnecessary for in-memory stores."""
-    version = next(kafka.jars().glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
+    version = kafka_version()
     artifact = f"org.apache.kafka:kafka-streams:{version}"
 
     def fetch(folder):
@@ -179,6 +183,17 @@ def maven_libraries(name):
         run("mvn", "-B", "-q", "-f", pom, "dependency:copy-dependencies", *options)
 
     return fetch_once(name, f"the jars of {name} ({zlib.crc32(pom.read_bytes()):08x})", fetch) / "*"
+
+
+def junit():
+    """Returns a pom.xml with JUnit and Kafka's client. Maven has fetched all that it needs to build that project."""
+    text = (SOURCES / "junit" / "pom.xml").read_text().replace("KAFKA_VERSION", kafka_version())
+
+    def fetch(folder):
+        (folder / "pom.xml").write_text(text)
+        run("mvn", "-B", "-q", "test-compile", "dependency:copy-dependencies", cwd=folder)
+
+    return fetch_once("junit", f"JUnit ({zlib.crc32(text.encode()):08x})", fetch) / "pom.xml"
 
 
 def spring():
@@ -389,6 +404,7 @@ FETCHERS = {
     "franzsr": franz_sr,
     "streams": java_peers,
     "spring": spring,
+    "junit": junit,
     "parallelconsumer": parallel_consumer,
     "kafkajs": kafkajs,
     "platformatic": platformatic,
