@@ -29,6 +29,7 @@ int main(int argc, char** argv) {
         printed[{std::string(record.topic), record.partition}] = {.offset = record.offset + 1};
         if (++seen == wanted) break;
       }
+      std::fflush(stdout);  // a crash after the commit would lose what is still in the buffer
       // Commit exactly what was printed. The poll may have returned extra records, from several partitions.
       if (!printed.empty()) consumer.commitSync(printed);
     }

@@ -77,11 +77,15 @@ def consumer_examples():
     for name in ("simple-consumer", "c-consumer"):
         program = f"{name} $KLAMM_BOOTSTRAP orders billing $(uncommitted billing) >> out"
         yield case(name, program, "once_unless_repeated seq 9 < out; [ $(uncommitted billing) = 0 ]")
-    for how in ("auto", "sync", "async", "partition"):
+    # A commit that fails while these two close is only logged.
+    check = "[ $(uncommitted {}) = 0 ] || {{ ! is_transient && grep 'commit.* failed' log; }}"
+    program = "[ $(uncommitted pool) = 0 ] || worker-pool $KLAMM_BOOTSTRAP orders $(uncommitted pool) 2> log"
+    yield case("worker-pool", program, check.format("pool"))
+    program = "commit-patterns $KLAMM_BOOTSTRAP orders auto 2> log"
+    yield case("commit-patterns-auto", program, check.format("commit-auto"))
+    for how in ("sync", "async", "partition"):
         check = f"[ $(uncommitted commit-{how}) = 0 ]"
         yield case(f"commit-patterns-{how}", f"commit-patterns $KLAMM_BOOTSTRAP orders {how}", check)
-    program = "worker-pool $KLAMM_BOOTSTRAP orders $(uncommitted pool)"
-    yield case("worker-pool", f"[ $(uncommitted pool) = 0 ] || {program}", "[ $(uncommitted pool) = 0 ]")
     program = "exec graceful-shutdown $KLAMM_BOOTSTRAP orders"
     yield case("graceful-shutdown", program, "[ $(uncommitted graceful) = 0 ]", "--until-committed graceful")
     # It neither produces nor commits. Its table has a primary key, so a duplicate makes it fail.
@@ -101,8 +105,8 @@ def service_examples():
         "order-service",
         "exec order-service $KLAMM_BOOTSTRAP orders >> out",
         "cut -d' ' -f2,3 out | once_unless_repeated eval 'echo ann 2500; orders'"
-        "; records orders.billing.dlq | once_unless_repeated printf '%s\\n' 'bob oops' 'eve 0'",
-        "{ printf '%s\\n' 'ann 2500' 'bob oops'; orders; echo eve 0; } | fill 2",
+        "; records orders.billing.dlq | once_unless_repeated printf '%s\\n' 'bob oops' 'kim 0'",
+        "{ printf '%s\\n' 'ann 2500' 'bob oops'; orders; echo kim 0; } | fill 2",
         SERVICE,
     )
     folder = quoted(ROOT / "examples" / "fastapi-service")

@@ -9,7 +9,7 @@ create() {
 }
 
 # Prints nine orders, each as KEY VALUE. With two partitions, both get some.
-orders() { printf '%s\n' 'ann 1' 'bob 2' 'eve 3' 'ann 4' 'bob 5' 'eve 6' 'ann 7' 'bob 8' 'eve 9'; }
+orders() { printf '%s\n' 'ann 1' 'bob 2' 'kim 3' 'ann 4' 'bob 5' 'kim 6' 'ann 7' 'bob 8' 'kim 9'; }
 
 # fill PARTITIONS: stores its input in the new topic orders.
 fill() {
@@ -40,7 +40,7 @@ is_transient() { [[ $KLAMM_FAULT =~ ^(none|lose-|kill-node) ]]; }
 once_unless_repeated() { if is_transient; then exactly_once "$@"; else at_least_once "$@"; fi; }
 
 # Prints orders with the plans of klamm-processing-peer. Three become dead letters.
-plans() { printf '%s\n' 'ann k:1' 'bob r:2' 'eve :3' 'ann :4' 'bob kk:5' 'eve broken' 'ann kkk:7' 'bob :8' 'eve :9'; }
+plans() { printf '%s\n' 'ann k:1' 'bob r:2' 'kim :3' 'ann :4' 'bob kk:5' 'kim broken' 'ann kkk:7' 'bob :8' 'kim :9'; }
 good_plans() { records orders '%k %p %o %s' | grep -E ' k?k?:' | cut -d' ' -f1-3 | tr ' ' "$1"; }
 bad_plans() { plans | grep -vE ' k?k?:'; }
 
