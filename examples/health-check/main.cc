@@ -46,6 +46,7 @@ void copyRecords(Consumer& consumer, Producer& producer, const std::string& to) 
     for (auto& sent : sends) sent.get();
     if (!sends.empty()) consumer.commitAsync();
   }
+  consumer.commitSync(5s);  // the last commitAsync() may have failed, and is not retried
 }
 
 /// Checks only that the polling thread is alive. A restart would not help against lag or an unreachable cluster.
