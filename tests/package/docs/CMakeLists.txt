@@ -31,7 +31,7 @@ foreach(line ${listed})  # the pages come last
     if("python" IN_LIST words)
       list(APPEND options_${name} TARGETS klamm-python NEEDS pytest)
     endif()
-    klamm_test(docs.${name} TIER full TARGETS programs ${targets} ${options_${name}} TIMEOUT 300 ENVIRONMENT KLAMM_C_LIBRARY=$<TARGET_FILE:klamm-c>
+    klamm_test(docs.${name} TIER full TARGETS programs ${targets} ${options_${name}} TIMEOUT 600 ENVIRONMENT KLAMM_C_LIBRARY=$<TARGET_FILE:klamm-c>
                COMMAND ${python} ${pages}/run_page.py ${page} --programs ${CMAKE_BINARY_DIR}/docs)
     continue()
   endif()

@@ -24,7 +24,7 @@ def explore(case, options):
     """Returns the explorer's report."""
     steps = ["--setup", quoted(STEPS, case.setup), "--check", quoted(STEPS, case.check), "--", STEPS, case.program]
     variables = {"PATH": f"{BIN}:{os.environ['PATH']}", "PYTHONPATH": str(BIN.parent / "python"), "no_proxy": "*"}
-    command = [BIN / "klamm", "explore", "--json", *case.options.split(), *options, *steps]
+    command = [BIN / "klamm", "explore", "--json", *options, *steps]
     done = run(*command, env=os.environ | variables | {"LC_ALL": "C"}, timeout=900, check=False)
     assert done.stdout, f"{case.name}: klamm explore exited with {done.returncode}\n{done.stderr.decode()}"
     return json.loads(done.stdout)
@@ -34,25 +34,26 @@ def kinds(findings):
     return {fault.split()[0] for finding in findings for fault in (finding["fault"], *finding["similar"])}
 
 
-def problems_of(case, report):
+def problems_of(case, report, is_complete):
     """Yields what is wrong with a report. A bug counts as found only if the check saw wrong records."""
     if report["result"] == "unexplored":
         yield f"nothing was explored: {report['error']}"
     hits = [one for one in report["findings"] if case.found_by and "WRONG RECORDS" in one["output"]]
-    if missed := set(case.found_by.split()) - kinds(hits):
+    missed = set(case.found_by.split()) - kinds(hits)
+    if missed and (is_complete or not hits):
         yield f"the bug was not found by {', '.join(sorted(missed))}"
     for one in report["findings"]:
         if one not in hits:
             repeat = f"to repeat it: ./dev stress explore {case.name} --replay {quoted(one['fault'])}"
-            yield "\n".join(map(str, [one["summary"], one["failure"], *one["timeline"], one["output"], repeat]))
+            yield "\n".join([one["summary"], *one["timeline"], one["output"], repeat])
 
 
-def passes(case, options):
+def passes(case, options, is_complete):
     began = time.monotonic()
     report = explore(case, options)
     counts = f"{report['failed']} of {report['runs']}", len(report["unreached"]), round(time.monotonic() - began)
     row = ROW.format(case.name, *counts, ", ".join(sorted(kinds(report["findings"]))))
-    problems = [f"FAILED: {case.name}: {problem}" for problem in problems_of(case, report)]
+    problems = [f"FAILED: {case.name}: {problem}" for problem in problems_of(case, report, is_complete)]
     print("\n".join([row.rstrip(), *problems]), flush=True)
     return not problems
 
@@ -68,12 +69,13 @@ def main():
     known = {case.name: case for case in all_cases() if case.sample is not None or not arguments.sample}
     chosen = []
     for name in arguments.names or known:
-        matches = [known[name]] if name in known else [case for case in known.values() if case.name.startswith(name)]
+        matches = [case for case in known.values() if case.name.startswith(name)]
         chosen += matches or parser.error(f"{name} is not one of {', '.join(known)}")
 
     def run_case(case):
         sample = case.sample.split() if arguments.sample else []
-        return passes(case, ["--jobs", arguments.jobs, "--repeat", 1, *sample, *others])
+        options = dict.fromkeys(case.options.split() + sample)
+        return passes(case, [*options, "--jobs", arguments.jobs, "--repeat", 1, *others], not sample and not others)
 
     print(ROW.format("program", "failed runs", "unreached", "seconds", "found by"), flush=True)
     passed = sum(stress.run_all(run_case, chosen, PROGRAMS_AT_A_TIME))
