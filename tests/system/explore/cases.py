@@ -60,8 +60,7 @@ def other_clients():
     ]:
         command, options = clients[client]
         if variant in ("transactions", "no-rewind"):
-            # With three nodes, kill-node finds a real hang: https://github.com/confluentinc/librdkafka/issues/5511
-            options = ONE_NODE
+            options = ONE_NODE  # avoids a bug in librdkafka; see the program
         setup = "orders | fill 1; create 1 invoices"
         sample = sample and only(*sample.split())
         yield Case(f"{client}-{variant}", f"exec {command} {variant}", check, setup, options, found_by, sample)

@@ -15,6 +15,9 @@ quick = {"enable.partition.eof": True, "fetch.wait.max.ms": 50, "heartbeat.inter
 writing = {"enable.idempotence": variant != "no-idempotence"}
 if variant in TRANSACTIONAL:
     writing["transactional.id"] = "billing"
+    # send_offsets_to_transaction() hangs once librdkafka has dropped the group's coordinator from its list of brokers:
+    # https://github.com/confluentinc/librdkafka/issues/5511. With one node and this setting, it never drops a broker.
+    writing["metadata.recovery.strategy"] = "none"
 consumer, producer = Consumer(common | reading | quick), Producer(common | writing)
 
 
