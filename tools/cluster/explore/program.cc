@@ -18,7 +18,7 @@ namespace {
 using explore::Failure;
 
 constexpr std::uint64_t kMaxOutputMib = 64;
-constexpr Millis kCommandPollInterval{5};
+constexpr Millis kCommandPollInterval{2};
 constexpr Millis kLagInterval{20};
 constexpr Millis kLagTimeout{1000};
 constexpr int kLastProbes = 50;
