@@ -150,7 +150,8 @@ class Exploration:
         timeout = _arguments.seconds("timeout", settings.pop("timeout", 60))
         if replay := config.getoption("klamm_replay"):
             settings["replay"] = replay
-        test = shlex.quote(config.cwd_relative_nodeid(self._item.nodeid))
+        file = os.path.relpath(self._item.path, config.invocation_params.dir)
+        test = shlex.quote(f"{file}::{self._item.nodeid.partition('::')[2]}")
         session.call("explore", command=f"pytest {test} --klamm-replay ", **settings)
         while "fault" in (step := session.call("next")):
             run = self.run = _Run(session, timeout)
