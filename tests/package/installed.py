@@ -274,10 +274,12 @@ HIDDEN = re.compile(r"FUNC +GLOBAL +HIDDEN +\d+ (klamm::(?:detail::)?(operator\W
 
 
 def expect_public_functions_exported(headers, archives):
-    public = {*CLASS.findall(headers), *FUNCTION.findall(headers)}
+    classes = set(CLASS.findall(headers))
+    public = {*classes, *FUNCTION.findall(headers)}
     hidden = HIDDEN.findall(run("readelf", "-sWC", *archives))
     expect(hidden and {"Admin", "throwError"} <= public, "the patterns no longer fit the headers or readelf's output")
-    missing = [symbol for symbol, name in hidden if name in public]
+    # An internal namespace may have the name of a public function.
+    missing = [symbol for symbol, name in hidden if name in (classes if f"{name}::" in symbol else public)]
     expect(not missing, "these need KLAMM_EXPORT:\n" + "\n".join(missing))
 
 

@@ -22,7 +22,9 @@ using Step = std::function<void(const broker::TestRun&)>;
 }
 
 void showProgress(const ExploreOptions& options, const std::string& line) {
-  if (options.progress != nullptr) *options.progress << line + "\n" << std::flush;
+  if (options.progress == nullptr) return;
+  std::fputs((line + "\n").c_str(), options.progress);
+  std::fflush(options.progress);
 }
 
 [[nodiscard]] broker::Embedded startCluster(broker::EmbeddedOptions options) {

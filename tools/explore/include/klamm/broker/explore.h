@@ -6,8 +6,8 @@
 #include <klamm/broker/embedded.h>
 
 #include <chrono>
+#include <cstdio>
 #include <functional>
-#include <iostream>
 #include <optional>
 #include <stdexcept>
 #include <stop_token>
@@ -54,7 +54,7 @@ struct ExploreOptions {
   /// How often to run each distinct failure (3 by default), or a replay (1 by default).
   std::optional<int> repeat = {};
   /// Gets a line for each run. A hang is announced at once, from another thread. May be null.
-  std::ostream* progress = &std::cerr;
+  std::FILE* progress = stderr;
 };
 
 /// The result of explore().
