@@ -337,7 +337,9 @@ class ToolsTest(SystemTest):
     def test_help_starts_with_everyday_commands_and_an_example_that_works(self):
         short, whole = (run(BIN / "klamm", *words).stdout.decode() for words in ([], ["help", "--all"]))
         names = re.findall(r"^  (?!klamm)(\S+(?: \S+)?)  ", short, re.M)
-        self.assertEqual(names[:8], ["cluster start", "send", "tail", "status", "lag", "doctor", "ui", "topics"])
+        self.assertEqual(
+            names[:9], ["cluster start", "explore", "send", "tail", "status", "lag", "doctor", "ui", "topics"]
+        )
         self.assertEqual(("dump-log" in short, "dump-log" in whole), (False, True))
         start, *steps = re.findall(r"^  klamm (.*)", short, re.M)
         self.assertIn("cluster start --port 9092", start)  # where the steps connect by default
