@@ -52,6 +52,7 @@ topic=(--bootstrap-server "$address" --topic orders --command-property security.
 echo tea | SSL_CERT_FILE=certificate.pem klamm-console-producer "${topic[@]}"
 consume() { kafka-console-consumer.sh "${topic[@]}" --partition 0 --offset 0 --max-messages 1 "$@" 2>consumer.log; }
 test "$(SSL_CERT_FILE=certificate.pem consume)" = tea
+klamm explore --setup 'klamm topics --create --topic t' --check 'klamm tail t | grep tea' -- klamm send t tea &>run.log
 """
 
 # Continues ARCHIVE. pkg-config sees only the archive's files, so they must require no other package.
@@ -101,7 +102,6 @@ printf '%s\n' listeners=SASL_PLAINTEXT://:0 sasl.enabled.mechanisms=OAUTHBEARER 
   sasl.oauthbearer.{jwks.endpoint.url=https://localhost/,expected.audience=a,expected.issuer=b} >oauth.properties
 klamm-broker oauth.properties 2>oauth.log && false
 grep -q 'install the package lib' oauth.log
-klamm explore --setup 'klamm topics --create --topic t' --check 'klamm tail t | grep tea' -- klamm send t tea &>run.log
 test -z "$(consume || true)"
 cp -a /etc/ssl{,.away}; cp certificate.pem /usr/local/share/ca-certificates/test.crt; update-ca-certificates &>ca.log
 test "$(consume)" = tea
