@@ -216,10 +216,14 @@ transaction.state.log.replication.factor={copies}
 transaction.state.log.min.isr={max(1, copies - 1)}
 transaction.state.log.num.partitions=8
 transaction.abort.timed.out.transaction.cleanup.interval.ms=500
+share.coordinator.state.topic.num.partitions=8
 share.coordinator.state.topic.replication.factor={copies}
 share.coordinator.state.topic.min.isr={max(1, copies - 1)}
 group.initial.rebalance.delay.ms=0
 group.consumer.min.heartbeat.interval.ms=500
+group.share.min.heartbeat.interval.ms=500
+group.share.heartbeat.interval.ms=500
+group.share.min.record.lock.duration.ms=1000
 broker.heartbeat.interval.ms=1000
 broker.session.timeout.ms=6000
 """
