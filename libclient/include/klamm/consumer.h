@@ -267,7 +267,6 @@ class Consumer {
   friend struct detail::LoopAccess;
 
   void installInterceptors(std::vector<std::shared_ptr<ConsumerInterceptor<K, V>>> interceptors, const Config& config);
-  void requireDeserializers() const;
   [[nodiscard]] ConsumerRecords<K, V> pollWith(Millis timeout, const detail::PollOptions& options);
   [[nodiscard]] ConsumerRecords<K, V> pollAndDeserialize(Millis timeout, detail::PollOptions options);
 
@@ -290,7 +289,7 @@ Consumer<K, V>::Consumer(const Config& config) : Consumer(config, {}) {
 template <class K, class V>
 Consumer<K, V>::Consumer(const Config& config, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)} {
-  requireDeserializers();
+  deserializers_.require();
   Error error;
   backend_ = detail::Owned(detail::makeConsumerBackend(config, error, std::move(options.assignors)));
   throwIfError(std::move(error));
@@ -301,7 +300,7 @@ template <class K, class V>
 Consumer<K, V>::Consumer(std::unique_ptr<detail::ConsumerBackend> backend, ConsumerOptions<K, V> options)
     : deserializers_{std::move(options.keyDeserializer), std::move(options.valueDeserializer)},
       backend_(std::move(backend)) {
-  requireDeserializers();
+  deserializers_.require();
   if (!options.assignors.empty()) throwError({ErrorCode::IllegalArgument, "a given backend cannot take assignors"});
   installInterceptors(std::move(options.interceptors), {});
 }
@@ -577,14 +576,6 @@ void Consumer<K, V>::installInterceptors(std::vector<std::shared_ptr<ConsumerInt
   if (interceptors.empty()) return;
   interceptors_ = std::make_shared<detail::ConsumerInterceptors<K, V>>(std::move(interceptors), config);
   backend_->setObserver(interceptors_);
-}
-
-template <class K, class V>
-void Consumer<K, V>::requireDeserializers() const {
-  if (!detail::Decodable<K> && !deserializers_.key)
-    throwError({ErrorCode::InvalidClientConfig, "the key type needs a klamm::Codec or a keyDeserializer"});
-  if (!detail::Decodable<V> && !deserializers_.value)
-    throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueDeserializer"});
 }
 
 }  // namespace klamm

@@ -70,6 +70,8 @@ struct ConsumerRecord {
   TimestampType timestampType = TimestampType::CreateTime;
   std::int32_t serializedKeySize = -1;    ///< bytes; -1 for null
   std::int32_t serializedValueSize = -1;  ///< bytes; -1 for null
+  /// How often a share group has delivered the record, starting at 1. Only a ShareConsumer sets it.
+  std::optional<std::int16_t> deliveryCount = {};
   std::optional<K> key = {};
   std::optional<V> value = {};
   HeadersView headers = {};
@@ -86,6 +88,7 @@ struct ConsumerRecord {
 ///
 ///     catch (const klamm::RecordDeserializationException& e) { consumer.seek(e.topicPartition(), e.offset() + 1); }
 ///
+/// A ShareConsumer releases the record instead, and continues with the next one.
 /// The deserializer's exception is nested in this one (see std::rethrow_if_nested). Threading: value type.
 class KLAMM_EXPORT RecordDeserializationException : public SerializationException {
  public:
@@ -171,7 +174,8 @@ inline Error RecordDeserializationException::errorOf(const Record& record, Seria
   constexpr std::string_view kCode = " (SERIALIZATION_FAILED)";  // message() adds it again
   if (reason.ends_with(kCode)) reason.remove_suffix(kCode.size());
   if (!reason.empty()) text.append(": ").append(reason);
-  return {ErrorCode::SerializationFailed, std::move(text) + "; seek past it to continue"};
+  text += record.deliveryCount ? "; the record is released" : "; seek past it to continue";
+  return {ErrorCode::SerializationFailed, std::move(text)};
 }
 
 }  // namespace klamm

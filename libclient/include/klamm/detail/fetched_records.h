@@ -26,6 +26,7 @@ struct RecordRun {
   std::int64_t baseOffset = 0;
   std::int64_t baseTimestamp = 0;
   TimestampType timestampType = TimestampType::CreateTime;  ///< with LogAppendTime, all records have baseTimestamp
+  std::int16_t deliveryCount = 0;                           ///< 0 outside a share group
   std::uint32_t owner = 0;                                  ///< index into FetchedRecords::owners
 };
 
@@ -63,6 +64,7 @@ class KLAMM_EXPORT RecordDecoder {
                                             const std::shared_ptr<const void>& owner, std::size_t index) = 0;
 
   const Interruptible* caller = nullptr;  ///< poll() sets it, and it is valid during decode()
+  bool isRecordBad = true;                ///< false if the last failure was a wakeup or a schema registry's
 
  protected:
   ~RecordDecoder() = default;

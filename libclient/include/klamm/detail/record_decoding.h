@@ -53,6 +53,7 @@ template <class K, class V, class Key, class Value>
            .timestampType = run.timestampType,
            .serializedKeySize = raw.keySize,
            .serializedValueSize = raw.valueSize,
+           .deliveryCount = run.deliveryCount > 0 ? std::optional(run.deliveryCount) : std::nullopt,
            .key = key(),
            .value = value(),
            .headers = headersOf(raw),
@@ -75,6 +76,14 @@ template <class K, class V>
 struct Deserializers {
   std::shared_ptr<Deserializer<K>> key = {};
   std::shared_ptr<Deserializer<V>> value = {};
+
+  /// Throws ConfigException if a type cannot be deserialized.
+  void require() const {
+    if (!Decodable<K> && !key)
+      throwError({ErrorCode::InvalidClientConfig, "the key type needs a klamm::Codec or a keyDeserializer"});
+    if (!Decodable<V> && !value)
+      throwError({ErrorCode::InvalidClientConfig, "the value type needs a klamm::Codec or a valueDeserializer"});
+  }
 };
 
 /// Collects the typed records of one poll(). Threading: the polling thread.
@@ -209,7 +218,8 @@ void TypedDecoder<K, V>::noteFailure(const ConsumerRecord<BytesView, BytesView>&
     } catch (...) {
       std::throw_with_nested(RecordDeserializationException(record, role, {}));
     }
-  } catch (const KafkaException&) {
+  } catch (const KafkaException& thrown) {
+    isRecordBad = thrown.error().code() == ErrorCode::SerializationFailed;
     failure_ = std::current_exception();
   }
 }
