@@ -52,8 +52,9 @@ struct AdminResult {
 /// - describeCluster, describeFeatures, describeMetadataQuorum, describeConfigs, listTopics, describeTopics and
 ///   describeTopicsById return that broker's view, which may be stale.
 /// - listGroups, listConsumerGroups and listTransactions list only what it coordinates.
-/// - describeConsumerGroups, describeClassicGroups, listConsumerGroupOffsets and describeTransactions fail with
-///   NotCoordinatorException on the wrong broker. They leave the coordinator in their results unset.
+/// - describeConsumerGroups, describeClassicGroups, describeShareGroups, listConsumerGroupOffsets,
+///   listShareGroupOffsets and describeTransactions fail with NotCoordinatorException on the wrong broker. They leave
+///   the coordinator in their results unset.
 /// - listOffsets and describeProducers fail with NotLeaderOrFollowerException on the wrong broker.
 ///
 /// Behaves like org.apache.kafka.clients.admin.KafkaAdminClient in Kafka 4.4.
@@ -256,6 +257,36 @@ class KLAMM_EXPORT Admin {
   /// Sets a group's committed offsets. Fails with UnknownMemberIdException if the group has members.
   [[nodiscard]] AdminResult<TopicPartition, void> alterConsumerGroupOffsets(std::string group, OffsetMap offsets,
                                                                             AdminOptions options = {});
+
+  // ---- Share groups ----
+  // To list them, call listGroups() with the type "Share". A broker without share groups gives
+  // UnsupportedVersionException.
+
+  /// Describes share groups and their members. A missing group, or one of another type, gives GroupIdNotFoundException.
+  [[nodiscard]] AdminResult<std::string, ShareGroupDescription> describeShareGroups(std::vector<std::string> groups,
+                                                                                    DescribeOptions options = {});
+
+  /// Returns each group's start offset and lag for the given partitions. std::nullopt selects all partitions for which
+  /// the group has state. One partition's error does not fail the group, so check SharePartitionOffsetInfo::error.
+  [[nodiscard]] AdminResult<std::string, ShareGroupOffsets> listShareGroupOffsets(
+      std::map<std::string, std::optional<TopicPartitions>> groups, DescribeOptions options = {});
+
+  /// Sets a group's start offsets, and discards the acknowledgements and delivery counts of those partitions. Creates
+  /// the group if it is missing. Errors by partition: GroupNotEmptyException, UnknownTopicOrPartitionException, ...
+  [[nodiscard]] AdminResult<TopicPartition, void> alterShareGroupOffsets(std::string group,
+                                                                         std::map<TopicPartition, std::int64_t> offsets,
+                                                                         AdminOptions options = {});
+
+  /// Deletes a group's state for whole topics, so that `share.auto.offset.reset` applies to them again. Errors by
+  /// topic: GroupNotEmptyException, GroupIdNotFoundException, UnknownTopicOrPartitionException, ...
+  [[nodiscard]] AdminResult<std::string, void> deleteShareGroupOffsets(std::string group,
+                                                                       std::vector<std::string> topics,
+                                                                       AdminOptions options = {});
+
+  /// Deletes groups and their state. As in Java, it does not check their type, so it also deletes a consumer group.
+  /// Per-group errors include GroupNotEmptyException and GroupIdNotFoundException.
+  [[nodiscard]] AdminResult<std::string, void> deleteShareGroups(std::vector<std::string> groups,
+                                                                 AdminOptions options = {});
 
   // ---- Transactions ----
 

@@ -128,8 +128,8 @@ struct MemberDescription {
   std::string host = {};
   TopicPartitions assignment = {};
   TopicPartitions targetAssignment = {};         ///< only for group type Consumer
-  std::optional<std::int32_t> memberEpoch = {};  ///< only for group type Consumer
-  std::optional<std::string> rackId = {};        ///< only for group type Consumer
+  std::optional<std::int32_t> memberEpoch = {};  ///< only for group types Consumer and Share
+  std::optional<std::string> rackId = {};        ///< only for group types Consumer and Share
   /// Only for group type Consumer: false while the member still uses group.protocol=classic.
   std::optional<bool> upgraded = {};
 };
@@ -157,6 +157,28 @@ struct ClassicGroupDescription {
   std::vector<MemberDescription> members = {};  ///< only consumers have an assignment
   [[nodiscard]] bool isSimpleConsumerGroup() const noexcept { return protocol.empty(); }
 };
+
+/// A share group as its coordinator sees it. Threading: value type.
+struct ShareGroupDescription {
+  std::string groupId = {};
+  std::string state = {};  ///< "Stable", "Empty" or "Dead"
+  Node coordinator = {};
+  std::vector<MemberDescription> members = {};  ///< several members may have the same partition
+  std::int32_t groupEpoch = 0;
+  std::int32_t targetAssignmentEpoch = 0;
+};
+
+/// A share group's progress in one partition. Threading: value type.
+struct SharePartitionOffsetInfo {
+  /// The group has finished all records before this offset. Absent until the broker has stored a start offset.
+  std::optional<std::int64_t> startOffset = {};
+  std::optional<std::int32_t> leaderEpoch = {};
+  /// Offsets from `startOffset` to the high watermark that are neither accepted nor archived. Requires Kafka 4.2.
+  std::optional<std::int64_t> lag = {};
+  Error error = {};  ///< set if the broker could not read this partition's state; the other fields are then absent
+};
+/// The result of listShareGroupOffsets for one group.
+using ShareGroupOffsets = std::map<TopicPartition, SharePartitionOffsetInfo>;
 
 /// Selects an offset for listOffsets: a time in milliseconds since the Unix epoch, or one of Kafka's special values.
 struct OffsetSpec {

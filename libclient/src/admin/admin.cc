@@ -369,6 +369,38 @@ AdminResult<TopicPartition, void> Admin::alterConsumerGroupOffsets(std::string g
   });
 }
 
+AdminResult<std::string, ShareGroupDescription> Admin::describeShareGroups(std::vector<std::string> groups,
+                                                                           DescribeOptions options) {
+  return keyed<std::string, ShareGroupDescription>(
+      calls_, groups, [&](auto done) { backend_->describeShareGroups(groups, options, std::move(done)); });
+}
+
+AdminResult<std::string, ShareGroupOffsets> Admin::listShareGroupOffsets(
+    std::map<std::string, std::optional<TopicPartitions>> groups, DescribeOptions options) {
+  return keyed<std::string, ShareGroupOffsets>(
+      calls_, keysOf(groups), [&](auto done) { backend_->listShareGroupOffsets(groups, options, std::move(done)); });
+}
+
+AdminResult<TopicPartition, void> Admin::alterShareGroupOffsets(std::string group,
+                                                                std::map<TopicPartition, std::int64_t> offsets,
+                                                                AdminOptions options) {
+  return keyed<TopicPartition, void>(calls_, keysOf(offsets), [&](auto done) {
+    backend_->alterShareGroupOffsets(std::move(group), offsets, options, std::move(done));
+  });
+}
+
+AdminResult<std::string, void> Admin::deleteShareGroupOffsets(std::string group, std::vector<std::string> topics,
+                                                              AdminOptions options) {
+  return keyed<std::string, void>(calls_, topics, [&](auto done) {
+    backend_->deleteShareGroupOffsets(std::move(group), topics, options, std::move(done));
+  });
+}
+
+AdminResult<std::string, void> Admin::deleteShareGroups(std::vector<std::string> groups, AdminOptions options) {
+  return keyed<std::string, void>(calls_, groups,
+                                  [&](auto done) { backend_->deleteShareGroups(groups, options, std::move(done)); });
+}
+
 std::future<std::vector<TransactionListing>> Admin::listTransactions(TransactionFilter filter,
                                                                      DescribeOptions options) {
   return single<std::vector<TransactionListing>>(

@@ -130,6 +130,23 @@ void AdminBackend::alterConsumerGroupOffsets(std::string, OffsetMap, const Admin
                                              OutcomesCallback<TopicPartition, Nothing> done) {
   done({});
 }
+void AdminBackend::describeShareGroups(std::vector<std::string>, const DescribeOptions&,
+                                       OutcomesCallback<std::string, ShareGroupDescription> done) {
+  done({});
+}
+void AdminBackend::listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>>, const DescribeOptions&,
+                                         OutcomesCallback<std::string, ShareGroupOffsets> done) {
+  done({});
+}
+void AdminBackend::alterShareGroupOffsets(std::string, std::map<TopicPartition, std::int64_t>, const AdminOptions&,
+                                          OutcomesCallback<TopicPartition, Nothing> done) {
+  done({});
+}
+void AdminBackend::deleteShareGroupOffsets(std::string, std::vector<std::string>, const AdminOptions&,
+                                           TextOutcomes done) {
+  done({});
+}
+void AdminBackend::deleteShareGroups(std::vector<std::string>, const AdminOptions&, TextOutcomes done) { done({}); }
 void AdminBackend::listTransactions(TransactionFilter, const DescribeOptions&,
                                     OutcomeCallback<std::vector<TransactionListing>> done) {
   done({notImplemented("listTransactions")});

@@ -10,6 +10,7 @@
 #include "protocol/16_list_groups.h"
 #include "protocol/42_delete_groups.h"
 #include "protocol/69_consumer_group_describe.h"
+#include "protocol/77_share_group_describe.h"
 #include "protocol/field_versions.h"
 #include "protocol/records/consumer_protocol_assignment.h"
 #include "protocol/stored_record.h"
@@ -35,7 +36,8 @@ constexpr std::int8_t kConsumerMemberType = 1;
 
 bool isOfConsumers(std::string_view protocol) { return protocol.empty() || protocol == kConsumerProtocol; }
 
-TopicPartitions partitionsOf(const std::vector<ConsumerGroupDescribeResponse::TopicPartitions>& topics) {
+template <class Topic>
+TopicPartitions partitionsOf(const std::vector<Topic>& topics) {
   TopicPartitions partitions;
   for (const auto& topic : topics) {
     if (topic.topicName.size() > kLongestTopicName) continue;
@@ -60,6 +62,26 @@ TopicPartitions classicAssignment(const Buffer& bytes) {
   return partitions;
 }
 
+/// Converts the fields that the members of consumer groups and share groups have in common.
+template <class Member>
+MemberDescription memberOf(const Member& from) {
+  return {.memberId = from.memberId,
+          .clientId = from.clientId,
+          .host = from.clientHost,
+          .assignment = partitionsOf(from.assignment.topicPartitions),
+          .memberEpoch = from.memberEpoch,
+          .rackId = from.rackId};
+}
+
+ShareGroupDescription descriptionOf(const protocol::ShareGroupDescribeResponse::DescribedGroup& from) {
+  ShareGroupDescription group{.groupId = from.groupId,
+                              .state = from.groupState,
+                              .groupEpoch = from.groupEpoch,
+                              .targetAssignmentEpoch = from.assignmentEpoch};
+  for (const auto& one : from.members) group.members.push_back(memberOf(one));
+  return group;
+}
+
 ConsumerGroupDescription descriptionOf(const ConsumerGroupDescribeResponse::DescribedGroup& from) {
   ConsumerGroupDescription group;
   group.groupId = from.groupId;
@@ -69,15 +91,9 @@ ConsumerGroupDescription descriptionOf(const ConsumerGroupDescribeResponse::Desc
   group.groupEpoch = from.groupEpoch;
   group.targetAssignmentEpoch = from.assignmentEpoch;
   for (const auto& one : from.members) {
-    MemberDescription member;
-    member.memberId = one.memberId;
+    MemberDescription member = memberOf(one);
     member.groupInstanceId = one.instanceId;
-    member.clientId = one.clientId;
-    member.host = one.clientHost;
-    member.assignment = partitionsOf(one.assignment.topicPartitions);
     member.targetAssignment = partitionsOf(one.targetAssignment.topicPartitions);
-    member.memberEpoch = one.memberEpoch;
-    member.rackId = one.rackId;
     if (one.memberType >= 0) member.upgraded = one.memberType == kConsumerMemberType;
     group.members.push_back(std::move(member));
   }
@@ -131,7 +147,7 @@ struct GroupCall {
   }
 };
 
-/// Sends a DescribeGroups or ConsumerGroupDescribe request for one group.
+/// Sends a DescribeGroups, ConsumerGroupDescribe or ShareGroupDescribe request for one group.
 template <class Description, class Request>
 void describeWith(Router& router, const GroupCall& call, Request request, Done<Description> done) {
   auto spec = call.step(std::move(request));
@@ -228,6 +244,27 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
   RoutedCall<LeaveGroupRequest>::start(router, std::move(spec));
 }
 
+void deleteGroups(Router& router, const std::string& name, std::vector<std::string> groups, TimePoint deadline,
+                  OutcomesCallback<std::string, Nothing> done) {
+  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  gather->expectDistinct(groups);
+  for (const std::string& id : groups) {
+    protocol::DeleteGroupsRequest request;
+    request.groupsNames = {id};
+    auto spec = GroupCall{name, id, deadline}.step(std::move(request));
+    spec.retriableError = [](const auto& response) {
+      return response.results.empty() ? Error()
+                                      : errorIfRetriable(ApiKey::DeleteGroups, response.results.front().errorCode);
+    };
+    spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> response) {
+      if (!response) return gather->fail(id, response.error());
+      for (const auto& result : response->results)
+        gather->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
+    };
+    RoutedCall<protocol::DeleteGroupsRequest>::start(router, std::move(spec));
+  }
+}
+
 /// The type of every group on a broker that reports no types.
 constexpr const char* kOnlyOldType = "classic";
 
@@ -321,6 +358,18 @@ void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const 
     describeClassic(router_, {"describeClassicGroups", id, deadlineOf(options), options.address}, into(gather, id));
 }
 
+void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
+                                       OutcomesCallback<std::string, ShareGroupDescription> done) {
+  auto gather = std::make_shared<Gather<std::string, ShareGroupDescription>>(std::move(done));
+  gather->expectDistinct(groups);
+  for (const std::string& id : groups) {
+    protocol::ShareGroupDescribeRequest request;
+    request.groupIds = {id};
+    describeWith(router_, {"describeShareGroups", id, deadlineOf(options), options.address}, std::move(request),
+                 into(gather, id));
+  }
+}
+
 void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector<std::string> instanceIds,
                                                   const RemoveMembersOptions& options, TextOutcomes done) {
   std::vector<MemberDescription> members;
@@ -345,26 +394,11 @@ void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const Re
 
 void NetworkAdmin::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
                                         TextOutcomes done) {
-  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
-  gather->expectDistinct(groups);
-  for (const std::string& id : groups) {
-    auto spec = specOf<protocol::DeleteGroupsRequest>("deleteConsumerGroups", Route::coordinatorOf(id), options);
-    spec.build = [id](std::int16_t) -> Result<protocol::DeleteGroupsRequest> {
-      protocol::DeleteGroupsRequest request;
-      request.groupsNames = {id};
-      return request;
-    };
-    spec.retriableError = [](const auto& response) {
-      return response.results.empty() ? Error()
-                                      : errorIfRetriable(ApiKey::DeleteGroups, response.results.front().errorCode);
-    };
-    spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> response) {
-      if (!response) return gather->fail(id, response.error());
-      for (const auto& result : response->results)
-        gather->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
-    };
-    RoutedCall<protocol::DeleteGroupsRequest>::start(router_, std::move(spec));
-  }
+  deleteGroups(router_, "deleteConsumerGroups", std::move(groups), deadlineOf(options), std::move(done));
+}
+
+void NetworkAdmin::deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) {
+  deleteGroups(router_, "deleteShareGroups", std::move(groups), deadlineOf(options), std::move(done));
 }
 
 }  // namespace klamm::admin

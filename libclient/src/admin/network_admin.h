@@ -24,8 +24,8 @@ using detail::Outcomes;
 using detail::OutcomesCallback;
 
 /// Each area has its file: topics.cc, describe_topics.cc, list_offsets.cc, delete_records.cc, cluster.cc, quorum.cc,
-/// features.cc, groups.cc, group_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc, acls.cc, quotas.cc,
-/// scram_users.cc.
+/// features.cc, groups.cc, group_offsets.cc, share_offsets.cc, replicas.cc, log_dirs.cc, transactions.cc, acls.cc,
+/// quotas.cc, scram_users.cc.
 /// Threading: see AdminBackend.
 class NetworkAdmin final : public detail::AdminBackend {
  public:
@@ -109,6 +109,17 @@ class NetworkAdmin final : public detail::AdminBackend {
                                   OutcomesCallback<TopicPartition, Nothing> done) override;
   void alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
                                  OutcomesCallback<TopicPartition, Nothing> done) override;
+
+  void describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
+                           OutcomesCallback<std::string, ShareGroupDescription> done) override;
+  void listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
+                             const DescribeOptions& options,
+                             OutcomesCallback<std::string, ShareGroupOffsets> done) override;
+  void alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
+                              const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) override;
+  void deleteShareGroupOffsets(std::string group, std::vector<std::string> topics, const AdminOptions& options,
+                               TextOutcomes done) override;
+  void deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) override;
 
   void listTransactions(TransactionFilter filter, const DescribeOptions& options,
                         OutcomeCallback<std::vector<TransactionListing>> done) override;

@@ -31,6 +31,7 @@ Role roleOf(ApiKey api) noexcept {
     case ApiKey::ConsumerGroupDescribe:
     case ApiKey::DeleteGroups:
     case ApiKey::OffsetDelete:
+    case ApiKey::ShareGroupDescribe:
       return Role::Coordinator;
     case ApiKey::CreateTopics:
     case ApiKey::DeleteTopics:

@@ -111,6 +111,17 @@ class KLAMM_EXPORT AdminBackend {
   virtual void alterConsumerGroupOffsets(std::string group, OffsetMap offsets, const AdminOptions& options,
                                          OutcomesCallback<TopicPartition, Nothing> done);
 
+  virtual void describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
+                                   OutcomesCallback<std::string, ShareGroupDescription> done);
+  virtual void listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
+                                     const DescribeOptions& options,
+                                     OutcomesCallback<std::string, ShareGroupOffsets> done);
+  virtual void alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
+                                      const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done);
+  virtual void deleteShareGroupOffsets(std::string group, std::vector<std::string> topics, const AdminOptions& options,
+                                       TextOutcomes done);
+  virtual void deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done);
+
   virtual void listTransactions(TransactionFilter filter, const DescribeOptions& options,
                                 OutcomeCallback<std::vector<TransactionListing>> done);
   virtual void describeTransactions(std::vector<std::string> ids, const DescribeOptions& options,

@@ -1,0 +1,129 @@
+// The start offsets of share groups.
+
+#include <set>
+
+#include "admin/network_admin.h"
+#include "protocol/90_describe_share_group_offsets.h"
+#include "protocol/91_alter_share_group_offsets.h"
+#include "protocol/92_delete_share_group_offsets.h"
+
+namespace klamm::admin {
+namespace {
+
+using ListRequest = protocol::DescribeShareGroupOffsetsRequest;
+using AlterRequest = protocol::AlterShareGroupOffsetsRequest;
+using DeleteRequest = protocol::DeleteShareGroupOffsetsRequest;
+
+/// Only the coordinator's own errors are retried, as in Java. After any other, the change may have been made in part.
+Error coordinatorError(ErrorCode code) {
+  const bool isRetried = code == ErrorCode::CoordinatorLoadInProgress || code == ErrorCode::CoordinatorNotAvailable ||
+                         code == ErrorCode::NotCoordinator;
+  return isRetried ? Error(code) : Error();
+}
+
+ListRequest listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
+  ListRequest request;
+  auto& entry = request.groups.emplace_back();
+  entry.groupId = group;
+  entry.topics.reset();
+  if (!partitions) return request;
+  auto& topics = entry.topics.emplace();
+  for (const TopicPartition& one : std::set(partitions->begin(), partitions->end())) {
+    entryFor(topics, &ListRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
+        .partitions.push_back(one.partition);
+  }
+  return request;
+}
+
+ShareGroupOffsets offsetsOf(const ListRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
+  ShareGroupOffsets offsets;
+  for (const auto& topic : group.topics) {
+    for (const auto& one : topic.partitions) {
+      const TopicPartition partition{topic.topicName, one.partitionIndex};
+      SharePartitionOffsetInfo& info = offsets[partition];
+      info = {.error = errorOf(one.errorCode, one.errorMessage, partition)};
+      if (info.error || one.startOffset < 0) continue;
+      info.startOffset = one.startOffset;
+      if (one.leaderEpoch >= 0) info.leaderEpoch = one.leaderEpoch;
+      if (one.lag >= 0) info.lag = one.lag;
+    }
+  }
+  return offsets;
+}
+
+}  // namespace
+
+void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<TopicPartitions>> groups,
+                                         const DescribeOptions& options,
+                                         OutcomesCallback<std::string, ShareGroupOffsets> done) {
+  auto gather = std::make_shared<Gather<std::string, ShareGroupOffsets>>(std::move(done));
+  for (const auto& [group, partitions] : groups) gather->expect(group);
+  for (const auto& [group, partitions] : groups) {
+    auto spec =
+        specOf<ListRequest>("listShareGroupOffsets", Route::coordinatorOf(group).orAddress(options.address), options);
+    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ListRequest> { return request; };
+    spec.retriableError = [](const auto& response) {
+      return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
+    };
+    spec.done = [group = group, gather](Result<ListRequest::Response> response) {
+      if (!response) return gather->fail(group, response.error());
+      if (response->groups.empty()) return;
+      const auto& found = response->groups.front();
+      if (Error error = errorOf(found.errorCode, found.errorMessage)) return gather->fail(group, std::move(error));
+      gather->set(group, offsetsOf(found));
+    };
+    RoutedCall<ListRequest>::start(router_, std::move(spec));
+  }
+}
+
+void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicPartition, std::int64_t> offsets,
+                                          const AdminOptions& options, OutcomesCallback<TopicPartition, Nothing> done) {
+  auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
+  if (offsets.empty()) return;
+  AlterRequest request;
+  request.groupId = group;
+  for (const auto& [partition, offset] : offsets) {
+    gather->expect(partition);
+    auto& topic =
+        entryFor(request.topics, &AlterRequest::AlterShareGroupOffsetsRequestTopic::topicName, partition.topic);
+    auto& one = topic.partitions.emplace_back();
+    one.partitionIndex = partition.partition;
+    one.startOffset = offset;
+  }
+  auto spec = specOf<AlterRequest>("alterShareGroupOffsets", Route::coordinatorOf(std::move(group)), options);
+  spec.build = [request](std::int16_t) -> Result<AlterRequest> { return request; };
+  spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
+  spec.done = [gather](Result<AlterRequest::Response> response) {
+    if (!response) return gather->failRest(response.error());
+    if (const Error error = errorOf(response->errorCode, response->errorMessage)) return gather->failRest(error);
+    for (const auto& topic : response->responses) {
+      for (const auto& one : topic.partitions) {
+        const TopicPartition partition{topic.topicName, one.partitionIndex};
+        gather->fail(partition, errorOf(one.errorCode, one.errorMessage, partition));
+      }
+    }
+  };
+  RoutedCall<AlterRequest>::start(router_, std::move(spec));
+}
+
+void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::string> topics,
+                                           const AdminOptions& options, TextOutcomes done) {
+  auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
+  if (topics.empty()) return;
+  gather->expectDistinct(topics);
+  DeleteRequest request;
+  request.groupId = group;
+  for (const std::string& topic : topics) request.topics.emplace_back().topicName = topic;
+  auto spec = specOf<DeleteRequest>("deleteShareGroupOffsets", Route::coordinatorOf(std::move(group)), options);
+  spec.build = [request](std::int16_t) -> Result<DeleteRequest> { return request; };
+  spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
+  spec.done = [gather](Result<DeleteRequest::Response> response) {
+    if (!response) return gather->failRest(response.error());
+    if (const Error error = errorOf(response->errorCode, response->errorMessage)) return gather->failRest(error);
+    for (const auto& topic : response->responses)
+      gather->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
+  };
+  RoutedCall<DeleteRequest>::start(router_, std::move(spec));
+}
+
+}  // namespace klamm::admin
