@@ -29,16 +29,24 @@ Result<std::vector<std::string>> consumerAssignorsOf(const BrokerConfig& config)
 Status checkConsumerGroups(const BrokerConfig& config) {
   KLAMM_TRY(consumerAssignorsOf(config));
   for (const auto& [key, min, max] :
-       {kConsumerSessionTimeout, kConsumerHeartbeatInterval, kConsumerAssignmentInterval}) {
+       {kConsumerSessionTimeout, kConsumerHeartbeatInterval, kConsumerAssignmentInterval, kShareSessionTimeout,
+        kShareHeartbeatInterval, kShareAssignmentInterval, kShareLockDuration, kShareDeliveryLimit, kShareMaxLocks}) {
     const std::int64_t value = valueOf(config, {key, min, max});
     if (value >= config.number(min) && value <= config.number(max)) continue;
     return invalidValue(config.text(key), key,
                         fmt::format("it must be between {} ({}) and {} ({})", min.row().name, config.text(min),
                                     max.row().name, config.text(max)));
   }
-  const BrokerKey interval = kConsumerHeartbeatInterval.value;
-  if (valueOf(config, kConsumerHeartbeatInterval) >= valueOf(config, kConsumerSessionTimeout))
-    return invalidValue(config.text(interval), interval, "it must be less than group.consumer.session.timeout.ms");
+  for (const auto& [interval, session] : {std::pair(kConsumerHeartbeatInterval, kConsumerSessionTimeout),
+                                          std::pair(kShareHeartbeatInterval, kShareSessionTimeout)}) {
+    if (valueOf(config, interval) < valueOf(config, session)) continue;
+    return invalidValue(config.text(interval.value), interval.value,
+                        fmt::format("it must be less than {}", session.value.row().name));
+  }
+  constexpr BrokerKey kShareAssignors("group.share.assignors");
+  for (const std::string& name : config.list(kShareAssignors))
+    if (name != "simple" && name != "org.apache.kafka.coordinator.group.assignor.SimpleAssignor")
+      return invalidValue(name, kShareAssignors, "the broker's only assignor for share groups is simple");
   constexpr BrokerKey kProtocols("group.coordinator.rebalance.protocols");
   const std::vector<std::string> protocols = config.list(kProtocols);
   if (std::count(protocols.begin(), protocols.end(), "classic") != 0) return {};

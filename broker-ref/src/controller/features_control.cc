@@ -140,6 +140,7 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
     KLAMM_TRY(addLevel(context, records, image::kMetadataVersion, image::kMetadataLevel));
     KLAMM_TRY(addLevel(context, records, image::kTransactionVersion, image::kTransactionLevel));
     KLAMM_TRY(addLevel(context, records, image::kGroupVersion, 1));
+    KLAMM_TRY(addLevel(context, records, image::kShareVersion, image::kDeadLetterLevel));
     if (!context.quorum->isSoleVoter()) KLAMM_TRY(addLevel(context, records, image::kElrVersion, 1));
   }
   records.add(std::move(users));

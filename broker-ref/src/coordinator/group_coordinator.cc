@@ -91,9 +91,10 @@ void GroupCoordinator::compute(AssignmentQuery query) {
       lifetime_.guard([this, store](const Status&) { (void)loop_.post(lifetime_.guard(store)); }));
 }
 
-void GroupCoordinator::setAssignmentInterval(Millis interval) noexcept {
-  GroupSetting& setting = config_.assignmentInterval;
-  setting.value = std::clamp(interval, setting.min, setting.max);
+void GroupCoordinator::setAssignmentIntervals(Millis consumer, Millis share) noexcept {
+  const auto set = [](GroupSetting& setting, Millis to) { setting.value = std::clamp(to, setting.min, setting.max); };
+  set(config_.assignmentInterval, consumer);
+  set(config_.shareAssignmentInterval, share);
 }
 
 bool GroupCoordinator::servesConsumerGroups() const {
@@ -266,6 +267,17 @@ void GroupCoordinator::describeConsumerGroups(
   using Part = protocol::ConsumerGroupDescribeResponse::DescribedGroup;
   queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
     return shard.describeConsumerGroup(group, std::move(part));
+  });
+}
+
+void GroupCoordinator::describeShareGroups(
+    std::vector<std::string> groups,
+    Respond<std::vector<protocol::ShareGroupDescribeResponse::DescribedGroup>> respond) {
+  using Part = protocol::ShareGroupDescribeResponse::DescribedGroup;
+  queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
+    Step step;
+    step.reply(std::move(part), shard.shares().describe(group));
+    return step;
   });
 }
 

@@ -40,8 +40,8 @@ class GroupCoordinator {
   void onTopics(std::shared_ptr<const image::ClusterImage> image);
   /// Loads and unloads shards to match leadership. Call it after the ReplicaManager has applied the same image.
   void onImage(const image::ClusterImage& image) { host_.onImage(image); }
-  /// Applies the current value of group.consumer.assignment.interval.ms.
-  void setAssignmentInterval(Millis interval) noexcept;
+  /// Applies the current values of group.consumer.assignment.interval.ms and group.share.assignment.interval.ms.
+  void setAssignmentIntervals(Millis consumer, Millis share) noexcept;
   /// Returns whether the configuration and group.version allow consumer groups.
   [[nodiscard]] bool servesConsumerGroups() const;
   /// Fails all parked requests at shutdown.
@@ -64,13 +64,15 @@ class GroupCoordinator {
                 Respond<std::vector<protocol::DescribeGroupsResponse::DescribedGroup>> respond);
   void describeConsumerGroups(std::vector<std::string> groups,
                               Respond<std::vector<protocol::ConsumerGroupDescribeResponse::DescribedGroup>> respond);
+  void describeShareGroups(std::vector<std::string> groups,
+                           Respond<std::vector<protocol::ShareGroupDescribeResponse::DescribedGroup>> respond);
   void list(const protocol::ListGroupsRequest& request, Respond<protocol::ListGroupsResponse> respond);
   void deleteGroups(std::vector<std::string> groups,
                     Respond<std::vector<protocol::DeleteGroupsResponse::DeletableGroupResult>> respond);
 
   /// Returns the current number of groups on this broker.
   [[nodiscard]] std::size_t groupCount() const noexcept;
-  /// Gives fault commands access to the shards.
+  /// Gives the ShareGroupService and fault commands access to the shards.
   [[nodiscard]] ShardHost<GroupShard>& shards() noexcept { return host_; }
 
  private:

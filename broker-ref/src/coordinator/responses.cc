@@ -21,25 +21,10 @@ void setFailure(protocol::HeartbeatResponse& response, ErrorCode error) {
   if (response.errorCode == ErrorCode::None) response.errorCode = error;
 }
 
-void setFailure(protocol::LeaveGroupResponse& response, ErrorCode error) {
-  response = {};
-  response.errorCode = error;
-}
-
 void setFailure(protocol::OffsetCommitResponse& response, ErrorCode error) {
   for (auto& topic : response.topics)
     for (auto& partition : topic.partitions)
       if (partition.errorCode == ErrorCode::None) partition.errorCode = error;
-}
-
-void setFailure(protocol::OffsetDeleteResponse& response, ErrorCode error) {
-  response = {};
-  response.errorCode = error;
-}
-
-void setFailure(protocol::ListGroupsResponse& response, ErrorCode error) {
-  response = {};
-  response.errorCode = error;
 }
 
 void setFailure(protocol::OffsetFetchResponse::OffsetFetchResponseGroup& response, ErrorCode error) {
@@ -47,23 +32,8 @@ void setFailure(protocol::OffsetFetchResponse::OffsetFetchResponseGroup& respons
   response.errorCode = error;
 }
 
-void setFailure(protocol::DescribeGroupsResponse::DescribedGroup& response, ErrorCode error) {
-  protocol::DescribeGroupsResponse::DescribedGroup failed;
-  failed.groupId = std::move(response.groupId);
-  failed.errorCode = error;
-  response = std::move(failed);
-}
-
 void setFailure(protocol::DeleteGroupsResponse::DeletableGroupResult& response, ErrorCode error) {
   if (response.errorCode == ErrorCode::None) response.errorCode = error;
-}
-
-void setFailure(protocol::ConsumerGroupHeartbeatResponse& response, ErrorCode error) {
-  response = {.errorCode = error};
-}
-
-void setFailure(protocol::ConsumerGroupDescribeResponse::DescribedGroup& response, ErrorCode error) {
-  response = {.errorCode = error, .groupId = std::move(response.groupId)};
 }
 
 ErrorCode coordinatorError(ErrorCode error) noexcept {

@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "base/result.h"
 #include "protocol/08_offset_commit.h"
 #include "protocol/09_offset_fetch.h"
 #include "protocol/11_join_group.h"
@@ -17,6 +18,7 @@
 #include "protocol/47_offset_delete.h"
 #include "protocol/68_consumer_group_heartbeat.h"
 #include "protocol/69_consumer_group_describe.h"
+#include "protocol/77_share_group_describe.h"
 
 namespace klamm::broker::coordinator {
 
@@ -24,15 +26,18 @@ namespace klamm::broker::coordinator {
 void setFailure(protocol::JoinGroupResponse& response, ErrorCode error);
 void setFailure(protocol::SyncGroupResponse& response, ErrorCode error);
 void setFailure(protocol::HeartbeatResponse& response, ErrorCode error);
-void setFailure(protocol::LeaveGroupResponse& response, ErrorCode error);
 void setFailure(protocol::OffsetCommitResponse& response, ErrorCode error);
-void setFailure(protocol::OffsetDeleteResponse& response, ErrorCode error);
-void setFailure(protocol::ListGroupsResponse& response, ErrorCode error);
 void setFailure(protocol::OffsetFetchResponse::OffsetFetchResponseGroup& response, ErrorCode error);
-void setFailure(protocol::DescribeGroupsResponse::DescribedGroup& response, ErrorCode error);
 void setFailure(protocol::DeleteGroupsResponse::DeletableGroupResult& response, ErrorCode error);
-void setFailure(protocol::ConsumerGroupHeartbeatResponse& response, ErrorCode error);
-void setFailure(protocol::ConsumerGroupDescribeResponse::DescribedGroup& response, ErrorCode error);
+
+/// Any other response keeps only its group id.
+template <class Response>
+void setFailure(Response& response, ErrorCode error) {
+  Response failed{.errorCode = error};
+  if constexpr (requires { failed.groupId; }) failed.groupId = std::move(response.groupId);
+  response = std::move(failed);
+}
+inline void setFailure(Status& status, ErrorCode error) { status = fail(error); }
 
 /// Maps a __consumer_offsets write error to a coordinator error, so that the client retries or finds the coordinator.
 [[nodiscard]] ErrorCode coordinatorError(ErrorCode error) noexcept;

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "coordinator/group/group_shard.h"
+#include "coordinator/share/share_shard.h"
 #include "coordinator/transaction/transaction_shard.h"
 
 namespace klamm::broker::coordinator {
@@ -133,6 +134,7 @@ ErrorCode ShardHost<Shard>::find(std::string_view key, Runtime*& shard) {
 }
 
 template class ShardHost<GroupShard>;
+template class ShardHost<ShareShard>;
 template class ShardHost<TransactionShard>;
 
 }  // namespace klamm::broker::coordinator

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "coordinator/group/group_shard.h"
+#include "coordinator/share/share_shard.h"
 #include "coordinator/transaction/transaction_shard.h"
 #include "record/batch_builder.h"
 
@@ -336,6 +337,7 @@ void ShardRuntime<Shard>::stop(ErrorCode error) {
 }
 
 template class ShardRuntime<GroupShard>;
+template class ShardRuntime<ShareShard>;
 template class ShardRuntime<TransactionShard>;
 
 }  // namespace klamm::broker::coordinator

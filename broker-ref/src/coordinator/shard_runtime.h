@@ -26,7 +26,7 @@ inline constexpr StateTable<ShardState, 3> kShardStates(
                      {ShardState::Loading, "Loading", {ShardState::Active, ShardState::Inactive}},
                      {ShardState::Active, "Active", {ShardState::Inactive}}});
 
-/// The driver of a GroupShard or a TransactionShard.
+/// The driver of a GroupShard, a ShareShard or a TransactionShard.
 ///
 /// For each event, the shard returns a Step and the runtime appends its records as one batch. On success it replays
 /// them immediately, so the next handler sees them before they commit. Replies wait until everything appended so far is
@@ -80,6 +80,7 @@ class ShardRuntime final : private CommitListener {
   [[nodiscard]] std::optional<TimePoint> nextDeadline() const;
 
   [[nodiscard]] std::int32_t partition() const noexcept { return partition_; }
+  [[nodiscard]] std::int64_t endOffset() const noexcept { return appended_; }
   [[nodiscard]] const Shard& shard() const noexcept { return shard_; }
   [[nodiscard]] Shard& shard() noexcept { return shard_; }
   [[nodiscard]] Moment moment() const { return {.at = clock_.now(), .wallMillis = clock_.wallMillis()}; }

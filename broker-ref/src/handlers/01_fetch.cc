@@ -17,11 +17,11 @@
 
 #include "controller/control.h"
 #include "handlers/authorization.h"
+#include "handlers/fetch_quota.h"
 #include "handlers/leader_hint.h"
 #include "handlers/older_errors.h"
 #include "protocol/field_versions.h"
 #include "replica/fetch_service.h"
-#include "server/client_quota_manager.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -107,12 +107,7 @@ struct Responder {
   }
 
   void send() {
-    if (hasQuota) {
-      const auto size = static_cast<double>(protocol::encodedSize(response, context.version()).value_or(0));
-      const Millis throttle =
-          context.broker.quotas->record(QuotaType::Fetch, context.request, size, context.broker.loop.now());
-      response.throttleTimeMs = static_cast<std::int32_t>(throttle.count());
-    }
+    if (hasQuota) chargeFetch(context, response);
     reply(std::move(response));
   }
 

@@ -2,13 +2,14 @@
 // * Returns a group's coordinator: the leader of its partition of __consumer_offsets. Creates that topic if needed and
 //   waits for it for up to a second. Then it returns COORDINATOR_NOT_AVAILABLE, as Kafka does at once
 // * Does the same for a transactional id, using __transaction_state
-// * Share groups: rejected as malformed, as Kafka does with keys that it cannot read
 // Version notes:
 // * v1: key type, error message
 // * v4: several keys, each with its own outcome (KIP-699)
+// * v6: a broker may ask for the share partition GROUP:TOPIC_ID:PARTITION, in __share_group_state
 
 #include "protocol/10_find_coordinator.h"
 
+#include "coordinator/share/share_shard.h"
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/cluster_view.h"
 #include "handlers/group_request.h"
@@ -20,9 +21,12 @@ namespace {
 enum KeyType : std::int8_t { kGroup = 0, kTransaction = 1, kShare = 2 };
 
 [[nodiscard]] std::string_view topicOf(std::int8_t keyType) {
+  if (keyType == kShare) return coordinator::ShareShard::kTopic;
   return keyType == kGroup ? coordinator::kOffsetsTopic : coordinator::kTransactionsTopic;
 }
-[[nodiscard]] bool isServed(std::int8_t keyType) { return keyType == kGroup || keyType == kTransaction; }
+[[nodiscard]] bool isServed(std::int8_t keyType, std::int16_t version) {
+  return keyType == kGroup || keyType == kTransaction || (keyType == kShare && version >= 6);
+}
 [[nodiscard]] ResourceType resourceOf(std::int8_t keyType) {
   return keyType == kGroup ? ResourceType::Group : ResourceType::TransactionalId;
 }
@@ -37,9 +41,12 @@ struct FindCoordinator {
       request.coordinatorKeys = {std::move(request.key)};
     const std::string_view topic = topicOf(request.keyType);
     const auto isAllowed = [&](const std::string& key) {
+      if (request.keyType == kShare)
+        return holdsOnCluster(context, Operation::ClusterAction) && coordinator::ShareKey::parse(key);
       return context.request.holds(Operation::Describe, resourceOf(request.keyType), key);
     };
-    const bool needsTopic = isServed(request.keyType) && context.broker.image->topic(topic) == nullptr &&
+    const bool needsTopic = isServed(request.keyType, context.version()) &&
+                            context.broker.image->topic(topic) == nullptr &&
                             std::any_of(request.coordinatorKeys.begin(), request.coordinatorKeys.end(), isAllowed);
     Steps steps = findAll(context, std::move(request), std::move(reply));
     Slices& slices = context.broker.slices;
@@ -84,9 +91,14 @@ struct FindCoordinator {
 
   static Coordinator find(BrokerContext& broker, const server::RequestContext& requester, std::int8_t keyType,
                           const std::string& key) {
-    if (!isServed(keyType))
-      return reject(key, ErrorCode::InvalidRequest, "This broker coordinates only groups and transactions.");
-    if (!requester.allows(Operation::Describe, resourceOf(keyType), key)) {
+    if (!isServed(keyType, requester.apiVersion))
+      return reject(key, ErrorCode::InvalidRequest, "The key type is unknown.");
+    if (keyType == kShare) {
+      if (!allowsOnCluster({broker, requester}, Operation::ClusterAction))
+        return reject(key, ErrorCode::ClusterAuthorizationFailed, "Cluster authorization failed.");
+      if (!coordinator::ShareKey::parse(key))
+        return reject(key, ErrorCode::InvalidRequest, "The key must be GROUP:TOPIC_ID:PARTITION.");
+    } else if (!requester.allows(Operation::Describe, resourceOf(keyType), key)) {
       const ErrorCode denied =
           keyType == kGroup ? ErrorCode::GroupAuthorizationFailed : ErrorCode::TransactionalIdAuthorizationFailed;
       return reject(key, denied, std::string(errorSentence(denied)));

@@ -1,5 +1,5 @@
 // DeleteGroups: v0-3
-// * Deletes empty groups and their offsets. A group with members gets NON_EMPTY_GROUP
+// * Deletes empty groups and their offsets or share state. A group with members gets NON_EMPTY_GROUP
 // * A group that is named twice is listed once
 // Version notes:
 // * v3: an error message, which Kafka sets only when a streams group gets GROUP_DELETION_FAILED
@@ -9,7 +9,7 @@
 #include <algorithm>
 #include <iterator>
 
-#include "handlers/group_request.h"
+#include "handlers/share_request.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -24,27 +24,30 @@ struct DeleteGroups {
     std::sort(names.begin(), names.end());
     names.erase(std::unique(names.begin(), names.end()), names.end());
   }
-  static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto response = std::make_shared<Response>();
-    std::vector<std::string> allowed;
-    allowed.reserve(request.groupsNames.size());
+  static Steps handle(Context context, Request request, Reply<Response> reply) {
+    const auto all = Collected<Response>::make(std::move(reply));
+    all->response.results.reserve(request.groupsNames.size());
+    std::vector<std::string> others;
+    others.reserve(request.groupsNames.size());
     for (std::string& group : request.groupsNames) {
-      if (mayDelete(context, group)) {
-        allowed.push_back(std::move(group));
-        continue;
-      }
-      response->results.emplace_back();
-      response->results.back().groupId = std::move(group);
-      response->results.back().errorCode = ErrorCode::GroupAuthorizationFailed;
-    }
-    context.broker.groups.deleteGroups(
-        std::move(allowed), [reply = std::move(reply), response](std::vector<Outcome> outcomes) mutable {
-          if (response->results.empty())
-            response->results = std::move(outcomes);
-          else
-            std::move(outcomes.begin(), outcomes.end(), std::back_inserter(response->results));
-          reply(std::move(*response));
+      if (!mayDelete(context, group)) {
+        all->response.results.push_back({std::move(group), ErrorCode::GroupAuthorizationFailed});
+      } else if (const auto share = context.broker.shares->groups().find(group)) {
+        ++all->open;
+        context.broker.shares->groups().deleteGroup(**share, [all = all, id = group](const Status& status) {
+          all->response.results.push_back({id, status ? ErrorCode::None : status.error().code()});
+          all->finishOne();
         });
+      } else {
+        others.push_back(std::move(group));
+      }
+      co_yield {};
+    }
+    context.broker.groups.deleteGroups(std::move(others), [all = all](std::vector<Outcome> outcomes) {
+      if (all->response.results.empty()) all->response.results.swap(outcomes);
+      std::ranges::move(outcomes, std::back_inserter(all->response.results));
+      all->finishOne();
+    });
   }
 };
 

@@ -41,6 +41,9 @@ class Authorizer;
 class CertificateReloader;
 struct RequestContext;
 }  // namespace server
+namespace share {
+class ShareServices;
+}
 namespace raft {
 class RaftDriver;
 }
@@ -106,7 +109,8 @@ struct BrokerContext {
   std::int64_t brokerEpoch = -1;
   /// Null on controller listeners, and if no other node can join.
   FailoverWait* failovers = nullptr;
-  /// Never null.
+  /// These two are never null.
+  share::ShareServices* shares = nullptr;
   server::ClientQuotaManager* quotas = nullptr;
   /// Null on controller listeners, and in nodes without sockets.
   const server::CertificateReloader* certificates = nullptr;

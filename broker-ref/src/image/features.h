@@ -21,6 +21,8 @@ inline constexpr std::int16_t kMetadataLevel = 33;
 inline constexpr std::int16_t kOldestMetadataLevel = 30;
 inline constexpr std::string_view kElrVersion = "eligible.leader.replicas.version";
 inline constexpr std::string_view kGroupVersion = "group.version";
+inline constexpr std::string_view kShareVersion = "share.version";
+inline constexpr std::int16_t kDeadLetterLevel = 2;
 inline constexpr std::string_view kTransactionVersion = "transaction.version";
 inline constexpr std::int16_t kTransactionLevel = 2;
 inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
@@ -28,7 +30,7 @@ inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
     {kGroupVersion, 0, 1},
     {"kraft.version", 0, 1},
     {kMetadataVersion, kOldestMetadataLevel, kMetadataLevel},
-    {"share.version", 0, 0},
+    {kShareVersion, 0, kDeadLetterLevel},
     {"streams.version", 0, 0},
     {kTransactionVersion, 0, kTransactionLevel},
 });

@@ -435,6 +435,22 @@ std::vector<AbortedTransaction> PartitionLog::abortedTransactions(std::int64_t f
   return aborted;
 }
 
+Result<Part> PartitionLog::readWhile(std::int64_t offset, const std::function<bool(const BatchHeader&)>& takes) {
+  if (broken_) return fail(broken_);
+  for (auto place = placeOf(offset); place != segments_.end(); ++place) {
+    KLAMM_TRY_ASSIGN(const auto first, place->second->find(offset));
+    if (!first) continue;
+    std::uint64_t length = 0;
+    KLAMM_TRY(place->second->forEachHeader(first->position, [&](const BatchHeader& header, std::uint64_t) {
+      const bool isTaken = takes(header);
+      if (isTaken) length += header.sizeInBytes();
+      return isTaken;
+    }));
+    return length == 0 ? Part() : place->second->range(first->position, length);
+  }
+  return Part();
+}
+
 Status PartitionLog::forEachBatch(std::int64_t offset, const std::function<Status(const RecordBatchView&)>& visit) {
   if (broken_) return fail(broken_);
   for (auto place = placeOf(offset); place != segments_.end(); ++place) {

@@ -8,6 +8,7 @@
 #include "coordinator/transaction_coordinator.h"
 #include "log/log_manager.h"
 #include "replica/replica_manager.h"
+#include "share/share_services.h"
 
 namespace klamm::broker {
 
@@ -28,6 +29,7 @@ void MetadataPublisher::openAll() {
   context_.groups.onTopics(context_.image);
   context_.groups.onImage(image);
   context_.transactions.onImage(image);
+  context_.shares->onImage(context_.image);
 }
 
 void MetadataPublisher::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta, Done done) {
@@ -36,7 +38,8 @@ void MetadataPublisher::publish(std::shared_ptr<const image::ClusterImage> image
     context_.replicas.leaderThrottle().configure(*image, context_.config, context_.nodeId);
     context_.replicas.followerThrottle().configure(*image, context_.config, context_.nodeId);
     const controller::ConfigView view(context_.config, *image, context_.nodeId);
-    context_.groups.setAssignmentInterval(Millis(view.brokerNumber("group.consumer.assignment.interval.ms")));
+    context_.groups.setAssignmentIntervals(Millis(view.brokerNumber("group.consumer.assignment.interval.ms")),
+                                           Millis(view.brokerNumber("group.share.assignment.interval.ms")));
   }
   Change change{.image = std::move(image), .delta = std::move(delta), .done = std::move(done)};
   for (const auto& topic : change.delta.removedTopics) change.topics.push_back({.topic = topic, .removed = true});
@@ -117,6 +120,7 @@ void MetadataPublisher::saveCheckpoints() {
 void MetadataPublisher::finish(Change change) {
   context_.groups.onTopics(change.image);
   context_.image = change.image;
+  context_.shares->onImage(change.image);
   context_.groups.onImage(*change.image);
   context_.transactions.onImage(*change.image);
   if (applied_) applied_();

@@ -121,6 +121,7 @@ void Node::close() {
   parts_->replication.reset();
   parts_->slices.close();
   parts_->publisher->close();
+  parts_->shares->close();
   parts_->transactions->close();
   if (parts_->brokerPeers) parts_->brokerPeers->close();
   parts_->groups->close();

@@ -194,9 +194,10 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
     options.certificates->apply(*image, nodeId);
   if (snapshots) snapshots->imageChanged();
   if (controllerLifecycle) controllerLifecycle->wake();
-  if (brokerPeers)
-    brokerPeers->learnBrokers(
-        *image, [this](std::int32_t id) { return controllerContext->addressOf(id, options.brokerListener); });
+  for (PeerClient* peers : {brokerPeers.get(), sharePeers.get()})
+    if (peers != nullptr)
+      peers->learnBrokers(*image,
+                          [this](std::int32_t id) { return controllerContext->addressOf(id, options.brokerListener); });
   if (brokerWatch && delta.brokersChanged) brokerWatch->wake();
   if ((startup->isLive() || !quorum.isBroker) &&
       delta.changedConfigs.contains({image::ConfigResourceType::Broker, std::to_string(nodeId)})) {
@@ -227,6 +228,21 @@ void NodeParts::completeContexts() {
   context->authorizer = controllerContext->authorizer = authorizer.get();
   context->quotas = controllerContext->quotas = &quotas;
   quotas.update(context->image->clientQuotas());
+  wireShares();
+}
+
+void NodeParts::wireShares() {
+  const auto createStateTopic = [this] {
+    topicCreator.create({std::string(coordinator::ShareShard::kTopic)}, {}, nullptr);
+  };
+  const auto createTopics = [this](protocol::CreateTopicsRequest request) {
+    context->controller.createTopics(std::move(request), [](const protocol::CreateTopicsResponse&) {});
+  };
+  shares = std::make_unique<share::ShareServices>(
+      share::Environment{nodeId, options.config, options.loop, options.log, options.ages, *replicas, sharePeers.get(),
+                         createStateTopic, createTopics, context->image},
+      *groups, options.random);
+  context->shares = controllerContext->shares = shares.get();
 }
 
 void NodeParts::wire() {
@@ -243,13 +259,15 @@ void NodeParts::wire() {
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);
   if (channel) {
-    brokerPeers = std::make_unique<PeerClient>(PeerClient::Options{.transport = options.transport,
-                                                                   .random = &options.random,
-                                                                   .nodeId = nodeId,
-                                                                   .clusterId = identity.clusterId,
-                                                                   .tls = options.brokerTls,
-                                                                   .sasl = options.brokerSasl,
-                                                                   .log = options.log});
+    const PeerClient::Options peers{.transport = options.transport,
+                                    .random = &options.random,
+                                    .nodeId = nodeId,
+                                    .clusterId = identity.clusterId,
+                                    .tls = options.brokerTls,
+                                    .sasl = options.brokerSasl,
+                                    .log = options.log};
+    brokerPeers = std::make_unique<PeerClient>(peers);
+    sharePeers = std::make_unique<PeerClient>(peers);
   }
   transactions = std::make_unique<TransactionServices>(
       TransactionServices::Options{contextPointer, nodeId, options.config, *replicas, options.loop, options.random,

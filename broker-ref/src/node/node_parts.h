@@ -32,6 +32,7 @@
 #include "replication/replication.h"
 #include "server/client_quota_manager.h"
 #include "server/standard_authorizer.h"
+#include "share/share_services.h"
 
 namespace klamm::broker {
 
@@ -74,6 +75,7 @@ struct NodeParts {
   std::unique_ptr<BrokerLifecycle> lifecycle;
   std::unique_ptr<ControllerLifecycle> controllerLifecycle;
   std::unique_ptr<PeerClient> brokerPeers;  ///< null without a channel
+  std::unique_ptr<PeerClient> sharePeers;   ///< the same for share groups, whose writes must not delay transactions
   std::unique_ptr<ReplicaManager> replicas;
   std::unique_ptr<coordinator::GroupCoordinator> groups;
   BrokerContext* contextPointer = nullptr;
@@ -83,6 +85,7 @@ struct NodeParts {
   server::ClientQuotaManager quotas{options.config};
   std::unique_ptr<BrokerContext> context;
   std::unique_ptr<BrokerContext> controllerContext;
+  std::unique_ptr<share::ShareServices> shares;
   std::unique_ptr<MetadataPublisher> publisher;
   std::unique_ptr<StartupGate> startup;
   std::unique_ptr<FailoverWait> failovers;  ///< this and the next two are null without a channel
@@ -104,6 +107,7 @@ struct NodeParts {
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
   void completeContexts();
+  void wireShares();
   void wirePeers();
   void wireCleanup();
   [[nodiscard]] CleanerConfig cleanerConfig() const;

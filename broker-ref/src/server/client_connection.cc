@@ -331,6 +331,7 @@ RequestContext ClientConnection::contextOf(const net::Connection& connection,
   context.correlationId = request.header.correlationId;
   context.received = received_;
   context.authorizer = server_->authorizer_;
+  context.whenClosed = whenClosed_;
   context.size = request.body.size();
   return context;
 }
@@ -372,6 +373,7 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
   sasl_.reset();  // the server owns its mechanisms
   server->forget(*this, ip_);
   if (auto ended = std::exchange(clientEnded_, {})) ended();
+  if (const auto closed = std::move(*std::exchange(whenClosed_, {})); closed) closed();
 }
 
 void ClientConnection::checkIdle(TimePoint now) {

@@ -114,6 +114,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   TimePoint received_ = {};                 ///< when the current request arrived
   std::size_t receivedBytes_ = 0;           ///< its size, with the length prefix
   InlineFunction<void(), 64> clientEnded_;  ///< the current request's whenClientEnds() callback
+  std::shared_ptr<std::function<void()>> whenClosed_ = std::make_shared<std::function<void()>>();
   bool serving_ = false;                    ///< inside a handler's call
   std::list<std::optional<Parts>> queued_;  ///< responses to overlapping requests; nullopt until each is ready
   bool isSendPosted_ = false;

@@ -2,6 +2,8 @@
 // A request's header and connection information.
 
 #include <cstdint>
+#include <functional>
+#include <memory>
 #include <string>
 #include <string_view>
 
@@ -53,6 +55,8 @@ struct RequestContext {
   TimePoint received = {};
   std::size_t size = 0;                    ///< bytes of the body
   const Authorizer* authorizer = nullptr;  ///< null allows all
+  /// Expires when the connection closes. A function that a handler has stored there is then called on the loop.
+  std::weak_ptr<std::function<void()>> whenClosed = {};
 
   /// Returns whether the client may perform the operation, and logs a denial. Threading: the loop.
   [[nodiscard]] bool allows(Operation operation, ResourceType type, std::string_view name) const {

@@ -8,6 +8,14 @@
 
 namespace klamm::broker::coordinator {
 
+Millis GroupSetting::of(const image::ClusterImage& image, const std::string& groupId, std::string_view key) const {
+  const image::ConfigMap& own = image.configs({image::ConfigResourceType::Group, groupId});
+  const auto it = own.find(key);
+  const auto number = it == own.end() ? std::nullopt : parseDecimal<std::int64_t>(trimmed(it->second));
+  // The broker's limits may have changed since the value was stored.
+  return number ? std::clamp(Millis(*number), min, max) : value;
+}
+
 GroupConfig GroupConfig::from(const config::BrokerConfig& config) {
   GroupConfig group;
   group.minSessionTimeout = Millis(config.number("group.min.session.timeout.ms"));
@@ -27,6 +35,10 @@ GroupConfig GroupConfig::from(const config::BrokerConfig& config) {
   group.consumerSessionTimeout = settingOf(config::kConsumerSessionTimeout);
   group.heartbeatInterval = settingOf(config::kConsumerHeartbeatInterval);
   group.assignmentInterval = settingOf(config::kConsumerAssignmentInterval);
+  group.shareSessionTimeout = settingOf(config::kShareSessionTimeout);
+  group.shareHeartbeatInterval = settingOf(config::kShareHeartbeatInterval);
+  group.shareAssignmentInterval = settingOf(config::kShareAssignmentInterval);
+  group.shareMaxSize = config.number("group.share.max.size");
   group.consumerMaxSize = static_cast<std::int32_t>(config.number("group.consumer.max.size"));
   group.assignors = config::consumerAssignorsOf(config).value_or(group.assignors);
   const std::string policy = lowerCase(config.text("group.consumer.migration.policy"));

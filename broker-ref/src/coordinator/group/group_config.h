@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "config/broker_config.h"
+#include "image/cluster_image.h"
 #include "work/ages.h"
 
 namespace klamm::broker::coordinator {
@@ -18,9 +19,12 @@ struct GroupSetting {
   Millis value{0};
   Millis min{0};
   Millis max{0};
+
+  /// Returns a group's own value for `key`, within the range, or else the default.
+  [[nodiscard]] Millis of(const image::ClusterImage& image, const std::string& groupId, std::string_view key) const;
 };
 
-/// Kafka's settings plus Klamm's own limits. Threading: the loop. Only the assignment interval changes after startup.
+/// Kafka's settings plus Klamm's own limits. Threading: the loop. Only the assignment intervals change after startup.
 struct GroupConfig {
   Millis minSessionTimeout{6'000};                                  ///< group.min.session.timeout.ms
   Millis maxSessionTimeout{1'800'000};                              ///< group.max.session.timeout.ms
@@ -40,6 +44,12 @@ struct GroupConfig {
   bool allowsUpgrade = true;  ///< by the migration policy
   bool allowsDowngrade = true;
   bool isConsumerProtocolEnabled = true;  ///< group.coordinator.rebalance.protocols
+
+  // Share groups: group.share.*, with the same defaults.
+  GroupSetting shareSessionTimeout = consumerSessionTimeout;
+  GroupSetting shareHeartbeatInterval = heartbeatInterval;
+  GroupSetting shareAssignmentInterval = assignmentInterval;
+  std::int64_t shareMaxSize = 200;
 
   Millis commitTimeout{5'000};             ///< offsets.commit.timeout.ms: maximum wait for replication
   std::size_t loadChunkBytes = 5'242'880;  ///< offsets.load.buffer.size: bytes read per loading step

@@ -16,7 +16,9 @@ bool isWanted(const std::vector<std::string>& filter, std::string_view value) {
 }  // namespace
 
 GroupFilter::GroupFilter(const protocol::ListGroupsRequest& request)
-    : classic_(isWanted(request.typesFilter, "classic")), consumer_(isWanted(request.typesFilter, "consumer")) {
+    : classic_(isWanted(request.typesFilter, "classic")),
+      consumer_(isWanted(request.typesFilter, "consumer")),
+      share_(isWanted(request.typesFilter, "share")) {
   for (std::size_t i = 0; i < states_.size(); ++i)
     states_.at(i) = isWanted(request.statesFilter, groupStateName(static_cast<GroupState>(i)));
   for (std::size_t i = 0; i < consumerStates_.size(); ++i)

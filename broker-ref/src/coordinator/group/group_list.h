@@ -19,8 +19,8 @@ class GroupFilter {
   [[nodiscard]] bool passes(const ClassicGroup& group) const noexcept {
     return classic_ && states_.at(static_cast<std::size_t>(group.state()));
   }
-  [[nodiscard]] bool passes(ConsumerGroupState state) const noexcept {
-    return consumer_ && consumerStates_.at(static_cast<std::size_t>(state));
+  [[nodiscard]] bool passes(ConsumerGroupState state, bool isShareGroup) const noexcept {
+    return (isShareGroup ? share_ : consumer_) && consumerStates_.at(static_cast<std::size_t>(state));
   }
 
  private:
@@ -28,6 +28,7 @@ class GroupFilter {
   std::array<bool, kConsumerGroupStates.size()> consumerStates_ = {};
   bool classic_ = false;
   bool consumer_ = false;
+  bool share_ = false;
 };
 
 }  // namespace klamm::broker::coordinator

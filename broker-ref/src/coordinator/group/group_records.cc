@@ -80,7 +80,8 @@ Result<GroupRecord> deserializeGroup(const Buffer& keyFields, const std::optiona
 
 Result<EncodedRecord> serialize(const CoordinatorRecord& record) {
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) return serializeOffset(*offset);
-  if (const auto* part = std::get_if<ConsumerRecord>(&record)) return serializeConsumerRecord(*part);
+  if (const auto* part = std::get_if<ConsumerRecord>(&record)) return part->encode();
+  if (const auto* part = std::get_if<ShareRecord>(&record)) return part->encode();
   return serializeGroup(std::get<GroupRecord>(record));
 }
 
@@ -103,8 +104,10 @@ Result<std::optional<CoordinatorRecord>> deserialize(const Buffer& key, const st
     KLAMM_TRY_ASSIGN(GroupRecord record, deserializeGroup(fields, value));
     return CoordinatorRecord(std::move(record));
   }
-  KLAMM_TRY_ASSIGN(std::optional<ConsumerRecord> part, deserializeConsumerRecord(type, key, value));
+  KLAMM_TRY_ASSIGN(std::optional<ConsumerRecord> part, ConsumerRecord::decode(type, key, value));
   if (part) return CoordinatorRecord(*std::move(part));
+  KLAMM_TRY_ASSIGN(std::optional<ShareRecord> share, ShareRecord::decode(type, key, value));
+  if (share) return CoordinatorRecord(*std::move(share));
   return std::optional<CoordinatorRecord>();
 }
 

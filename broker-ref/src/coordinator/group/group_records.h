@@ -59,19 +59,19 @@ class TargetAssignmentBuilder;
 /// Asks the shard's driver to run a large group's assignor on the compute thread.
 using AssignmentQuery = std::shared_ptr<TargetAssignmentBuilder>;
 
-using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord, ConsumerRecord>;
+using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord, ConsumerRecord, ShareRecord>;
 using Step = BasicStep<CoordinatorRecord, std::variant<PatternQuery, AssignmentQuery>>;
 
 /// key:    | int16 type: 1 offset, 2 group | fields of OffsetCommitKey or GroupMetadataKey |
 /// value:  | int16 version                 | fields of OffsetCommitValue or GroupMetadataValue |
 ///
 /// Writes the same versions as Apache Kafka 4.4: v3 for groups and v4 for offsets. An offset with an expiry time uses
-/// v1, because later versions lack that field. consumer_records.h lists the types of consumer groups.
+/// v1, because later versions lack that field. consumer_records.h lists the other types.
 [[nodiscard]] Result<EncodedRecord> serialize(const CoordinatorRecord& record);
 /// Returns a lower bound on the record's size without copying member data.
 [[nodiscard]] std::size_t minimumBytes(const CoordinatorRecord& record) noexcept;
 
-/// Decodes a stored record. Returns nullopt for unsupported types (share groups and streams groups).
+/// Decodes a stored record. Returns nullopt for unsupported types (streams groups).
 [[nodiscard]] Result<std::optional<CoordinatorRecord>> deserialize(const Buffer& key,
                                                                    const std::optional<Buffer>& value);
 

@@ -52,7 +52,9 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
     protocol::JoinGroupResponse rejected;
     rejected.memberId = request.memberId;
     // Only a new member may create a group. If the request has a member id, its group no longer exists.
-    if (!request.memberId.empty())
+    if (groups_.contains(groupId))
+      rejected.errorCode = ErrorCode::InconsistentGroupProtocol;  // a share group
+    else if (!request.memberId.empty())
       rejected.errorCode = ErrorCode::UnknownMemberId;
     else if (groups_.size() >= config_.maxGroups)
       rejected.errorCode = ErrorCode::CoordinatorNotAvailable;
@@ -159,6 +161,8 @@ std::optional<Step> GroupShard::onTimer(Moment now) {
     protocol_.checkInvariants(*group);
   } else if (const ConsumerGroup* modern = findConsumerGroup(timer->groupId)) {
     consumers_.onTimer(*modern, *timer, now, step);
+  } else if (const ShareGroup* share = findGroup<ShareGroup>(groups_, timer->groupId)) {
+    shares_.onTimer(*share, *timer, now, step);
   }
   return step;
 }
@@ -179,7 +183,10 @@ void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId
     offsets_.apply(*offset);
     return;
   }
-  if (const auto* part = std::get_if<ConsumerRecord>(&record)) return replayPart(*part);
+  if (const auto* part = std::get_if<ConsumerRecord>(&record))
+    return replayPart<ConsumerGroup, GroupEpoch, MemberMetadata>(*part);
+  if (const auto* part = std::get_if<ShareRecord>(&record))
+    return replayPart<ShareGroup, ShareEpoch, ShareSubscription>(*part);
   const auto& stored = std::get<GroupRecord>(record);
   if (stored.value) {
     groupFor<ClassicGroup>(stored.group).apply(*stored.value);
@@ -189,13 +196,14 @@ void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId
   }
 }
 
-void GroupShard::replayPart(const ConsumerRecord& record) {
+template <class Type, class Epoch, class Member, class Record>
+void GroupShard::replayPart(const Record& record) {
   const std::string& groupId = record.group.text();
-  if (!record.isTombstone()) return groupFor<ConsumerGroup>(groupId).apply(record);
-  ConsumerGroup* group = findConsumerGroup(groupId);
+  if (!record.isTombstone()) return groupFor<Type>(groupId).apply(record);
+  Type* group = findGroup<Type>(groups_, groupId);
   if (group == nullptr) return;
-  if (record.is<GroupEpoch>()) return eraseGroup(groupId);
-  if (record.is<MemberMetadata>()) consumers_.cancelTimers(groupId, record.name);
+  if (record.template is<Epoch>()) return eraseGroup(groupId);
+  if (record.template is<Member>()) consumers_.cancelTimers(groupId, record.name);
   group->apply(record);
 }
 
@@ -208,10 +216,10 @@ void GroupShard::eraseGroup(const std::string& groupId) {
 
 bool GroupShard::onLoaded(Moment now, Step& step) {
   const bool done = visitGroups(loadedUpTo_, [&](const std::string&, Group& group) {
-    if (auto* classic = std::get_if<ClassicGroup>(&group))
-      protocol_.onLoaded(*classic, now, step);
-    else
-      consumers_.onLoaded(std::get<ConsumerGroup>(group), now);
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.onLoaded(*classic, now, step);
+    if (auto* modern = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*modern, now);
+    if (auto* share = std::get_if<ShareGroup>(&group))
+      for (const auto& [id, member] : share->members()) shares_.keepSession(*share, id, now);
     return std::visit([](const auto& any) { return any.members().size(); }, group);
   });
   if (!done) return false;

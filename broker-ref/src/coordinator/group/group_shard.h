@@ -15,6 +15,7 @@
 #include "coordinator/group/offsets/offset_store.h"
 #include "coordinator/group/offsets/pending_offsets.h"
 #include "coordinator/group/offsets/topic_ledger.h"
+#include "coordinator/group/share/share_protocol.h"
 
 namespace klamm::broker::coordinator {
 
@@ -68,6 +69,9 @@ class GroupShard {
   [[nodiscard]] Step deleteGroup(const std::string& groupId,
                                  Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond);
 
+  /// Handles the requests of share groups, including their deletion.
+  [[nodiscard]] ShareProtocol& shares() noexcept { return shares_; }
+
   // --- other events --------------------------------------------------------------------------------------------------
 
   /// Applies new metadata. Offsets of deleted topics are ignored immediately and removed soon. `deleted` lists the
@@ -101,18 +105,20 @@ class GroupShard {
   [[nodiscard]] const OffsetStore& offsets() const noexcept { return offsets_; }
 
  private:
-  /// These return null if the group does not exist or has the other type.
+  /// These return null if the group does not exist or has another type.
   [[nodiscard]] ClassicGroup* find(const std::string& groupId) { return findGroup<ClassicGroup>(groups_, groupId); }
   [[nodiscard]] ConsumerGroup* findConsumerGroup(const std::string& groupId) {
     return findGroup<ConsumerGroup>(groups_, groupId);
   }
-  /// Returns the group for a record's value. Creates it, or replaces one of the other type.
+  /// Returns the group for a record's value. Creates it, or replaces one of another type.
   template <class Type>
   [[nodiscard]] Type& groupFor(const std::string& groupId);
   /// Creates a group for offsets that have none.
   void ensureGroup(const std::string& groupId);
   void eraseGroup(const std::string& groupId);
-  void replayPart(const ConsumerRecord& record);
+  /// The tombstones of `Epoch` and `Member` remove the group and a member.
+  template <class Type, class Epoch, class Member, class Record>
+  void replayPart(const Record& record);
   /// Deletes an empty consumer group, and lets the member start a classic one.
   void joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
                               Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
@@ -129,6 +135,7 @@ class GroupShard {
   void expireOffsets(Moment now, Step& step);
   std::size_t expireOffsetsOf(const ClassicGroup& group, Moment now, Step& step);
   std::size_t expireOffsetsOf(const ConsumerGroup& group, Moment now, Step& step);
+  static std::size_t expireOffsetsOf(const ShareGroup&, Moment, Step&) { return 0; }
   /// Returns the number of offsets that the group has, and the number that expire. Retention starts `since`, or at the
   /// commit.
   template <class Type>
@@ -144,6 +151,7 @@ class GroupShard {
   ClassicProtocol protocol_;
   GroupMap groups_;
   ConsumerProtocol consumers_{config_, groups_, protocol_, timers_, random_, log_};
+  ShareProtocol shares_{config_, groups_, timers_, log_, consumers_.latestImage()};
   OffsetStore offsets_;
   PendingOffsets pending_;
   TopicLedger topics_;

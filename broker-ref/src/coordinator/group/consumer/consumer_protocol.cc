@@ -140,14 +140,6 @@ const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
   return findGroup<ConsumerGroup>(groups_, groupId);
 }
 
-Millis ConsumerProtocol::setting(const std::string& groupId, std::string_view key, const GroupSetting& range) const {
-  const image::ConfigMap& own = image_->configs({image::ConfigResourceType::Group, groupId});
-  const auto it = own.find(key);
-  const auto value = it == own.end() ? std::nullopt : parseDecimal<std::int64_t>(trimmed(it->second));
-  // The broker's limits may have changed since the value was stored.
-  return value ? std::clamp(Millis(*value), range.min, range.max) : range.value;
-}
-
 // --- heartbeats ------------------------------------------------------------------------------------------------------
 
 void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step) {
@@ -156,8 +148,8 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
   if (const ConsumerGroup* group = find(groupId))
     return epoch < 0 ? serveLeave(*group, *call, now, step) : serve(*group, call, now, step);
   const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
-  if (epoch != 0) {
-    const std::string_view reason = classic == nullptr ? "not found" : "is not a consumer group";
+  if (epoch != 0 || findGroup<ShareGroup>(groups_, groupId) != nullptr) {
+    const std::string_view reason = groups_.contains(groupId) ? "is not a consumer group" : "not found";
     return call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), step);
   }
   if (classic != nullptr) return upgrade(*classic, call, now, step);
@@ -227,7 +219,7 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
   const ConsumerMember& member = *group.member(request.memberId);
   group.checkInvariants(member);
   resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, step);
-  const Millis interval = setting(request.groupId, "consumer.heartbeat.interval.ms", config_.heartbeatInterval);
+  const Millis interval = config_.heartbeatInterval.of(*image_, request.groupId, "consumer.heartbeat.interval.ms");
   ConsumerGroupHeartbeatResponse response{.memberId = member.id,
                                           .memberEpoch = member.current.epoch,
                                           .heartbeatIntervalMs = static_cast<std::int32_t>(interval.count())};
@@ -304,7 +296,7 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
   if (!step.records.empty()) return afterReplay(&ConsumerProtocol::assign, update, now, step);
 
   if (group.target().epoch < group.epoch().epoch &&
-      isAssignmentDue(group, setting(group.groupId(), "consumer.assignment.interval.ms", config_.assignmentInterval),
+      isAssignmentDue(group, config_.assignmentInterval.of(*image_, group.groupId(), "consumer.assignment.interval.ms"),
                       now)) {
     const auto query = std::make_shared<TargetAssignmentBuilder>(group, image_, group.assignor(config_.assignors));
     group.attempt().running = query;
@@ -383,9 +375,9 @@ void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members,
 // --- timers ----------------------------------------------------------------------------------------------------------
 
 void ConsumerProtocol::keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
-  const Millis timeout = member.isClassic()
-                             ? member.metadata.classic->sessionTimeout
-                             : setting(group.groupId(), "consumer.session.timeout.ms", config_.consumerSessionTimeout);
+  const Millis timeout =
+      member.isClassic() ? member.metadata.classic->sessionTimeout
+                         : config_.consumerSessionTimeout.of(*image_, group.groupId(), "consumer.session.timeout.ms");
   timers_.schedule({Kind::Session, group.groupId(), member.id}, now.at + timeout);
 }
 

@@ -10,10 +10,11 @@
 #include "coordinator/group/classic/classic_protocol.h"
 #include "coordinator/group/consumer/assignment_builders.h"
 #include "coordinator/group/consumer/consumer_group.h"
+#include "coordinator/group/share/share_group.h"
 
 namespace klamm::broker::coordinator {
 
-using Group = std::variant<ClassicGroup, ConsumerGroup>;
+using Group = std::variant<ClassicGroup, ConsumerGroup, ShareGroup>;
 /// Has stable addresses, because a Step may point to its group.
 using GroupMap = std::map<std::string, Group>;
 
@@ -54,6 +55,7 @@ class ConsumerProtocol {
 
   /// `deleted` is the number of topics that were deleted or recreated since the previous image.
   void onTopics(std::shared_ptr<const image::ClusterImage> image, std::size_t deleted);
+  [[nodiscard]] const auto& latestImage() const noexcept { return image_; }
 
   /// The request must have passed validateHeartbeat().
   void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
@@ -129,7 +131,6 @@ class ConsumerProtocol {
   void keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   /// Starts or ends the time that a member has to give up partitions.
   void watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
-  [[nodiscard]] Millis setting(const std::string& groupId, std::string_view key, const GroupSetting& range) const;
   [[nodiscard]] const ConsumerGroup* find(const std::string& groupId) const;
   [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 

@@ -14,6 +14,13 @@
 #include "protocol/records/consumer_group_target_assignment_member_value.h"
 #include "protocol/records/consumer_group_target_assignment_metadata_key.h"
 #include "protocol/records/consumer_group_target_assignment_metadata_value.h"
+#include "protocol/records/share_group_current_member_assignment_key.h"
+#include "protocol/records/share_group_member_metadata_key.h"
+#include "protocol/records/share_group_metadata_key.h"
+#include "protocol/records/share_group_state_partition_metadata_key.h"
+#include "protocol/records/share_group_state_partition_metadata_value.h"
+#include "protocol/records/share_group_target_assignment_member_key.h"
+#include "protocol/records/share_group_target_assignment_metadata_key.h"
 #include "protocol/stored_record.h"
 
 namespace klamm::broker::coordinator {
@@ -151,7 +158,53 @@ struct Schema<ResolvedPattern> {
   static ResolvedPattern read(const Value& value) { return {TopicNames(value.topics), value.version, value.timestamp}; }
 };
 
-/// Returns the key's field for ConsumerRecord::name, or null if it has none.
+/// For a part that is Kafka's message itself.
+template <class KeyType, class ValueType>
+struct Verbatim {
+  using Key = KeyType;
+  using Value = ValueType;
+  static Value write(const Value& part) { return part; }
+  static Value read(const Value& value) { return value; }
+};
+template <>
+struct Schema<ShareSubscription> : Verbatim<protocol::ShareGroupMemberMetadataKey, ShareSubscription> {};
+template <>
+struct Schema<ShareEpoch> : Verbatim<protocol::ShareGroupMetadataKey, ShareEpoch> {};
+template <>
+struct Schema<ShareTargetEpoch> : Verbatim<protocol::ShareGroupTargetAssignmentMetadataKey, ShareTargetEpoch> {};
+template <>
+struct Schema<ShareTarget> : Verbatim<protocol::ShareGroupTargetAssignmentMemberKey, ShareTarget> {};
+template <>
+struct Schema<ShareAssignment> : Verbatim<protocol::ShareGroupCurrentMemberAssignmentKey, ShareAssignment> {};
+
+template <>
+struct Schema<ShareTopics> {
+  using Key = protocol::ShareGroupStatePartitionMetadataKey;
+  using Value = protocol::ShareGroupStatePartitionMetadataValue;
+  static Value write(const ShareTopics& part) {
+    Value value;
+    for (const auto& [id, topic] : part) {
+      const auto& [name, begun, done] = topic;
+      if (!begun.empty()) value.initializingTopics.push_back({id, name, {begun.begin(), begun.end()}});
+      if (!done.empty()) value.initializedTopics.push_back({id, name, {done.begin(), done.end()}});
+      if (begun.empty() && done.empty()) value.deletingTopics.push_back({id, name});
+    }
+    return value;
+  }
+  static ShareTopics read(const Value& value) {
+    ShareTopics part;
+    for (const auto& topic : value.deletingTopics) part[topic.topicId] = {topic.topicName};
+    for (const auto& topic : value.initializingTopics)
+      part[topic.topicId] = {topic.topicName, {topic.partitions.begin(), topic.partitions.end()}};
+    for (const auto& topic : value.initializedTopics) {
+      part[topic.topicId].name = topic.topicName;
+      part[topic.topicId].initialized.insert(topic.partitions.begin(), topic.partitions.end());
+    }
+    return part;
+  }
+};
+
+/// Returns the key's field for PartRecord::name, or null if it has none.
 template <class Key>
 std::string* nameIn(Key& key) {
   if constexpr (requires { key.memberId; }) return &key.memberId;
@@ -159,8 +212,8 @@ std::string* nameIn(Key& key) {
   return nullptr;
 }
 
-template <class Part>
-Result<EncodedRecord> writePart(const ConsumerRecord& record, const std::optional<Part>& part) {
+template <class Record, class Part>
+Result<EncodedRecord> writePart(const Record& record, const std::optional<Part>& part) {
   typename Schema<Part>::Key key;
   key.groupId = record.group.text();
   if (std::string* name = nameIn(key)) *name = record.name;
@@ -172,20 +225,20 @@ Result<EncodedRecord> writePart(const ConsumerRecord& record, const std::optiona
 }
 
 /// Tries each of the parts in turn.
-template <class Part, class... Others>
-Result<std::optional<ConsumerRecord>> readPart(std::int16_t type, const Buffer& keyBytes,
-                                               const std::optional<Buffer>& valueBytes) {
+template <class Record, class Part, class... Others>
+Result<std::optional<Record>> readPart(std::int16_t type, const Buffer& keyBytes,
+                                       const std::optional<Buffer>& valueBytes) {
   using Key = typename Schema<Part>::Key;
   if (type != Key::kApiKey) {
-    if constexpr (sizeof...(Others) > 0) return readPart<Others...>(type, keyBytes, valueBytes);
-    return std::optional<ConsumerRecord>();
+    if constexpr (sizeof...(Others) > 0) return readPart<Record, Others...>(type, keyBytes, valueBytes);
+    return std::optional<Record>();
   }
   KLAMM_TRY_ASSIGN(Key key, protocol::decodeKey<Key>(keyBytes));
   const std::string* field = nameIn(key);
   const std::string name = field == nullptr ? std::string() : *field;
-  if (!valueBytes) return ConsumerRecord::tombstone<Part>(key.groupId, name);
+  if (!valueBytes) return Record::template tombstone<Part>(key.groupId, name);
   KLAMM_TRY_ASSIGN(const auto value, protocol::decodeVersioned<typename Schema<Part>::Value>(*valueBytes));
-  return ConsumerRecord::of(key.groupId, name, Schema<Part>::read(value));
+  return Record::of(key.groupId, name, Schema<Part>::read(value));
 }
 
 }  // namespace
@@ -202,14 +255,19 @@ TopicNames::TopicNames(std::vector<std::string> names) {
   if (!names.empty()) names_ = std::make_shared<const std::vector<std::string>>(std::move(names));
 }
 
-Result<EncodedRecord> serializeConsumerRecord(const ConsumerRecord& record) {
-  return std::visit([&](const auto& part) { return writePart(record, part); }, record.value);
+template <class... Parts>
+Result<EncodedRecord> PartRecord<Parts...>::encode() const {
+  return std::visit([this](const auto& part) { return writePart(*this, part); }, value);
 }
 
-Result<std::optional<ConsumerRecord>> deserializeConsumerRecord(std::int16_t type, const Buffer& key,
-                                                                const std::optional<Buffer>& value) {
-  return readPart<CurrentAssignment, Assignment, MemberMetadata, GroupEpoch, TargetEpoch, ResolvedPattern,
-                  PartitionMetadata>(type, key, value);
+template <class... Parts>
+Result<std::optional<PartRecord<Parts...>>> PartRecord<Parts...>::decode(std::int16_t type, const Buffer& key,
+                                                                         const std::optional<Buffer>& bytes) {
+  return readPart<PartRecord, Parts...>(type, key, bytes);
 }
+
+template struct PartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment,
+                           ResolvedPattern>;
+template struct PartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment, ShareTopics>;
 
 }  // namespace klamm::broker::coordinator

@@ -1,11 +1,12 @@
 #pragma once
-// The records of consumer groups (KIP-848) in __consumer_offsets.
+// The records of consumer groups (KIP-848) and share groups (KIP-932) in __consumer_offsets.
 
 #include <algorithm>
 #include <cstdint>
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <span>
 #include <string>
 #include <variant>
@@ -16,6 +17,11 @@
 #include "coordinator/group/classic/classic_member.h"
 #include "coordinator/group/shared_id.h"
 #include "coordinator/step.h"
+#include "protocol/records/share_group_current_member_assignment_value.h"
+#include "protocol/records/share_group_member_metadata_value.h"
+#include "protocol/records/share_group_metadata_value.h"
+#include "protocol/records/share_group_target_assignment_member_value.h"
+#include "protocol/records/share_group_target_assignment_metadata_value.h"
 
 namespace klamm::broker::coordinator {
 
@@ -148,37 +154,61 @@ struct ResolvedPattern {
   friend bool operator==(const ResolvedPattern&, const ResolvedPattern&) = default;
 };
 
-/// One part of a consumer group. An absent value is a tombstone.
-struct ConsumerRecord {
-  template <class... Parts>
-  using OneOf = std::variant<std::optional<Parts>...>;
-
+/// One part of a group. An absent value is a tombstone.
+template <class... Parts>
+struct PartRecord {
   SharedId group = {};
   std::string name = {};  ///< the member id or the pattern; empty for a part of the whole group
-  OneOf<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment, ResolvedPattern>
-      value = {};
+  std::variant<std::optional<Parts>...> value = {};
 
   template <class Part>
-  [[nodiscard]] static ConsumerRecord of(const SharedId& groupId, const std::string& key, Part part) {
+  [[nodiscard]] static PartRecord of(const SharedId& groupId, const std::string& key, Part part) {
     return {groupId, key, std::optional<Part>(std::move(part))};
   }
   template <class Part>
-  [[nodiscard]] static ConsumerRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
+  [[nodiscard]] static PartRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
     return {groupId, key, std::optional<Part>()};
   }
   template <class Part>
   [[nodiscard]] bool is() const noexcept {
     return std::holds_alternative<std::optional<Part>>(value);
   }
+  template <class Part>
+  [[nodiscard]] Part valueOr(const Part& ifTombstone) const {
+    return std::get<std::optional<Part>>(value).value_or(ifTombstone);
+  }
   [[nodiscard]] bool isTombstone() const {
     return std::visit([](const auto& part) { return !part; }, value);
   }
-  friend bool operator==(const ConsumerRecord&, const ConsumerRecord&) = default;
+
+  [[nodiscard]] Result<EncodedRecord> encode() const;
+  /// Returns nullopt if `type` is not the record type of one of the parts.
+  [[nodiscard]] static Result<std::optional<PartRecord>> decode(std::int16_t type, const Buffer& key,
+                                                                const std::optional<Buffer>& bytes);
+  friend bool operator==(const PartRecord&, const PartRecord&) = default;
 };
 
-[[nodiscard]] Result<EncodedRecord> serializeConsumerRecord(const ConsumerRecord& record);
-/// Returns nullopt if `type` is not a record type of consumer groups.
-[[nodiscard]] Result<std::optional<ConsumerRecord>> deserializeConsumerRecord(std::int16_t type, const Buffer& key,
-                                                                              const std::optional<Buffer>& value);
+using ConsumerRecord = PartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment,
+                                  CurrentAssignment, ResolvedPattern>;
+
+// Record types 10 to 14.
+using ShareSubscription = protocol::ShareGroupMemberMetadataValue;
+using ShareEpoch = protocol::ShareGroupMetadataValue;
+using ShareTargetEpoch = protocol::ShareGroupTargetAssignmentMetadataValue;
+using ShareTarget = protocol::ShareGroupTargetAssignmentMemberValue;
+using ShareAssignment = protocol::ShareGroupCurrentMemberAssignmentValue;
+
+/// The partitions of a topic that have state in the share coordinators. Without any, that state is being deleted.
+struct ShareTopic {
+  std::string name = {};
+  std::set<std::int32_t> initializing = {};
+  std::set<std::int32_t> initialized = {};
+  friend bool operator==(const ShareTopic&, const ShareTopic&) = default;
+};
+/// Record type 15.
+using ShareTopics = std::map<Uuid, ShareTopic>;
+
+using ShareRecord =
+    PartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment, ShareTopics>;
 
 }  // namespace klamm::broker::coordinator

@@ -70,6 +70,7 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
     return protocol_.validateCommit(*group, request, isTransactional);
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
     return ConsumerProtocol::validateCommit(*group, info, request);
+  if (groups_.contains(request.groupId)) return ErrorCode::GroupIdNotFound;  // a share group
   if (request.generationIdOrMemberEpoch >= 0) {
     const std::int16_t since = isTransactional ? kTxnCommitReportsMissingGroup : kCommitReportsMissingGroup;
     return info.version >= since ? ErrorCode::GroupIdNotFound : ErrorCode::IllegalGeneration;
@@ -308,9 +309,15 @@ Step GroupShard::list(const GroupFilter& filter, std::string& from, Respond<prot
         add(classic->protocolType().value_or(""), groupStateName(classic->state()), "classic");
       return std::size_t{0};
     }
+    if (const auto* share = std::get_if<ShareGroup>(&group)) {
+      const auto state = share->members().empty() ? ConsumerGroupState::Empty : ConsumerGroupState::Stable;
+      if (filter.passes(state, true)) add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
+      return std::size_t{0};
+    }
     const ConsumerGroup& modern = std::get<ConsumerGroup>(group);
     const ConsumerGroupState state = modern.state();
-    if (filter.passes(state)) add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
+    if (filter.passes(state, false))
+      add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
     return modern.members().size();
   });
   if (done) from.clear();

@@ -1,0 +1,219 @@
+#include "coordinator/group/share/share_protocol.h"
+
+#include <algorithm>
+
+#include "coordinator/group/share/simple_assignor.h"
+
+namespace klamm::broker::coordinator {
+
+Result<const ShareGroup*> ShareProtocol::find(const std::string& groupId, bool mayCreate) const {
+  if (const ShareGroup* group = findGroup<ShareGroup>(groups_, groupId)) return group;
+  if (groups_.contains(groupId)) return fail(ErrorCode::GroupIdNotFound, "Group " + groupId + " is not a share group.");
+  if (!mayCreate) return fail(ErrorCode::GroupIdNotFound, "Group " + groupId + " not found.");
+  if (groups_.size() >= config_.maxGroups) return fail(ErrorCode::CoordinatorNotAvailable);
+  return nullptr;
+}
+
+// --- members ---------------------------------------------------------------------------------------------------------
+
+void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
+  if (const Status admitted = admit(*call, step); !admitted) {
+    const Error& error = admitted.error();
+    return step.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
+  }
+  if (call->request.memberEpoch != kLeaveEpoch) return converge(call, now, step);
+  step.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
+}
+
+Status ShareProtocol::admit(const ShareHeartbeat& call, Step& step) {
+  const auto& request = call.request;
+  const std::int32_t epoch = request.memberEpoch;
+  KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(request.groupId, epoch == 0));
+  const ShareGroup empty(request.groupId);
+  const ShareGroup& group = found != nullptr ? *found : empty;
+  const auto known = group.members().find(request.memberId);
+  const bool isNew = known == group.members().end();
+  if (isNew && epoch != kLeaveEpoch && std::ssize(group.members()) >= config_.shareMaxSize)
+    return fail(ErrorCode::GroupMaxSizeReached, "The group has group.share.max.size members.");
+  if (isNew && epoch != 0) return fail(ErrorCode::UnknownMemberId, "The group has no such member.");
+  if (epoch == kLeaveEpoch) {
+    remove(group, request.memberId, "it left", step);
+    return {};
+  }
+  if (epoch != 0 && epoch != known->second.current.memberEpoch && epoch != known->second.current.previousMemberEpoch)
+    return fail(ErrorCode::FencedMemberEpoch, "The member has another epoch. It must rejoin.");
+
+  ShareSubscription metadata = isNew ? ShareSubscription{.rackId = std::nullopt} : known->second.metadata;
+  if (request.rackId) metadata.rackId = request.rackId;
+  metadata.clientId = call.info.clientId;
+  metadata.clientHost = call.info.clientHost;
+  if (const auto& topics = request.subscribedTopicNames) {
+    const auto isAdded = [&](const std::string& topic) { return !group.isSubscribedTo(topic); };
+    if (topics->size() > config_.maxMemberTopics ||
+        group.subscribedTopicCount() + static_cast<std::size_t>(std::ranges::count_if(*topics, isAdded)) >
+            config_.maxMemberTopics)
+      return fail(ErrorCode::GroupMaxSizeReached, "The group would subscribe to too many topics.");
+    sortDistinct(metadata.subscribedTopicNames = *topics);
+  }
+  if (isNew) log_.info("share group {}: member {} joins", shown(request.groupId), shown(request.memberId));
+  if (isNew || metadata != known->second.metadata)
+    step.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(metadata)));
+  return {};
+}
+
+void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
+  step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
+    if (error != ErrorCode::None) return next.reply(std::move(call->respond), {.errorCode = error});
+    const auto& request = call->request;
+    const ShareGroup& group = **find(request.groupId);
+    keepSession(group, request.memberId, later);
+    if (group.metadataHash(*image_) != group.epoch().metadataHash) raiseEpoch(group, next);
+    if (next.records.empty()) assign(group, later, next);
+    if (next.records.empty()) advance(group, *call, next);
+    if (!next.records.empty()) return converge(call, later, next);
+
+    const ShareAssignment& current = group.members().at(request.memberId).current;
+    const Millis interval = config_.shareHeartbeatInterval.of(*image_, request.groupId, "share.heartbeat.interval.ms");
+    protocol::ShareGroupHeartbeatResponse response{.memberId = request.memberId,
+                                                   .memberEpoch = current.memberEpoch,
+                                                   .heartbeatIntervalMs = static_cast<std::int32_t>(interval.count())};
+    // A client repeats its subscription after a failure, when it may have missed its assignment.
+    if (request.subscribedTopicNames || call->assignmentChanged) {
+      response.assignment = protocol::ShareGroupHeartbeatResponse::Assignment();
+      groupByTopic(flattened(current.assignedPartitions), response.assignment->topicPartitions);
+    }
+    next.reply(std::move(call->respond), std::move(response));
+  });
+}
+
+void ShareProtocol::raiseEpoch(const ShareGroup& group, Step& step) const {
+  const std::int32_t epoch = group.epoch().epoch + 1;
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{epoch, group.metadataHash(*image_)}));
+  if (group.members().empty()) step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{epoch}));
+}
+
+void ShareProtocol::assign(const ShareGroup& group, Moment now, Step& step) const {
+  if (group.target().assignmentEpoch >= group.epoch().epoch) return;
+  const Millis interval =
+      config_.shareAssignmentInterval.of(*image_, group.id().text(), "share.assignment.interval.ms");
+  const std::int64_t last = group.target().assignmentTimestamp;
+  if (last <= now.wallMillis && last > now.wallMillis - interval.count()) return;
+  auto member = group.members().begin();
+  for (const Assignment& partitions : assignShares(group, *image_)) {
+    ShareTarget target;
+    groupByTopic(partitions, target.topicPartitions);
+    if (target != member->second.target) step.records.emplace_back(ShareRecord::of(group.id(), member->first, target));
+    ++member;
+  }
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{group.epoch().epoch, now.wallMillis}));
+  step.atomic = false;  // if only some targets are stored, the epoch is not, so they are computed again
+}
+
+void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const {
+  const ShareMember& member = group.members().at(call.request.memberId);
+  ShareAssignment next{group.target().assignmentEpoch, member.current.memberEpoch};
+  for (const auto& target : member.target.topicPartitions) {  // it may be older than the subscription
+    const image::TopicImage* topic = image_->topic(target.topicId);
+    if (topic != nullptr && std::ranges::binary_search(member.metadata.subscribedTopicNames, topic->name))
+      next.assignedPartitions.push_back({target.topicId, target.partitions});
+  }
+  const bool changes = next.assignedPartitions != member.current.assignedPartitions;
+  call.assignmentChanged |= changes;
+  if (changes || next.memberEpoch != member.current.memberEpoch)
+    step.records.emplace_back(ShareRecord::of(group.id(), call.request.memberId, std::move(next)));
+}
+
+void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, Step& step) {
+  if (!group.members().contains(memberId)) return;
+  log_.info("share group {}: removing member {}: {}", shown(group.id().text()), shown(memberId), reason);
+  step.records.emplace_back(ShareRecord::tombstone<ShareAssignment>(group.id(), memberId));
+  step.records.emplace_back(ShareRecord::tombstone<ShareTarget>(group.id(), memberId));
+  step.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
+  // If the new epoch is lost, the stored hash must not match again when the same member returns without a target.
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{group.epoch().epoch}));
+  step.then = [this, &group](Step& next, ErrorCode error, Moment) {
+    if (error == ErrorCode::None) raiseEpoch(group, next);
+  };
+}
+
+void ShareProtocol::keepSession(const ShareGroup& group, const std::string& memberId, Moment now) {
+  const Millis timeout = config_.shareSessionTimeout.of(*image_, group.id().text(), "share.session.timeout.ms");
+  timers_.schedule({TimerKey::Kind::Session, group.id().text(), memberId}, now.at + timeout);
+}
+
+void ShareProtocol::onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, Step& step) {
+  remove(group, timer.memberId, "its session timed out", step);
+  if (!step.records.empty()) timers_.schedule(timer, now.at + Millis(1'000));  // replaying the removal cancels it
+}
+
+protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(const std::string& groupId) const {
+  const auto found = find(groupId);
+  if (!found) return {.errorCode = found.error().code(), .errorMessage = found.error().context(), .groupId = groupId};
+  const ShareGroup& group = **found;
+  protocol::ShareGroupDescribeResponse::DescribedGroup described{
+      .groupId = groupId,
+      .groupState = group.members().empty() ? "Empty" : "Stable",
+      .groupEpoch = group.epoch().epoch,
+      .assignmentEpoch = group.target().assignmentEpoch,
+      .assignorName = "simple"};
+  for (const auto& [id, member] : group.members()) {
+    const ShareSubscription& metadata = member.metadata;
+    described.members.push_back({id, metadata.rackId, member.current.memberEpoch, metadata.clientId,
+                                 metadata.clientHost, metadata.subscribedTopicNames});
+    for (const auto& assigned : member.current.assignedPartitions)
+      if (const image::TopicImage* topic = image_->topic(assigned.topicId))
+        described.members.back().assignment.topicPartitions.push_back({topic->id, topic->name, assigned.partitions});
+  }
+  return described;
+}
+
+// --- the state of partitions -----------------------------------------------------------------------------------------
+
+Status ShareProtocol::begin(StateChange& change, Step& step) {
+  const bool isReset = change.kind == StateChange::Kind::Reset;
+  KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(change.groupId, isReset));
+  const ShareGroup empty(change.groupId);
+  const ShareGroup& group = found != nullptr ? *found : empty;
+  if (change.kind != StateChange::Kind::Initialize && !group.members().empty()) return fail(ErrorCode::NonEmptyGroup);
+  ShareTopics topics = group.topicsWithState();
+  // A new epoch fences the leaders that have the old state, and an earlier attempt that is still on its way.
+  bool fences = isReset;
+  for (const auto& [partition, offset] : change.partitions) {
+    ShareTopic& topic = topics[partition.topic];
+    if (change.deletes())
+      topic = {};
+    else
+      fences |= !topic.initializing.insert(partition.index).second;
+  }
+  if (fences) raiseEpoch(group, step);
+  change.stateEpoch = group.epoch().epoch + (fences ? 1 : 0);
+  store(group, std::move(topics), step);
+  return {};
+}
+
+Status ShareProtocol::finish(const StateChange& change, Step& step) {
+  KLAMM_TRY_ASSIGN(const ShareGroup* const group, find(change.groupId));
+  if (change.kind == StateChange::Kind::DeleteGroup) {
+    if (!group->members().empty()) return fail(ErrorCode::NonEmptyGroup);
+    step.records.emplace_back(ShareRecord::tombstone<ShareTargetEpoch>(group->id()));
+    step.records.emplace_back(ShareRecord::tombstone<ShareTopics>(group->id()));
+    step.records.emplace_back(ShareRecord::tombstone<ShareEpoch>(group->id()));
+    return {};
+  }
+  ShareTopics topics = group->topicsWithState();
+  for (const auto& [partition, offset] : change.partitions) {
+    topics[partition.topic].initializing.erase(partition.index);
+    topics[partition.topic].initialized.insert(partition.index);
+    if (change.deletes()) topics.erase(partition.topic);
+  }
+  store(*group, std::move(topics), step);
+  return {};
+}
+
+void ShareProtocol::store(const ShareGroup& group, ShareTopics topics, Step& step) const {
+  std::erase_if(topics, [this](const auto& topic) { return image_->topic(topic.first) == nullptr; });
+  for (auto& [id, topic] : topics) topic.name = image_->topic(id)->name;
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, std::move(topics)));
+}
+
+}  // namespace klamm::broker::coordinator

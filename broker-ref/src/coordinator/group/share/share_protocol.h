@@ -1,0 +1,72 @@
+#pragma once
+// The rules for members of share groups, and for creating and deleting the state of their partitions.
+
+#include <memory>
+#include <string>
+
+#include "coordinator/group/consumer/consumer_protocol.h"
+#include "protocol/76_share_group_heartbeat.h"
+
+namespace klamm::broker::coordinator {
+
+/// A ShareGroupHeartbeat while it is handled. Threading: the loop.
+struct ShareHeartbeat {
+  RequestInfo info = {};
+  protocol::ShareGroupHeartbeatRequest request = {};
+  Respond<protocol::ShareGroupHeartbeatResponse> respond = {};
+  bool assignmentChanged = false;
+};
+
+/// Work for the share coordinators. The group stores its start and its end, so it can be repeated after a crash.
+struct StateChange {
+  enum class Kind : std::uint8_t { Initialize, Reset, DeleteOffsets, DeleteGroup };
+
+  Kind kind = Kind::Initialize;
+  std::string groupId = {};
+  StartOffsets partitions = {};  ///< a deletion has whole topics, and ignores the offsets
+  std::int32_t stateEpoch = 0;   ///< set by ShareProtocol::begin()
+
+  [[nodiscard]] bool deletes() const noexcept { return kind >= Kind::DeleteOffsets; }
+};
+
+/// Returns records and never changes a ShareGroup. Members own no partitions, so each one takes its target at once.
+/// Threading: the shard's thread.
+class ShareProtocol {
+ public:
+  ShareProtocol(const GroupConfig& config, GroupMap& groups, TimerQueue& timers, const Log& log,
+                const std::shared_ptr<const image::ClusterImage>& image)
+      : config_(config), groups_(groups), timers_(timers), log_(log), image_(image) {}
+
+  /// Fails with GroupIdNotFound. With `mayCreate`, returns null if the id is free.
+  [[nodiscard]] Result<const ShareGroup*> find(const std::string& groupId, bool mayCreate = false) const;
+
+  void heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step);
+  /// Ignores unknown members.
+  void remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, Step& step);
+  void onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, Step& step);
+  void keepSession(const ShareGroup& group, const std::string& memberId, Moment now);
+  [[nodiscard]] protocol::ShareGroupDescribeResponse::DescribedGroup describe(const std::string& groupId) const;
+
+  /// A group's changes must not overlap. All but Initialize need a group without members.
+  [[nodiscard]] Status begin(StateChange& change, Step& step);
+  /// Call it once the change has succeeded for every partition.
+  [[nodiscard]] Status finish(const StateChange& change, Step& step);
+
+ private:
+  [[nodiscard]] Status admit(const ShareHeartbeat& call, Step& step);
+  /// Writes the next part that is out of date, and continues after its replay. Responds once there is none.
+  void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step);
+  void raiseEpoch(const ShareGroup& group, Step& step) const;
+  void assign(const ShareGroup& group, Moment now, Step& step) const;
+  void advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const;
+  void store(const ShareGroup& group, ShareTopics topics, Step& step) const;
+  [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
+
+  const GroupConfig& config_;
+  GroupMap& groups_;
+  TimerQueue& timers_;
+  const Log& log_;
+  const std::shared_ptr<const image::ClusterImage>& image_;
+};
+
+}  // namespace klamm::broker::coordinator

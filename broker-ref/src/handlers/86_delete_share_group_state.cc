@@ -1,0 +1,11 @@
+// DeleteShareGroupState: v0
+// * A group coordinator deletes the state of share partitions. Missing state is no error
+
+#include "handlers/share_request.h"
+
+namespace klamm::broker::handlers {
+
+using DeleteShareGroupState = ShareStateHandler<protocol::DeleteShareGroupStateRequest>;
+KLAMM_HANDLER(DeleteShareGroupState)
+
+}  // namespace klamm::broker::handlers

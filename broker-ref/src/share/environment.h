@@ -1,0 +1,43 @@
+#pragma once
+// The parts of a node that share groups use.
+
+#include <functional>
+#include <memory>
+
+#include "coordinator/share_coordinator.h"
+#include "protocol/19_create_topics.h"
+#include "replication/peer_client.h"
+#include "work/ages.h"
+
+namespace klamm::broker::share {
+
+using coordinator::PartitionId;
+using coordinator::ShareKey;
+
+/// The pause before a failed request is sent again.
+inline constexpr Millis kRetryDelay{50};
+
+/// Threading: the loop.
+struct Environment {
+  std::int32_t brokerId;
+  const config::BrokerConfig& config;
+  net::Loop& loop;
+  Log log;
+  Ages ages;
+  ReplicaManager& replicas;
+  PeerClient* peers;  ///< null on a standalone node
+  std::function<void()> createStateTopic;
+  std::function<void(protocol::CreateTopicsRequest)> createTopics;
+  std::shared_ptr<const image::ClusterImage> image = {};
+
+  /// Sends to another broker. `done` gets a Result once, within a bounded time, and possibly before the call returns.
+  template <class Request, class Done>
+  void send(std::int32_t broker, client::Channel channel, Request request, Done done) const {
+    if (peers == nullptr || peers->addressOf(broker) == nullptr)
+      return done(Result<typename Request::Response>(fail(ErrorCode::LeaderNotAvailable)));
+    const Millis timeout(config.number("share.coordinator.write.timeout.ms") + 2'000);  // the peer waits for followers
+    peers->send(broker, channel, std::move(request), {.timeout = timeout}, std::move(done));
+  }
+};
+
+}  // namespace klamm::broker::share

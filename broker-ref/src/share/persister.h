@@ -1,0 +1,59 @@
+#pragma once
+// Sends requests to the share coordinators.
+
+#include <map>
+#include <tuple>
+#include <vector>
+
+#include "share/environment.h"
+
+namespace klamm::broker::share {
+
+/// Collects one kind of request. Each broker gets one message per group, and this broker's coordinator a direct call.
+/// Threading: the loop.
+template <class Request>
+class StateQueue {
+ public:
+  using Data = typename Request::PartitionData;
+  using Outcome = coordinator::StateResult<Request>;
+  using Done = std::function<void(const Outcome&)>;
+
+  StateQueue(const Environment& environment, coordinator::ShareCoordinator& local)
+      : environment_(environment), local_(local) {}
+
+  /// Calls `done` once, after this call has returned. Retries for ten seconds, and then reports
+  /// CoordinatorNotAvailable.
+  void send(const ShareKey& key, Data data, Done done);
+
+ private:
+  struct Call {
+    ShareKey key;
+    Data data;
+    Done done;
+    TimePoint deadline;
+  };
+  using Calls = std::vector<std::shared_ptr<Call>>;
+
+  void flush();
+  void sendTo(std::int32_t broker, const Calls& calls);
+  void finish(const std::shared_ptr<Call>& call, const Outcome& outcome);
+
+  const Environment& environment_;
+  coordinator::ShareCoordinator& local_;
+  std::multimap<TimePoint, std::shared_ptr<Call>> queued_;  ///< by the time of the next attempt
+  Deferred flusher_{environment_.loop, [this] { flush(); }};
+  Lifetime lifetime_;
+};
+
+/// Threading: the loop.
+struct Persister {
+  const Environment& environment;
+  coordinator::ShareCoordinator& local;
+  StateQueue<coordinator::InitializeState> initializations{environment, local};
+  StateQueue<coordinator::ReadState> reads{environment, local};
+  StateQueue<coordinator::WriteState> writes{environment, local};
+  StateQueue<coordinator::DeleteState> deletions{environment, local};
+  StateQueue<coordinator::SummarizeState> summaries{environment, local};
+};
+
+}  // namespace klamm::broker::share

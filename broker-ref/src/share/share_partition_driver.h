@@ -1,0 +1,81 @@
+#pragma once
+// Runs a SharePartition on the partition's leader: loads and stores its state, reads the log and runs the timers.
+
+#include <deque>
+
+#include "share/dead_letter_writer.h"
+#include "share/persister.h"
+
+namespace klamm::broker::share {
+
+using FetchedShare = protocol::ShareFetchResponse::PartitionData;
+
+/// Serves one leader epoch. It has at most one request to the share coordinator in flight, and a write carries all the
+/// changes so far. Threading: the loop.
+class SharePartitionDriver {
+ public:
+  /// Must not call the driver.
+  using Stored = std::function<void(const Error&)>;
+
+  /// Posts `progress` whenever a fetch or isIdle() may get another result.
+  SharePartitionDriver(Persister& persister, ShareKey key, const ShareSettings& settings, Partition& leader,
+                       Deferred& progress);
+  SharePartitionDriver(const SharePartitionDriver&) = delete;
+  SharePartitionDriver& operator=(const SharePartitionDriver&) = delete;
+  ~SharePartitionDriver();
+
+  /// Returns why it has stopped for good, if it has. Only whenStored() and release() may be called then.
+  [[nodiscard]] const Error& failure();
+  /// Delivers nothing more until the coordinator has confirmed that the state was not reset or deleted.
+  void verify();
+  [[nodiscard]] bool isLoading() const noexcept { return mustRead_ || isStarting_; }
+  [[nodiscard]] bool isIdle() const noexcept { return !core_ || (core_->isStored() && !deadLetters_); }
+
+  /// Returns the size of the records that a fetch could read.
+  [[nodiscard]] std::int64_t availableBytes();
+  /// Acquires records, and subtracts them from `demand` and `maxBytes`. With `minOneBatch`, may exceed `maxBytes`.
+  [[nodiscard]] Status fetch(Demand& demand, std::int64_t& maxBytes, bool minOneBatch, FetchedShare& out);
+  [[nodiscard]] Status acknowledge(const std::string& member, std::span<const Acknowledgement> batches);
+  void release(const std::string& member);
+  /// Calls `done` once the changes so far are stored, or an attempt has failed. They may still be stored after that.
+  void whenStored(Stored done);
+  /// Starts whatever is due.
+  void drive();
+
+ private:
+  [[nodiscard]] Partition* replica() const {
+    return environment_.replicas.find(key_.partition.topic, key_.partition.index);
+  }
+  [[nodiscard]] Millis lockTime() const;
+  [[nodiscard]] std::int64_t readableEnd() const;
+  [[nodiscard]] std::pair<std::int64_t, std::int64_t> nextOffsets(std::int64_t maxRecords);
+  [[nodiscard]] Result<std::int64_t> chooseStartOffset() const;
+  void onRead(const SharePartition::StoredState& stored);
+  void onWritten(std::uint64_t change, ErrorCode error);
+  /// Ends a request to the coordinator. Returns true if it succeeded.
+  [[nodiscard]] bool conclude(ErrorCode error);
+  void notify(std::uint64_t upTo, const Error& error);
+  /// Drops the state, and fails those who wait for it.
+  void forget(const Error& error);
+
+  Persister& persister_;
+  const Environment& environment_ = persister_.environment;
+  ShareKey key_;
+  const ShareSettings& settings_;
+  std::int32_t leaderEpoch_;
+  Deferred& progress_;
+  std::shared_ptr<PartitionListener> listener_;
+  std::optional<SharePartition> core_;
+  std::optional<DeadLetterWriter> deadLetters_;
+  std::deque<std::pair<std::uint64_t, Stored>> waiting_;
+  Error failure_;
+  bool mustRead_ = true;
+  bool isStarting_ = false;  ///< the start offset is not stored yet
+  bool isInFlight_ = false;
+  TimePoint confirmedAt_ = {};
+  TimePoint retryAt_ = {};
+  Deferred timer_{environment_.loop, [this] { drive(); }};
+  Lifetime lifetime_;
+};
+
+}  // namespace klamm::broker::share

@@ -1,0 +1,40 @@
+#include "share/share_services.h"
+
+#include "image/features.h"
+
+namespace klamm::broker::share {
+
+void ShareServices::onImage(const std::shared_ptr<const image::ClusterImage>& image) {
+  coordinator_.onImage(environment_.image = image);
+  for (auto& [id, group] : sessions_) group.refresh();
+}
+
+void ShareServices::close() {
+  lifetime_.end();
+  environment_.createStateTopic = [] {};
+  if (PeerClient* peers = std::exchange(environment_.peers, nullptr)) peers->close();
+  sessions_.clear();
+  coordinator_.close();
+}
+
+bool ShareServices::isEnabled() const { return environment_.image->featureLevel(image::kShareVersion) > 0; }
+
+std::function<void()> ShareServices::serve(const std::shared_ptr<ShareCall>& call) {
+  if (const auto hook = call->connection.lock(); hook && !*hook) {
+    *hook = lifetime_.guard([this] {
+      for (auto& [id, group] : sessions_) group.endOrphans();
+    });
+  }
+  const std::string& groupId = *call->request.groupId;
+  ShareSessions& group = sessions_.try_emplace(groupId, persister_, groupId, sessionCount_, collector_).first->second;
+  group.serve(call);
+  return [&group, weak = std::weak_ptr(call)] {
+    const auto waiting = weak.lock();
+    if (waiting == nullptr) return;
+    waiting->session.reset();
+    waiting->deadline = {};
+    group.wake();
+  };
+}
+
+}  // namespace klamm::broker::share

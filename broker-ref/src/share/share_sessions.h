@@ -1,0 +1,85 @@
+#pragma once
+// One share group on a leader: its members' sessions, their requests and the group's share partitions.
+
+#include <list>
+#include <map>
+
+#include "share/share_partition_driver.h"
+
+namespace klamm::broker::share {
+
+/// See RequestContext::whenClosed.
+using ConnectionHook = std::weak_ptr<std::function<void()>>;
+
+/// The partitions that a member fetches. Each request has the next epoch, and names only the changes.
+struct ShareSession {
+  ConnectionHook connection = {};
+  std::int32_t epoch = 0;
+  std::map<PartitionId, bool> partitions = {};  ///< true: the next response lists it even without records
+};
+
+/// A ShareFetch while it is handled. A ShareAcknowledge takes the same form. Threading: the loop.
+struct ShareCall {
+  protocol::ShareFetchRequest request = {};  ///< with a group id and a member id
+  bool onlyAcknowledges = false;
+  std::function<bool(std::string_view topic)> mayRead = {};
+  ConnectionHook connection = {};
+  coordinator::Respond<protocol::ShareFetchResponse> respond = {};
+
+  // The rest belongs to the ShareSessions.
+  TimePoint deadline = {};
+  ErrorCode error = ErrorCode::None;
+  std::weak_ptr<ShareSession> session = {};
+  std::vector<std::pair<PartitionId, std::shared_ptr<SharePartitionDriver>>> sources = {};
+  std::map<PartitionId, FetchedShare> results = {};
+  std::size_t unstored = 0;  ///< the partitions whose write it waits for
+};
+
+/// A request first waits until its acknowledgements are stored, and then for records. The oldest one gets them first.
+/// Threading: the loop.
+class ShareSessions {
+ public:
+  /// Posts `unused` when isUnused() becomes true. `total` counts the sessions of all groups.
+  ShareSessions(Persister& persister, const std::string& groupId, std::size_t& total, Deferred& unused)
+      : persister_(persister), groupId_(groupId), total_(total), unused_(unused) {
+    refresh();
+  }
+
+  /// Responds after this call has returned.
+  void serve(const std::shared_ptr<ShareCall>& call);
+  /// Ends the sessions whose connection has closed, which releases their records.
+  void endOrphans();
+  /// Applies the current settings, leaders and time.
+  void refresh();
+  void wake() { progress_.post(); }
+  [[nodiscard]] bool isUnused() const noexcept { return sessions_.empty() && calls_.empty() && partitions_.empty(); }
+  [[nodiscard]] const std::map<std::string, std::shared_ptr<ShareSession>>& sessions() const noexcept {
+    return sessions_;
+  }
+
+ private:
+  [[nodiscard]] ErrorCode continueSession(ShareCall& call);
+  void endSession(const std::string& member, ShareCall* waiter);
+  /// Checks the client's access and the leadership. Returns null if the partition is not loaded and may not be.
+  [[nodiscard]] Result<std::shared_ptr<SharePartitionDriver>> find(const ShareCall& call, const PartitionId& id,
+                                                                   bool mayLoad);
+  void acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches);
+  void addSources(ShareCall& call, const ShareSession& session);
+  /// Returns true once the response is complete.
+  [[nodiscard]] bool fetch(ShareCall& call);
+  void respond(ShareCall& call) const;
+  void drive();
+
+  Persister& persister_;
+  const Environment& environment_ = persister_.environment;
+  coordinator::SharedId groupId_;
+  std::size_t& total_;
+  Deferred& unused_;
+  ShareSettings settings_;
+  Deferred progress_{environment_.loop, [this] { drive(); }};
+  std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
+  std::map<PartitionId, std::shared_ptr<SharePartitionDriver>> partitions_;
+  std::vector<std::shared_ptr<ShareCall>> calls_;
+};
+
+}  // namespace klamm::broker::share
