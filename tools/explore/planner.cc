@@ -26,17 +26,24 @@ constexpr std::string_view kKindNames[] = {"none",   "lose-request", "lose-respo
 constexpr auto kFaultNames = std::span(kKindNames).subspan(1);
 
 /// The number of other requests depends on timing.
-constexpr std::string_view kDefaultApis[] = {"Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn"};
+constexpr std::string_view kDefaultApis[] = {"Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn",
+                                             "ShareAcknowledge"};
 
 /// Revoked permissions, because they say nothing about the record: a correct program may skip an invalid one.
 constexpr std::pair<std::string_view, std::string_view> kRejections[] = {
     {"Produce", "TOPIC_AUTHORIZATION_FAILED"},     {"Fetch", "TOPIC_AUTHORIZATION_FAILED"},
     {"ListOffsets", "TOPIC_AUTHORIZATION_FAILED"}, {"OffsetCommit", "GROUP_AUTHORIZATION_FAILED"},
     {"OffsetFetch", "GROUP_AUTHORIZATION_FAILED"}, {"TxnOffsetCommit", "GROUP_AUTHORIZATION_FAILED"},
-    {"JoinGroup", "GROUP_AUTHORIZATION_FAILED"},   {"EndTxn", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"}};
+    {"JoinGroup", "GROUP_AUTHORIZATION_FAILED"},   {"EndTxn", "TRANSACTIONAL_ID_AUTHORIZATION_FAILED"},
+    {"ShareFetch", "TOPIC_AUTHORIZATION_FAILED"},  {"ShareAcknowledge", "TOPIC_AUTHORIZATION_FAILED"}};
 
 [[nodiscard]] bool isListed(const auto& names, std::string_view name) {
   return std::find(std::begin(names), std::end(names), name) != std::end(names);
+}
+
+/// As in the fault commands, a ShareFetch that carries acknowledgements also counts as a ShareAcknowledge.
+[[nodiscard]] bool hasApi(const RecordedRequest& request, std::string_view api) {
+  return request.api == api || (api == "ShareAcknowledge" && request.detail.starts_with("acknowledge"));
 }
 
 [[nodiscard]] Kind kindNamed(std::string_view name) {
@@ -175,7 +182,7 @@ std::string Fault::filter() const {
 }
 
 bool Fault::counts(const RecordedRequest& request) const {
-  return request.api == api && (client.empty() || request.client == client) &&
+  return hasApi(request, api) && (client.empty() || request.client == client) &&
          (topic.empty() || isListed(request.topics, topic));
 }
 
@@ -200,10 +207,12 @@ std::string_view rejectionOf(std::string_view api) {
   return {};
 }
 
-bool isDefaultApi(std::string_view api) { return isListed(kDefaultApis, api); }
+bool hasDefaultApi(const RecordedRequest& request) {
+  return std::ranges::any_of(kDefaultApis, [&](std::string_view api) { return hasApi(request, api); });
+}
 
 bool isJoin(const RecordedRequest& request) {
-  return request.api == "JoinGroup" || (request.api == "ConsumerGroupHeartbeat" && request.detail == "join");
+  return request.api == "JoinGroup" || (request.api.ends_with("GroupHeartbeat") && request.detail == "join");
 }
 
 bool isWord(std::string_view name) {

@@ -60,7 +60,7 @@ struct Plan {
 
 /// Returns an error that clients do not retry, or an empty string if the API has none.
 [[nodiscard]] std::string_view rejectionOf(std::string_view api);
-[[nodiscard]] bool isDefaultApi(std::string_view api);
+[[nodiscard]] bool hasDefaultApi(const RecordedRequest& request);
 [[nodiscard]] bool isJoin(const RecordedRequest& request);
 /// Returns whether a fault command can take this name.
 [[nodiscard]] bool isWord(std::string_view name);

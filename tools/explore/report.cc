@@ -144,7 +144,7 @@ constexpr Wording kWordings[] = {
 
 [[nodiscard]] bool isWorthShowing(const Fault& fault, const RecordedRequest& entry) {
   if (entry.error.empty() ? isJoin(entry) : entry.api.ends_with("Heartbeat")) return true;
-  return entry.api.empty() || entry.api == fault.api || isDefaultApi(entry.api);
+  return entry.api.empty() || entry.api == fault.api || hasDefaultApi(entry);
 }
 
 [[nodiscard]] Lines timelineOf(const Fault& fault, const Requests& history) {
@@ -153,7 +153,7 @@ constexpr Wording kWordings[] = {
   int ordinal = 0;
   for (const RecordedRequest& entry : history) {
     if (!isWorthShowing(fault, entry)) continue;
-    std::string text = entry.api + (fault.counts(entry) ? fmt::format("#{}", ++ordinal) : "");
+    std::string text = fault.counts(entry) ? fmt::format("{}#{}", fault.api, ++ordinal) : entry.api;
     text = entry.api.empty() ? "** " + entry.detail
                              : fmt::format("{:<17} {}: {}", text, shortened(entry.client, 30), subjectOf(entry));
     if (!entry.error.empty()) text += " -> " + entry.error;

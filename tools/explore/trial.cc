@@ -23,6 +23,8 @@ constexpr Millis kHeldWait{7};
 constexpr Millis kTimeToRunOn{30};
 /// An entry gets its error with the response, so the latest ones are read again.
 constexpr std::int64_t kReadAgain = 32;
+/// A member of a share group keeps its records when it is removed. It loses them by stalling for this long.
+constexpr Millis kLongestLock{60'000};
 constexpr std::size_t kMaxRequests = 200'000;
 
 /// In the order of Kind.
@@ -141,6 +143,8 @@ void Trial::inject(int node) {
   } else if (fault_.kind == Kind::Evict) {
     refresh();
     outcome_.isReached = expireMembers();
+    if (std::ranges::any_of(requests_, [](const auto& one) { return one.second.api == "ShareFetch"; }))
+      cluster_.advance(kLongestLock);
     cluster_.release(fault_.api);
   } else {  // the node must come back, because it may have the only replica of a partition
     addEvent(fmt::format("node {} is killed and restarted", node));
@@ -207,8 +211,9 @@ void Trial::refresh() {
   const MutexLock lock(mutex_);
   for (const RecordedRequest& request : recent) {
     const bool isHit = fault_.hits(request);
-    const bool mayLoseCommit = isHit && (fault_.api == "OffsetCommit" || fault_.kind == Kind::KillNode);
-    const bool isWork = isDefaultApi(request.api) || isJoin(request);
+    const bool mayLoseCommit =
+        isHit && (fault_.api == "OffsetCommit" || fault_.api == "ShareAcknowledge" || fault_.kind == Kind::KillNode);
+    const bool isWork = hasDefaultApi(request) || isJoin(request);
     if (request.number > latest_ && (idleSince_ ? isWork : mayLoseCommit)) idleSince_ = systemClock().now();
     latest_ = std::max(latest_, request.number);
     outcome_.isReached |= isHit && !holds(fault_);

@@ -7,6 +7,7 @@
 #include "coordinator/transaction_coordinator.h"
 #include "replica/log_cleaner_manager.h"
 #include "replica/retention_checker.h"
+#include "share/share_services.h"
 
 namespace klamm::broker::faults {
 namespace {
@@ -100,6 +101,7 @@ void Aging::startChecks(BrokerContext& broker) {
   }
   for (const auto& seat : broker.groups.shards().seats())
     broker.groups.shards().run(*seat.runtime, &coordinator::GroupShard::restartExpiry);
+  for (auto& [id, group] : broker.shares->sessions()) group.refresh();
   dirtyEnds_.clear();
   for (TopicPartition name; auto* partition = broker.replicas.after(name);) {
     name = partition->topicPartition();

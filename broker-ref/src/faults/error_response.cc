@@ -149,7 +149,9 @@ class ErrorWriter final : public protocol::Visitor {
 
 bool concernsWholeRequest(ErrorCode error) noexcept {
   return error == ErrorCode::FetchSessionIdNotFound || error == ErrorCode::InvalidFetchSessionEpoch ||
-         error == ErrorCode::FetchSessionTopicIdError || error == ErrorCode::RebootstrapRequired;
+         error == ErrorCode::FetchSessionTopicIdError || error == ErrorCode::RebootstrapRequired ||
+         error == ErrorCode::ShareSessionNotFound || error == ErrorCode::InvalidShareSessionEpoch ||
+         error == ErrorCode::ShareSessionLimitReached || error == ErrorCode::GroupAuthorizationFailed;
 }
 
 bool fillErrorResponse(protocol::ConstMessage request, protocol::MutableMessage response, std::int16_t version,
@@ -160,9 +162,10 @@ bool fillErrorResponse(protocol::ConstMessage request, protocol::MutableMessage 
     for (const Outline& directory : std::exchange(requested.entries, {}))
       requested.entries.insert(requested.entries.end(), directory.entries.begin(), directory.entries.end());
   }
-  const bool prefersEntries = (api == protocol::ApiKey::Fetch || api == protocol::ApiKey::Metadata ||
-                               api == protocol::ApiKey::AddPartitionsToTxn) &&
-                              !requested.entries.empty() && !concernsWholeRequest(error);
+  const bool prefersEntries =
+      (api == protocol::ApiKey::Fetch || api == protocol::ApiKey::Metadata ||
+       api == protocol::ApiKey::AddPartitionsToTxn || api == protocol::ApiKey::ShareAcknowledge) &&
+      !requested.entries.empty() && !concernsWholeRequest(error);
   return ErrorWriter(requested, version, error).write({response.object, response.info->ops}, prefersEntries);
 }
 

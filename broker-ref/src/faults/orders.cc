@@ -21,6 +21,8 @@ using OrderDone = std::function<void(ErrorCode, std::string)>;
     constexpr std::size_t kSuffix = 37;  // a pending id is the client id, a hyphen and a UUID
     for (const auto& [id, member] : classic->members()) add(id, member.clientId);
     for (const std::string& id : classic->pendingJoin()) add(id, id.substr(0, id.size() - kSuffix));
+  } else if (const auto* share = std::get_if<coordinator::ShareGroup>(&group->second)) {
+    for (const auto& [id, member] : share->members()) add(id, member.metadata.clientId);
   } else {
     for (const auto& [id, member] : std::get<coordinator::ConsumerGroup>(group->second).members())
       add(id, member.metadata.clientId);
@@ -38,7 +40,13 @@ void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, cons
   if (error != ErrorCode::None) return finish({.errorCode = error});
   broker.groups.shards().run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
     if (aging.lastExpiry.first != order.rackId) aging.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
-    return shard.leave(aging.lastExpiry.second, finish, now);
+    const auto share = shard.shares().find(order.groupId);
+    if (!share) return shard.leave(aging.lastExpiry.second, finish, now);
+    coordinator::Step step;
+    for (const auto& member : aging.lastExpiry.second.members)
+      shard.shares().remove(**share, member.memberId, *member.reason, step);
+    step.reply<protocol::LeaveGroupResponse>(finish, {});
+    return step;
   });
 }
 

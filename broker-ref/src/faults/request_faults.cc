@@ -9,6 +9,7 @@
 #include "faults/error_response.h"
 #include "faults/journal.h"
 #include "faults/orders.h"
+#include "faults/share_requests.h"
 #include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"
@@ -87,6 +88,7 @@ void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::Ne
       subjects.topicIds.push_back(key.topicId);
     }
   }
+  for (const share::PartitionId& id : sharePartitionsOf(dispatch)) subjects.topicIds.push_back(id.topic);
   for (const Uuid& id : subjects.topicIds)
     if (const image::TopicImage* topic = dispatch.broker.image->topic(id)) subjects.topics.push_back(topic->name);
   std::erase(subjects.topics, "");
@@ -179,6 +181,7 @@ class RequestFaults final : public server::RequestHook {
     Action action;
     ErrorCode error;
     std::uint32_t count;
+    ApiKey api;
     [[nodiscard]] bool skips() const { return ticket.remaining > count; }
     [[nodiscard]] bool isReleased() const { return fault->ticket.load().serial != ticket.serial; }
   };
@@ -199,8 +202,11 @@ class RequestFaults final : public server::RequestHook {
     dispatch.target->onError = [journal = journal_, number](ErrorCode error) { journal->setError(number, error); };
   }
 
-  [[nodiscard]] bool selects(const RequestFault& fault, const server::RequestContext& request) const {
-    if (fault.api != request.api || (fault.node != kAnySlot && fault.node != slot_)) return false;
+  [[nodiscard]] bool selects(const RequestFault& fault, const Dispatch& dispatch) const {
+    const server::RequestContext& request = dispatch.request;
+    const bool isApi =
+        fault.api == request.api || (fault.api == ApiKey::ShareAcknowledge && isAcknowledgingFetch(dispatch));
+    if (!isApi || (fault.node != kAnySlot && fault.node != slot_)) return false;
     if (fault.client != 0) return fault.client == nameHash(request.clientId);
     const bool isForControllers = (protocol::apiInfo(request.api).listeners & protocol::kBrokerListener) == 0;
     return isForControllers || board_.senderOf(request.clientId) == kClientSlot;
@@ -212,8 +218,8 @@ class RequestFaults final : public server::RequestHook {
       const RequestFault::Ticket ticket = fault.ticket;
       if (ticket.remaining == 0 || ticket.serial <= after || (oldest && oldest->ticket.serial < ticket.serial))
         continue;
-      if (selects(fault, dispatch.request) && hasSubjectsOf(fault, dispatch))
-        oldest = Match{&fault, ticket, fault.action, fault.error, fault.count};
+      if (selects(fault, dispatch) && hasSubjectsOf(fault, dispatch))
+        oldest = Match{&fault, ticket, fault.action, fault.error, fault.count, fault.api};
     }
     return oldest;
   }
@@ -224,7 +230,20 @@ class RequestFaults final : public server::RequestHook {
     return match.fault->ticket.compare_exchange_strong(match.ticket, next);
   }
 
+  /// After an error in a partition, the client uses the session's next epoch. So the broker must see the request.
+  static void failSharePartitions(const Match& match, const Dispatch& dispatch) {
+    const Result<Parts> frame = dispatch.request.api == ApiKey::ShareFetch
+                                    ? shareFetchErrorFrame(dispatch, match.error, match.api == ApiKey::ShareFetch)
+                                    : errorFrame(dispatch, match.error);
+    withoutRecords(dispatch, match.action == Action::FailResponse)
+        .serve(
+            std::make_shared<Capture>(dispatch, [dispatch, frame](const Result<Parts>&) { respond(dispatch, frame); }));
+  }
+
   void apply(const Match& match, const Dispatch& dispatch) {
+    const bool hasShareSession = match.api == ApiKey::ShareFetch || match.api == ApiKey::ShareAcknowledge;
+    if (hasShareSession && match.error != ErrorCode::None && !concernsWholeRequest(match.error))
+      return failSharePartitions(match, dispatch);
     switch (match.action) {
       case Action::FailRequest:
         return respond(dispatch, errorFrame(dispatch, match.error));

@@ -31,7 +31,7 @@ class SubjectReader final : public protocol::ConstVisitor {
 
   [[nodiscard]] bool isTopic(std::string_view field) const {
     if (field == "resourceName") return resource_ == Resource::Topic;
-    return isAmong(field, {"", "name", "topic"}) &&
+    return isAmong(field, {"", "name", "topic", "topicName"}) &&
            isAmong(list_, {"topics", "topicData", "topicNames", "topicPartitions", "v3AndBelowTopics"});
   }
   [[nodiscard]] bool isGroup(std::string_view field) const {
@@ -56,6 +56,9 @@ class SubjectReader final : public protocol::ConstVisitor {
     if (field.name == "committedOffset")
       found_.detail += (found_.detail.empty() ? "offset " : "/") + std::to_string(value);
     if (field.name == "keyType") isKeyAGroup_ = value == 0;
+    if (list_ == "acknowledgementBatches" && field.name == "lastOffset") found_.detail += "-" + std::to_string(value);
+    if (list_ == "acknowledgementBatches" && field.name == "firstOffset")
+      found_.detail += (found_.detail.empty() ? "acknowledge " : "/") + std::to_string(value);
   }
   void array(const Field& field, const protocol::ConstArray* list) override {
     const std::string_view outer = std::exchange(list_, field.name);
@@ -80,7 +83,10 @@ class SubjectReader final : public protocol::ConstVisitor {
 [[nodiscard]] bool namesTopicsAndGroups(protocol::ApiKey api) {
   using enum protocol::ApiKey;
   return isAmong(api, {OffsetCommit, OffsetFetch, OffsetDelete, TxnOffsetCommit, DescribeConfigs, AlterConfigs,
-                       IncrementalAlterConfigs});
+                       IncrementalAlterConfigs}) ||
+         isAmong(api, {ShareFetch, ShareAcknowledge, InitializeShareGroupState, ReadShareGroupState,
+                       WriteShareGroupState, DeleteShareGroupState, ReadShareGroupStateSummary,
+                       DescribeShareGroupOffsets, AlterShareGroupOffsets, DeleteShareGroupOffsets});
 }
 
 }  // namespace
@@ -100,8 +106,9 @@ bool namesTopics(protocol::ApiKey api) {
 bool namesGroups(protocol::ApiKey api) {
   using enum protocol::ApiKey;
   return namesTopicsAndGroups(api) ||
-         isAmong(api, {FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat,
-                       AddOffsetsToTxn, DescribeGroups, ConsumerGroupDescribe, DeleteGroups});
+         isAmong(api,
+                 {FindCoordinator, JoinGroup, SyncGroup, Heartbeat, LeaveGroup, ConsumerGroupHeartbeat, AddOffsetsToTxn,
+                  DescribeGroups, ConsumerGroupDescribe, DeleteGroups, ShareGroupHeartbeat, ShareGroupDescribe});
 }
 
 }  // namespace klamm::broker::faults

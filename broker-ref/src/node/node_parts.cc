@@ -245,6 +245,18 @@ void NodeParts::wireShares() {
   context->shares = controllerContext->shares = shares.get();
 }
 
+void NodeParts::makePeerClients() {
+  const PeerClient::Options peers{.transport = options.transport,
+                                  .random = &options.random,
+                                  .nodeId = nodeId,
+                                  .clusterId = identity.clusterId,
+                                  .tls = options.brokerTls,
+                                  .sasl = options.brokerSasl,
+                                  .log = options.log};
+  brokerPeers = std::make_unique<PeerClient>(peers);
+  sharePeers = std::make_unique<PeerClient>(peers);
+}
+
 void NodeParts::wire() {
   ReplicaManager::Options replicaOptions;
   replicaOptions.brokerId = nodeId;
@@ -258,17 +270,7 @@ void NodeParts::wire() {
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);
-  if (channel) {
-    const PeerClient::Options peers{.transport = options.transport,
-                                    .random = &options.random,
-                                    .nodeId = nodeId,
-                                    .clusterId = identity.clusterId,
-                                    .tls = options.brokerTls,
-                                    .sasl = options.brokerSasl,
-                                    .log = options.log};
-    brokerPeers = std::make_unique<PeerClient>(peers);
-    sharePeers = std::make_unique<PeerClient>(peers);
-  }
+  if (channel) makePeerClients();
   transactions = std::make_unique<TransactionServices>(
       TransactionServices::Options{contextPointer, nodeId, options.config, *replicas, options.loop, options.random,
                                    options.log, brokerPeers.get(), options.ages});

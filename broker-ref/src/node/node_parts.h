@@ -107,6 +107,7 @@ struct NodeParts {
   [[nodiscard]] Status openMetadata();
   [[nodiscard]] Status openQuorum();
   void completeContexts();
+  void makePeerClients();
   void wireShares();
   void wirePeers();
   void wireCleanup();

@@ -6,6 +6,7 @@
 
 #include "coordinator/share_coordinator.h"
 #include "protocol/19_create_topics.h"
+#include "replica/replica_manager.h"
 #include "replication/peer_client.h"
 #include "work/ages.h"
 

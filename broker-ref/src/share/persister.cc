@@ -40,7 +40,7 @@ template <class Request>
 void StateQueue<Request>::sendTo(std::int32_t broker, const Calls& calls) {
   Request request{.groupId = calls.front()->key.group.text()};
   for (const auto& call : calls) request.topics.push_back({call->key.partition.topic, {call->data}});
-  const auto take = [this, calls](const Result<typename Request::Response>& response) {
+  const auto take = [this, calls = calls](const Result<typename Request::Response>& response) {
     std::multimap<PartitionId, const Outcome*> outcomes;
     for (std::size_t i = 0; response && i < response->results.size(); ++i)
       for (const Outcome& one : response->results[i].partitions)

@@ -118,7 +118,7 @@ void ShareGroupService::findEndOffset(const PartitionId& id, const std::function
   protocol::ListOffsetsRequest request{.replicaId = -1};
   request.topics.push_back({topic->name, {{id.index, -1, protocol::kLatestTimestamp}}});
   environment_.send(leader, client::Channel::Fetch, std::move(request),
-                    [done](const Result<protocol::ListOffsetsResponse>& response) {
+                    [done = done](const Result<protocol::ListOffsetsResponse>& response) {
                       if (!response || response->topics.empty() || response->topics[0].partitions.empty())
                         return done(ErrorCode::LeaderNotAvailable, -1);
                       done(response->topics[0].partitions[0].errorCode, response->topics[0].partitions[0].offset);

@@ -161,7 +161,8 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
     (*found)->verify();
   }
   if (call.sources.empty()) return;
-  std::ranges::rotate(call.sources, call.sources.begin() + call.request.shareSessionEpoch % std::ssize(call.sources));
+  const auto first = call.sources.begin() + call.request.shareSessionEpoch % std::ssize(call.sources);
+  std::rotate(call.sources.begin(), first, call.sources.end());
 }
 
 bool ShareSessions::fetch(ShareCall& call) {

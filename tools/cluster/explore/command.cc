@@ -35,7 +35,7 @@ constexpr Option kExploreOptions[] = {
     {"fault", Takes::Value, "NAME,...",
      "Try only these of lose-request, lose-response, kill-node, reject, evict, crash-before and crash-after."},
     {"api", Takes::Value, "API,...",
-     "Try these requests instead of Produce, OffsetCommit, TxnOffsetCommit and EndTxn."},
+     "Try these requests instead of Produce, OffsetCommit, TxnOffsetCommit, EndTxn and ShareAcknowledge."},
     {"client", Takes::Value, "ID,...", "Try only the requests of these clients."},
     {"replay", Takes::Value, "FAULT", "Try only this fault from a report, or none, and show the commands' output."},
     {"repeat", Takes::Value, "N", "Run each distinct failure N times (default 3), or a replay (default 1)."},

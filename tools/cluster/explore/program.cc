@@ -39,6 +39,7 @@ class LagProbe {
         if (trial.topicsOf(group).empty()) return fmt::format("group {} had read no topic", group);
         committed[group] =
             admin_.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = kLagTimeout}).values.at(group).get();
+        if (committed[group].empty()) committed[group] = startOffsetsOf(group);
       }
       for (const auto& [group, offsets] : committed)
         for (const std::string& topic : trial.topicsOf(group))
@@ -51,6 +52,19 @@ class LagProbe {
 
  private:
   using Reader = Consumer<std::string, std::string>;
+
+  /// Returns nothing unless it is a share group.
+  [[nodiscard]] OffsetMap startOffsetsOf(const std::string& group) {
+    OffsetMap offsets;
+    try {
+      const auto listed = admin_.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = kLagTimeout});
+      for (const auto& [partition, info] : listed.values.at(group).get())
+        offsets[partition].offset = info.startOffset.value_or(0);
+    } catch (const UnsupportedVersionException&) {
+      return {};
+    }
+    return offsets;
+  }
 
   /// Reads the gap to the end, because a group never commits past a transaction's marker unless a record follows it.
   [[nodiscard]] bool hasRecordsAfter(const OffsetMap& committed, const std::string& topic) {

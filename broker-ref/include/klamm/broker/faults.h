@@ -53,9 +53,10 @@ struct RecordedRequest {
   std::string api = {};
   std::string client = {};  ///< the `client.id`
   std::string group = {};   ///< the first one that it names
-  std::string detail = {};  ///< "offset 5/7" (two partitions), "commit", "abort", "transactional" or "join"
-  std::string fault = {};   ///< such as "fail-request" or "hold-response"
-  std::string error = {};   ///< an error in the response, such as "UNKNOWN_MEMBER_ID"
+  /// "offset 5/7" (two partitions), "acknowledge 0-9", "commit", "abort", "transactional" or "join".
+  std::string detail = {};
+  std::string fault = {};                ///< such as "fail-request" or "hold-response"
+  std::string error = {};                ///< an error in the response, such as "UNKNOWN_MEMBER_ID"
   std::vector<std::string> topics = {};  ///< sorted; only the first ones if the texts exceed about 1,000 bytes
 };
 

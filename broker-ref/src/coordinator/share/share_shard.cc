@@ -1,6 +1,7 @@
 #include "coordinator/share/share_shard.h"
 
 #include <algorithm>
+#include <tuple>
 
 namespace klamm::broker::coordinator {
 namespace {

@@ -45,7 +45,7 @@ struct ExploreOptions {
   bool all = false;
   /// Tries only these faults: "lose-request", "lose-response", "kill-node", "reject" or "evict".
   std::vector<std::string> faults = {};
-  /// Tries these requests, instead of "Produce", "OffsetCommit", "TxnOffsetCommit" and "EndTxn".
+  /// Tries these requests, instead of "Produce", "OffsetCommit", "TxnOffsetCommit", "EndTxn" and "ShareAcknowledge".
   std::vector<std::string> apis = {};
   /// Tries only the requests with these values of `client.id`.
   std::vector<std::string> clients = {};

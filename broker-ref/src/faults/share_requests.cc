@@ -1,0 +1,74 @@
+#include "faults/share_requests.h"
+
+#include "handlers/broker_context.h"
+#include "protocol/79_share_acknowledge.h"
+#include "protocol/frame.h"
+
+namespace klamm::broker::faults {
+namespace {
+
+/// Returns an empty request for another API.
+template <class Request = protocol::ShareFetchRequest>
+Request shareRequestIn(const server::Dispatch& dispatch) {
+  if (dispatch.request.api != Request::kApiKey) return {};
+  return protocol::decode<Request>(dispatch.body, dispatch.request.apiVersion).value_or(Request());
+}
+
+}  // namespace
+
+bool isAcknowledgingFetch(const server::Dispatch& dispatch) {
+  const auto request = shareRequestIn(dispatch);
+  for (const auto& topic : request.topics)
+    for (const auto& partition : topic.partitions)
+      if (!partition.acknowledgementBatches.empty()) return true;
+  return false;
+}
+
+std::vector<share::PartitionId> sharePartitionsOf(const server::Dispatch& dispatch) {
+  const auto request = shareRequestIn(dispatch);
+  if (request.shareSessionEpoch <= 0 || !request.groupId || !request.memberId) return {};
+  const auto& groups = dispatch.broker.shares->sessions();
+  if (!groups.contains(*request.groupId) || !groups.at(*request.groupId).sessions().contains(*request.memberId))
+    return {};
+  const auto forgotten = coordinator::flattened(request.forgottenTopicsData);
+  std::vector<share::PartitionId> partitions;
+  for (const auto& [id, isNew] : groups.at(*request.groupId).sessions().at(*request.memberId)->partitions)
+    if (!std::binary_search(forgotten.begin(), forgotten.end(), id)) partitions.push_back(id);
+  return partitions;
+}
+
+server::Dispatch withoutRecords(server::Dispatch dispatch, bool keepsAcknowledgements) {
+  const auto strip = [&](auto request) {
+    if constexpr (requires { request.maxRecords; }) request.maxRecords = 0;
+    for (auto& topic : request.topics)
+      for (auto& partition : topic.partitions)
+        if (!keepsAcknowledgements) partition.acknowledgementBatches.clear();
+    return protocol::encode(request, dispatch.request.apiVersion).value_or(Parts()).buffer();
+  };
+  const bool isFetch = dispatch.request.api == protocol::ApiKey::ShareFetch;
+  dispatch.body =
+      isFetch ? strip(shareRequestIn(dispatch)) : strip(shareRequestIn<protocol::ShareAcknowledgeRequest>(dispatch));
+  return dispatch;
+}
+
+Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode error, bool failsFetch) {
+  const auto request = shareRequestIn(dispatch);
+  std::map<share::PartitionId, bool> acknowledges;
+  for (const share::PartitionId& id : sharePartitionsOf(dispatch)) acknowledges[id] = false;
+  for (const auto& topic : request.topics)
+    for (const auto& one : topic.partitions)
+      acknowledges[{topic.topicId, one.partitionIndex}] = !one.acknowledgementBatches.empty();
+  protocol::ShareFetchResponse response;
+  for (const auto& [id, hasAny] : acknowledges) {
+    if (response.responses.empty() || response.responses.back().topicId != id.topic)
+      response.responses.push_back({id.topic});
+    response.responses.back().partitions.push_back({.partitionIndex = id.index,
+                                                    .errorCode = failsFetch ? error : ErrorCode::None,
+                                                    .acknowledgeErrorCode = hasAny ? error : ErrorCode::None,
+                                                    .currentLeader = {-1, -1},
+                                                    .records = Parts()});
+  }
+  return protocol::encodeResponse(response, dispatch.request.apiVersion, dispatch.request.correlationId);
+}
+
+}  // namespace klamm::broker::faults

@@ -1,0 +1,122 @@
+// Share groups under fault commands and in the explorer.
+#include <klamm/admin.h>
+#include <klamm/broker/explore.h>
+#include <klamm/share_consumer.h>
+
+#include <set>
+
+#include "fixture.h"
+
+namespace klamm::broker {
+namespace {
+
+using Worker = ShareConsumer<std::string, std::string>;
+
+void resetQueue(const Embedded& kafka, const std::string& group = "g") {
+  Admin(kafka.clientConfig()).alterShareGroupOffsets(group, {{{"jobs", 0}, 0}}).values.at({"jobs", 0}).get();
+}
+
+Worker startWorker(const Embedded& kafka, const std::string& group = "g") {
+  Config config = kafka.clientConfig().set("group.id", group).set("client.id", "worker").set("max.poll.records", "1");
+  Worker worker(config.set("share.acquire.mode", "record_limit").set("share.acknowledgement.mode", "explicit"));
+  worker.subscribe({"jobs"});
+  return worker;
+}
+
+/// Returns the next record's offset and delivery count, such as "0#1", and acknowledges it without a commit.
+std::string take(Worker& worker, AcknowledgeType type = AcknowledgeType::Accept) {
+  std::string taken;
+  for (const auto& record : worker.poll(20s)) {
+    worker.acknowledge(record, type);
+    taken += fmt::format("{}#{}", record.offset, record.deliveryCount.value());
+  }
+  return taken;
+}
+
+ErrorCode commit(Worker& worker) { return worker.commitSync().at({"jobs", 0}).code(); }
+
+Embedded startQueue(std::size_t jobs) {
+  Embedded kafka = Embedded::start({.config = {{"share.coordinator.state.topic.num.partitions", "1"},
+                                               {"share.coordinator.snapshot.update.records.per.snapshot", "1"}},
+                                    .faultPort = 0});
+  kafka.produce("jobs", Values(jobs, "job"));
+  resetQueue(kafka);
+  return kafka;
+}
+
+TEST(ShareFaults, AFailedAcknowledgementKeepsTheSessionAndAdvanceEndsItsLock) {
+  Embedded kafka = startQueue(3);
+  Worker worker = startWorker(kafka);
+  std::vector<ErrorCode> outcomes;
+  worker.setAcknowledgementCommitCallback([&](const auto&, const Error& error) { outcomes.push_back(error.code()); });
+  kafka.failRequests("ShareAcknowledge", ErrorCode::InvalidRecordState, {.count = 2, .topic = "jobs", .group = "g"});
+  EXPECT_EQ(take(worker), "0#1");
+  EXPECT_EQ(take(worker), "1#1");  // its ShareFetch carried the first acknowledgement
+  EXPECT_EQ(commit(worker), ErrorCode::InvalidRecordState);
+  kafka.advance(30s);
+  EXPECT_EQ(take(worker), "0#2");
+  EXPECT_EQ(outcomes, std::vector(2, ErrorCode::InvalidRecordState));
+  EXPECT_EQ(commit(worker), ErrorCode::None);
+  for (const RecordedRequest& request : kafka.requests("ShareFetch"))
+    EXPECT_NE(request.error, "INVALID_SHARE_SESSION_EPOCH");
+  kafka.failRequests("ShareFetch", ErrorCode::TopicAuthorizationFailed,
+                     {.topic = "jobs"});  // only its session names it
+  EXPECT_THROW((void)worker.poll(20s), TopicAuthorizationException);
+}
+
+TEST(ShareFaults, AResetReachesALeaderThatAnExpiredMemberStillUses) {
+  Embedded kafka = startQueue(1);
+  Worker stalled = startWorker(kafka);
+  EXPECT_EQ(take(stalled), "0#1");
+  EXPECT_EQ(commit(stalled), ErrorCode::None);
+  kafka.holdRequests("ShareGroupHeartbeat");
+  kafka.awaitHeld("ShareGroupHeartbeat");
+  kafka.expireMembers("g");
+  resetQueue(kafka);
+  Worker next = startWorker(kafka);
+  EXPECT_EQ(take(next), "0#1");
+  kafka.heal();
+}
+
+TEST(ShareFaults, PruningKeepsTheStateOfAnIdleGroup) {
+  Embedded kafka = startQueue(100);
+  resetQueue(kafka, "idle");
+  {
+    Worker idle = startWorker(kafka, "idle"), busy = startWorker(kafka);
+    take(idle);
+    take(idle, AcknowledgeType::Release);
+    EXPECT_EQ(commit(idle), ErrorCode::None);
+    for (int i = 0; i < 100; ++i) ASSERT_NE(take(busy), "");
+  }
+  const TimePoint deadline = systemClock().now() + 30s;
+  while (kafka.records("__share_group_state").front().offset < 10) ASSERT_LT(systemClock().now(), deadline);
+  kafka.restart(1);
+  Worker idle = startWorker(kafka, "idle");
+  EXPECT_EQ(take(idle), "1#2");
+}
+
+TEST(ShareFaults, TheExplorerFindsAJobThatRunsTwice) {
+  int runs = 0;
+  const auto setup = [&](const TestRun& run) {
+    runs = 0;
+    run.kafka.produce("jobs", {"pay"});
+    resetQueue(run.kafka);
+  };
+  const auto work = [&](const TestRun& run) {
+    Worker worker = startWorker(run.kafka);
+    while (!take(worker).empty() && ++runs > 0 && commit(worker) != ErrorCode::None) {
+    }
+  };
+  ExploreOptions options{
+      .setup = setup, .program = work, .check = [&](const TestRun& run) { run.require(runs == 1, "twice"); }};
+  options.faults = {"lose-request", "evict"};
+  options.repeat = 1;
+  const ExploreReport report = explore(options);
+  EXPECT_EQ(report.findings, (std::vector<std::string>{"lose-request ShareAcknowledge#1 client=worker",
+                                                       "evict ShareAcknowledge#1 client=worker"}))
+      << report.text;
+}
+
+}  // namespace
+
+}  // namespace klamm::broker
