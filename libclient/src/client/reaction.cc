@@ -28,6 +28,7 @@ Role roleOf(ApiKey api) noexcept {
     case ApiKey::LeaveGroup:
     case ApiKey::DescribeGroups:
     case ApiKey::ConsumerGroupHeartbeat:
+    case ApiKey::ShareGroupHeartbeat:
     case ApiKey::ConsumerGroupDescribe:
     case ApiKey::DeleteGroups:
     case ApiKey::OffsetDelete:
@@ -75,6 +76,7 @@ constexpr Row kReactions[] = {
     {ApiKey::OffsetFetch, ErrorCode::StaleMemberEpoch, Retry},  // the next heartbeat brings the epoch, or ends it
     {ApiKey::OffsetFetch, ErrorCode::UnknownMemberId, Retry},
     {ApiKey::ConsumerGroupHeartbeat, ErrorCode::FencedMemberEpoch, LoseMember},
+    {ApiKey::ShareGroupHeartbeat, ErrorCode::FencedMemberEpoch, LoseMember},
     {ApiKey::JoinGroup, ErrorCode::RebalanceInProgress, Retry},
     {ApiKey::SyncGroup, ErrorCode::CoordinatorLoadInProgress, Rejoin},  // the coordinator lost the rebalance state
 };

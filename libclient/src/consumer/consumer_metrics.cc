@@ -1,5 +1,6 @@
 #include "consumer/consumer_metrics.h"
 
+#include <chrono>
 #include <utility>
 
 namespace klamm::consumer {
@@ -26,6 +27,22 @@ void ConsumerMetrics::onRebalanceDone(TimePoint now) noexcept {
 
 void ConsumerMetrics::onRebalanceFailed() noexcept {
   if (rebalanceBegunAt) ++failedRebalances;
+}
+
+std::int64_t secondsSince(std::optional<TimePoint> event, TimePoint now) {
+  return event ? std::chrono::duration_cast<std::chrono::seconds>(now - *event).count() : -1;
+}
+
+void addFetchMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now) {
+  group.add("records-consumed-total", metrics.records);
+  group.add("bytes-consumed-total", metrics.bytes);
+  group.add("fetch-total", metrics.fetches);
+  client::WindowedStat::Summary records = metrics.fetchRecords.summary(now);
+  records.sum += static_cast<double>(metrics.records - metrics.recordsAtLastFetch);
+  group.add("records-per-request-avg", records.average());
+  group.addSummary("fetch-latency", metrics.fetchLatency.summary(now));
+  group.addSummary("fetch-size", metrics.fetchBytes.summary(now));
+  group.addSummary("fetch-throttle-time", metrics.fetchThrottleTime.summary(now));
 }
 
 }  // namespace klamm::consumer

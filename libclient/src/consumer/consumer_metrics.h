@@ -6,6 +6,7 @@
 #include <optional>
 
 #include "base/clock.h"
+#include "client/metric_group.h"
 #include "client/windowed_stat.h"
 
 namespace klamm::consumer {
@@ -44,5 +45,10 @@ struct ConsumerMetrics {
   void onRebalanceDone(TimePoint now) noexcept;
   void onRebalanceFailed() noexcept;
 };
+
+/// As in Java, returns whole seconds, or -1 if the event has never happened.
+[[nodiscard]] std::int64_t secondsSince(std::optional<TimePoint> event, TimePoint now);
+/// Adds the fetch metrics that consumers and share consumers have in common.
+void addFetchMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now);
 
 }  // namespace klamm::consumer

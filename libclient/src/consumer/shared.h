@@ -4,7 +4,6 @@
 #include <klamm/detail/consumer_backend.h>
 
 #include <algorithm>
-#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -13,14 +12,12 @@
 #include <utility>
 
 #include "base/mutex.h"
-#include "base/ready_signal.h"
 #include "base/result.h"
-#include "client/pending_callbacks.h"
 #include "consumer/consumer_metrics.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/membership.h"
+#include "consumer/shared_signals.h"
 #include "consumer/subscription/subscription_state.h"
-#include "net/wakeup.h"
 
 namespace klamm::consumer {
 
@@ -40,15 +37,13 @@ struct RaisedError {
 };
 
 /// The mutex guards positions and buffered records. All other data passes through two queues: tasks to the I/O thread
-/// (Loop::post) and events to the application. The I/O thread signals `wake` only while the application is waiting,
-/// because waking a thread costs more than processing a thousand records.
+/// (Loop::post) and events to the application.
 ///
 /// Threading: either thread. wakeup() may be called from any thread or a signal handler.
-struct ConsumerShared {
+struct ConsumerShared : SharedSignals {
   ConsumerShared(ResetPolicy reset, const Clock& clock, client::MetricsWindow window = {})
-      : subscriptions(reset), metrics{window}, wake(clock) {}
+      : SharedSignals(clock), subscriptions(reset), metrics{window} {}
 
-  mutable Mutex mutex;
   SubscriptionState subscriptions KLAMM_GUARDED_BY(mutex);
   FetchBuffer fetched KLAMM_GUARDED_BY(mutex);
   std::deque<GroupEvent> groupEvents KLAMM_GUARDED_BY(mutex);
@@ -65,28 +60,6 @@ struct ConsumerShared {
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
   std::uint64_t departures KLAMM_GUARDED_BY(mutex) = 0;  ///< number of subscriptions that the application has ended
   ConsumerMetrics metrics KLAMM_GUARDED_BY(mutex);
-  std::uint64_t changes KLAMM_GUARDED_BY(mutex) = 0;  ///< incremented by change()
-  bool waiting KLAMM_GUARDED_BY(mutex) = false;
-  bool loopIsWaiting KLAMM_GUARDED_BY(mutex) = false;  ///< the next change makes `ready` readable
-
-  net::Wakeup wake;
-  std::atomic<ReadySignal*> ready{nullptr};  ///< set by the first readyDescriptor()
-  client::PendingCallbacks callbacks;
-  std::atomic<bool> wakeupRequested{false};
-  std::atomic<TimePoint::rep> lastPoll{0};
-  std::atomic<bool> failed{false};  ///< the I/O thread has stopped after an exception
-  Error failure;                    ///< constant once `failed` is set
-
-  /// Ends the application's current and later calls with a fatal error.
-  void fail(const Error& error) KLAMM_EXCLUDES(mutex) {
-    {
-      const MutexLock lock(mutex);
-      failure = error;
-      failed.store(true, std::memory_order_release);
-      notify();
-    }
-    callbacks.failAll(error);
-  }
 
   /// Returns true if partitions were lost and poll() has not reported it yet.
   [[nodiscard]] bool lossIsUnreported() const KLAMM_REQUIRES(mutex) {
@@ -96,16 +69,6 @@ struct ConsumerShared {
   /// Returns true if a transaction should not begin, because the group may refuse the application's generation.
   [[nodiscard]] bool holdsForRejoin() const KLAMM_REQUIRES(mutex) {
     return holdsForTransactions && (isRebalancing || !groupEvents.empty());
-  }
-  /// Records a change. Returns true if the application is waiting; the caller must then call wake.signal(). Prefer to
-  /// signal after unlocking, because the woken thread takes the lock immediately.
-  [[nodiscard]] bool change() KLAMM_REQUIRES(mutex) {
-    ++changes;
-    if (std::exchange(loopIsWaiting, false)) ready.load()->readyAt(ReadySignal::kNow);
-    return std::exchange(waiting, false);
-  }
-  void notify() KLAMM_REQUIRES(mutex) {
-    if (change()) wake.signal();
   }
   /// Queues an error for poll() to throw. Ignores duplicates of a queued error.
   void raise(Error error) KLAMM_REQUIRES(mutex) { raise(RaisedError{.error = std::move(error)}); }

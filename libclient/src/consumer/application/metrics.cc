@@ -33,23 +33,6 @@ std::vector<PartitionLag> knownLags(const AssignedPartitions& partitions, bool r
   return lags;
 }
 
-/// As in Java, returns whole seconds, or -1 if the event has never happened.
-std::int64_t secondsSince(std::optional<TimePoint> event, TimePoint now) {
-  return event ? std::chrono::duration_cast<std::chrono::seconds>(now - *event).count() : -1;
-}
-
-void addFetchMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now) {
-  group.add("records-consumed-total", metrics.records);
-  group.add("bytes-consumed-total", metrics.bytes);
-  group.add("fetch-total", metrics.fetches);
-  client::WindowedStat::Summary records = metrics.fetchRecords.summary(now);
-  records.sum += static_cast<double>(metrics.records - metrics.recordsAtLastFetch);
-  group.add("records-per-request-avg", records.average());
-  group.addSummary("fetch-latency", metrics.fetchLatency.summary(now));
-  group.addSummary("fetch-size", metrics.fetchBytes.summary(now));
-  group.addSummary("fetch-throttle-time", metrics.fetchThrottleTime.summary(now));
-}
-
 void addMemberMetrics(const client::MetricGroup& group, const ConsumerMetrics& metrics, TimePoint now) {
   group.add("last-heartbeat-seconds-ago", secondsSince(metrics.heartbeatSentAt, now));
   group.add("commit-total", metrics.commits);

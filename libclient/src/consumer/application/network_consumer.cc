@@ -71,9 +71,7 @@ TimePoint NetworkConsumer::deadlineOf(Timeout timeout) const {
 
 void NetworkConsumer::wakeup() noexcept {
   if (!home_.isHere()) return;  // the descriptor is shared with the parent
-  shared_->wakeupRequested.store(true);
-  shared_->wake.signal();
-  if (ReadySignal* ready = shared_->ready.load()) ready->readyAt(ReadySignal::kNow);
+  shared_->requestWakeup();
 }
 
 // ---- subscription ---------------------------------------------------------------------------------------------------

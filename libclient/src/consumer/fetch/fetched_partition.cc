@@ -179,15 +179,9 @@ detail::RecordRun FetchedPartition::describe(const record::RecordReader::Run& pa
   const auto& bytes = records_.bytes().owner();
   if (!memory_ || memory_->bytes != bytes) memory_ = std::make_shared<const Memory>(Memory{bytes, source_.partition});
   if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
-  const bool logAppendTime = header_.timestampType() == record::TimestampType::LogAppendTime;
-  const auto type = logAppendTime ? TimestampType::LogAppendTime : TimestampType::CreateTime;
-  return {.first = passed.first,
-          .count = passed.count,
-          .leaderEpoch = header_.partitionLeaderEpoch,
-          .baseOffset = header_.baseOffset,
-          .baseTimestamp = logAppendTime ? header_.maxTimestamp : header_.baseTimestamp,
-          .timestampType = header_.magic == 0 ? TimestampType::NoTimestampType : type,
-          .owner = static_cast<std::uint32_t>(out.owners.size() - 1)};
+  detail::RecordRun run = runOf(header_, passed);
+  run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);
+  return run;
 }
 
 bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder) {

@@ -34,6 +34,19 @@ struct FetchedSource {
 /// Maximum decompressed batch size. Real batches are smaller, so a larger one is treated as an attack.
 inline constexpr std::size_t kMaxDecompressedBatch = std::size_t{256} * 1024 * 1024;
 
+/// Describes validated records of a batch. The caller sets the owner.
+[[nodiscard]] inline detail::RecordRun runOf(const record::BatchHeader& header,
+                                             const record::RecordReader::Run& passed) noexcept {
+  const bool logAppendTime = header.timestampType() == record::TimestampType::LogAppendTime;
+  const auto type = logAppendTime ? TimestampType::LogAppendTime : TimestampType::CreateTime;
+  return {.first = passed.first,
+          .count = passed.count,
+          .leaderEpoch = header.partitionLeaderEpoch,
+          .baseOffset = header.baseOffset,
+          .baseTimestamp = logAppendTime ? header.maxTimestamp : header.baseTimestamp,
+          .timestampType = header.magic == 0 ? TimestampType::NoTimestampType : type};
+}
+
 /// Takes records out of fetched batches. arrive() walks the batch headers (and checksums), take() the records.
 ///
 ///     fetchOffset --> | batch | batch | control | batch (aborted) | batch | cut off |

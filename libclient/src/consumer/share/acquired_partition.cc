@@ -1,0 +1,274 @@
+#include "consumer/share/acquired_partition.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <utility>
+
+#include "base/bytes.h"
+#include "client/cause.h"
+#include "consumer/fetch/fetched_partition.h"
+#include "record/message_set.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// Leaves room for a batch's offset deltas.
+constexpr std::int64_t kHighestShareOffset = INT64_MAX - INT32_MAX - 1;
+
+/// Returns disjoint, valid ranges in descending order.
+std::vector<AcquiredPartition::Range> disjointRanges(std::vector<AcquiredPartition::Range> ranges) {
+  std::ranges::sort(ranges, {}, &AcquiredPartition::Range::firstOffset);
+  std::int64_t next = 0;
+  for (auto& range : ranges) {
+    range.firstOffset = std::max(range.firstOffset, next);
+    range.lastOffset = std::min(range.lastOffset, kHighestShareOffset);
+    range.deliveryCount = std::max<std::int16_t>(range.deliveryCount, 1);
+    next = std::max(next, range.lastOffset + 1);
+  }
+  std::erase_if(ranges, [](const auto& range) { return range.firstOffset > range.lastOffset; });
+  std::ranges::reverse(ranges);
+  return ranges;
+}
+
+}  // namespace
+
+AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs)
+    : acquisition_(std::make_shared<const Acquisition>(std::move(acquisition))),
+      lockTimeout_(acquisition_->lockTimeout),
+      checkCrcs_(checkCrcs),
+      batches_(std::move(batches)),
+      ranges_(disjointRanges(std::move(ranges))) {}
+
+// ---- batches --------------------------------------------------------------------------------------------------------
+
+std::size_t AcquiredPartition::open(std::size_t records, std::size_t maxBytes) {
+  if (count(State::Done) == entries_.size()) {
+    entries_.clear();
+    opened_.clear();
+    counts_ = {};
+  }
+  std::size_t bytes = 0;
+  while (!ranges_.empty() && !batches_.rest().empty() && !damage_ && count(State::Unread) < records &&
+         bytes < maxBytes) {
+    const record::BatchReader before = batches_;
+    try {
+      bytes += record::startsWithMessage(batches_.rest()) ? openMessages() : openBatch();
+    } catch (...) {
+      batches_ = before;  // otherwise the batch's records would count as gaps
+      throw;
+    }
+  }
+  if (batches_.rest().empty()) skipTo(INT64_MAX, kGap);
+  return bytes;
+}
+
+std::size_t AcquiredPartition::openBatch() {
+  const auto next = batches_.next();
+  const std::optional<record::RecordBatchView> batch = next.value_or(std::nullopt);
+  if (!batch) {
+    batches_ = record::BatchReader(Buffer());
+    noteDamage(next ? Error(ErrorCode::CorruptMessage, "the batch is truncated") : next.error(),
+               AcknowledgeType::Release);
+    return 0;
+  }
+  if (const Status checked = checkCrcs_ ? batch->checkCrc() : Status(); !checked) {
+    noteDamage(checked.error(), AcknowledgeType::Reject);
+    return 0;
+  }
+  const record::BatchHeader& header = batch->header();
+  if (header.baseOffset < 0 || header.baseOffset > kHighestShareOffset || header.lastOffsetDelta < 0 ||
+      header.count < 0) {
+    noteDamage({ErrorCode::CorruptMessage, "the batch has invalid offsets or an invalid record count"},
+               AcknowledgeType::Release);
+    return 0;
+  }
+  if (header.isControl() || header.lastOffset() < ranges_.back().firstOffset) return 0;
+  auto records = batch->records(kMaxDecompressedBatch);
+  if (records) return index(header, std::move(*records));
+  noteDamage(records.error(), AcknowledgeType::Release);  // another member may be able to read it
+  return 0;
+}
+
+std::size_t AcquiredPartition::openMessages() {
+  const Buffer rest = batches_.rest();
+  auto converted = record::convertMessages(rest, checkCrcs_, kMaxDecompressedBatch);
+  const std::size_t size = converted ? converted->header.sizeInBytes() : rest.size();
+  batches_ = record::BatchReader(rest.slice(size));
+  for (std::size_t at = 0; converted && at < size;) {  // the conversion checks only inner messages
+    const auto message = record::readMessage(rest.slice(at), checkCrcs_).value_or(std::nullopt);
+    if (!message) converted = klamm::fail(ErrorCode::CorruptMessage, "a message has a wrong CRC");
+    at += message ? message->sizeInBytes : 0;
+  }
+  if (converted) return index(converted->header, {converted->header, std::move(converted->records)});
+  noteDamage(converted.error(), AcknowledgeType::Release);
+  return 0;
+}
+
+std::size_t AcquiredPartition::index(const record::BatchHeader& header, record::RecordReader records) {
+  const record::RecordReader::Run passed = records.pass(ranges_.back().firstOffset, SIZE_MAX);
+  const detail::RecordRun run = runOf(header, passed);
+  const auto batch = static_cast<std::uint32_t>(opened_.size());
+  using Memory = std::pair<Buffer, std::shared_ptr<const Acquisition>>;
+  opened_.push_back({run, std::make_shared<const Memory>(records.bytes(), acquisition_)});
+  const std::byte* at = run.first;
+  for (std::int32_t i = 0; i < run.count; ++i) {
+    const detail::RawRecord raw = detail::decodeRecord(run, at);
+    if (!ranges_.empty() && ranges_.back().firstOffset < raw.offset) skipTo(raw.offset, kGap);
+    if (ranges_.empty()) break;
+    if (Range& range = ranges_.back(); range.firstOffset == raw.offset) {
+      const auto size = static_cast<std::uint32_t>(raw.end - at);
+      entries_.push_back({raw.offset, at, size, batch, range.deliveryCount, State::Unread, kGap});
+      ++counts_[static_cast<std::size_t>(State::Unread)];
+      if (range.firstOffset++ == range.lastOffset) ranges_.pop_back();
+    }
+    at = raw.end;
+  }
+  if (const Status read = records.status(); !read && !ranges_.empty())
+    noteDamage(read.error(), AcknowledgeType::Release);
+  return records.bytes().size();
+}
+
+void AcquiredPartition::skipTo(std::int64_t end, AcknowledgeType outcome) {
+  while (!ranges_.empty() && ranges_.back().firstOffset < end) {
+    Range& range = ranges_.back();
+    appendOutcome(recordless_, {range.firstOffset, std::min(range.lastOffset, end - 1), outcome, false});
+    range.firstOffset = end;
+    if (range.lastOffset < end) ranges_.pop_back();
+  }
+}
+
+/// The damaged batch's own header may be wrong about its last offset.
+void AcquiredPartition::noteDamage(const Error& error, AcknowledgeType outcome) {
+  const Buffer& rest = batches_.rest();
+  const std::int64_t end = rest.size() < sizeof(std::int64_t) ? INT64_MAX : loadBigEndian<std::int64_t>(rest.data());
+  if (end <= ranges_.back().firstOffset) return;  // it has none of this member's records
+  damage_ =
+      Error(error.code(), fmt::format("reading {} at offset {}: {}; the batch's records are {}",
+                                      acquisition_->name.toString(), ranges_.back().firstOffset, client::causeOf(error),
+                                      outcome == AcknowledgeType::Reject ? "rejected" : "released"));
+  skipTo(end, outcome);
+}
+
+Error AcquiredPartition::takeDamage() { return std::exchange(damage_, {}); }
+
+// ---- delivery -------------------------------------------------------------------------------------------------------
+
+bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::RecordDecoder* decoder) const {
+  const auto continuesRun = [state](const Entry& last, const Entry& next) {
+    return next.state == state && next.batch == last.batch && next.at == last.at + last.size &&
+           next.deliveryCount == last.deliveryCount;
+  };
+  detail::PartitionRun added{.partition = {acquisition_, &acquisition_->name}, .firstRun = out.runs.size()};
+  bool isWhole = true;
+  for (std::size_t i = 0; i < entries_.size() && isWhole; ++i) {
+    const Entry& first = entries_[i];
+    if (first.state != state) continue;
+    std::int32_t length = 1;
+    for (; i + 1 < entries_.size() && continuesRun(entries_[i], entries_[i + 1]); ++i) ++length;
+    const OpenBatch& batch = opened_[first.batch];
+    if (out.owners.empty() || out.owners.back() != batch.owner) out.owners.push_back(batch.owner);
+    detail::RecordRun run = batch.run;
+    run.first = first.at;
+    run.count = length;
+    run.deliveryCount = first.deliveryCount;
+    run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);
+    if (decoder != nullptr) run.count = decoder->decode(acquisition_->name, run, batch.owner, out.count);
+    isWhole = run.count == length;
+    if (run.count > 0) out.runs.push_back(run);
+    out.count += static_cast<std::size_t>(run.count);
+    added.count += static_cast<std::size_t>(run.count);
+  }
+  added.runCount = out.runs.size() - added.firstRun;
+  if (added.count > 0) out.partitions.push_back(std::move(added));
+  return isWhole;
+}
+
+std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcept {
+  std::size_t bytes = 0;
+  for (auto entry = entries_.begin(); records > 0; ++entry) {
+    if (entry->state != state) continue;
+    move(*entry, State::Delivered);
+    bytes += entry->size;
+    --records;
+  }
+  return bytes;
+}
+
+void AcquiredPartition::releaseFirst(State state) noexcept {
+  const auto first = std::ranges::find(entries_, state, &Entry::state);
+  decide(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
+}
+
+void AcquiredPartition::returnDelivered() noexcept {
+  for (Entry& entry : entries_) {
+    if (entry.state == State::Delivered) move(entry, State::Returning);
+  }
+}
+
+// ---- outcomes -------------------------------------------------------------------------------------------------------
+
+void AcquiredPartition::move(Entry& entry, State to) noexcept {
+  --counts_[static_cast<std::size_t>(entry.state)];
+  ++counts_[static_cast<std::size_t>(to)];
+  kStates.move(entry.state, to);
+}
+
+void AcquiredPartition::decide(std::size_t at, AcknowledgeType outcome) noexcept {
+  move(entries_[at], State::Decided);
+  entries_[at].outcome = outcome;
+  firstDecided_ = std::min(firstDecided_, at);
+}
+
+std::size_t AcquiredPartition::find(std::int64_t offset) const noexcept {
+  if (entries_.empty() || offset < entries_.front().offset) return 0;
+  const auto withoutGaps = static_cast<std::size_t>(offset - entries_.front().offset);
+  if (withoutGaps < entries_.size() && entries_[withoutGaps].offset == offset) return withoutGaps;
+  return static_cast<std::size_t>(std::ranges::lower_bound(entries_, offset, {}, &Entry::offset) - entries_.begin());
+}
+
+bool AcquiredPartition::acknowledge(std::int64_t offset, AcknowledgeType type) noexcept {
+  const std::size_t at = find(offset);
+  if (at == entries_.size() || entries_[at].offset != offset) return false;
+  const State state = entries_[at].state;
+  if (state != State::Delivered && state != State::Decided) return false;
+  if (state == State::Delivered || type != AcknowledgeType::Renew) decide(at, type);
+  return true;
+}
+
+void AcquiredPartition::acceptDelivered() noexcept {
+  for (std::size_t at = 0; count(State::Delivered) > 0; ++at) {
+    if (entries_[at].state == State::Delivered) decide(at, AcknowledgeType::Accept);
+  }
+}
+
+void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out) {
+  std::vector<OutcomeRange> ranges = recordless_;
+  for (std::size_t at = firstDecided_, left = count(State::Decided); left > 0; ++at) {
+    const Entry& entry = entries_[at];
+    if (entry.state != State::Decided) continue;
+    appendOutcome(ranges, {entry.offset, entry.offset, entry.outcome});
+    --left;
+  }
+  if (ranges.empty()) return;
+  std::ranges::sort(ranges, {}, &OutcomeRange::first);
+  out.push_back({.acquisition = acquisition_, .ranges = std::move(ranges)});
+  // Nothing can throw from here on.
+  recordless_.clear();
+  for (std::size_t at = std::exchange(firstDecided_, SIZE_MAX); count(State::Decided) > 0; ++at) {
+    Entry& entry = entries_[at];
+    if (entry.state == State::Decided)
+      move(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);
+  }
+}
+
+void AcquiredPartition::onResult(const Acknowledgements& result) noexcept {
+  for (const OutcomeRange& range : result.ranges) {
+    if (range.type != AcknowledgeType::Renew) continue;
+    if (result.lockTimeout) lockTimeout_ = result.lockTimeout;
+    for (std::size_t at = find(range.first); at < entries_.size() && entries_[at].offset <= range.last; ++at)
+      move(entries_[at], result.error ? State::Done : State::Returning);
+  }
+}
+
+}  // namespace klamm::consumer

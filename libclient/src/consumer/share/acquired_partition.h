@@ -1,0 +1,121 @@
+#pragma once
+// The records that one ShareFetch acquired from one partition, from their arrival to their acknowledgement.
+
+#include <klamm/detail/fetched_records.h>
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "base/state_table.h"
+#include "consumer/share/acknowledgements.h"
+#include "protocol/78_share_fetch.h"
+#include "record/batch.h"
+
+namespace klamm::consumer {
+
+/// A response has whole batches, but only the offsets in its acquired ranges belong to this member. This class skips
+/// the other records, and acknowledges acquired offsets without a record as gaps. Each record has a state:
+///
+///     Unread, Returning -> Delivered  poll() returns it
+///     Unread, Returning -> Decided    it cannot be deserialized
+///     Delivered         -> Decided    the application acknowledges it
+///     Delivered         -> Returning  the result of an asyncPoll() was dropped
+///     Decided           -> Done       its outcome is sent
+///     Decided           -> Renewing   its renewal is sent
+///     Renewing          -> Returning  the broker has renewed the lock
+///     Renewing          -> Done       the renewal has failed
+///
+/// Threading: created on the I/O thread, then handed over to the application's thread.
+class AcquiredPartition {
+ public:
+  enum class State : std::uint8_t { Unread, Delivered, Decided, Renewing, Returning, Done };
+  static constexpr StateTable<State, 6> kStates = {
+      "AcquiredPartition",
+      {
+          {State::Unread, "Unread", {State::Delivered, State::Decided}},
+          {State::Delivered, "Delivered", {State::Decided, State::Returning}},
+          {State::Decided, "Decided", {State::Renewing, State::Done}},
+          {State::Renewing, "Renewing", {State::Returning, State::Done}},
+          {State::Returning, "Returning", {State::Delivered, State::Decided}},
+          {State::Done, "Done", {}},
+      },
+  };
+  using Range = protocol::ShareFetchResponse::AcquiredRecords;
+
+  AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs);
+
+  [[nodiscard]] const Acquisition& acquisition() const noexcept { return *acquisition_; }
+  [[nodiscard]] std::optional<Millis> lockTimeout() const noexcept { return lockTimeout_; }
+  [[nodiscard]] std::size_t count(State state) const noexcept { return counts_[static_cast<std::size_t>(state)]; }
+  /// Returns true if records, batches or a damaged batch are left for poll().
+  [[nodiscard]] bool hasUnread() const noexcept { return count(State::Unread) > 0 || !ranges_.empty() || damage_; }
+  [[nodiscard]] bool isFinished() const noexcept {
+    return count(State::Done) == entries_.size() && !hasUnread() && recordless_.empty();
+  }
+
+  /// Opens batches until `records` are Unread, `maxBytes` are open or one is damaged. Returns the bytes that it opened.
+  std::size_t open(std::size_t records, std::size_t maxBytes);
+  /// Adds the records in this state to `out`, and leaves their state. Returns false if the decoder has rejected one.
+  [[nodiscard]] bool offer(State state, detail::FetchedRecords& out, detail::RecordDecoder* decoder) const;
+  /// Makes the first `records` in this state Delivered, and returns their size in bytes.
+  std::size_t deliver(State state, std::size_t records) noexcept;
+  /// Releases the first record in this state.
+  void releaseFirst(State state) noexcept;
+  /// Returns the error of the batch at which open() stopped, if any, and lets open() continue.
+  [[nodiscard]] Error takeDamage();
+
+  /// Returns false if the record is neither Delivered nor Decided.
+  [[nodiscard]] bool acknowledge(std::int64_t offset, AcknowledgeType type) noexcept;
+  void acceptDelivered() noexcept;
+  void returnDelivered() noexcept;
+  /// Appends the outcomes that have not been taken yet, if there are any.
+  void takeAcknowledgements(std::vector<Acknowledgements>& out);
+  /// Ends the renewals in `result`.
+  void onResult(const Acknowledgements& result) noexcept;
+
+ private:
+  struct Entry {
+    std::int64_t offset;
+    const std::byte* at;
+    std::uint32_t size;
+    std::uint32_t batch;  ///< index into opened_
+    std::int16_t deliveryCount;
+    State state;
+    AcknowledgeType outcome;
+  };
+  struct OpenBatch {
+    detail::RecordRun run;  ///< all of its records
+    std::shared_ptr<const void> owner;
+  };
+
+  [[nodiscard]] std::size_t openBatch();
+  [[nodiscard]] std::size_t openMessages();
+  [[nodiscard]] std::size_t index(const record::BatchHeader& header, record::RecordReader records);
+  /// Gives this outcome to the remaining acquired offsets below `end`.
+  void skipTo(std::int64_t end, AcknowledgeType outcome);
+  /// Gives up the acquired offsets before the next batch.
+  void noteDamage(const Error& error, AcknowledgeType outcome);
+  /// Returns the index of the first entry at or after an offset.
+  [[nodiscard]] std::size_t find(std::int64_t offset) const noexcept;
+  void move(Entry& entry, State to) noexcept;
+  void decide(std::size_t at, AcknowledgeType outcome) noexcept;
+
+  std::shared_ptr<const Acquisition> acquisition_;
+  std::optional<Millis> lockTimeout_;
+  bool checkCrcs_;
+  record::BatchReader batches_;
+  std::vector<Range> ranges_;  ///< the acquired offsets that open() has not reached; the lowest range is the last
+  Error damage_;
+
+  std::vector<OpenBatch> opened_;
+  std::vector<Entry> entries_;  ///< ascending
+  std::array<std::size_t, 6> counts_ = {};
+  std::size_t firstDecided_ = SIZE_MAX;   ///< spares a commit after each record a scan of all records
+  std::vector<OutcomeRange> recordless_;  ///< gaps and damaged batches
+};
+
+}  // namespace klamm::consumer

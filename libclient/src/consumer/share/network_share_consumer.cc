@@ -1,0 +1,559 @@
+#include "consumer/share/network_share_consumer.h"
+
+#include <klamm/serializer.h>
+
+#include <algorithm>
+#include <exception>
+#include <iterator>
+#include <stop_token>
+#include <utility>
+
+#include "base/check.h"
+#include "base/time_limit.h"
+#include "client/cause.h"
+#include "client/checked_config.h"
+#include "client/config_table.h"
+#include "consumer/application/at_end.h"
+#include "consumer/application/first_exception.h"
+
+namespace klamm::consumer {
+namespace {
+
+using RecordState = HeldRecords::State;
+
+/// How long close() waits for its sessions, or looks for the coordinator, before the member leaves or gives up.
+constexpr Millis kShareLeaveDelay{2000};
+/// The callback gets no more offsets without a record than this, because a broker can claim any number of them.
+constexpr std::uint64_t kMaxReportedOffsets = 1'000'000;
+
+Error forkedShareConsumerError() {
+  return {ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there"};
+}
+
+class SharePollCall final : public detail::Interruptible {
+ public:
+  SharePollCall(const SharedSignals& shared, const std::stop_token& stop) noexcept : shared_(shared), stop_(stop) {}
+  bool isInterrupted() const noexcept override { return shared_.wakeupRequested.load() || stop_.stop_requested(); }
+
+ private:
+  const SharedSignals& shared_;
+  const std::stop_token& stop_;
+};
+
+}  // namespace
+
+/// Detects a call from a second thread, a callback or a forked child, or after close(). Threading: one thread.
+class NetworkShareConsumer::Guard {
+ public:
+  explicit Guard(NetworkShareConsumer& backend, bool rearms = true)
+      : backend_(backend),
+        rearms_(rearms),
+        entered_(backend.home_.isHere() &&
+                 backend.user_.compare_exchange_strong(user_, std::this_thread::get_id(), std::memory_order_acquire)) {}
+  ~Guard() {
+    if (!entered_) return;
+    if (rearms_ && backend_.ready_) backend_.rearm();
+    backend_.user_.store({}, std::memory_order_release);
+  }
+  Guard(const Guard&) = delete;
+  Guard& operator=(const Guard&) = delete;
+
+  /// Returns true if this thread may use the consumer's state, even if the consumer is closed or has failed.
+  [[nodiscard]] bool entered() const noexcept { return entered_; }
+  [[nodiscard]] bool isOpen() const noexcept { return entered_ && !backend_.closeBy_ && !backend_.shared_.failed; }
+  /// Returns why isOpen() is false.
+  [[nodiscard]] Error error() const {
+    if (!backend_.home_.isHere()) return forkedShareConsumerError();
+    if (user_ == std::this_thread::get_id())
+      return {ErrorCode::IllegalState, "a callback or deserializer must not call its share consumer"};
+    if (!entered_) return {ErrorCode::ConcurrentModification, "the consumer is not safe for use by several threads"};
+    return backend_.closeBy_ ? Error(ErrorCode::Closed, "this consumer has already been closed")
+                             : backend_.shared_.failure;
+  }
+
+ private:
+  NetworkShareConsumer& backend_;
+  std::thread::id user_;  ///< the thread that was already inside, if any
+  bool rearms_;
+  bool entered_;
+};
+
+NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_ptr<client::Client> client)
+    : settings_(std::move(settings)),
+      client_(std::move(client)),
+      clock_(client_->loop().clock()),
+      shared_(clock_, settings_.client.metricsWindow),
+      engine_(settings_, shared_, *client_) {
+  client_->onFailure([this](const Error& error) { shared_.fail(error); });
+}
+
+void NetworkShareConsumer::operator delete(NetworkShareConsumer* backend, std::destroying_delete_t) {
+  if (!backend->home_.isHere()) return;
+  backend->~NetworkShareConsumer();
+  ::operator delete(backend);
+}
+
+NetworkShareConsumer::~NetworkShareConsumer() {
+  try {
+    (void)close(std::chrono::seconds(30));
+  } catch (...) {
+    client_->log().warn("closing the share consumer: a callback threw, or memory ran out");
+  }
+  client_->close();
+}
+
+Error NetworkShareConsumer::subscribe(std::vector<std::string> topics) {
+  const Guard guard(*this);
+  if (!guard.isOpen()) return guard.error();
+  for (const std::string& topic : topics) {
+    if (topic.find_first_not_of(" \t\r\n") == std::string::npos)
+      return {ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic"};
+  }
+  std::set<std::string> wanted(topics.begin(), topics.end());
+  if (wanted == topics_) return {};
+  topics_ = std::move(wanted);
+  {
+    const MutexLock lock(shared_.mutex);
+    shared_.needsJoin = true;
+    shared_.wantsRecords = false;
+    shared_.errors.clear();
+    if (!topics_.empty()) return {};
+    shared_.subscription.emplace();
+  }
+  postRun();
+  return {};
+}
+
+Error NetworkShareConsumer::subscription(std::vector<std::string>& out) {
+  const Guard guard(*this);
+  if (!guard.isOpen()) return guard.error();
+  out.assign(topics_.begin(), topics_.end());
+  return {};
+}
+
+// ---- waiting --------------------------------------------------------------------------------------------------------
+
+TimePoint NetworkShareConsumer::dueAt() const {
+  constexpr TimePoint now = ReadySignal::kNow;
+  if (isClosed_ || shared_.failed || shared_.hasClosed) return now;
+  if (closeBy_) return *closeBy_;
+  if (topics_.empty()) return wasSubscribed_ ? now : ReadySignal::kNever;
+  if (shared_.needsJoin || !shared_.errors.empty() || !shared_.finished.empty() || !shared_.acquired.empty())
+    return now;
+  const bool awaitsRenewals = held_.count(RecordState::Renewing) > 0 && !held_.canTake() &&
+                              held_.count(RecordState::Delivered) + held_.count(RecordState::Decided) == 0;
+  if (isRunDue_ || (!shared_.wantsRecords && !awaitsRenewals)) return now;
+  return shared_.polledAt() + std::max(settings_.maxPollInterval / 3, Millis(1));
+}
+
+/// Holds the lock throughout, so that a change is either seen here or signals afterwards.
+void NetworkShareConsumer::rearm() noexcept {
+  const MutexLock lock(shared_.mutex);
+  const TimePoint due = std::min(dueAt(), readyBy_);
+  shared_.loopIsWaiting = due != ReadySignal::kNow && (!topics_.empty() || closeBy_);
+  ready_->readyAt(due);
+  // wakeup() takes no lock, so its signal may have just been overwritten.
+  if (!topics_.empty() && !closeBy_ && shared_.wakeupRequested.load()) ready_->readyAt(ReadySignal::kNow);
+}
+
+void NetworkShareConsumer::awaitWork(TimePoint deadline) {
+  {
+    const MutexLock lock(shared_.mutex);
+    deadline = std::min(deadline, dueAt());
+    if (deadline == ReadySignal::kNow) return;
+    shared_.waiting = true;
+  }
+  shared_.wake.waitUntil(deadline);
+}
+
+void NetworkShareConsumer::postRun() {
+  isRunDue_ = true;
+  client_->loop().post([this] { engine_.run(); });
+  isRunDue_ = false;
+}
+
+void NetworkShareConsumer::wakeup() noexcept {
+  if (home_.isHere()) shared_.requestWakeup();  // a child shares the descriptor with its parent
+}
+
+Error NetworkShareConsumer::readyDescriptor(int& out) {
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (!ready_) ready_ = std::make_shared<ReadySignal>();
+  shared_.ready.store(ready_.get());
+  out = ready_->descriptor();
+  return {};
+}
+
+// ---- polling --------------------------------------------------------------------------------------------------------
+
+Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
+  const Guard guard(*this);
+  const bool isClosing = guard.entered() && closeBy_ && !isClosed_;
+  if (!guard.isOpen() && !isClosing) return guard.error();
+  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  KLAMM_CHECK(!options.onlyTakes && options.maxRecords == SIZE_MAX);
+  TimePoint now = clock_.now();
+  const TimePoint deadline = after(now, timeout);
+  readyBy_ = std::min(readyBy_ > now ? readyBy_ : TimePoint::max(), after(now, options.readyWithin));
+  if (isClosing) {
+    runClose(deadline);
+    return {};
+  }
+  if (Error error = beginPoll(now)) return error;
+  const std::stop_callback onStop(options.stop, [this] { shared_.wake.signal(); });
+  while (!options.stop.stop_requested()) {
+    if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
+    if (Error error = pollOnce(out, options); error || out.count > 0 || now >= deadline) return error;
+    awaitWork(deadline);
+    now = clock_.now();
+    shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
+    if (Error error = takeError()) return error;
+  }
+  return {};
+}
+
+/// Has Java's order. So a poll that throws WakeupException has accepted the last records, and close() sends that.
+Error NetworkShareConsumer::beginPoll(TimePoint now) {
+  shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
+  {
+    const MutexLock lock(shared_.mutex);
+    shared_.metrics.pollGap.add(now - std::exchange(pollBegunAt_, now).value_or(now), now);
+  }
+  wasSubscribed_ = !topics_.empty();
+  if (Error error = takeError()) return error;
+  takeResults();
+  finishLastPoll();
+  if (const std::size_t count = held_.count(RecordState::Delivered); count > 0) {
+    return {ErrorCode::IllegalState,
+            "all records must be acknowledged in explicit acknowledgement mode; the last "
+            "poll has " +
+                std::to_string(count) + " without an acknowledgement"};
+  }
+  return wasSubscribed_ ? Error() : Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics");
+}
+
+Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options) {
+  {
+    const MutexLock lock(shared_.mutex);
+    held_.add(shared_.acquired);
+  }
+  takeResults();
+  submit(/*isPoll=*/true);
+  if (!held_.canTake()) return {};
+  Error error = take(out, options);
+  if (!error && out.count == 0) submit(/*isPoll=*/true);  // there were only gaps
+  return error;
+}
+
+Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::PollOptions& options) {
+  const SharePollCall call(shared_, options.stop);
+  detail::RecordDecoder* const decoder = options.decoder;
+  if (decoder != nullptr) decoder->caller = &call;
+  const AtEnd taken([decoder] {
+    if (decoder != nullptr) decoder->caller = nullptr;
+  });
+  const bool isNew = held_.count(RecordState::Returning) == 0;
+  const std::uint64_t bytesBefore = held_.bytesTaken();
+  Error error = held_.take(static_cast<std::size_t>(settings_.maxPollRecords), out, decoder);
+  if (error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->isRecordBad &&
+      call.isInterrupted())
+    return shared_.wakeupRequested.exchange(false) ? Error(ErrorCode::Wakeup) : Error();
+  try {
+    if (options.isAsync) unfinished_.track(out);
+  } catch (...) {
+    held_.returnDelivered();
+    throw;
+  }
+  if (!isNew) return error;
+  const MutexLock lock(shared_.mutex);
+  shared_.metrics.records += out.count;
+  shared_.metrics.bytes += held_.bytesTaken() - bytesBefore;
+  return error;
+}
+
+Error NetworkShareConsumer::takeError() {
+  const MutexLock lock(shared_.mutex);
+  if (shared_.failed) return shared_.failure;
+  if (shared_.errors.empty()) return {};
+  Error error = std::move(shared_.errors.front());
+  shared_.errors.pop_front();
+  return error;
+}
+
+Error NetworkShareConsumer::acquisitionLockTimeoutMs(std::optional<Millis>& out) {
+  const Guard guard(*this, /*rearms=*/false);
+  if (!guard.isOpen()) return guard.error();
+  out = held_.lockTimeout();
+  return {};
+}
+
+// ---- acknowledgements -----------------------------------------------------------------------------------------------
+
+Error NetworkShareConsumer::acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
+                                        AcknowledgeType type) {
+  const Guard guard(*this, /*rearms=*/false);
+  if (!guard.isOpen()) return guard.error();
+  if (!settings_.isExplicit)
+    return {ErrorCode::IllegalState, "acknowledging a record requires share.acknowledgement.mode=explicit"};
+  if (type < AcknowledgeType::Accept || type > AcknowledgeType::Renew)
+    return {ErrorCode::IllegalArgument, "the type of an acknowledgement must be accept, release, reject or renew"};
+  if (held_.acknowledge(topic, partition, offset, type)) return {};
+  return {ErrorCode::IllegalState,
+          fmt::format("cannot acknowledge {}-{} at offset {}: the last poll did not return that record, or its "
+                      "acknowledgement was already sent",
+                      topic, partition, offset)};
+}
+
+void NetworkShareConsumer::finishLastPoll() noexcept {
+  if (!unfinished_.takeDropped().empty()) held_.returnDelivered();
+  unfinished_.forget();
+  if (!settings_.isExplicit) held_.acceptDelivered();
+}
+
+void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit) {
+  held_.takeAcknowledgements(unsent_);
+  {
+    const MutexLock lock(shared_.mutex);
+    const bool joins = isPoll && shared_.needsJoin;
+    const bool fetches = isPoll && held_.empty() && shared_.acquired.empty() && !shared_.wantsRecords;
+    if (!joins && !fetches && unsent_.empty() && !isRunDue_) return;
+    shared_.outgoing.reserve(shared_.outgoing.size() + unsent_.size());
+    if (joins) {
+      shared_.subscription = topics_;
+      shared_.needsJoin = false;
+    }
+    if (fetches) shared_.wantsRecords = true;
+    for (Acknowledgements& one : unsent_) {
+      one.mayJoinFetch = fetches;
+      one.retriesUntil = commit ? commit->deadline : clock_.now() + settings_.client.apiTimeout;
+      one.commit = commit;
+      shared_.metrics.acknowledgementsSent += one.size();
+      shared_.outgoing.push_back(std::move(one));
+    }
+    unsent_.clear();
+  }
+  postRun();
+}
+
+void NetworkShareConsumer::takeResults() {
+  for (;;) {
+    Acknowledgements result;
+    {
+      const MutexLock lock(shared_.mutex);
+      if (shared_.finished.empty()) return;
+      result = std::move(shared_.finished.front());
+      shared_.finished.pop_front();
+    }
+    held_.onResult(result);
+    if (callback_) report(result);
+  }
+}
+
+void NetworkShareConsumer::report(const Acknowledgements& result) {
+  AcknowledgedOffsets all;
+  std::vector<std::int64_t>& offsets = all[result.acquisition->name];
+  offsets.reserve(std::min(result.size(), kMaxReportedOffsets));
+  for (const OutcomeRange& range : result.ranges) {
+    if (!range.hasRecords && offsets.size() + range.size() > kMaxReportedOffsets) continue;
+    for (std::int64_t offset = range.first; offset <= range.last; ++offset) offsets.push_back(offset);
+  }
+  try {
+    callback_(all, result.error);
+  } catch (const std::exception& thrown) {
+    client_->log().error("the acknowledgement callback threw: {}", thrown.what());
+  } catch (...) {
+    client_->log().error("the acknowledgement callback threw");
+  }
+}
+
+Error NetworkShareConsumer::setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) {
+  const Guard guard(*this);
+  if (!guard.isOpen()) return guard.error();
+  if (!callback_) takeResults();  // as in Java, it gets none of the earlier results
+  callback_ = std::move(callback);
+  return {};
+}
+
+Error NetworkShareConsumer::commitAsync() {
+  const Guard guard(*this);
+  if (!guard.isOpen()) return guard.error();
+  takeResults();
+  finishLastPoll();
+  submit(/*isPoll=*/false);
+  return {};
+}
+
+Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsCallback callback) {
+  if (timeout && *timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  takeResults();
+  finishLastPoll();
+  held_.takeAcknowledgements(unsent_);
+  const auto commit = std::make_shared<ShareCommit>();
+  commit->deadline = timeout ? after(clock_.now(), *timeout) : clock_.now() + settings_.client.apiTimeout;
+  for (const Acknowledgements& one : unsent_) {
+    commit->pending.insert(one.acquisition->name);
+    commit->results.try_emplace(one.acquisition->name);
+  }
+  auto finish = [commit, callback = std::move(callback)](const Error& failure) {
+    for (const TopicPartition& name : commit->pending) {
+      if (failure) commit->results[name] = failure;
+    }
+    if (callback) callback(commit->results);
+  };
+  return shared_.callbacks.track(std::move(finish), client_->log(), [&](DoneCallback done) {
+    if (unsent_.empty()) return done({});
+    commit->done = std::move(done);
+    submit(/*isPoll=*/false, commit);
+  });
+}
+
+Error NetworkShareConsumer::commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) {
+  const Guard guard(*this);
+  return guard.isOpen() ? startCommit(timeout, std::move(callback)) : guard.error();
+}
+
+Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& out) {
+  const Guard guard(*this);
+  if (!guard.isOpen()) return guard.error();
+  struct Outcome {
+    AcknowledgementResults results;
+    Error error;
+    std::atomic<bool> isSet = false;
+  };
+  const auto outcome = std::make_shared<Outcome>();
+  Error error = startCommit(timeout, [this, outcome](const AcknowledgementResults& results) {
+    try {
+      outcome->results = results;
+    } catch (const std::bad_alloc&) {
+      outcome->error = client::outOfMemory();
+    }
+    outcome->isSet = true;
+    shared_.wake.signal();
+  });
+  if (error) return error;
+  // As in Java, a wakeup interrupts every commit that sends something. The engine enforces the timeout.
+  while (!outcome->isSet || !outcome->results.empty()) {
+    if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
+    if (outcome->isSet) break;
+    {
+      const MutexLock lock(shared_.mutex);
+      if (shared_.failed) return shared_.failure;
+      shared_.waiting = true;
+    }
+    shared_.wake.waitUntil(TimePoint::max());
+  }
+  takeResults();
+  out = std::move(outcome->results);
+  return outcome->error;
+}
+
+// ---- closing --------------------------------------------------------------------------------------------------------
+
+Error NetworkShareConsumer::beginClose(Millis timeout) {
+  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  const TimePoint now = clock_.now();
+  if (closeBy_) {
+    closeBy_ = std::min(*closeBy_, after(now, timeout));
+    return {};
+  }
+  submit(/*isPoll=*/false);
+  timeout = std::min(timeout, settings_.requestTimeout);
+  closeBy_ = now + timeout;
+  {
+    const MutexLock lock(shared_.mutex);
+    shared_.leaveBy = now + std::min(timeout / 2, kShareLeaveDelay);
+  }
+  postRun();
+  return {};
+}
+
+void NetworkShareConsumer::runClose(TimePoint until) {
+  bool isClean = false;
+  for (;; awaitWork(until)) {
+    const TimePoint now = clock_.now();
+    const MutexLock lock(shared_.mutex);
+    isClean = shared_.hasClosed || shared_.failed;
+    if (dueAt() <= now) break;
+    if (now >= until) return;
+  }
+  if (!isClean)
+    client_->log().warn("closing the share consumer: timed out releasing its records and leaving the group");
+  client_->close();
+  isClosed_ = true;
+  FirstException thrown;
+  thrown.keep([this] { engine_.failAcknowledgements(); });
+  shared_.callbacks.failAll(ErrorCode::Closed);
+  thrown.keep([this] { takeResults(); });
+  held_ = {};
+  for (const DoneCallback& callback : std::exchange(closeCallbacks_, {})) thrown.keep([&] { callback({}); });
+  thrown.rethrow();
+}
+
+Error NetworkShareConsumer::close(Millis timeout) {
+  if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (Error error = beginClose(timeout)) return error;
+  if (!isClosed_) runClose(TimePoint::max());
+  return {};
+}
+
+Error NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
+  const Guard guard(*this);
+  if (!guard.entered()) return guard.error();
+  if (Error error = beginClose(timeout); error || !callback) return error;
+  if (isClosed_)
+    callback({});
+  else
+    closeCallbacks_.push_back(std::move(callback));
+  return {};
+}
+
+/// Takes no Guard, and uses none of the state that belongs to the application's thread.
+Error NetworkShareConsumer::metrics(Metrics& out) {
+  if (!home_.isHere()) return forkedShareConsumerError();
+  const ShareMetrics counted = [this] {
+    const MutexLock lock(shared_.mutex);
+    return shared_.metrics;
+  }();
+  const TimePoint polledAt = shared_.polledAt();
+  const TimePoint now = clock_.now();
+  const auto groupOf = [&](const char* name) {
+    return client::MetricGroup{out, name, {{"client-id", settings_.client.clientId}}};
+  };
+  const client::MetricGroup fetching = groupOf("consumer-share-fetch-manager-metrics");
+  addFetchMetrics(fetching, counted, now);
+  fetching.add("acknowledgements-send-total", counted.acknowledgementsSent);
+  fetching.add("acknowledgements-error-total", counted.acknowledgementsFailed);
+  const client::MetricGroup member = groupOf("consumer-share-coordinator-metrics");
+  member.add("heartbeat-total", counted.heartbeats);
+  member.add("last-heartbeat-seconds-ago", secondsSince(counted.heartbeatSentAt, now));
+  member.add("rebalance-total", counted.rebalances);
+  const client::MetricGroup general = groupOf("consumer-share-metrics");
+  general.add("last-poll-seconds-ago", polledAt == TimePoint() ? -1 : secondsSince(polledAt, now));
+  general.addSummary("time-between-poll", counted.pollGap.summary(now));
+  groupOf("consumer-metrics").addConnections(client_->network().stats());
+  return {};
+}
+
+}  // namespace klamm::consumer
+
+namespace klamm::detail {
+
+std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& config, Error& error) {
+  client::CheckedConfig checked(config, ClientKind::Consumer);
+  auto settings = consumer::ShareSettings::from(checked.config());
+  checked.add(settings);
+  auto client =
+      checked.status().and_then([&] { return client::Client::start(settings->client, client::logOf(config)); });
+  if (!client) {
+    error = client.error();
+    return nullptr;
+  }
+  // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
+  return std::unique_ptr<ShareConsumerBackend>(
+      ::new consumer::NetworkShareConsumer(std::move(*settings), std::move(*client)));
+}
+
+}  // namespace klamm::detail

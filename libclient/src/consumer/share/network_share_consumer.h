@@ -1,0 +1,100 @@
+#pragma once
+// The application thread's half of a share consumer.
+
+#include <klamm/detail/share_backend.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <new>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <thread>
+#include <vector>
+
+#include "base/process.h"
+#include "consumer/application/unfinished_records.h"
+#include "consumer/share/held_records.h"
+#include "consumer/share/share_engine.h"
+
+namespace klamm::consumer {
+
+/// Threading: see ShareConsumerBackend.
+class NetworkShareConsumer final : public detail::ShareConsumerBackend {
+ public:
+  NetworkShareConsumer(ShareSettings settings, std::unique_ptr<client::Client> client);
+  ~NetworkShareConsumer() override;
+  /// Does nothing in a forked child, because the resources belong to the parent.
+  static void operator delete(NetworkShareConsumer* backend, std::destroying_delete_t);
+
+  Error subscribe(std::vector<std::string> topics) override;
+  Error unsubscribe() override { return subscribe({}); }
+  Error subscription(std::vector<std::string>& out) override;
+  Error poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) override;
+  Error acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset, AcknowledgeType type) override;
+  Error commitSync(Timeout timeout, AcknowledgementResults& out) override;
+  Error commitAsync() override;
+  Error setAcknowledgementCommitCallback(AcknowledgementCommitCallback callback) override;
+  Error acquisitionLockTimeoutMs(std::optional<Millis>& out) override;
+  Error metrics(Metrics& out) override;
+  void wakeup() noexcept override;
+  Error close(Millis timeout) override;
+  Error readyDescriptor(int& out) override;
+  /// Points to the ReadySignal, which the simulation waits on.
+  [[nodiscard]] std::weak_ptr<const void> lifetime() const noexcept override { return ready_; }
+  Error commitWithRetries(Timeout timeout, AcknowledgementResultsCallback callback) override;
+  Error closeAsync(Millis timeout, DoneCallback callback) override;
+
+ private:
+  class Guard;
+
+  /// Returns when poll() next has work. It decides both how long poll() waits and when the descriptor is readable.
+  [[nodiscard]] TimePoint dueAt() const KLAMM_REQUIRES(shared_.mutex);
+  void rearm() noexcept;
+  /// Waits until poll() has work or `deadline` has come. May return earlier.
+  void awaitWork(TimePoint deadline);
+  void postRun();
+
+  [[nodiscard]] Error beginPoll(TimePoint now);
+  [[nodiscard]] Error pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Error take(detail::FetchedRecords& out, const detail::PollOptions& options);
+  [[nodiscard]] Error takeError();
+  /// Applies the results of acknowledgements, and passes them to the callback.
+  void takeResults();
+  void report(const Acknowledgements& result);
+  /// Accepts the last poll's records in implicit mode, unless the application never saw them.
+  void finishLastPoll() noexcept;
+  /// Hands the acknowledgements to the engine. With `isPoll`, also joins the group and asks for records if necessary.
+  void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);
+  [[nodiscard]] Error startCommit(Timeout timeout, AcknowledgementResultsCallback callback);
+
+  [[nodiscard]] Error beginClose(Millis timeout);
+  /// Completes the close, unless that takes until after `until`.
+  void runClose(TimePoint until);
+
+  const ShareSettings settings_;
+  const HomeProcess home_;
+  std::shared_ptr<ReadySignal> ready_;  ///< null until readyDescriptor()
+  std::unique_ptr<client::Client> client_;
+  const Clock& clock_;
+  ShareExchange shared_;
+  ShareEngine engine_;
+
+  std::atomic<std::thread::id> user_{};
+  std::set<std::string> topics_;
+  bool wasSubscribed_ = false;  ///< at the last poll
+  HeldRecords held_;
+  UnfinishedRecords unfinished_;
+  std::vector<Acknowledgements> unsent_;
+  bool isRunDue_ = false;  ///< postRun() has run out of memory
+  AcknowledgementCommitCallback callback_;
+  std::optional<TimePoint> pollBegunAt_;
+  TimePoint readyBy_ = TimePoint::max();  ///< see PollOptions::readyWithin
+  std::optional<TimePoint> closeBy_;      ///< set once closing has begun
+  bool isClosed_ = false;
+  std::vector<DoneCallback> closeCallbacks_;
+};
+
+}  // namespace klamm::consumer

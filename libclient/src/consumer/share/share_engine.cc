@@ -1,0 +1,384 @@
+#include "consumer/share/share_engine.h"
+
+#include <iterator>
+#include <set>
+#include <type_traits>
+#include <utility>
+#include <variant>
+
+#include "client/cause.h"
+#include "consumer/needs_report.h"
+
+namespace klamm::consumer {
+namespace {
+
+/// The first version of ShareFetch and ShareAcknowledge with renewals and record_limit.
+constexpr std::int16_t kRenewingVersion = 2;
+
+bool isLastingShareError(ErrorCode code) {
+  return code == ErrorCode::CorruptMessage || (!isRetriable(code) && code != ErrorCode::UnknownServerError);
+}
+
+}  // namespace
+
+ShareEngine::ShareEngine(const ShareSettings& settings, ShareExchange& shared, client::Client& client)
+    : settings_(settings),
+      shared_(shared),
+      client_(client),
+      clock_(client.loop().clock()),
+      group_("share group '" + settings.groupId + "'"),
+      heartbeatLog_(client.log(), {.activity = "send heartbeats to"}),
+      fetchLog_(client.log(), {.activity = "fetch"}),
+      acknowledgeLog_(client.log(), {.activity = "acknowledge records of",
+                                     .advice = "they may be delivered again",
+                                     .warnAfter = Duration::zero()}),
+      coordinator_(client.coordinators(), settings.groupId, settings.requestTimeout,
+                   [this](const Status& found) {
+                     if (!found) perform(membership_.onFailure(found.error(), clock_.now()));
+                     run();
+                   }),
+      membership_(settings, systemRandom()),
+      metadataListener_(client.metadata().addListener(
+          lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(*cluster); }))) {}
+
+ShareEngine::~ShareEngine() { client_.metadata().removeListener(metadataListener_); }
+
+void ShareEngine::run() {
+  if (shared_.failed) return;
+  const TimePoint now = clock_.now();
+  if (std::exchange(isRunning_, true)) return wantBy(now);  // a request has failed at once
+  wakeAt_ = TimePoint::max();
+  step(now);
+  isRunning_ = false;
+  if (wakeAt_ >= timerAt_) return;  // an early timer is cheaper than moving it for each fetch
+  if (timer_ != 0) client_.loop().cancel(timer_);
+  timerAt_ = wakeAt_;
+  timer_ = client_.loop().schedule(timerAt_, lifetime_.guard([this] {
+    timer_ = 0;
+    timerAt_ = TimePoint::max();
+    run();
+  }));
+}
+
+void ShareEngine::step(TimePoint now) {
+  takeRequests();
+  if (!leaveBy_) runMembership(now);
+  if (needsRouting_ || routedAssignment_ != membership_.assignmentVersion()) route(now);
+  runSessions(now);
+  finishCommits(now);
+  if (leaveBy_) runClose(*leaveBy_, now);
+}
+
+void ShareEngine::takeRequests() {
+  std::optional<std::set<std::string>> topics;
+  std::vector<Acknowledgements> outgoing;
+  {
+    const MutexLock lock(shared_.mutex);
+    topics.swap(shared_.subscription);
+    outgoing.swap(shared_.outgoing);
+    wantsRecords_ = shared_.wantsRecords;
+    leaveBy_ = shared_.leaveBy;
+  }
+  enqueue(std::move(outgoing));
+  if (!topics) return;
+  client_.metadata().setTopics({topics->begin(), topics->end()});
+  needsRouting_ = true;
+  if (topics->empty()) return membership_.leave();
+  membership_.join(std::move(*topics));
+}
+
+void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
+  const bool sessionsAreClosed = std::ranges::all_of(sessions_, [](const auto& one) { return one.second.isClosed(); });
+  if (sessionsAreClosed || now >= leaveBy)
+    membership_.leave();
+  else
+    wantBy(leaveBy);
+  runMembership(now);
+  if (!sessionsAreClosed) return;
+  if (membership_.isLeaving()) {
+    if (coordinator_.node()) return;
+    if (now < leaveBy && !coordinator_.isLookupFailing()) return wantBy(now + GroupCoordinatorLink::kWatchInterval);
+    client_.log().info("{}: cannot leave without a coordinator; the session will expire", group_);
+  }
+  const MutexLock lock(shared_.mutex);
+  shared_.hasClosed = true;
+  shared_.notify();
+}
+
+// ---- membership -----------------------------------------------------------------------------------------------------
+
+void ShareEngine::runMembership(TimePoint now) {
+  if (membership_.isActive() && !leaveBy_) {
+    const TimePoint pollBy = shared_.polledAt() + settings_.maxPollInterval;
+    wantBy(pollBy);
+    if (now >= pollBy) {
+      client_.log().warn(
+          "leaving {}: poll() was not called within max.poll.interval.ms ({}); raise it, or lower "
+          "max.poll.records",
+          group_, settings_.maxPollInterval.count());
+      membership_.leave();
+      awaitPoll();
+    }
+  }
+  if (const TimePoint due = membership_.dueAt(); due > now) return wantBy(due);
+  coordinator_.need(now);
+  if (const auto node = coordinator_.node()) sendHeartbeat(*node, now);
+}
+
+void ShareEngine::sendHeartbeat(client::NodeId node, TimePoint now) {
+  using Request = ShareMembership::Request;
+  {
+    const MutexLock lock(shared_.mutex);
+    ++shared_.metrics.heartbeats;
+    shared_.metrics.heartbeatSentAt = now;
+  }
+  ShareMembership::Heartbeat heartbeat = membership_.heartbeat(now);
+  auto respond = [this, node, ticket = std::move(heartbeat.ticket)](const Result<Request::Response>& response) {
+    const client::StallLog::Subject subject(group_);
+    if (const Error error = response ? Error(response->errorCode) : response.error())
+      heartbeatLog_.fail(subject, error, clock_.now(), {.node = node});
+    else
+      heartbeatLog_.succeed(subject, clock_.now());
+    ShareMembership::Actions actions = membership_.onResponse(ticket, response, clock_.now());
+    if (actions.forgetCoordinator) coordinator_.wrong(node);
+    perform(std::move(actions));
+    run();
+  };
+  client_.network().send<Request>(node, client::Channel::Coordinator, std::move(heartbeat.request),
+                                  {.timeout = settings_.requestTimeout}, lifetime_.guard(std::move(respond)));
+}
+
+void ShareEngine::perform(ShareMembership::Actions actions) {
+  if (actions.loss) client_.log().warn("lost the membership of {}: {}; joining again", group_, actions.loss.message());
+  if (!actions.report) return;
+  shared_.raise(std::move(actions.report));
+  if (!membership_.isActive()) awaitPoll();
+}
+
+void ShareEngine::awaitPoll() {
+  const MutexLock lock(shared_.mutex);
+  shared_.needsJoin = true;
+  shared_.notify();
+}
+
+void ShareEngine::clusterChanged(const client::ClusterSnapshot& cluster) {
+  needsRouting_ = true;
+  run();
+  for (const std::string& name : membership_.topics()) {
+    const client::TopicMetadata* topic = cluster.topic(name);
+    const ErrorCode code = topic == nullptr ? ErrorCode::None : topic->error;
+    if (code == ErrorCode::InvalidTopicException || code == ErrorCode::TopicAuthorizationFailed)
+      shared_.raise(client::errorAbout(code, "topic '" + name + "'"));
+  }
+}
+
+void ShareEngine::route(TimePoint now) {
+  const client::Snapshot cluster = client_.metadata().snapshot();
+  std::map<client::NodeId, SharePartitions> byLeader;
+  std::string names;
+  bool isComplete = true;
+  for (const SharePartitionId& id : membership_.assignment()) {
+    const client::TopicMetadata* topic = cluster->topic(id.topic);
+    isComplete = isComplete && topic != nullptr;
+    if (topic == nullptr || !membership_.topics().contains(topic->name)) continue;
+    const TopicPartition name{topic->name, id.partition};
+    names.append(" ").append(name.toString());
+    const client::PartitionMetadata* partition = cluster->partition(name.topic, name.partition);
+    if (partition != nullptr && partition->leader >= 0 && client_.network().node(partition->leader)) {
+      byLeader[partition->leader].emplace(id, name);
+      sessions_.try_emplace(partition->leader, settings_, membership_.memberId(), partition->leader);
+    } else {
+      fetchLog_.fail(name, ErrorCode::LeaderNotAvailable, now);
+      isComplete = false;
+    }
+  }
+  for (auto& [node, session] : sessions_) session.assign(std::move(byLeader[node]));
+  needsRouting_ = false;
+  if (!isComplete) client_.metadata().requestUpdate("the leader of an assigned partition is unknown");
+  if (std::exchange(loggedAssignment_, names) != names)
+    client_.log().info("{}: assigned:{}", group_, names.empty() ? " no partitions" : names);
+  const bool isNew =
+      std::exchange(routedAssignment_, membership_.assignmentVersion()) != membership_.assignmentVersion();
+  const MutexLock lock(shared_.mutex);
+  if (isNew && membership_.isActive()) ++shared_.metrics.rebalances;
+}
+
+// ---- sessions -------------------------------------------------------------------------------------------------------
+
+client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
+  client::NodeId chosen = -1;
+  for (const auto& [node, session] : sessions_) {
+    if (session.isAcquiring()) return node;
+    if (session.assigned().empty() || session.retryAt() > now) continue;
+    if (chosen < 0 || (chosen <= lastAcquiring_ && node > lastAcquiring_)) chosen = node;
+  }
+  return chosen;
+}
+
+void ShareEngine::runSessions(TimePoint now) {
+  using Goal = ShareSession::Goal;
+  const client::NodeId only = settings_.limitsRecords ? acquiringNode(now) : -1;
+  for (auto& [node, session] : sessions_) {
+    Goal goal = Goal::Nothing;
+    // Closing releases a session's records, but an application that wants records holds none.
+    if (leaveBy_ || (wantsRecords_ && session.assigned().empty()))
+      goal = Goal::Close;
+    else if (wantsRecords_)
+      goal = !settings_.limitsRecords || node == only ? Goal::Records : Goal::Partitions;
+    ShareSession::Request request = session.next(goal, now);
+    if (session.isAcquiring()) lastAcquiring_ = node;
+    if (auto* fetch = std::get_if<protocol::ShareFetchRequest>(&request)) send(node, std::move(*fetch));
+    if (auto* acknowledge = std::get_if<protocol::ShareAcknowledgeRequest>(&request))
+      send(node, std::move(*acknowledge));
+    if (session.retryAt() > now) wantBy(session.retryAt());
+  }
+}
+
+template <class Request>
+void ShareEngine::send(client::NodeId node, Request request) {
+  client::CallOptions options{.timeout = settings_.requestTimeout};
+  if constexpr (std::is_same_v<Request, protocol::ShareFetchRequest>) {
+    options.timeout += Millis(request.maxWaitMs);
+    options.mayBeHeld = true;
+  }
+  if (request.isRenewAck || settings_.limitsRecords) options.minVersion = kRenewingVersion;
+  client_.network().send<Request>(
+      node, client::Channel::Fetch, std::move(request), options,
+      lifetime_.guard([this, node, sentAt = clock_.now()](Result<typename Request::Response> response) {
+        onResponse(node, sentAt, std::move(response));
+        run();
+      }));
+}
+
+void ShareEngine::onResponse(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response) {
+  const TimePoint now = clock_.now();
+  const Error error = response ? Error(response->errorCode) : response.error();
+  const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
+  ShareSession& session = sessions_.at(node);
+  const bool wasAcquiring = session.isAcquiring();
+  ShareResults results;
+  session.onResponse(std::move(response), now, results);
+  if (!error) {
+    const MutexLock lock(shared_.mutex);
+    shared_.metrics.onFetch(results.bytes, throttleMs, sentAt, now);
+  }
+  reportFetch(node, error, results, now);
+  publish(results, wasAcquiring || !results.acquired.empty());
+  if (!results.hints.empty()) client_.metadata().applyHints(results.hints, results.nodes);
+}
+
+void ShareEngine::reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now) {
+  if (error || !results.fetchErrors.empty()) client_.metadata().requestUpdate("a share fetch has failed");
+  if (error.code() == ErrorCode::UnsupportedVersion && settings_.limitsRecords)
+    shared_.raise(client::errorAbout(error, "share.acquire.mode=record_limit"));
+  else if (needsReport(error))
+    shared_.raise(error);
+  std::set<TopicPartition> failed;
+  for (const auto& [name, why] : results.fetchErrors) {
+    failed.insert(name);
+    fetchLog_.fail(name, why, now, {.node = node});
+    if (isLastingShareError(why.code())) shared_.raise(client::errorAbout(why, "fetching topic '" + name.topic + "'"));
+  }
+  if (!error && fetchLog_.isEmpty()) return;
+  for (const auto& [id, name] : sessions_.at(node).assigned()) {
+    if (error)
+      fetchLog_.fail(name, error, now, {.node = node});
+    else if (!failed.contains(name))
+      fetchLog_.succeed(name, now);
+  }
+}
+
+void ShareEngine::onResponse(client::NodeId node, TimePoint,
+                             const Result<protocol::ShareAcknowledgeResponse>& response) {
+  ShareResults results;
+  sessions_.at(node).onResponse(response, clock_.now(), results);
+  publish(results);
+}
+
+// ---- acknowledgements -----------------------------------------------------------------------------------------------
+
+void ShareEngine::enqueue(std::vector<Acknowledgements> outgoing) {
+  ShareResults results;
+  for (Acknowledgements& one : outgoing) {
+    if (one.commit && (commits_.empty() || commits_.back() != one.commit)) commits_.push_back(one.commit);
+    ShareSession& session = sessions_.at(one.acquisition->node);
+    session.enqueue(std::move(one), results);
+  }
+  publish(results);
+}
+
+void ShareEngine::explain(Acknowledgements& failed) const {
+  const Acquisition& from = *failed.acquisition;
+  if (failed.error.code() == ErrorCode::ShareSessionNotFound) {  // Java has these two codes for it
+    const client::Snapshot cluster = client_.metadata().snapshot();
+    const client::PartitionMetadata* partition = cluster->partition(from.name.topic, from.name.partition);
+    const bool hasMoved = partition != nullptr && partition->leader >= 0 && partition->leader != from.node;
+    failed.error = Error(hasMoved ? ErrorCode::NotLeaderOrFollower : ErrorCode::NetworkException,
+                         "the share session that acquired the records has ended");
+  } else if (failed.error.code() == ErrorCode::InvalidRecordState) {
+    failed.error = Error(ErrorCode::InvalidRecordState,
+                         "this member no longer holds the lock of a record; acknowledge or renew it within the group's "
+                         "share.record.lock.duration.ms");
+  }
+}
+
+void ShareEngine::publish(ShareResults& results, bool endsFetch) {
+  if (results.finished.empty() && !endsFetch) return;
+  const TimePoint now = clock_.now();
+  std::uint64_t failures = 0;
+  for (Acknowledgements& one : results.finished) {
+    const TopicPartition& name = one.acquisition->name;
+    if (one.error) {
+      explain(one);
+      acknowledgeLog_.fail(name, one.error, now, {.node = one.acquisition->node});
+      one.error = client::errorAbout(one.error, "acknowledging records of " + name.toString());
+      failures += one.size();
+    } else {
+      acknowledgeLog_.succeed(name, now);
+    }
+    if (const auto commit = std::exchange(one.commit, nullptr); commit && commit->done) {
+      commit->pending.erase(commit->pending.find(name));
+      if (one.error) commit->results[name] = one.error;
+    }
+  }
+  bool isAwaited = false;
+  {
+    const MutexLock lock(shared_.mutex);
+    std::ranges::move(results.finished, std::back_inserter(shared_.finished));
+    std::ranges::move(results.acquired, std::back_inserter(shared_.acquired));
+    shared_.metrics.acknowledgementsFailed += failures;
+    if (endsFetch) shared_.wantsRecords = false;
+    isAwaited = shared_.change();
+  }
+  if (isAwaited) shared_.wake.signal();
+}
+
+/// Acknowledgements outlive the timeout of their commit, and the application's callback gets their real result.
+void ShareEngine::finishCommits(TimePoint now) {
+  for (const auto& commit : commits_) {
+    if (!commit->pending.empty() && now < commit->deadline) {
+      wantBy(commit->deadline);
+      continue;
+    }
+    for (const TopicPartition& name : commit->pending)
+      commit->results[name] =
+          client::errorAbout(ErrorCode::RequestTimedOut, "acknowledging records of " + name.toString());
+    if (commit->done) std::exchange(commit->done, nullptr)({});
+  }
+  std::erase_if(commits_, [](const auto& commit) { return !commit->done; });
+}
+
+void ShareEngine::failAcknowledgements() {
+  std::vector<Acknowledgements> outgoing;
+  {
+    const MutexLock lock(shared_.mutex);
+    outgoing.swap(shared_.outgoing);
+  }
+  ShareResults results;
+  for (auto& [node, session] : sessions_) session.end(ErrorCode::Closed, results);
+  publish(results);
+  enqueue(std::move(outgoing));
+  finishCommits(TimePoint::max());
+}
+
+}  // namespace klamm::consumer

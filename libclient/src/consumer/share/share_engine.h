@@ -1,0 +1,93 @@
+#pragma once
+// The I/O thread's half of a share consumer: drives the membership and the sessions over the network client.
+
+#include <algorithm>
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "base/lifetime.h"
+#include "client/client.h"
+#include "client/stall_log.h"
+#include "consumer/group/coordinator.h"
+#include "consumer/share/share_exchange.h"
+#include "consumer/share/share_membership.h"
+#include "consumer/share/share_session.h"
+#include "net/loop.h"
+
+namespace klamm::consumer {
+
+/// Every event (a response, new metadata, a request of the application or the timer) leads to run().
+/// Threading: the I/O thread, except for the constructor. Close the client before you destroy the engine.
+class ShareEngine {
+ public:
+  ShareEngine(const ShareSettings& settings, ShareExchange& shared, client::Client& client);
+  ~ShareEngine();
+  ShareEngine(const ShareEngine&) = delete;
+  ShareEngine& operator=(const ShareEngine&) = delete;
+
+  /// Performs all work that is due.
+  void run();
+  /// Fails the remaining acknowledgements. Call it after the I/O thread has stopped.
+  void failAcknowledgements();
+
+ private:
+  void step(TimePoint now);
+  void takeRequests();
+  void enqueue(std::vector<Acknowledgements> outgoing);
+  void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
+  void runClose(TimePoint leaveBy, TimePoint now);
+
+  void runMembership(TimePoint now);
+  void sendHeartbeat(client::NodeId node, TimePoint now);
+  void perform(ShareMembership::Actions actions);
+  void awaitPoll();
+  void clusterChanged(const client::ClusterSnapshot& cluster);
+  /// Gives each session the assigned partitions that its broker leads.
+  void route(TimePoint now);
+
+  void runSessions(TimePoint now);
+  /// With record_limit, only one broker at a time may acquire records. Returns it, or -1.
+  [[nodiscard]] client::NodeId acquiringNode(TimePoint now) const;
+  template <class Request>
+  void send(client::NodeId node, Request request);
+  void onResponse(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response);
+  void onResponse(client::NodeId node, TimePoint sentAt, const Result<protocol::ShareAcknowledgeResponse>& response);
+  void reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now);
+  /// Hands results to the application.
+  void publish(ShareResults& results, bool endsFetch = false);
+  void explain(Acknowledgements& failed) const;
+  void finishCommits(TimePoint now);
+
+  const ShareSettings& settings_;
+  ShareExchange& shared_;
+  client::Client& client_;
+  const Clock& clock_;
+  const std::string group_;  ///< for the log
+  client::StallLog heartbeatLog_;
+  client::StallLog fetchLog_;
+  client::StallLog acknowledgeLog_;
+  Lifetime lifetime_;
+  GroupCoordinatorLink coordinator_;
+  ShareMembership membership_;
+  std::map<client::NodeId, ShareSession> sessions_;
+  std::vector<std::shared_ptr<ShareCommit>> commits_;
+  std::uint64_t metadataListener_ = 0;
+
+  std::uint64_t routedAssignment_ = 0;
+  bool needsRouting_ = false;
+  std::string loggedAssignment_;
+  client::NodeId lastAcquiring_ = -1;
+  bool wantsRecords_ = false;         ///< see ShareExchange
+  std::optional<TimePoint> leaveBy_;  ///< see ShareExchange
+
+  bool isRunning_ = false;
+  TimePoint wakeAt_ = TimePoint::max();
+  TimePoint timerAt_ = TimePoint::max();
+  net::TimerId timer_ = 0;
+};
+
+}  // namespace klamm::consumer

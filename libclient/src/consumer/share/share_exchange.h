@@ -1,0 +1,68 @@
+#pragma once
+// The state shared by a share consumer's application thread and I/O thread.
+
+#include <algorithm>
+#include <cstddef>
+#include <cstdint>
+#include <deque>
+#include <optional>
+#include <set>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "consumer/consumer_metrics.h"
+#include "consumer/share/acknowledgements.h"
+#include "consumer/share/acquired_partition.h"
+#include "consumer/shared_signals.h"
+
+namespace klamm::consumer {
+
+/// Threading: guarded by ShareExchange's mutex.
+struct ShareMetrics : ConsumerMetrics {
+  std::uint64_t acknowledgementsSent = 0;
+  std::uint64_t acknowledgementsFailed = 0;
+  std::uint64_t heartbeats = 0;
+};
+
+/// The application's requests wait here and not in tasks, so that none is lost when the I/O thread stops.
+/// Threading: either thread.
+struct ShareExchange : SharedSignals {
+  static constexpr std::size_t kMaxErrors = 16;
+
+  ShareExchange(const Clock& clock, client::MetricsWindow window) : SharedSignals(clock), metrics{{window}} {}
+
+  // From the application.
+  std::optional<std::set<std::string>> subscription KLAMM_GUARDED_BY(mutex);  ///< a new one; an empty one leaves
+  std::vector<Acknowledgements> outgoing KLAMM_GUARDED_BY(mutex);
+  /// Set by a poll() that holds no records, and cleared by the next response to a fetch.
+  bool wantsRecords KLAMM_GUARDED_BY(mutex) = false;
+  /// Set by close(). At this time, the member leaves even if a session is still open.
+  std::optional<TimePoint> leaveBy KLAMM_GUARDED_BY(mutex);
+
+  // From the engine.
+  std::vector<AcquiredPartition> acquired KLAMM_GUARDED_BY(mutex);
+  std::deque<Acknowledgements> finished KLAMM_GUARDED_BY(mutex);
+  std::deque<Error> errors KLAMM_GUARDED_BY(mutex);
+  bool hasClosed KLAMM_GUARDED_BY(mutex) = false;
+
+  bool needsJoin KLAMM_GUARDED_BY(mutex) = false;  ///< the next poll() must pass on the subscription
+  ShareMetrics metrics KLAMM_GUARDED_BY(mutex);
+
+  /// Queues an error for poll() to throw, unless it is already queued.
+  void raise(Error error) KLAMM_EXCLUDES(mutex) {
+    const MutexLock lock(mutex);
+    const auto isSame = [&](const Error& one) {
+      return one.code() == error.code() && one.context() == error.context();
+    };
+    if (errors.size() == kMaxErrors || std::ranges::any_of(errors, isSame)) return;
+    errors.push_back(std::move(error));
+    notify();
+  }
+  /// Returns the time of the last pass of poll(), or TimePoint() before the first.
+  [[nodiscard]] TimePoint polledAt() const noexcept {
+    return TimePoint(Duration(lastPoll.load(std::memory_order_relaxed)));
+  }
+};
+
+}  // namespace klamm::consumer

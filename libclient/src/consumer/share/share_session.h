@@ -1,0 +1,98 @@
+#pragma once
+// A member's share session with one broker. Takes events and the time, and returns requests and results.
+
+#include <cstdint>
+#include <deque>
+#include <map>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "client/metadata.h"
+#include "consumer/share/acknowledgements.h"
+#include "consumer/share/acquired_partition.h"
+#include "consumer/share/share_settings.h"
+#include "protocol/78_share_fetch.h"
+#include "protocol/79_share_acknowledge.h"
+
+namespace klamm::consumer {
+
+using SharePartitions = std::map<SharePartitionId, TopicPartition>;
+
+/// What the sessions have to report.
+struct ShareResults {
+  std::vector<Acknowledgements> finished = {};
+  std::vector<AcquiredPartition> acquired = {};
+  std::vector<std::pair<TopicPartition, Error>> fetchErrors = {};
+  std::vector<client::LeaderHint> hints = {};
+  std::vector<Node> nodes = {};  ///< the leaders in `hints`
+  std::size_t bytes = 0;         ///< of the fetched batches
+};
+
+/// The requests of a session are numbered, so only one is in flight. The broker releases a session's records when the
+/// session or its connection closes. The member may then acquire them again, and an old acknowledgement would apply to
+/// the new delivery. So an acknowledgement fails, with ShareSessionNotFound, once its session has ended.
+/// Threading: the I/O thread.
+class ShareSession {
+ public:
+  /// What the member needs from the broker, besides the delivery of its acknowledgements.
+  enum class Goal : std::uint8_t {
+    Nothing,
+    Records,
+    Partitions,  ///< update the session's partitions, but acquire nothing
+    Close,
+  };
+  using Request = std::variant<std::monostate, protocol::ShareFetchRequest, protocol::ShareAcknowledgeRequest>;
+
+  ShareSession(const ShareSettings& settings, std::string memberId, client::NodeId node)
+      : settings_(settings), memberId_(std::move(memberId)), node_(node) {}
+
+  /// Sets the assigned partitions that the broker leads.
+  void assign(SharePartitions partitions);
+  void enqueue(Acknowledgements acknowledgements, ShareResults& out);
+  /// Returns the request that is due, if any. Pass its result to onResponse().
+  [[nodiscard]] Request next(Goal goal, TimePoint now);
+  void onResponse(Result<protocol::ShareFetchResponse> response, TimePoint now, ShareResults& out);
+  void onResponse(const Result<protocol::ShareAcknowledgeResponse>& response, TimePoint now, ShareResults& out);
+  /// Forgets the session. Acknowledgements that were sent fail with `error`.
+  void end(const Error& error, ShareResults& out);
+
+  [[nodiscard]] const SharePartitions& assigned() const noexcept { return assigned_; }
+  [[nodiscard]] bool isClosed() const noexcept { return epoch_ == 0 && !isBusy_; }
+  [[nodiscard]] bool isAcquiring() const noexcept { return isBusy_ && sentFor_ == Goal::Records; }
+  /// Returns the end of the backoff that delays the next request. It may be in the past.
+  [[nodiscard]] TimePoint retryAt() const noexcept { return queued_.empty() ? fetchAt_ : acknowledgeAt_; }
+
+ private:
+  [[nodiscard]] protocol::ShareFetchRequest fetch(Goal goal);
+  [[nodiscard]] protocol::ShareAcknowledgeRequest acknowledge(Goal goal);
+  /// Starts a request with the oldest acknowledgements and the partitions in `added`.
+  template <class Message>
+  [[nodiscard]] Message begin(const std::vector<SharePartitionId>& added);
+  /// Advances or ends the session. Returns the error of the whole request.
+  template <class Response>
+  [[nodiscard]] Error advance(const Result<Response>& response, ShareResults& out);
+  void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
+  /// Sets the result of a partition's acknowledgements in flight.
+  void setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs);
+  void finishSent(ShareResults& out);
+
+  const ShareSettings& settings_;
+  const std::string memberId_;
+  const client::NodeId node_;
+  SharePartitions assigned_;
+  SharePartitions inSession_;
+  bool isInSync_ = true;      ///< the two are equal
+  std::uint64_t number_ = 0;  ///< of the sessions that have ended
+  std::int32_t epoch_ = 0;    ///< of the next request, or of the one in flight
+  bool isBusy_ = false;
+  Goal sentFor_ = Goal::Nothing;
+  std::deque<Acknowledgements> queued_;
+  std::multimap<SharePartitionId, Acknowledgements> sent_;
+  std::uint32_t failures_ = 0;
+  TimePoint fetchAt_ = {};
+  TimePoint acknowledgeAt_ = {};
+};
+
+}  // namespace klamm::consumer
