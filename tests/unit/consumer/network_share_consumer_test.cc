@@ -1,0 +1,377 @@
+#include <gmock/gmock.h>
+#include <klamm/prometheus.h>
+#include <poll.h>
+
+#include <functional>
+#include <stdexcept>
+
+#include "share_fixture.h"
+#include "support/fixtures/state_chart.h"
+
+namespace klamm::consumer {
+namespace {
+
+class ShareConsumerTest : public ShareFixture {
+ protected:
+  /// Starts a consumer whose deserializer calls `fail` for the record at offset 1.
+  void startWithBadRecord(const Config& config, std::function<void()> fail) {
+    struct Failing final : Deserializer<std::string_view> {
+      std::string_view deserialize(const DeserializationContext&, BytesView bytes) override {
+        if (asText(bytes) == valueAt(1)) fail();
+        return asText(bytes);
+      }
+      std::function<void()> fail;
+    };
+    const auto deserializer = std::make_shared<Failing>();
+    deserializer->fail = std::move(fail);
+    start(config, {.valueDeserializer = deserializer});
+  }
+};
+
+// ---- records --------------------------------------------------------------------------------------------------------
+
+TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAsGaps) {
+  start();
+  assign({0});
+  deliver(joined({makeBatch({.count = 5}), makeMarker(5, 7, true), makeBatch({.baseOffset = 8})}),
+          {{1, 1, 1}, {3, 3, 1}, {4, 9, 2}});
+  EXPECT_EQ(poll(), "1 3 4#2 8#2");
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(deliver(makeMarker(10, 7, true), {{10, 10, 1}}),
+            "epoch 1, accept 1-1, accept 3-4, gap 5-7, accept 8-8, gap 9-9");
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(deliver(), "epoch 2, gap 10-10");
+}
+
+TEST_F(ShareConsumerTest, AcquiresOnlyForAPollThatFindsNothing) {
+  start(Config().set("max.poll.records", 2));
+  assign({0});
+  deliver();
+  loop.advance(Millis(2000));
+  EXPECT_TRUE(isQuiet()) << "nobody has polled since the empty response";
+  poll();
+  deliver(joined({makeBatch({.count = 3}), makeBatch({.baseOffset = 3})}), {{0, 3, 1}});
+  EXPECT_EQ(poll(), "0 1 2");
+  EXPECT_EQ(poll(), "3");
+  EXPECT_EQ(confirm(), "epoch 2, accept 0-2");
+  commit();
+  confirm();
+  loop.advance(Millis(2000));
+  EXPECT_TRUE(isQuiet());
+}
+
+TEST_F(ShareConsumerTest, ReleasesARecordThatCannotBeDeserializedAndLosesNoNeighbour) {
+  startWithBadRecord({}, [] { throw std::runtime_error("bad"); });
+  assign({0, 1});
+  deliver(makeBatch({.baseOffset = 7}), {{7, 7, 1}});
+  deliver(makeBatch({.count = 3}), {{1, 2, 1}});
+  EXPECT_EQ(poll(), "7");
+  EXPECT_EQ(poll(), "SERIALIZATION_FAILED");
+  EXPECT_EQ(confirm(), "epoch 1, accept 7-7");
+  EXPECT_EQ(poll(), "2");
+  EXPECT_EQ(confirm(), "epoch 1, release 1-1");
+}
+
+TEST_F(ShareConsumerTest, KeepsARecordDuringARegistryOutageAndLetsTheApplicationRejectABadOne) {
+  ErrorCode failure = ErrorCode::RegistryUnavailable;
+  startWithBadRecord(explicitMode(), [&] { throwError(failure); });
+  assign({0});
+  deliver(makeBatch({.count = 3}), {{1, 2, 1}});
+  EXPECT_EQ(poll(), "REGISTRY_UNAVAILABLE");
+  failure = ErrorCode::SerializationFailed;
+  EXPECT_EQ(poll(), "SERIALIZATION_FAILED");
+  acknowledge(1, AcknowledgeType::Reject);
+  EXPECT_EQ(poll(), "2");
+  EXPECT_EQ(confirm(), "epoch 1, reject 1-1");
+}
+
+TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOne) {
+  start();
+  assign({0});
+  const Buffer good = makeBatch({.baseOffset = 1, .count = 2});
+  const Buffer bad = joined({good.slice(0, good.size() - 1), Buffer::copyOf(asBytes("?"))});
+  deliver(joined({makeBatch({}), bad, makeBatch({.baseOffset = 3}), makeBatch({.baseOffset = 4}).slice(0, 30)}),
+          {{0, 4, 1}});
+  for (const char* expected : {"0", "CORRUPT_MESSAGE", "3", "CORRUPT_MESSAGE", ""}) EXPECT_EQ(poll(), expected);
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-0, reject 1-2");
+  EXPECT_EQ(confirm(), "epoch 2, accept 3-3, release 4-4");
+}
+
+TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {
+  start();
+  assign({0});
+  deliver(makeBatch({.count = 3}), {{1, INT64_MAX, 2}, {INT64_MIN, 1, -1}, {9, 2, 1}});
+  EXPECT_EQ(poll(), "0 1 2#2");
+  poll();
+  deliver();
+  poll();
+  EXPECT_EQ(results, Lines{"0,1,2 NONE"});
+}
+
+TEST_F(ShareConsumerTest, ReturnsTheRecordsOfADroppedAsyncPollAgain) {
+  start();
+  assign({0});
+  deliver(makeBatch({.count = 2}), {{0, 1, 1}});
+  {
+    detail::FetchedRecords dropped;
+    EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
+    EXPECT_EQ(dropped.count, 2U);
+  }
+  EXPECT_EQ(poll(), "0 1");
+  EXPECT_TRUE(isQuiet());
+}
+
+TEST_F(ShareConsumerTest, TheDescriptorIsReadableOnlyWhenAPollHasWork) {
+  loop.advance(systemClock().now() - loop.now());  // the descriptor's timer uses the real clock
+  start(explicitMode());
+  pollfd watched{consumer->readyDescriptor(), POLLIN, 0};
+  assign({0});
+  EXPECT_EQ(::poll(&watched, 1, 0), 0);
+  for (const Ranges& ranges : {Ranges(), Ranges{{0, 0, 1}}}) {  // an empty response needs a poll too, to fetch again
+    deliver(makeBatch({}), ranges);
+    EXPECT_EQ(::poll(&watched, 1, 10'000), 1);
+    if (!poll().empty()) acknowledge(0, AcknowledgeType::Renew);
+    poll();
+    EXPECT_EQ(::poll(&watched, 1, 0), 0);
+  }
+  confirm();
+  EXPECT_EQ(::poll(&watched, 1, 10'000), 1);
+}
+
+TEST_F(ShareConsumerTest, WithARecordLimitTheBrokersTakeTurns) {
+  start(Config().set("share.acquire.mode", "record_limit"));
+  assign({0, 1});
+  auto first = network.take<Fetch>();
+  auto opening = network.take<Fetch>();
+  EXPECT_EQ(std::pair(first.request.maxRecords, opening.request.maxRecords), std::pair(500, 0));
+  EXPECT_EQ(first.options().minVersion, 2) << "version 1 would ignore the mode";
+  opening.respond({});
+  first.respond({});
+  for (const int node : {2, 1}) {
+    poll();
+    ASSERT_EQ(network.pending().size(), 1U);
+    EXPECT_EQ(network.pending().front().node, node);
+    deliver();
+  }
+}
+
+TEST_F(ShareConsumerTest, BacksOffAfterAPartitionErrorAndThrowsOnlyALastingOne) {
+  start();
+  assign({0});
+  deliver({}, {}, ErrorCode::NotLeaderOrFollower);
+  EXPECT_EQ(poll(), "");
+  EXPECT_TRUE(isQuiet());
+  EXPECT_EQ(metadata.updatesRequested, 1);
+  loop.advance(Millis(100));
+  deliver({}, {}, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(poll(), "TOPIC_AUTHORIZATION_FAILED");
+}
+
+// ---- acknowledgements -----------------------------------------------------------------------------------------------
+
+TEST_F(ShareConsumerTest, ExplicitModeNeedsOneOutcomeForEachRecord) {
+  hold(explicitMode());
+  acknowledge(1, AcknowledgeType::Release);
+  acknowledge(1, AcknowledgeType::Reject);
+  EXPECT_EQ(poll(), "ILLEGAL_STATE");
+  commit();
+  EXPECT_EQ(confirm(), "epoch 1, reject 1-1");
+  for (const std::int64_t offset : {-1, 1, 3}) EXPECT_THROW(acknowledge(offset), IllegalStateException);
+  EXPECT_THROW(acknowledge(0, kGap), IllegalArgumentException);
+  acknowledge(2);
+  acknowledge(0);
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(deliver(), "epoch 2, accept 0-0, accept 2-2");
+}
+
+TEST_F(ShareConsumerTest, ALateRenewalReplacesNoOutcomeAndAFailedOneDropsItsRecord) {
+  hold(explicitMode());
+  acknowledge(0);
+  for (const std::int64_t offset : {0, 1, 2}) acknowledge(offset, AcknowledgeType::Renew);
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-0, renew 1-2");
+  EXPECT_TRUE(isQuiet()) << "new records would wait while their locks expire";
+  EXPECT_EQ(poll(), "1 2");
+  EXPECT_EQ(consumer->acquisitionLockTimeoutMs(), Millis(20'000));
+  for (const std::int64_t offset : {1, 2}) acknowledge(offset, AcknowledgeType::Renew);
+  poll();
+  confirm(ErrorCode::InvalidRecordState);
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(deliver(), "epoch 3");
+  EXPECT_THAT(warnings, ::testing::HasSubstr("share.record.lock.duration.ms"));
+}
+
+TEST_F(ShareConsumerTest, ARenewalThatKafka41CannotTakeLeavesTheSessionOpen) {
+  hold(explicitMode());
+  acknowledge(0, AcknowledgeType::Renew);
+  commit();
+  auto call = network.take<Acknowledge>();
+  EXPECT_EQ(call.options().minVersion, 2);
+  call.fail(ErrorCode::UnsupportedVersion);
+  EXPECT_EQ(committed, ErrorCode::UnsupportedVersion);
+  acknowledge(1);
+  commit();
+  EXPECT_EQ(confirm(), "epoch 1, accept 1-1");
+}
+
+TEST_F(ShareConsumerTest, ALostSessionFailsEachAcknowledgementOnceAndTheNextSessionGetsNone) {
+  hold(explicitMode());
+  for (const std::int64_t offset : {0, 1}) {  // one in flight, and one queued
+    acknowledge(offset);
+    commit();
+  }
+  network.take<Acknowledge>().fail(ErrorCode::NetworkException);
+  acknowledge(2);
+  poll();
+  EXPECT_EQ(deliver(makeBatch({.count = 3}), {{0, 2, 2}}), "epoch 0");
+  EXPECT_EQ(poll(), "0#2 1#2 2#2");
+  EXPECT_TRUE(isQuiet());
+  EXPECT_EQ(results, (Lines{"0 NETWORK_EXCEPTION", "1 NETWORK_EXCEPTION", "2 NETWORK_EXCEPTION"}));
+  EXPECT_THAT(toPrometheus(consumer->metrics()),
+              ::testing::ContainsRegex("kafka_consumer_share_fetch_manager_acknowledgements_error_total[^ ]* 3\n"));
+}
+
+TEST_F(ShareConsumerTest, AcknowledgementsGoToTheOldLeaderWhoseSessionThenCloses) {
+  hold();
+  metadata.setTopic("t", {2, 2}, 1, kId);
+  EXPECT_TRUE(isQuiet()) << "closing the session would release the records";
+  poll();
+  EXPECT_EQ(confirm(ErrorCode::NotLeaderOrFollower), "epoch 1, accept 0-2");
+  EXPECT_EQ(deliver(), "epoch 0");
+  EXPECT_EQ(confirm(), "epoch -1");
+  poll();
+  EXPECT_EQ(results, Lines{"0,1,2 NOT_LEADER_OR_FOLLOWER"});
+}
+
+TEST_F(ShareConsumerTest, AcknowledgesARevokedPartitionWithoutFetchingItAgain) {
+  hold();
+  metadata.setTopic("t", {1, 1}, 1, kId);
+  loop.advance(Millis(5000));
+  assign({1});
+  poll();
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-2");
+  const Fetch next = network.take<Fetch>().request;
+  EXPECT_EQ(next.forgottenTopicsData.at(0).partitions, std::vector{0});
+  EXPECT_EQ(next.topics.at(0).partitions.at(0).partitionIndex, 1);
+}
+
+TEST_F(ShareConsumerTest, ACommitRetriesUntilItsTimeoutAndTheCallbackGetsTheLateResult) {
+  hold();
+  commit(Millis(500));
+  confirm(ErrorCode::CoordinatorNotAvailable);
+  EXPECT_TRUE(isQuiet());
+  loop.advance(Millis(500));
+  EXPECT_EQ(committed, ErrorCode::RequestTimedOut);
+  EXPECT_EQ(confirm(), "epoch 2, accept 0-2");
+  poll();
+  EXPECT_EQ(results, Lines{"0,1,2 NONE"});
+}
+
+TEST_F(ShareConsumerTest, AResponseThatOmitsThePartitionConfirmsNothing) {
+  hold();
+  commit();
+  network.take<Acknowledge>().respond({});
+  EXPECT_EQ(committed, ErrorCode::InvalidRecordState);
+}
+
+TEST_F(ShareConsumerTest, TheCallbackCannotCallTheConsumerAndItsExceptionIsLogged) {
+  hold();
+  consumer->setAcknowledgementCommitCallback([this](const auto&, const auto&) { consumer->commitAsync(); });
+  commit();
+  confirm();
+  EXPECT_EQ(poll(), "");
+  EXPECT_THAT(warnings, ::testing::HasSubstr("must not call its share consumer"));
+}
+
+// ---- closing --------------------------------------------------------------------------------------------------------
+
+TEST_F(ShareConsumerTest, ClosingAcceptsNothingByItself) {
+  hold();
+  beginClose();
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(confirm(), "epoch -1");
+  EXPECT_EQ(assign({}).memberEpoch, -1);
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(results, Lines{"closed"});
+  EXPECT_EQ(poll(), "CLOSED");
+}
+
+TEST_F(ShareConsumerTest, APollThatIsWokenHasAcceptedTheLastRecords) {
+  hold();
+  consumer->wakeup();
+  EXPECT_EQ(poll(), "WAKEUP");
+  beginClose();
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-2");
+  EXPECT_EQ(confirm(), "epoch -1");
+}
+
+TEST_F(ShareConsumerTest, ASilentLeaderDelaysNeitherTheLeaveNorTheEndOfAClose) {
+  hold();
+  commit();
+  beginClose();
+  loop.advance(Millis(2000));
+  EXPECT_EQ(assign({}).memberEpoch, -1);
+  loop.advance(Millis(28'000));
+  poll();
+  EXPECT_EQ(committed, ErrorCode::Closed);
+  EXPECT_EQ(results, (Lines{"0,1,2 CLOSED", "closed"}));
+}
+
+// ---- membership -----------------------------------------------------------------------------------------------------
+
+TEST_F(ShareConsumerTest, HeartbeatsComeQuicklyOnlyUntilTheFirstAssignment) {
+  start();
+  assign({});
+  loop.advance(Millis(50));
+  EXPECT_FALSE(assign({0}).subscribedTopicNames);
+  loop.advance(Millis(4999));
+  EXPECT_FALSE(network.find<Heartbeat>());
+}
+
+TEST_F(ShareConsumerTest, AFencedMemberJoinsAgainAndKeepsItsLocks) {
+  hold();
+  loop.advance(Millis(5000));
+  assign({}, ErrorCode::FencedMemberEpoch);
+  loop.advance(Millis(200));
+  const Heartbeat join = assign({0});
+  EXPECT_EQ(join.memberEpoch, 0);
+  EXPECT_EQ(join.subscribedTopicNames, Lines{"t"});
+  poll();
+  EXPECT_EQ(deliver(), "epoch 1, accept 0-2");
+}
+
+TEST_F(ShareConsumerTest, AMemberThatStopsPollingLeavesUntilItsNextPoll) {
+  hold(Config().set("max.poll.interval.ms", 1000));
+  loop.advance(Millis(1000));
+  EXPECT_EQ(assign({}).memberEpoch, -1);
+  loop.advance(Millis(60'000));
+  EXPECT_TRUE(isQuiet());
+  poll();
+  EXPECT_EQ(assign({0}).memberEpoch, 0);
+}
+
+TEST_F(ShareConsumerTest, APollThrowsAFatalErrorAndTheNextTriesAgain) {
+  start();
+  assign({}, ErrorCode::UnsupportedVersion);
+  assign({}, ErrorCode::UnsupportedVersion);
+  loop.advance(Millis(60'000));
+  EXPECT_EQ(poll(), "UNSUPPORTED_VERSION");
+  EXPECT_TRUE(isQuiet());
+  EXPECT_EQ(poll(), "");
+  EXPECT_EQ(assign({0}).memberEpoch, 0);
+}
+
+TEST_F(ShareConsumerTest, NeedsAGroupAndRefusesTheKeysOfConsumerGroups) {
+  Config config = Config().set("bootstrap.servers", "one");
+  EXPECT_THROW(Reader{config}, InvalidGroupIdException);
+  config.set("group.id", "g").set("auto.offset.reset", "earliest");
+  EXPECT_THAT([&] { Reader{config}; },
+              ::testing::ThrowsMessage<ConfigException>(::testing::HasSubstr("share.auto.offset.reset")));
+}
+
+TEST_F(ShareConsumerTest, TheStatesOfARecordMatchTheChart) {
+  EXPECT_TRUE(test::chartMatches(AcquiredPartition::kStates, "libclient/src/consumer/share/acquired_partition.h"));
+}
+
+}  // namespace
+}  // namespace klamm::consumer
