@@ -6,7 +6,7 @@ if(KLAMM_BUILD_BROKER)
   target_link_libraries(klamm-demo PRIVATE klamm_broker klamm_producer klamm_consumer klamm_admin)
 endif()
 
-set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown health-check worker-pool order-service exactly-once)
+set(examples asio-server simple-producer simple-consumer commit-patterns graceful-shutdown health-check worker-pool job-queue order-service exactly-once)
 if(KLAMM_HAS_SQLITE)
   list(APPEND examples sqlite-offsets)
 endif()

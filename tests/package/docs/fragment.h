@@ -7,6 +7,7 @@
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 #include <klamm/prometheus.h>
+#include <klamm/share_consumer.h>
 #include <klamm/transform.h>
 
 #include <atomic>
