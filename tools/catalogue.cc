@@ -52,8 +52,9 @@ std::string overviewText(bool showsAll) {
   for (const auto& [section, title] : kSectionTitles) {
     if (section >= Section::Rare && !showsAll) break;
     text += fmt::format("\n{}:\n", title);
+    const int width = section == Section::RareKafka ? 25 : 19;
     for (const Tool& tool : kTools)
-      if (tool.section == section) text += fmt::format("  {:<21}{}\n", tool.name, tool.summary);
+      if (tool.section == section) text += fmt::format("  {:<{}}  {}\n", tool.name, width, tool.summary);
     if (section == Section::Everyday) text += fmt::format("\nTry it:\n{}", kFirstSteps);
   }
   return text + (showsAll ? "\n" : "\nklamm help --all lists the other commands, and the rest of Kafka's tools.\n") +

@@ -132,6 +132,7 @@ def check_completion(installed, work):
                 "configs",
                 "console-producer",
                 "console-consumer",
+                "console-share-consumer",
                 "consumer-groups",
                 "consumer-perf-test",
             ]
@@ -160,6 +161,7 @@ def check_completion(installed, work):
         "lag",
         "doctor",
         "e2e-latency",
+        "share-groups",
         "server-start",
         "server-stop",
     ):

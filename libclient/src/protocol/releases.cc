@@ -71,10 +71,14 @@ constexpr ReleaseRow kReleaseRows[] = {
     {ApiKey::ListConfigResources, 0, "3.7 4.1"},
     {ApiKey::DescribeTopicPartitions, 0, "3.8"},
     {ApiKey::ShareGroupHeartbeat, 1, "4.1"},
+    {ApiKey::ShareGroupDescribe, 1, "4.1"},
     {ApiKey::ShareFetch, 1, "4.1 4.2"},
     {ApiKey::ShareAcknowledge, 1, "4.1 4.2"},
     {ApiKey::AddRaftVoter, 0, "3.9 4.2", ", with KRaft"},
     {ApiKey::RemoveRaftVoter, 0, "3.9", ", with KRaft"},
+    {ApiKey::DescribeShareGroupOffsets, 0, "4.1 4.2"},
+    {ApiKey::AlterShareGroupOffsets, 0, "4.1"},
+    {ApiKey::DeleteShareGroupOffsets, 0, "4.1"},
     {ApiKey::UnregisterController, 0, "4.4", ", with KRaft"},
 };
 

@@ -9,51 +9,26 @@
 #include <set>
 #include <thread>
 
-#include "base/clock.h"
 #include "base/text.h"
 #include "common/client_config.h"
-#include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "kafka/console/formatters.h"
-#include "kafka/console/schema_properties.h"
+#include "kafka/console/console_reading.h"
 
 namespace klamm::tools {
 namespace {
 
-constexpr Option kConsoleConsumerOptions[] = {
-    kBootstrapServer,
-    {"topic", Takes::Value, "TOPIC", "The topic to read."},
+constexpr Option kConsoleConsumerOwnOptions[] = {
     {"include", Takes::Value, "REGEX", "Read all topics whose whole name matches."},
     {"from-beginning", Takes::Nothing, "", "Start at the earliest record if no offset is committed."},
     {"group", Takes::Value, "GROUP", "The consumer group; without one nothing is committed."},
-    {"max-messages", Takes::Value, "N", "Exit after N records; -1 means no limit."},
-    {"timeout-ms", Takes::Value, "MS", "Exit when no record has arrived for MS milliseconds."},
     {"partition", Takes::Value, "N", "Read only this partition, without group management."},
     {"offset", Takes::Value, "OFFSET",
      "Where to start in the partition: a number, earliest or latest (default latest)."},
     {"isolation-level", Takes::Value, "LEVEL", "read_committed or read_uncommitted (default read_uncommitted)."},
-    {"formatter-property", Takes::Value, "KEY=VALUE",
-     "How records are printed: print.key, print.value, print.partition, print.offset, print.timestamp, print.headers, "
-     "print.epoch, print.delivery, key.separator (tab), line.separator, headers.separator (,), null.literal, "
-     "key.deserializer, "
-     "value.deserializer, headers.deserializer. To print records with a schema as JSON: schema.registry.url, "
-     "print.schema.ids, schema.id.separator (tab), and the keys of the registry client."},
-    {"formatter-config", Takes::Value, "FILE", "A .properties file with formatter properties."},
-    {"key-deserializer", Takes::Value, "CLASS", "A built-in Kafka deserializer, e.g. LongDeserializer."},
-    {"value-deserializer", Takes::Value, "CLASS", "A built-in Kafka deserializer, e.g. LongDeserializer."},
-    {"command-property", Takes::Value, "KEY=VALUE", "A consumer setting."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with consumer settings."},
     {"skip-message-on-error", Takes::Nothing, "", "Skip records that cannot be printed."},
-    {"formatter", Takes::Value, "CLASS",
-     "DefaultMessageFormatter, LoggingMessageFormatter (prints and logs), NoOpMessageFormatter, or for internal topics "
-     "OffsetsMessageFormatter, GroupMetadataMessageFormatter, ShareGroupMessageFormatter, "
-     "TransactionLogMessageFormatter, ShareGroupStateMessageFormatter. AvroMessageFormatter, "
-     "ProtobufMessageFormatter and JsonSchemaMessageFormatter accept only records with a schema."},
-    {"enable-systest-events", Takes::Nothing, "", ""},
-    {"property", Takes::Value, "", ""},
-    {"consumer-property", Takes::Value, "", ""},
     {"consumer.config", Takes::Value, "", ""},
 };
+constexpr auto kConsoleConsumerOptions = joinOptions(kConsoleReadingOptions, kConsoleConsumerOwnOptions);
 
 constexpr RetiredOption kConsoleConsumerRetired[] = {
     {"zookeeper", "--zookeeper was removed together with ZooKeeper: use --bootstrap-server HOST:PORT"},
@@ -90,20 +65,6 @@ Start startOf(const Arguments& arguments) {
   return start;
 }
 
-/// Returns the group from --group or the properties. If both set one, they must agree.
-std::optional<std::string> groupOf(const Arguments& arguments, const PropertyMap& properties) {
-  auto group = arguments.text("group");
-  const auto set = properties.find("group.id");
-  if (set == properties.end() || set->second.empty()) return group;
-  if (group && *group != set->second) {
-    throw UsageError(fmt::format(
-        "The group ids provided in different places (directly using '--group', via '--command-property', or via "
-        "'--command-config') do not match. Detected group ids: '{}', '{}'",
-        *group, set->second));
-  }
-  return set->second;
-}
-
 PropertyMap consoleConsumerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "consumer.config", "command-property", "consumer-property"});
@@ -116,7 +77,7 @@ PropertyMap consoleConsumerProperties(const Arguments& arguments) {
                      "', please remove one option");
   }
   properties.try_emplace("auto.offset.reset", arguments.has("from-beginning") ? "earliest" : "latest");
-  if (const auto group = groupOf(arguments, properties)) {
+  if (const auto group = consoleGroupOf(arguments, properties)) {
     properties["group.id"] = *group;
   } else {
     // Use a throwaway group, which needs no commits.
@@ -125,23 +86,6 @@ PropertyMap consoleConsumerProperties(const Arguments& arguments) {
     properties.try_emplace("enable.auto.commit", "false");
   }
   return properties;
-}
-
-PropertyMap formatterProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"formatter-config", "", "formatter-property", ""});
-  if (arguments.has("property")) {
-    say("Option --property is deprecated and will be removed in a future version. Use --formatter-property instead.");
-    for (auto& [key, value] : parsePairs(arguments.all("property"))) properties[key] = std::move(value);
-  }
-  mergeOption(properties, arguments, "key-deserializer", "key.deserializer", "");
-  mergeOption(properties, arguments, "value-deserializer", "value.deserializer", "");
-  return properties;
-}
-
-/// -1 stands for "no limit"; other negative numbers read nothing, as in Kafka's tool.
-std::int64_t recordsToRead(const Arguments& arguments) {
-  const std::int64_t limit = arguments.int64("max-messages").value_or(-1);
-  return limit < -1 ? 0 : limit;
 }
 
 /// Returns a topic's partitions. Waits briefly in case the broker is auto-creating the topic.
@@ -196,117 +140,17 @@ void startReading(ByteConsumer& consumer, const Arguments& arguments, const Star
     consumer.seek(only, start.offset);
 }
 
-/// What the reading thread may be blocked in when a signal arrives.
-struct Blockers {
-  ByteConsumer& consumer;
-  schemas::Decoder* decoder;
-
-  static void wake(void* context) noexcept {
-    const auto& blockers = *static_cast<Blockers*>(context);
-    blockers.consumer.wakeup();
-    if (blockers.decoder != nullptr) blockers.decoder->cancel();
+/// Seeks each partition back to its first unprinted record, so that no commit covers it. As in Kafka's tool, an
+/// unprintable record counts as printed.
+void rewindUnprinted(ByteConsumer& consumer, const ConsoleReading::Records& records, std::size_t printed) {
+  if (printed == records.count()) return;
+  std::set<std::pair<std::string_view, std::int32_t>> rewound;
+  std::size_t index = 0;
+  for (const auto& record : records) {
+    if (index++ >= printed && rewound.emplace(record.topic, record.partition).second)
+      consumer.seek({std::string(record.topic), record.partition}, record.offset);
   }
-};
-
-/// The loop that reads and prints. Threading: one thread.
-class ConsoleReading {
- public:
-  /// `commits` is true if auto-commit is enabled.
-  ConsoleReading(ByteConsumer& consumer, const Arguments& arguments, const Formatter& formatter,
-                 schemas::Decoder* decoder, bool commits)
-      : consumer_(consumer),
-        formatter_(formatter),
-        decoder_(decoder),
-        commits_(commits),
-        skipErrors_(arguments.has("skip-message-on-error")),
-        left_(recordsToRead(arguments)),
-        timeout_(arguments.int64("timeout-ms").value_or(-1)) {}
-
-  void run(const StopSignal& stop) {
-    TimePoint last = std::chrono::steady_clock::now();
-    bool printed = false;
-    while (stop.stopped() == 0 && left_ != 0 && !out_.failed()) {
-      // Print the available records before waiting for more.
-      auto records = consumer_.poll(Millis(0));
-      if (records.isEmpty()) {
-        out_.flush();
-        const TimePoint now = std::chrono::steady_clock::now();
-        if (std::exchange(printed, false)) last = now;  // the timeout excludes time blocked on stdout
-        const auto quiet = std::chrono::duration_cast<Millis>(now - last).count();
-        if (timeout_ >= 0 && quiet >= timeout_) break;
-        records = consumer_.poll(Millis(timeout_ < 0 ? kMaxPollWait : std::min(kMaxPollWait, timeout_ - quiet)));
-      }
-      if (records.isEmpty()) continue;
-      print(records);
-      printed = true;
-    }
-    out_.flush();
-    if (out_.failed()) say("Unable to write to standard out, closing consumer.");
-  }
-  [[nodiscard]] std::uint64_t count() const noexcept { return count_; }
-
- private:
-  static constexpr std::int64_t kMaxPollWait = 1000;
-
-  using Records = ConsumerRecords<BytesView, BytesView>;
-
-  /// Prints the records until --max-messages, a failed write or an unprintable record. Then seeks each partition back
-  /// to its first unprinted record, so that no commit covers it. As in Kafka's tool, the unprintable record counts as
-  /// printed, unless the schema registry is at fault.
-  void print(const Records& records) {
-    ends_.clear();
-    if (decoder_ != nullptr) decoder_->expectNewRecords();
-    std::exception_ptr unprintable;
-    for (const auto& record : records) {
-      if (left_ == 0 || out_.failed() || unprintable) break;
-      ++count_;
-      if (left_ > 0) --left_;
-      progress_.add(record.value ? record.value->size() : 0);
-      try {
-        formatter_(record, out_);
-      } catch (const KafkaException& error) {
-        if (schemas::isRegistryFailure(error.error())) {
-          unprintable = std::current_exception();
-          --count_;
-          break;
-        }
-        if (skipErrors_)
-          say(fmt::format("Error processing message, skipping this message: {}", error.what()));
-        else
-          unprintable = std::current_exception();
-      }
-      ends_.push_back(out_.position());
-    }
-    if (commits_) out_.flush();  // the next poll() may commit these records
-    std::size_t printed = ends_.size();
-    while (out_.failed() && printed > 0 && ends_[printed - 1] > out_.written()) --printed;
-    rewind(records, printed);
-    if (unprintable) std::rethrow_exception(unprintable);
-  }
-
-  /// Seeks back so that all but the first `printed` records count as unread.
-  void rewind(const Records& records, std::size_t printed) {
-    if (printed == records.count()) return;
-    std::set<std::pair<std::string_view, std::int32_t>> rewound;
-    std::size_t index = 0;
-    for (const auto& record : records) {
-      if (index++ >= printed && rewound.emplace(record.topic, record.partition).second)
-        consumer_.seek({std::string(record.topic), record.partition}, record.offset);
-    }
-  }
-
-  ByteConsumer& consumer_;
-  const Formatter& formatter_;
-  schemas::Decoder* decoder_;
-  bool commits_;
-  bool skipErrors_;
-  std::int64_t left_;  ///< records left to print; negative means no limit
-  std::int64_t timeout_;
-  std::uint64_t count_ = 0;
-  std::vector<std::uint64_t> ends_;  ///< output position after each record from the last poll()
-  Output out_;
-  Progress progress_{"received"};
-};
+}
 
 int runConsoleConsumer(const Arguments& arguments) {
   if (arguments.has("topic") == arguments.has("include"))
@@ -316,37 +160,21 @@ int runConsoleConsumer(const Arguments& arguments) {
   if (arguments.has("partition") && arguments.has("group"))
     throw UsageError("Options group and partition cannot be specified together.");
   const Start start = startOf(arguments);
-  const std::string formatterClass = arguments.textOr("formatter", "DefaultMessageFormatter");
-  PropertyMap properties = formatterProperties(arguments);
-  const auto decoder = takeDecoder(formatterClass, properties);
-  const Formatter formatter = formatterOf(formatterClass, properties, decoder.get());
+  ConsoleReading reading(arguments);
   const Config settings = clientConfig(consoleConsumerProperties(arguments), ClientKind::Consumer);
   ByteConsumer consumer(settings);
-  Blockers blockers{consumer, decoder.get()};
-  const StopSignal stop(Blockers::wake, &blockers);
-  std::uint64_t count = 0;
-  int code = 0;
-  {
-    ConsoleReading reading(consumer, arguments, formatter, decoder.get(),
-                           settings.get(klamm::config::enableAutoCommit, ClientKind::Consumer));
-    try {
-      if (reachCluster(consumer, arguments)) {
-        startReading(consumer, arguments, start);
-        reading.run(stop);
-      } else {
-        code = 1;
-      }
-    } catch (const WakeupException&) {
-    } catch (const KafkaException& error) {
-      if (stop.stopped() == 0 || error.error().code() != ErrorCode::Cancelled) reportError(error.what());
-      code = 1;
-    }
-    count = reading.count();
-  }
-  if (!closeConsumer(consumer, stop)) code = 1;
-  if (arguments.has("enable-systest-events")) print("shutdown_complete\n");
-  say(fmt::format("Processed a total of {} messages", count));
-  return stop.stopped() != 0 ? stop.exitCode() : code;
+  ConsoleReading::Source source = ConsoleReading::sourceOf(consumer);
+  source.start = [&] {
+    if (!reachCluster(consumer, arguments)) return false;
+    startReading(consumer, arguments, start);
+    return true;
+  };
+  source.settle = [&](const auto& records, const auto& outcome) {
+    rewindUnprinted(consumer, records, outcome.handled);
+  };
+  source.commits = settings.get(klamm::config::enableAutoCommit, ClientKind::Consumer);
+  if (arguments.has("skip-message-on-error")) source.errorAction = "skipping";
+  return reading.run(source);
 }
 
 }  // namespace

@@ -139,8 +139,10 @@ void RecordFormatter::printFields(const Record& record, Output& out) const {
   }
   if (partition_) begin(), out.write(fmt::format("Partition:{}", record.partition));
   if (offset_) begin(), out.write(fmt::format("Offset:{}", record.offset));
-  // Kafka's console consumer passes neither value to its formatter, so both are always NOT_PRESENT.
-  if (delivery_) begin(), out.write("Delivery:NOT_PRESENT");
+  if (delivery_)
+    begin(),
+        out.write(record.deliveryCount ? fmt::format("Delivery:{}", *record.deliveryCount) : "Delivery:NOT_PRESENT");
+  // Kafka's console consumers do not pass the epoch to their formatter.
   if (epoch_) begin(), out.write("Epoch:NOT_PRESENT");
   if (headers_) begin(), printHeaders(record.headers, out);
   if (key_) begin(), printField(keyShape_, record.key, out);

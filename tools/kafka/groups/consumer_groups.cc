@@ -1,16 +1,14 @@
 // klamm consumer-groups: Kafka's ConsumerGroupCommand.
 
 #include <fmt/format.h>
-#include <fmt/ranges.h>
 #include <klamm/admin.h>
 
 #include <algorithm>
 #include <set>
 
-#include "base/text.h"
-#include "common/client_config.h"
 #include "common/name_pattern.h"
 #include "common/terminal.h"
+#include "kafka/groups/group_tool.h"
 #include "kafka/groups/partitions.h"
 #include "kafka/groups/reset.h"
 #include "kafka/groups/tables.h"
@@ -18,41 +16,16 @@
 namespace klamm::tools {
 namespace {
 
-constexpr Option kConsumerGroupsOptions[] = {
-    kBootstrapServer,
-    kAdminConfigFile,
-    {"list", Takes::Nothing, "", "List the consumer groups."},
-    {"describe", Takes::Nothing, "", "Show a group: its offsets, members or state."},
-    {"delete", Takes::Nothing, "", "Delete groups that have no members."},
-    {"reset-offsets", Takes::Nothing, "", "Plan new offsets for a group without members; set them with --execute."},
-    {"delete-offsets", Takes::Nothing, "", "Delete a group's offsets for the given topics."},
-    {"group", Takes::Value, "GROUP", "The group; may be repeated."},
-    {"all-groups", Takes::Nothing, "", "All groups."},
-    {"offsets", Takes::Nothing, "", "--describe: offsets and lag of each partition. The default."},
-    {"members", Takes::Nothing, "", "--describe: the members."},
-    {"state", Takes::OptionalValue, "STATE,...",
-     "--describe: the state. --list: show states, or only groups in the given states."},
+constexpr Option kConsumerGroupsOwnOptions[] = {
     {"type", Takes::OptionalValue, "TYPE,...",
      "--list: show types, or only groups of the given types: classic, consumer."},
-    {"verbose", Takes::Nothing, "", "--describe: more columns."},
-    {"timeout", Takes::Value, "MS", "Timeout (default: default.api.timeout.ms if it is set, otherwise 30000)."},
     {"topic", Takes::Value, "TOPIC[:0,1,...]",
      "--reset-offsets, --delete-offsets: the topic, or some of its partitions."},
-    {"all-topics", Takes::Nothing, "", "--reset-offsets: all topics for which the group has committed offsets."},
-    {"to-earliest", Takes::Nothing, "", "--reset-offsets: to the beginning."},
-    {"to-latest", Takes::Nothing, "", "--reset-offsets: to the end."},
-    {"to-current", Takes::Nothing, "", "--reset-offsets: to the committed offset."},
-    {"to-offset", Takes::Value, "OFFSET", "--reset-offsets: to this offset."},
     {"shift-by", Takes::Value, "N", "--reset-offsets: forwards, or backwards when negative."},
-    {"to-datetime", Takes::Value, "TIME",
-     "--reset-offsets: to a time, YYYY-MM-DDTHH:mm:ss.sss[Z|+hh:mm]; UTC without a zone."},
     {"by-duration", Takes::Value, "PnDTnHnMnS", "--reset-offsets: to the time this long ago."},
-    {"from-file", Takes::Value, "FILE", "--reset-offsets: to the offsets in a CSV file (see --export)."},
-    {"dry-run", Takes::Nothing, "", "--reset-offsets: only show the new offsets."},
-    {"execute", Takes::Nothing, "", "--reset-offsets: set the new offsets."},
-    {"export", Takes::Nothing, "", "--reset-offsets: show the new offsets as CSV."},
     {"validate-regex", Takes::Value, "REGEX", "Validate a topic regular expression (RE2 syntax)."},
 };
+constexpr auto kConsumerGroupsOptions = joinOptions(kGroupToolOptions, kConsumerGroupsOwnOptions);
 
 constexpr RetiredOption kConsumerGroupsRetired[] = {
     {"zookeeper", "--zookeeper was removed together with ZooKeeper: use --bootstrap-server HOST:PORT"},
@@ -65,75 +38,6 @@ constexpr std::string_view kConsumerGroupsActions[] = {"list",          "describ
 constexpr std::string_view kStates[] = {"Dead",   "CompletingRebalance", "Reconciling", "Assigning",
                                         "Stable", "PreparingRebalance",  "Empty"};
 constexpr std::string_view kTypes[] = {"Consumer", "Classic"};
-
-void checkConsumerGroupsOptions(const Arguments& arguments) {
-  if (arguments.has("describe")) {
-    if (arguments.has("group") == arguments.has("all-groups"))
-      throw UsageError("Option [describe] takes one of these options: [group], [all-groups]");
-    if (arguments.has("members") + arguments.has("offsets") + arguments.has("state") > 1)
-      throw UsageError("Option [describe] takes at most one of these options: [members], [offsets], [state]");
-    if (arguments.has("state") && !arguments.all("state").front().empty())
-      throw UsageError("Option [describe] does not take a value for [state]");
-  }
-  if (arguments.countOf(kConsumerGroupsActions) != 1)
-    throw UsageError(
-        "Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets, "
-        "--validate-regex");
-  // Silently ignoring an option could delete more than the user intended.
-  if (arguments.has("delete") && arguments.has("topic"))
-    throw UsageError("Option [delete] deletes whole groups: use [delete-offsets] for the offsets of a topic");
-  arguments.rejectTogether("group", {"all-groups", "list"});
-  arguments.rejectTogether("topic", {"list", "describe"});
-  for (const std::string_view option : {"members", "offsets", "verbose"})
-    arguments.rejectTogether(option, {"list", "delete", "reset-offsets", "delete-offsets"});
-  if (arguments.has("delete") && !arguments.has("group") && !arguments.has("all-groups"))
-    throw UsageError("Option [delete] takes one of these options: [group], [all-groups]");
-  if (arguments.has("delete-offsets") && (!arguments.has("group") || !arguments.has("topic")))
-    throw UsageError("Option [delete-offsets] takes the following options: [topic], [group]");
-}
-
-/// Without --timeout, the configured timeout applies.
-std::optional<Millis> timeoutOption(const Arguments& arguments) {
-  const auto timeout = arguments.int64("timeout");
-  return timeout ? std::optional(Millis(*timeout)) : std::nullopt;
-}
-
-/// Returns the admin client's configuration. As in Kafka's tool, the default timeout is 30 s.
-Config groupsConfig(const Arguments& arguments) {
-  Config config = adminConfig(arguments, "klamm-consumer-groups");
-  if (!config.has("default.api.timeout.ms") && !config.has("request.timeout.ms"))
-    config.set("default.api.timeout.ms", "30000");
-  return config;
-}
-
-/// Normalizes a state or type for comparison: lower case, without spaces or underscores.
-std::string comparable(std::string_view text) {
-  std::string copy = lowerCase(text);
-  std::erase_if(copy, [](char c) { return c == ' ' || c == '_'; });
-  return copy;
-}
-
-/// Returns Kafka's spelling of `word`, or an empty view if it is unknown.
-std::string_view knownAs(std::string_view word, std::span<const std::string_view> known) {
-  const auto found = std::find_if(known.begin(), known.end(),
-                                  [&](std::string_view name) { return comparable(name) == comparable(word); });
-  return found == known.end() ? std::string_view() : *found;
-}
-
-/// Splits a list such as "stable,empty" and returns Kafka's spelling of each item.
-std::vector<std::string> chosenAmong(const Arguments& arguments, std::string_view option,
-                                     std::span<const std::string_view> known) {
-  std::vector<std::string> chosen;
-  const std::string text = arguments.textOr(option, "");
-  for (const std::string& word : splitList(text)) {
-    const std::string_view name = knownAs(word, known);
-    if (name.empty())
-      throw UsageError(fmt::format("Invalid {} list '{}'. Valid {}s are: {}", option == "type" ? "types" : option, text,
-                                   option, fmt::join(known, ", ")));
-    chosen.emplace_back(name);
-  }
-  return chosen;
-}
 
 void listGroups(Admin& admin, const Arguments& arguments) {
   ListGroupsOptions options{.timeout = timeoutOption(arguments)};
@@ -242,25 +146,7 @@ bool deleteGroups(Admin& admin, const Arguments& arguments) {
   if (arguments.has("all-groups"))
     for (const GroupListing& group : admin.listConsumerGroups({.timeout = timeoutOption(arguments)}).get())
       groups.push_back(group.groupId);
-  std::vector<std::string> deleted;
-  std::string failures;
-  for (const auto& [name, result] : admin.deleteConsumerGroups(groups, {.timeout = timeoutOption(arguments)}).values) {
-    try {
-      result.get();
-      deleted.push_back("'" + name + "'");
-    } catch (const KafkaException& error) {
-      failures += fmt::format("* Group '{}' could not be deleted due to: {}\n", name, error.what());
-    }
-  }
-  if (failures.empty()) {
-    print(fmt::format("Deletion of requested consumer groups ({}) was successful.\n", fmt::join(deleted, ", ")));
-    return true;
-  }
-  failures.pop_back();  // say() ends the line
-  say("\nError: Deletion of some consumer groups failed:\n" + failures);
-  if (!deleted.empty())
-    print(fmt::format("\nThese consumer groups were deleted successfully: {}\n", fmt::join(deleted, ", ")));
-  return false;
+  return reportDeletions("consumer", admin.deleteConsumerGroups(groups, {.timeout = timeoutOption(arguments)}));
 }
 
 bool deleteOffsets(Admin& admin, const Arguments& arguments) {
@@ -308,12 +194,12 @@ void validateRegex(const std::string& regex) {
 }
 
 int runConsumerGroups(const Arguments& arguments) {
-  checkConsumerGroupsOptions(arguments);
+  checkGroupOptions(arguments, kConsumerGroupsActions);
   if (const auto regex = arguments.text("validate-regex")) {
     validateRegex(*regex);
     return 0;
   }
-  Admin admin(groupsConfig(arguments));
+  Admin admin(groupsConfig(arguments, "klamm-consumer-groups"));
   bool fine = true;
   try {
     if (arguments.has("list"))

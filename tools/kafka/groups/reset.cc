@@ -225,6 +225,38 @@ void checkResetOptions(const Arguments& arguments) {
     throw UsageError("One of the reset scopes should be defined: --all-topics, --topic.");
 }
 
+void checkShareResetOptions(const Arguments& arguments) {
+  constexpr std::string_view kScopes[] = {"all-topics", "from-file", "topic"};
+  if (arguments.has("execute") == arguments.has("dry-run"))
+    throw UsageError("Option [reset-offsets] takes exactly one of these options: [dry-run], [execute]");
+  if (arguments.countOf(kScopes) != 1)
+    throw UsageError("Option [reset-offsets] takes exactly one of these options: [all-topics], [from-file], [topic]");
+  if (arguments.countOf(kScenarios) != 1)
+    throw UsageError(
+        "Option [reset-offsets] takes exactly one of these options: [from-file], [to-current], [to-datetime], "
+        "[to-earliest], [to-latest], [to-offset]");
+}
+
+Offsets planForShareGroup(Admin& admin, const Arguments& arguments, const std::string& group) {
+  if (const auto path = arguments.text("from-file")) {
+    Offsets offsets = readPlan(*path, {group})[group];
+    if (!offsets.empty()) keepWithinLog(admin, offsets);
+    return offsets;
+  }
+  ShareGroupOffsets known;
+  if (arguments.has("all-topics") || arguments.has("to-current"))
+    known = admin.listShareGroupOffsets({{group, std::nullopt}}).values.at(group).get();
+  OffsetMap current;
+  for (const auto& [partition, info] : known) current[partition].offset = info.startOffset.value_or(-1);
+  Offsets offsets = planFor(admin, arguments, partitionsInScope(admin, arguments, current), current);
+  for (const auto& [partition, offset] : offsets) {
+    if (offset >= 0) continue;
+    throwIfError(known[partition].error);
+    throwError({ErrorCode::IllegalState, "the group has no start offset yet for " + partition.toString()});
+  }
+  return offsets;
+}
+
 }  // namespace
 
 bool resetOffsets(Admin& admin, const Arguments& arguments) {
@@ -268,6 +300,25 @@ bool resetOffsets(Admin& admin, const Arguments& arguments) {
   else
     printPlan(plan);
   return fine;
+}
+
+bool resetShareOffsets(Admin& admin, const Arguments& arguments) {
+  checkShareResetOptions(arguments);
+  const std::string group = arguments.required("group");
+  try {
+    if (!admin.describeShareGroups({group}).values.at(group).get().members.empty()) {
+      say(fmt::format("Share group '{}' is not empty.", group));
+      return false;
+    }
+  } catch (const GroupIdNotFoundException&) {  // the reset creates it
+  }
+  const Plan plan{{group, planForShareGroup(admin, arguments, group)}};
+  if (arguments.has("execute")) admin.alterShareGroupOffsets(group, plan.at(group)).all.get();
+  if (arguments.has("export"))
+    exportPlan(plan, false);
+  else
+    printPlan(plan);
+  return true;
 }
 
 std::pair<std::string, std::vector<std::int32_t>> parseTopicPartitions(const std::string& text) {

@@ -1,5 +1,5 @@
 #pragma once
-// klamm consumer-groups --reset-offsets.
+// --reset-offsets of klamm consumer-groups and share-groups.
 
 #include <klamm/admin.h>
 
@@ -10,6 +10,9 @@ namespace klamm::tools {
 /// Plans and prints new offsets for the given groups, and applies them with --execute. Returns false if a group could
 /// not be reset.
 bool resetOffsets(Admin& admin, const Arguments& arguments);
+
+/// Like resetOffsets(), for the start offsets of one share group.
+bool resetShareOffsets(Admin& admin, const Arguments& arguments);
 
 /// Parses "orders" or "orders:0,2". Throws UsageError for an invalid number.
 [[nodiscard]] std::pair<std::string, std::vector<std::int32_t>> parseTopicPartitions(const std::string& text);

@@ -39,7 +39,15 @@ bool isMigrating(const ConsumerGroupDescription& group) {
   return has(true) && has(false);
 }
 
+std::string coordinatorText(const Node& node) { return fmt::format("{}:{}  ({})", node.host, node.port, node.id); }
+
 }  // namespace
+
+void Table::drop(std::string_view title) {
+  const auto column = std::ranges::find(columns_, title, &Column::title);
+  for (auto& row : rows_) row.erase(row.begin() + (column - columns_.begin()));
+  columns_.erase(column);
+}
 
 std::string Table::text(bool padLast, std::string_view after) const {
   std::vector<std::size_t> widths;
@@ -138,9 +146,9 @@ std::string stateTable(const ConsumerGroupDescription& group, bool verbose) {
       columns.push_back(column);
   columns.push_back({"#MEMBERS", 0});
   Table table(std::move(columns));
-  std::vector<std::string> row = {
-      group.groupId, fmt::format("{}:{}  ({})", group.coordinator.host, group.coordinator.port, group.coordinator.id),
-      group.partitionAssignor.empty() ? std::string(kMissing) : group.partitionAssignor, group.state};
+  std::vector<std::string> row = {group.groupId, coordinatorText(group.coordinator),
+                                  group.partitionAssignor.empty() ? std::string(kMissing) : group.partitionAssignor,
+                                  group.state};
   if (verbose)
     for (std::string cell : {orMissing(group.groupEpoch), orMissing(group.targetAssignmentEpoch)})
       row.push_back(std::move(cell));
@@ -168,6 +176,46 @@ std::string listTable(const std::vector<GroupListing>& groups, bool types, bool 
     table.add(std::move(row));
   }
   return table.text(true);
+}
+
+std::string shareOffsetsTable(const std::string& group, const ShareGroupOffsets& offsets, bool verbose) {
+  Table table(
+      {{"GROUP", 15}, {"TOPIC", 15}, {"PARTITION", 10}, {"LEADER-EPOCH", 13}, {"START-OFFSET", 13}, {"LAG", 0}});
+  for (const auto& [name, info] : offsets)
+    table.add({group, name.topic, std::to_string(name.partition), orMissing(info.leaderEpoch),
+               orMissing(info.startOffset), orMissing(info.lag)});
+  if (!verbose) table.drop("LEADER-EPOCH");
+  return table.text();
+}
+
+std::string shareMembersTable(ShareGroupDescription group, bool verbose) {
+  Table table({{"GROUP", 15},
+               {"CONSUMER-ID", 15},
+               {"HOST", 15},
+               {"CLIENT-ID", 15},
+               {"#PARTITIONS", 12},
+               {"MEMBER-EPOCH", 13},
+               {"ASSIGNMENT", 0}});
+  std::ranges::sort(group.members, {}, &MemberDescription::memberId);
+  for (const MemberDescription& member : group.members)
+    table.add({group.groupId, member.memberId, member.host, member.clientId, std::to_string(member.assignment.size()),
+               orMissing(member.memberEpoch), assignmentText(member.assignment)});
+  if (!verbose) table.drop("MEMBER-EPOCH");
+  return table.text();
+}
+
+std::string shareStateTable(const ShareGroupDescription& group, bool verbose) {
+  Table table({{"GROUP", 15},
+               {"COORDINATOR (ID)", 25},
+               {"STATE", 15},
+               {"GROUP-EPOCH", 12},
+               {"ASSIGNMENT-EPOCH", 17},
+               {"#MEMBERS", 0}});
+  table.add({group.groupId, coordinatorText(group.coordinator), group.state, std::to_string(group.groupEpoch),
+             std::to_string(group.targetAssignmentEpoch), std::to_string(group.members.size())});
+  if (!verbose)
+    for (const std::string_view title : {"GROUP-EPOCH", "ASSIGNMENT-EPOCH"}) table.drop(title);
+  return table.text();
 }
 
 std::string groupsTable(const std::vector<GroupListing>& groups) {

@@ -1,5 +1,5 @@
 #pragma once
-// The tables of kafka-consumer-groups and kafka-groups, column by column as Kafka prints them.
+// The tables of kafka-consumer-groups, kafka-share-groups and kafka-groups, column by column as Kafka prints them.
 
 #include <klamm/admin.h>
 
@@ -20,6 +20,8 @@ class Table {
   };
   explicit Table(std::vector<Column> columns) : columns_(std::move(columns)) {}
   void add(std::vector<std::string> cells) { rows_.push_back(std::move(cells)); }
+  /// Removes the column with this title, after all rows were added.
+  void drop(std::string_view title);
   [[nodiscard]] bool empty() const noexcept { return rows_.empty(); }
   /// Returns the title and rows, each ending in \n. `padLast` also pads the last column and appends `after`.
   [[nodiscard]] std::string text(bool padLast = false, std::string_view after = "") const;
@@ -47,6 +49,10 @@ struct GroupPartition {
 [[nodiscard]] std::string stateTable(const ConsumerGroupDescription& group, bool verbose);
 /// `types` and `states` add those columns. With neither, lists only the names.
 [[nodiscard]] std::string listTable(const std::vector<GroupListing>& groups, bool types, bool states);
+
+[[nodiscard]] std::string shareOffsetsTable(const std::string& group, const ShareGroupOffsets& offsets, bool verbose);
+[[nodiscard]] std::string shareMembersTable(ShareGroupDescription group, bool verbose);
+[[nodiscard]] std::string shareStateTable(const ShareGroupDescription& group, bool verbose);
 
 /// Returns the table of kafka-groups.
 [[nodiscard]] std::string groupsTable(const std::vector<GroupListing>& groups);

@@ -5,37 +5,23 @@
 
 #include <algorithm>
 #include <chrono>
-#include <cmath>
 
 #include "common/client_config.h"
 #include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "kafka/perf/date_format.h"
 #include "kafka/perf/print_metrics.h"
+#include "kafka/perf/reading.h"
 
 namespace klamm::tools {
 namespace {
 
-constexpr Option kConsumerPerfOptions[] = {
-    kBootstrapServer,
-    {"topic", Takes::Value, "TOPIC", "The topic to read."},
+constexpr Option kConsumerPerfOwnOptions[] = {
     {"include", Takes::Value, "REGEX", "Read all topics whose whole name matches."},
-    {"num-records", Takes::Value, "N", "How many records to read. Required."},
     {"group", Takes::Value, "GROUP", "The consumer group (default perf-consumer- and a number)."},
-    {"timeout", Takes::Value, "MS", "Exit when no record has arrived for MS milliseconds (default 10000)."},
     {"from-latest", Takes::Nothing, "", "If no offset is committed, start at the latest record, not at the earliest."},
-    {"show-detailed-stats", Takes::Nothing, "", "Print a line for each reporting interval."},
-    {"reporting-interval", Takes::Value, "MS", "Length of the reporting interval (default 5000)."},
-    {"print-metrics", Takes::Nothing, "", "Print the metrics of the consumer."},
-    {"hide-header", Takes::Nothing, "", "Do not print the names of the columns."},
-    {"date-format", Takes::Value, "PATTERN", "How times are printed (default yyyy-MM-dd HH:mm:ss:SSS)."},
     {"fetch-size", Takes::Value, "BYTES", "max.partition.fetch.bytes (default: grows from 1048576)."},
-    {"socket-buffer-size", Takes::Value, "BYTES", "receive.buffer.bytes (default 2097152)."},
-    {"command-property", Takes::Value, "KEY=VALUE", "A consumer setting."},
-    {"command-config", Takes::Value, "FILE", "A .properties file with consumer settings."},
-    {"messages", Takes::Value, "", ""},
-    {"consumer.config", Takes::Value, "", ""},
 };
+constexpr auto kConsumerPerfOptions = joinOptions(kReadingPerfOptions, kConsumerPerfOwnOptions);
 
 constexpr RetiredOption kConsumerPerfRetired[] = {
     {"broker-list", "--broker-list was replaced: use --bootstrap-server HOST:PORT"},
@@ -43,21 +29,7 @@ constexpr RetiredOption kConsumerPerfRetired[] = {
     {"num-fetch-threads", "--num-fetch-threads was removed: start the tool several times with one --group"},
 };
 
-using SystemTime = std::chrono::system_clock::time_point;
 using ByteConsumer = Consumer<BytesView, BytesView>;
-
-double secondsBetween(SystemTime from, SystemTime to) noexcept {
-  return std::chrono::duration<double>(to - from).count();
-}
-std::int64_t millisBetween(SystemTime from, SystemTime to) noexcept {
-  return std::chrono::duration_cast<Millis>(to - from).count();
-}
-/// Formats a quotient as Java does.
-std::string quotient(double value) {
-  if (std::isnan(value)) return "NaN";
-  if (std::isinf(value)) return "Infinity";
-  return fmt::format("{:.4f}", value);
-}
 
 /// Measures how long the group kept us waiting for partitions. Threading: the thread that polls.
 class RebalanceClock final : public RebalanceListener {
@@ -84,95 +56,60 @@ class RebalanceClock final : public RebalanceListener {
   std::size_t owned_ = 0;
 };
 
-/// Cumulative records, bytes and rebalance time at one moment.
-struct Totals {
-  SystemTime at = {};
-  std::uint64_t records = 0;
-  std::uint64_t bytes = 0;
-  std::int64_t rebalanceMillis = 0;
-};
-
 /// Formats the last eight columns. Rates cover the interval, and counts cover the whole run.
-std::string columns(const Totals& from, const Totals& to) {
-  constexpr double mebibyte = 1024.0 * 1024.0;
+std::string columns(const ReadTotals& from, const ReadTotals& to) {
   const double seconds = secondsBetween(from.at, to.at);
-  const double megabytes = static_cast<double>(to.bytes - from.bytes) / mebibyte;
+  const double megabytes = to.megabytes() - from.megabytes();
   const auto records = static_cast<double>(to.records - from.records);
   const std::int64_t rebalance = to.rebalanceMillis - from.rebalanceMillis;
   const std::int64_t fetch = millisBetween(from.at, to.at) - rebalance;
   const double fetchSeconds = static_cast<double>(fetch) / 1000.0;
-  return fmt::format("{:.4f}, {}, {}, {}, {}, {}, {}, {}", static_cast<double>(to.bytes) / mebibyte,
-                     quotient(megabytes / seconds), to.records, quotient(records / seconds), rebalance, fetch,
-                     quotient(megabytes / fetchSeconds), quotient(records / fetchSeconds));
+  return fmt::format("{:.4f}, {}, {}, {}, {}, {}, {}, {}", to.megabytes(), quotient(megabytes / seconds), to.records,
+                     quotient(records / seconds), rebalance, fetch, quotient(megabytes / fetchSeconds),
+                     quotient(records / fetchSeconds));
 }
 
 PropertyMap perfConsumerProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "command-property", ""});
-  mergeBootstrap(properties, arguments);
-  properties.try_emplace("client.id", "perf-consumer-client");
+  PropertyMap properties = readingPerfProperties(arguments, "perf-consumer-client");
   const auto number = std::chrono::system_clock::now().time_since_epoch().count() / 1000 % 100000;
   mergeOption(properties, arguments, "group", "group.id", fmt::format("perf-consumer-{}", number));
-  mergeOption(properties, arguments, "socket-buffer-size", "receive.buffer.bytes", "2097152");
   mergeOption(properties, arguments, "fetch-size", "max.partition.fetch.bytes", "");
   properties["auto.offset.reset"] = arguments.has("from-latest") ? "latest" : "earliest";
   return properties;
 }
 
-std::int64_t wantedRecords(const Arguments& arguments) {
-  if (arguments.has("messages") && arguments.has("num-records"))
-    throw UsageError("Options messages and num-records cannot be specified together.");
-  if (arguments.has("messages"))
-    say("Warning: --messages is deprecated and will be removed in a future version. Use --num-records instead.");
-  const std::string_view option = arguments.has("messages") ? "messages" : "num-records";
-  static_cast<void>(arguments.required(option));
-  const std::int64_t wanted = *arguments.int64(option);
-  if (wanted < 0) throw UsageError(fmt::format("--{} must not be negative", option));
-  return wanted;
-}
-
 /// The loop that reads and prints. Threading: one thread.
 class PerfTest {
  public:
-  PerfTest(ByteConsumer& consumer, const Arguments& arguments)
-      : consumer_(consumer),
-        dates_(arguments.textOr("date-format", "yyyy-MM-dd HH:mm:ss:SSS")),
-        detailed_(arguments.has("show-detailed-stats")),
-        interval_(arguments.int64("reporting-interval").value_or(5000)),
-        timeout_(arguments.int64("timeout").value_or(10000)),
-        wanted_(static_cast<std::uint64_t>(wantedRecords(arguments))) {
-    if (interval_ <= 0) throw UsageError("--reporting-interval must be greater than 0");
-  }
+  PerfTest(ByteConsumer& consumer, const Arguments& arguments) : consumer_(consumer), plan_(arguments) {}
 
   void run(const Arguments& arguments, const StopSignal& stop) {
     if (!arguments.has("hide-header")) printHeader();
-    const Totals start{std::chrono::system_clock::now()};
+    const ReadTotals start{std::chrono::system_clock::now()};
     rebalances_->begin(start.at);
     if (const auto topic = arguments.text("topic"))
       consumer_.subscribe({*topic}, rebalances_);
     else
       consumer_.subscribePattern(arguments.required("include"), rebalances_);
-    Totals window = start;
+    ReadTotals window = start;
     now_ = start;
     SystemTime last = start.at;
-    while (now_.records < wanted_ && stop.stopped() == 0) {
+    while (now_.records < plan_.wanted && stop.stopped() == 0) {
       const auto records = consumer_.poll(Millis(100));
-      count(records);
+      now_.add(records);
       now_.at = std::chrono::system_clock::now();
       now_.rebalanceMillis = rebalances_->waited();
       if (!records.isEmpty())
         last = now_.at;
-      else if (millisBetween(last, now_.at) > timeout_)
+      else if (millisBetween(last, now_.at) > plan_.timeout)
         break;
-      if (detailed_ && millisBetween(window.at, now_.at) >= interval_) printWindow(std::exchange(window, now_));
+      if (plan_.detailed && millisBetween(window.at, now_.at) >= plan_.interval)
+        printWindow(std::exchange(window, now_));
     }
-    if (now_.records < wanted_ && stop.stopped() == 0) {
-      print(fmt::format(
-          "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) exceeded. You can use the "
-          "--timeout option to increase the timeout.\n",
-          timeout_));
-    }
-    if (!detailed_)
-      print(fmt::format("{}, {}, {}\n", dates_.format(start.at), dates_.format(now_.at), columns(start, now_)));
+    if (now_.records < plan_.wanted && stop.stopped() == 0) plan_.warnOfTimeout();
+    if (!plan_.detailed)
+      print(
+          fmt::format("{}, {}, {}\n", plan_.dates.format(start.at), plan_.dates.format(now_.at), columns(start, now_)));
   }
 
  private:
@@ -180,26 +117,15 @@ class PerfTest {
     print(
         fmt::format("{}data.consumed.in.MB, MB.sec, data.consumed.in.nMsg, nMsg.sec, rebalance.time.ms, fetch.time.ms, "
                     "fetch.MB.sec, fetch.nMsg.sec\n",
-                    detailed_ ? "time, threadId, " : "start.time, end.time, "));
+                    plan_.detailed ? "time, threadId, " : "start.time, end.time, "));
   }
-  void printWindow(const Totals& window) const {
-    print(fmt::format("{}, 0, {}\n", dates_.format(now_.at), columns(window, now_)));
-  }
-  void count(const ConsumerRecords<BytesView, BytesView>& records) {
-    std::uint64_t bytes = 0;
-    for (const auto& record : records)
-      bytes += (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
-    now_.bytes += bytes;
-    now_.records += records.count();
+  void printWindow(const ReadTotals& window) const {
+    print(fmt::format("{}, 0, {}\n", plan_.dates.format(now_.at), columns(window, now_)));
   }
 
   ByteConsumer& consumer_;
-  DateFormat dates_;
-  bool detailed_;
-  std::int64_t interval_;
-  std::int64_t timeout_;
-  std::uint64_t wanted_;
-  Totals now_;
+  const ReadingPlan plan_;
+  ReadTotals now_;
   std::shared_ptr<RebalanceClock> rebalances_ = std::make_shared<RebalanceClock>();
 };
 

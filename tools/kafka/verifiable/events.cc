@@ -24,6 +24,16 @@ class VerifiableEvents::Line {
     json_[key] = std::forward<Value>(value);
     return *this;
   }
+  Line& setOffsets(const AcknowledgedOffsets& offsets) {
+    EventJson partitions = EventJson::array();
+    std::size_t count = 0;
+    for (const auto& [name, list] : offsets) {
+      count += list.size();
+      partitions.push_back(
+          EventJson{{"topic", name.topic}, {"partition", name.partition}, {"count", list.size()}, {"offsets", list}});
+    }
+    return set("count", count).set("partitions", std::move(partitions));
+  }
   [[nodiscard]] std::string finished(std::int64_t timestamp) {
     json_["timestamp"] = timestamp;
     return json_.dump(-1, ' ', false, EventJson::error_handler_t::replace) + '\n';
@@ -89,6 +99,25 @@ void VerifiableEvents::offsetsCommitted(const OffsetMap& offsets, const Error& e
   line.set("offsets", std::move(list));
   if (error) line.set("error", error.message());
   line.set("success", !error);
+  write(line);
+}
+
+void VerifiableEvents::offsetResetStrategySet(const std::string& strategy) {
+  Line line("offset_reset_strategy_set");
+  write(line.set("offsetResetStrategy", strategy));
+}
+
+void VerifiableEvents::recordsAcquired(const AcknowledgedOffsets& offsets) {
+  Line line("records_consumed");
+  write(line.setOffsets(offsets));
+}
+
+void VerifiableEvents::offsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
+                                           const std::optional<TypeCounts>& counts) {
+  Line line("offsets_acknowledged");
+  line.setOffsets(offsets).set("success", !error);
+  if (error) line.set("error", error.message());
+  if (counts) line.set("ackTypeCounts", *counts);
   write(line);
 }
 

@@ -3,9 +3,11 @@
 
 #include <klamm/consumer.h>
 #include <klamm/error.h>
+#include <klamm/share_consumer.h>
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <mutex>
 #include <optional>
 #include <string>
@@ -30,8 +32,8 @@ struct ConsumedRange {
 ///         "partition":0}
 ///
 /// Invalid UTF-8 becomes U+FFFD. If the reader goes away, lines are dropped and failed() returns true. Source:
-/// org.apache.kafka.tools.VerifiableProducer and VerifiableConsumer of Kafka 4.4. Threading: any thread; timestamps
-/// never decrease.
+/// org.apache.kafka.tools.VerifiableProducer, VerifiableConsumer and VerifiableShareConsumer of Kafka 4.4.
+/// Threading: any thread; timestamps never decrease.
 class VerifiableEvents {
  public:
   using Text = std::optional<std::string_view>;  ///< nullopt prints as null
@@ -54,6 +56,13 @@ class VerifiableEvents {
   /// As in Kafka, `count` is the number that poll() returned, even if --max-messages excludes some from the ranges.
   void recordsConsumed(std::size_t count, const std::vector<ConsumedRange>& ranges);
   void offsetsCommitted(const OffsetMap& offsets, const Error& error);
+
+  using TypeCounts = std::map<std::string, std::int64_t>;  ///< by "ACCEPT", "RELEASE", ...
+  void offsetResetStrategySet(const std::string& strategy);
+  /// The share consumer's form of recordsConsumed(), which lists every offset.
+  void recordsAcquired(const AcknowledgedOffsets& offsets);
+  void offsetsAcknowledged(const AcknowledgedOffsets& offsets, const Error& error,
+                           const std::optional<TypeCounts>& counts);
 
   [[nodiscard]] bool failed() const;
 

@@ -7,9 +7,8 @@
 #include "base/clock.h"
 #include "base/text.h"
 #include "common/client_config.h"
-#include "common/close_consumer.h"
 #include "common/terminal.h"
-#include "kafka/verifiable/events.h"
+#include "kafka/verifiable/run_reporting.h"
 
 namespace klamm::tools {
 namespace {
@@ -169,22 +168,10 @@ int runVerifiableConsumer(const Arguments& arguments) {
   VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
   TextConsumer consumer(clientConfig(verifiableConsumerProperties(arguments), ClientKind::Consumer));
   VerifiableReading reading(consumer, events, arguments);
-  const StopSignal stop([](void* waiting) noexcept { static_cast<TextConsumer*>(waiting)->wakeup(); }, &consumer);
-  events.startupComplete();
-  try {
+  return runReporting(consumer, events, closeTimeout, [&] {
     consumer.subscribe({topic}, std::make_shared<PrintingListener>(events));
     reading.run();
-  } catch (const WakeupException&) {
-  } catch (const KafkaException& error) {
-    reportError(error.what());
-  }
-  const bool wasStopped = stop.stopped() != 0;
-  if (wasStopped) events.shutdownRequested();
-  // As in Kafka's tool, only signals affect the exit code.
-  static_cast<void>(closeConsumer(consumer, stop, closeTimeout));
-  events.shutdownComplete();
-  if (!wasStopped) events.shutdownRequested();
-  return wasStopped ? stop.exitCode() : 0;
+  });
 }
 
 }  // namespace

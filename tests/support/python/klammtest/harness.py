@@ -126,6 +126,13 @@ def consume_lines(bootstrap, topic, count, *options, java=False):
     return run_tool(bootstrap, "console-consumer", *start, *options, java=java).stdout
 
 
+def rewind_share_group(bootstrap, group, topic):
+    """Makes a share group start at the first records of a topic. Creates the group if necessary."""
+    run_tool(
+        bootstrap, "share-groups", "--reset-offsets", "--group", group, "--topic", topic, "--to-earliest", "--execute"
+    )
+
+
 class KlammTlsBroker(KlammBroker):
     """A TLS-only klamm-broker that requires a client certificate."""
 

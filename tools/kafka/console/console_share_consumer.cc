@@ -1,0 +1,86 @@
+// klamm console-share-consumer: prints the records of a topic as a member of a share group.
+
+#include <fmt/format.h>
+#include <klamm/share_consumer.h>
+
+#include "kafka/console/console_reading.h"
+
+namespace klamm::tools {
+namespace {
+
+constexpr Option kConsoleShareOwnOptions[] = {
+    {"group", Takes::Value, "GROUP", "The share group (default console-share-consumer)."},
+    {"release", Takes::Nothing, "",
+     "Release each printed record instead of accepting it. This uses up its deliveries."},
+    {"reject", Takes::Nothing, "", "Reject each printed record instead of accepting it."},
+    {"reject-message-on-error", Takes::Nothing, "", "Reject records that cannot be printed, and continue."},
+    {"consumer-config", Takes::Value, "", ""},
+};
+constexpr auto kConsoleShareOptions = joinOptions(kConsoleReadingOptions, kConsoleShareOwnOptions);
+
+constexpr RetiredOption kConsoleShareRetired[] = {
+    {"from-beginning",
+     "a share group has one start offset for all members: first run klamm share-groups --reset-offsets --group GROUP "
+     "--topic TOPIC --to-earliest --execute"},
+};
+
+Config consoleShareConfig(const Arguments& arguments) {
+  PropertyMap properties =
+      readProperties(arguments, {"command-config", "consumer-config", "command-property", "consumer-property"});
+  mergeBootstrap(properties, arguments);
+  properties.try_emplace("client.id", "console-share-consumer");
+  properties["group.id"] = consoleGroupOf(arguments, properties).value_or("console-share-consumer");
+  properties["share.acknowledgement.mode"] = "explicit";
+  return clientConfig(std::move(properties), ClientKind::Consumer);
+}
+
+void warnIfUnacknowledged(const AcknowledgedOffsets& offsets, const Error& error) {
+  if (!error) return;
+  for (const auto& [partition, list] : offsets)
+    say(fmt::format("Warning: {} records of {} may be delivered again: {}", list.size(), partition.toString(),
+                    error.message()));
+}
+
+int runConsoleShareConsumer(const Arguments& arguments) {
+  const std::string topic = arguments.required("topic");
+  arguments.rejectTogether("reject", {"release"});
+  const AcknowledgeType type = arguments.has("reject")    ? AcknowledgeType::Reject
+                               : arguments.has("release") ? AcknowledgeType::Release
+                                                          : AcknowledgeType::Accept;
+  const bool rejectsErrors = arguments.has("reject-message-on-error");
+  ConsoleReading reading(arguments);
+  ShareConsumer<BytesView, BytesView> consumer(consoleShareConfig(arguments));
+  consumer.setAcknowledgementCommitCallback(warnIfUnacknowledged);
+  ConsoleReading::Source source = ConsoleReading::sourceOf(consumer);
+  source.start = [&] {
+    consumer.subscribe({topic});
+    return true;
+  };
+  // Closing releases the records that get no acknowledgement here.
+  source.settle = [&](const ConsoleReading::Records& records, const ConsoleReading::Outcome& outcome) {
+    std::size_t index = 0;
+    for (const auto& record : records) {
+      if (index == outcome.handled) break;
+      if (!outcome.unprintable.contains(index++))
+        consumer.acknowledge(record, type);
+      else if (rejectsErrors)
+        consumer.acknowledge(record, AcknowledgeType::Reject);
+    }
+  };
+  if (rejectsErrors) source.errorAction = "rejecting";
+  return reading.run(source);
+}
+
+}  // namespace
+
+extern const Command kConsoleShareConsumerCommand = {
+    .summary = "Prints the records of a topic in a share group, and accepts each one after it is written.",
+    .usage = "--bootstrap-server HOST:PORT --topic TOPIC [options]",
+    .examples =
+        "  klamm console-share-consumer --bootstrap-server localhost:9092 --topic jobs --group workers \\\n"
+        "      --formatter-property print.offset=true --formatter-property print.delivery=true\n",
+    .options = kConsoleShareOptions,
+    .retired = kConsoleShareRetired,
+    .run = runConsoleShareConsumer};
+
+}  // namespace klamm::tools
