@@ -74,8 +74,8 @@ void completeLag(GroupStatus& group, const Snapshot& snapshot) {
   for (GroupPartition& one : group.partitions) {
     if (const PartitionStatus* partition = snapshot.partition(one.partition))
       one.highWatermark = partition->highWatermark;
-    one.lag = advance(one.committed, one.highWatermark);
-    if (one.committed) addOffsets(group.lag, one.lag);
+    if (!group.isShareGroup()) one.lag = advance(one.committed, one.highWatermark);
+    if (one.countsForLag()) addOffsets(group.lag, one.lag);
     hasCommits |= one.committed.has_value();
   }
   if (!hasCommits) group.lag.reset();
@@ -90,7 +90,7 @@ MaybeOffset committedIn(const GroupStatus& group, const TopicPartition& partitio
 /// A group that is past the last stable offset does not use read_committed. If that offset moves, transactions end.
 bool isHeldBack(const GroupPartition& read, const PartitionStatus& partition, const PartitionStatus* before) {
   const MaybeOffset stable = partition.lastStableOffset;
-  if (!stable || stable >= partition.highWatermark || read.committed > stable) return false;
+  if (!stable || stable >= partition.highWatermark || read.committed > stable || read.lag == 0) return false;
   return before == nullptr || !before->lastStableOffset || before->lastStableOffset == stable;
 }
 
@@ -107,16 +107,21 @@ std::optional<Finding> obstacleOf(const GroupStatus& group, const GroupPartition
   if (!partition.leader) return Finding{"no-leader", "There is no leader for"};
   if (!partition.highWatermark)
     return Finding{"leader-unavailable", fmt::format("The leader, node {}, reports no offsets for", *partition.leader)};
+  if (!read.error.empty())
+    return Finding{"no-share-state", fmt::format("The broker cannot read the group's state ({}) for", read.error)};
   if (read.committed > partition.highWatermark)
-    return Finding{"out-of-range", "The committed offset is past the end of"};
-  if (read.committed && read.committed < partition.logStartOffset)
+    return Finding{"out-of-range",
+                   fmt::format("The {} offset is past the end of", group.isShareGroup() ? "start" : "committed")};
+  // Uses the lag, because a share group may have finished the records after its start offset.
+  if (partition.logStartOffset && read.lag > advance(partition.logStartOffset, partition.highWatermark))
     return Finding{"out-of-range", "Records were deleted before the group read them from"};
   if (isHeldBack(read, partition, before))
     return Finding{"open-transaction", transactionText(partition.transaction) + " blocks read_committed consumers of"};
   if (group.members.empty() || group.isRebalancing()) return std::nullopt;
-  if (!read.member && read.lag > 0) return Finding{"unassigned", "No member is assigned"};
+  if (!read.isAssigned() && read.lag > 0) return Finding{"unassigned", "No member is assigned"};
   if (!read.committed && advance(partition.logStartOffset, partition.highWatermark) > 0)
-    return Finding{"no-commit", "The group has not committed an offset yet for"};
+    return Finding{"no-commit", group.isShareGroup() ? "The group has not acknowledged a record yet in"
+                                                     : "The group has not committed an offset yet for"};
   return std::nullopt;
 }
 
@@ -132,7 +137,9 @@ void explainMembership(GroupStatus& group, Duration rebalancingFor) {
   } else if (group.error.empty() && group.members.empty() && !(group.rate > 0)) {
     group.findings.push_back(
         {"no-members",
-         "The group has no members. Its consumers have stopped, were evicted, or assign partitions themselves."});
+         group.isShareGroup()
+             ? "The group has no members. Its consumers have stopped or were evicted."
+             : "The group has no members. Its consumers have stopped, were evicted, or assign partitions themselves."});
   }
 }
 
@@ -156,11 +163,12 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
   }
   for (const auto& [obstacle, partitions] : byObstacle)
     group.findings.push_back({obstacle.first, fmt::format("{} {}.", obstacle.second, firstFew(partitions))});
+  const char* hint = mayBeMarkers ? " A lag of 1 may be only a transaction marker." : "";
+  if (group.isShareGroup()) hint = " A member may still hold the lock of the oldest record.";
   if (!stalled.empty())
     group.findings.push_back(
-        {"no-progress",
-         fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.{}", firstFew(stalled),
-                     spanText(stalledFor), mayBeMarkers ? " A lag of 1 may be only a transaction marker." : "")});
+        {"no-progress", fmt::format("The group lags on {}, and its offsets there have not moved for at least {}.{}",
+                                    firstFew(stalled), spanText(stalledFor), hint)});
 }
 
 }  // namespace
@@ -177,7 +185,7 @@ Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, T
     if (before != nullptr && isSameTopic(snapshot.topic(one.partition.topic), previous_.topic(one.partition.topic)))
       committed = committedIn(*before, one.partition);
     addRate(group.rate, advance(committed, one.committed), now - previousAt_);
-    if (one.member && one.lag > 0 && !since.rebalancing)
+    if (one.isAssigned() && one.lag > 0 && !since.rebalancing)
       since.stalled[one.partition] =
           committed == one.committed ? known.stalled.try_emplace(one.partition, now).first->second : now;
   }

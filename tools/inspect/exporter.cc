@@ -1,6 +1,7 @@
 #include "inspect/exporter.h"
 
 #include <algorithm>
+#include <functional>
 #include <map>
 #include <optional>
 #include <string>
@@ -47,28 +48,46 @@ void exportTopics(MetricsPage& page, const Snapshot& snapshot) {
       [&](auto& each) { return inSync(each) < std::ssize(each.replicas); });
 }
 
-/// Adds a value for each committed partition, and its sum for each topic.
-void exportOffsets(MetricsPage& page, const Snapshot& snapshot, const std::string& name, const std::string& help,
-                   MaybeOffset GroupPartition::* value) {
-  page.metric(name, help + ".");
+struct ExportedGroups {
+  std::string label;
+  std::vector<std::reference_wrapper<const GroupStatus>> groups = {};
+};
+
+/// Returns the share groups, or all others.
+ExportedGroups exportMembers(MetricsPage& page, const Snapshot& snapshot, bool ofShareGroups) {
+  ExportedGroups kind{ofShareGroups ? "sharegroup" : "consumergroup"};
+  page.metric("kafka_" + kind.label + "_members", "Members of a group.");
   for (const GroupStatus& group : snapshot.groups) {
+    if (group.isShareGroup() != ofShareGroups) continue;
+    kind.groups.emplace_back(group);
+    if (group.error.empty() && !group.state.empty()) page.add({{kind.label, group.id}}, group.members.size());
+  }
+  return kind;
+}
+
+/// Adds a value for each committed partition, and its sum for each topic.
+void exportOffsets(MetricsPage& page, const ExportedGroups& kind, const std::string& suffix, const std::string& help,
+                   MaybeOffset GroupPartition::* value) {
+  const std::string name = "kafka_" + kind.label + "_" + suffix;
+  page.metric(name, help + ".");
+  for (const GroupStatus& group : kind.groups) {
     for (const GroupPartition& each : group.partitions) {
-      if (!each.committed) continue;
+      if (!each.countsForLag()) continue;
       const auto& [topic, partition] = each.partition;
-      page.add({{"consumergroup", group.id}, {"partition", std::to_string(partition)}, {"topic", topic}}, each.*value);
+      page.add({{kind.label, group.id}, {"partition", std::to_string(partition)}, {"topic", topic}}, each.*value);
     }
   }
   // promtool rejects a gauge whose name ends in _sum.
   page.metric(name + "_sum", help + ", summed over a topic.", broker::metrics::Type::Untyped);
-  for (const GroupStatus& group : snapshot.groups) {
+  for (const GroupStatus& group : kind.groups) {
     std::map<std::string, std::optional<double>> sums;
     for (const GroupPartition& each : group.partitions) {
-      if (!each.committed) continue;
+      if (!each.countsForLag()) continue;
       auto& sum = sums.try_emplace(each.partition.topic, 0).first->second;
       if (!(each.*value)) sum.reset();
       if (sum) *sum += static_cast<double>(*(each.*value));
     }
-    for (const auto& [topic, sum] : sums) page.add({{"consumergroup", group.id}, {"topic", topic}}, sum);
+    for (const auto& [topic, sum] : sums) page.add({{kind.label, group.id}, {"topic", topic}}, sum);
   }
 }
 
@@ -79,14 +98,12 @@ std::string metricsOf(const Snapshot& snapshot) {
   MetricsPage page;
   exportBrokers(page, snapshot);
   exportTopics(page, snapshot);
-  page.metric("kafka_consumergroup_members", "Members of a group.");
-  for (const GroupStatus& group : snapshot.groups) {
-    if (group.error.empty() && !group.state.empty()) page.add({{"consumergroup", group.id}}, group.members.size());
-  }
-  exportOffsets(page, snapshot, "kafka_consumergroup_current_offset", "The committed offset",
-                &GroupPartition::committed);
-  exportOffsets(page, snapshot, "kafka_consumergroup_lag", "The high watermark minus the committed offset",
-                &GroupPartition::lag);
+  const ExportedGroups consumers = exportMembers(page, snapshot, false);
+  exportOffsets(page, consumers, "current_offset", "The committed offset", &GroupPartition::committed);
+  exportOffsets(page, consumers, "lag", "The high watermark minus the committed offset", &GroupPartition::lag);
+  const ExportedGroups shares = exportMembers(page, snapshot, true);
+  exportOffsets(page, shares, "start_offset", "The start offset", &GroupPartition::committed);
+  exportOffsets(page, shares, "lag", "Records that are neither accepted nor archived", &GroupPartition::lag);
   return page.finish();
 }
 

@@ -64,6 +64,13 @@ bool hasReplicaOutOfSync(const TopicStatus& topic) {
   return false;
 }
 
+void setPartitions(GroupStatus& group, std::map<TopicPartition, GroupPartition> partitions) {
+  for (auto& [name, partition] : partitions) {
+    partition.partition = name;
+    group.partitions.push_back(std::move(partition));
+  }
+}
+
 void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, const OffsetMap& offsets,
                const Snapshot& snapshot) {
   group.type = description.type;
@@ -81,17 +88,52 @@ void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, 
   for (const auto& [name, committed] : offsets) partitions[name].committed = committed.offset;
   for (std::size_t i = 0; i < group.members.size(); ++i)
     for (const TopicPartition& name : group.members[i].assignment) partitions[name].member = i;
-  for (auto& [name, partition] : partitions) {
-    partition.partition = name;
-    group.partitions.push_back(std::move(partition));
-  }
+  setPartitions(group, std::move(partitions));
+}
+
+void fillGroup(GroupStatus& group, const ShareGroupDescription& description, const ShareGroupOffsets& offsets,
+               const Snapshot&) {
+  group.state = description.state;
+  group.members = description.members;
+  std::map<TopicPartition, GroupPartition> partitions;
+  for (const auto& [name, info] : offsets)  // without the partition's name, so that one finding covers many
+    partitions[name] = {.committed = info.startOffset,
+                        .lag = info.lag,
+                        .error = std::string(info.error ? errorName(info.error.code()) : "")};
+  for (const MemberDescription& member : group.members)
+    for (const TopicPartition& name : member.assignment) ++partitions[name].sharedBy;
+  setPartitions(group, std::move(partitions));
 }
 
 void failGroup(GroupStatus& group, const Error& error) {
   group.error = causeText(error);
-  if (error.retriable())
-    group.findings.push_back(
-        {"no-coordinator", fmt::format("The group's coordinator is not available: {}.", group.error)});
+  if (!error.retriable()) return;
+  const char* others = group.isShareGroup() ? ", or a node that it must ask," : "";
+  group.findings.push_back(
+      {"no-coordinator", fmt::format("The group's coordinator{} is not available: {}.", others, group.error)});
+}
+
+/// Waits for a pair of results, the descriptions and the offsets. Returns the last error.
+template <class Results>
+Error fillGroups(std::map<std::string, GroupStatus>& groups, const Results& results, const Snapshot& snapshot) {
+  Error last;
+  for (const auto& entry : results.first.values) {
+    const std::string& id = entry.first;
+    const Error error = whenDone(entry.second, [&](const auto& description) {
+      fillGroup(groups.at(id), description, results.second.values.at(id).get(), snapshot);
+    });
+    if (error.code() == ErrorCode::GroupIdNotFound)
+      groups.erase(id);
+    else if (error)
+      failGroup(groups.at(id), last = error);
+  }
+  return last;
+}
+
+std::map<std::string, std::optional<TopicPartitions>> withAllPartitions(const std::vector<std::string>& groups) {
+  std::map<std::string, std::optional<TopicPartitions>> all;
+  for (const std::string& id : groups) all.try_emplace(id);
+  return all;
 }
 
 }  // namespace
@@ -101,6 +143,7 @@ class Inspector::State {
   State(const Config& config, Millis timeout)
       : admin_(quietAdmin(config, timeout, true)),
         coordinatorAdmin_(quietAdmin(config, timeout, false)),
+        shareAdmin_(quietAdmin(config, timeout, false)),
         timeout_(timeout),
         nodes_(admin_, bootstrapAddresses(config), timeout) {}
 
@@ -116,6 +159,7 @@ class Inspector::State {
     isClosed_ = true;
     admin_.close(Millis(0));
     coordinatorAdmin_.close(Millis(0));
+    shareAdmin_.close(Millis(0));
   }
 
  private:
@@ -209,6 +253,8 @@ class Inspector::State {
   Admin admin_;
   /// A coordinator may hold a response until its log is replicated, and with it all others on that connection.
   Admin coordinatorAdmin_;
+  /// For a share group's lag, the coordinator asks other nodes. A silent one must not hold up the consumer groups.
+  Admin shareAdmin_;
   std::map<std::int32_t, Coordinator> coordinators_;
   const Millis timeout_;
   std::atomic<bool> isClosed_ = false;
@@ -317,8 +363,7 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
     if (hasResult(coordinator.listing))  // it is old, but shows whether the coordinator is back
       coordinator.isStalled = whenDone(std::exchange(coordinator.listing, {}), [](const auto&) {}).retriable();
     if (!coordinator.listing.valid())
-      coordinator.listing =
-          coordinatorAdmin_.listConsumerGroups({.timeout = longTimeout(timeout_), .address = address});
+      coordinator.listing = coordinatorAdmin_.listGroups({.timeout = longTimeout(timeout_), .address = address});
     asked.push_back(node);
   }
   const TimePoint start = systemClock().now();
@@ -333,9 +378,11 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
     }
     const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
       coordinator.heardAt = start;
-      for (const GroupListing& one : listed)
-        if (!scope.groups || scope.groups->contains(one.groupId))
-          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .coordinator = node});
+      for (const GroupListing& one : listed) {
+        const bool hasLag = one.type == "Share" || one.isSimpleConsumerGroup() || one.protocolType == "consumer";
+        if (hasLag && (!scope.groups || scope.groups->contains(one.groupId)))
+          groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .type = one.type, .coordinator = node});
+      }
     });
     if (error) missing(fmt::format("node {}: {}", node, causeText(error)));
   }
@@ -343,28 +390,23 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
 }
 
 void Inspector::State::describeGroups(std::map<std::string, GroupStatus>& groups) {
-  ByNode<std::string> work;
-  for (const auto& [id, group] : groups) work[*group.coordinator].push_back(id);
+  ByNode<std::string> work, shareWork;
+  for (const auto& [id, group] : groups) (group.isShareGroup() ? shareWork : work)[*group.coordinator].push_back(id);
+  const auto startShare = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
+    return std::pair{shareAdmin_.describeShareGroups(ids, options),
+                     shareAdmin_.listShareGroupOffsets(withAllPartitions(ids), options)};
+  };
+  askEach("some groups", shareWork, startShare, [&](std::int32_t, const auto& results) {
+    warn("some groups", fillGroups(groups, results, snapshot_));
+    return Error();  // a timeout does not show that this node is stalled
+  });
   const auto start = [&](std::int32_t, const std::vector<std::string>& ids, const DescribeOptions& options) {
-    std::map<std::string, std::optional<TopicPartitions>> all;
-    for (const std::string& id : ids) all.try_emplace(id);
     return std::pair{coordinatorAdmin_.describeConsumerGroups(ids, options),
                      coordinatorAdmin_.listConsumerGroupOffsets(
-                         std::move(all), {.timeout = options.timeout, .address = options.address})};
+                         withAllPartitions(ids), {.timeout = options.timeout, .address = options.address})};
   };
-  askEach("some groups", work, start, [&](std::int32_t node, const auto& results) {
-    Error last;
-    for (const std::string& id : work.at(node)) {
-      const Error error = whenDone(results.first.values.at(id), [&](const ConsumerGroupDescription& description) {
-        fillGroup(groups.at(id), description, results.second.values.at(id).get(), snapshot_);
-      });
-      if (error.code() == ErrorCode::GroupIdNotFound)
-        groups.erase(id);
-      else if (error)
-        failGroup(groups.at(id), last = error);
-    }
-    return last;
-  });
+  askEach("some groups", work, start,
+          [&](std::int32_t, const auto& results) { return fillGroups(groups, results, snapshot_); });
 }
 
 void Inspector::State::readGroups(const Scope& scope) {

@@ -78,10 +78,16 @@ struct TopicStatus {
 /// A partition that a group has committed or is assigned.
 struct GroupPartition {
   TopicPartition partition = {};
-  MaybeOffset committed = {};
+  MaybeOffset committed = {};  ///< in a share group: the start offset
   MaybeOffset highWatermark = {};
-  MaybeOffset lag = {};
-  std::optional<std::size_t> member = {};  ///< index into GroupStatus::members
+  MaybeOffset lag = {};  ///< in a share group, it excludes the finished records after the start offset
+  std::optional<std::size_t> member = {};  ///< index into GroupStatus::members; not set in a share group
+  std::int32_t sharedBy = 0;               ///< in a share group: the members that are assigned it
+  std::string error = {};                  ///< why a share group's state could not be read
+
+  [[nodiscard]] bool isAssigned() const noexcept { return member || sharedBy > 0; }
+  /// Returns true if a sum of lags must include this one, even if it is unknown.
+  [[nodiscard]] bool countsForLag() const noexcept { return committed || !error.empty(); }
 };
 
 /// One reason why a group makes no progress.
@@ -92,7 +98,7 @@ struct Finding {
 
 struct GroupStatus {
   std::string id = {};
-  std::string type = {};   ///< "Classic" or "Consumer"
+  std::string type = {};   ///< "Classic", "Consumer" or "Share"
   std::string state = {};  ///< "Stable", "Empty", ...; empty if unknown
   std::string error = {};  ///< why it could not be described
   std::optional<std::int32_t> coordinator = {};
@@ -102,6 +108,7 @@ struct GroupStatus {
   std::optional<double> rate = {};              ///< records committed per second since the previous snapshot
   std::vector<Finding> findings = {};
 
+  [[nodiscard]] bool isShareGroup() const noexcept { return type == "Share"; }
   [[nodiscard]] bool isRebalancing() const noexcept;
 };
 

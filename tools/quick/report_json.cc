@@ -98,12 +98,14 @@ void writeGroup(Output& out, const inspect::GroupStatus& group) {
                       {"host", member.host}}));
   });
   object.addList("partitions", group.partitions, [&](Output& to, const inspect::GroupPartition& one) {
-    to.write(asciiOf({{"topic", one.partition.topic},
-                      {"partition", one.partition.partition},
-                      {"committed", orNull(one.committed)},
-                      {"end", orNull(one.highWatermark)},
-                      {"lag", orNull(one.lag)},
-                      {"member", orNull(one.member ? group.members[*one.member].memberId : "")}}));
+    ReportJson row{{"topic", one.partition.topic},
+                   {"partition", one.partition.partition},
+                   {"committed", orNull(one.committed)},
+                   {"end", orNull(one.highWatermark)},
+                   {"lag", orNull(one.lag)},
+                   {"member", orNull(one.member ? group.members[*one.member].memberId : "")}};
+    if (group.isShareGroup()) row["sharedBy"] = one.sharedBy;
+    to.write(asciiOf(row));
   });
 }
 

@@ -167,11 +167,12 @@ std::vector<const GroupStatus*> groupsByLag(const Snapshot& snapshot) {
 }
 
 Block groupTable(const Snapshot& snapshot, const ReportOptions& options) {
-  Block table = tableOf(options.hasRates ? "llrrrl" : "llrr-l", "GROUP,STATE,MEMBERS,LAG,RECORDS/S,FINDINGS");
+  Block table = tableOf(options.hasRates ? "l-lrrrl" : "l-lrr-l", "GROUP,TYPE,STATE,MEMBERS,LAG,RECORDS/S,FINDINGS");
   for (const GroupStatus* group : groupsByLag(snapshot)) {
     std::set<std::string> kinds;
     for (const inspect::Finding& finding : group->findings) kinds.insert(finding.kind);
-    table.rows.push_back({textCell(group->id), stateCell(*group),
+    if (group->isShareGroup()) table.columns[1] = 'l';
+    table.rows.push_back({textCell(group->id), textCell(group->type), stateCell(*group),
                           group->error.empty() ? numberCell(std::ssize(group->members)) : textCell(""),
                           numberCell(group->lag, options, Style::Yellow), rateCell(group->rate, options),
                           textCell(joinList(kinds), group->lag == 0 ? Style::Dim : Style::Yellow)});
@@ -180,7 +181,8 @@ Block groupTable(const Snapshot& snapshot, const ReportOptions& options) {
 }
 
 Block groupSummary(const GroupStatus& group, const ReportOptions& options) {
-  Row title{{fmt::format("Group {}:", group.id), Style::Bold}, stateCell(group)};
+  Row title{{fmt::format("{} {}:", group.isShareGroup() ? "Share group" : "Group", group.id), Style::Bold},
+            stateCell(group)};
   const auto add = [&](std::string text, Style style) {
     title.back().text += ',';
     title.push_back({std::move(text), style});
@@ -194,12 +196,14 @@ Block groupSummary(const GroupStatus& group, const ReportOptions& options) {
 
 Block lagTable(const GroupStatus& group, const ReportOptions& options) {
   Block table = tableOf(group.members.empty() ? "lrrrr--" : "lrrrrll", "TOPIC,PARTITION,COMMITTED,END,LAG,CLIENT,HOST");
+  if (group.isShareGroup()) table = tableOf("lrrrrr-", "TOPIC,PARTITION,START,END,LAG,MEMBERS,HOST");
   const MemberDescription nobody;
   for (const GroupPartition* one : ranked(group.partitions, [](const GroupPartition& read) { return read.lag != 0; })) {
     const MemberDescription& member = one->member ? group.members[*one->member] : nobody;
     table.rows.push_back({textCell(one->partition.topic), numberCell(one->partition.partition),
                           numberCell(one->committed, options), numberCell(one->highWatermark, options),
-                          numberCell(one->lag, options, Style::Yellow), textCell(member.clientId),
+                          numberCell(one->lag, options, Style::Yellow),
+                          group.isShareGroup() ? numberCell(one->sharedBy) : textCell(member.clientId),
                           textCell(member.host.substr(member.host.starts_with('/') ? 1 : 0))});
   }
   return table;
@@ -217,7 +221,7 @@ Blocks clusterReport(const Snapshot& snapshot, const ReportOptions& options) {
 Blocks groupsReport(const Snapshot& snapshot, const ReportOptions& options) {
   Block notes;
   if (snapshot.groups.empty() && !snapshot.lacksGroups)
-    notes.rows.push_back({textCell("No consumer groups were found.")});
+    notes.rows.push_back({textCell("No consumer groups or share groups were found.")});
   for (const GroupStatus* group : groupsByLag(snapshot))
     for (const inspect::Finding& finding : group->findings)
       if (group->lag != 0) notes.rows.push_back({{group->id + ":", Style::Yellow}, {finding.text}});

@@ -155,7 +155,7 @@ class Viewer {
   [[nodiscard]] std::string problemOf(const inspect::Snapshot& snapshot) const {
     if (!snapshot.error.empty() || !scope_.groups) return snapshot.error;
     if (snapshot.groups.empty())
-      return fmt::format("consumer group '{}' does not exist; klamm lag lists the groups", *scope_.groups->begin());
+      return fmt::format("group '{}' does not exist; klamm lag lists the groups", *scope_.groups->begin());
     const inspect::GroupStatus& group = snapshot.groups.front();
     return group.error.empty() || !group.findings.empty() ? "" : fmt::format("group '{}': {}", group.id, group.error);
   }
@@ -209,7 +209,7 @@ extern const Command kTopCommand = {
     .run = [](const Arguments& arguments) { return quick::runViewer("top", arguments); }};
 
 extern const Command kLagCommand = {
-    .summary = "Shows how far consumer groups are behind, and why they are stuck.",
+    .summary = "Shows how far consumer groups and share groups are behind, and why they are stuck.",
     .usage = "[GROUP] [-b HOST:PORT] [--watch] [--json]",
     .examples =
         "  klamm lag                    one row for each group\n"

@@ -11,6 +11,7 @@
 #include "base/encoding.h"
 #include "base/text.h"
 #include "common/client_log.h"
+#include "common/lists.h"
 #include "schemas/encoder.h"
 #include "ui/json.h"
 #include "ui/schema_actions.h"
@@ -193,16 +194,23 @@ Json resetGroup(const ConsoleOptions& options, const Json& request) {
   const std::string to = requiredText(request, "to");
   if (to != "earliest" && to != "latest") throw std::invalid_argument("to must be earliest or latest");
   Admin admin = adminFor(options);
-  OffsetMap offsets = admin.listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get();
-  if (offsets.empty()) throw std::invalid_argument("the group has no committed offsets");
+  const bool isShareGroup = request.value("type", "") == "Share";
+  const TopicPartitions partitions =
+      isShareGroup ? keyList(admin.listShareGroupOffsets({{group, std::nullopt}}).values.at(group).get())
+                   : keyList(admin.listConsumerGroupOffsets({{group, std::nullopt}}).values.at(group).get());
+  if (partitions.empty()) throw std::invalid_argument("the group has no committed offsets");
   std::map<TopicPartition, OffsetSpec> wanted;
-  for (const auto& entry : offsets)
-    wanted[entry.first] = to == "latest" ? OffsetSpec::latest() : OffsetSpec::earliest();
-  const auto listed = admin.listOffsets(std::move(wanted));
-  for (auto& [partition, offset] : offsets) offset = {listed.values.at(partition).get().offset};
+  for (const TopicPartition& partition : partitions)
+    wanted[partition] = to == "latest" ? OffsetSpec::latest() : OffsetSpec::earliest();
+  OffsetMap commits;
+  std::map<TopicPartition, std::int64_t> starts;
+  for (const auto& [partition, listed] : admin.listOffsets(std::move(wanted)).values)
+    commits[partition].offset = starts[partition] = listed.get().offset;
   try {
-    admin.alterConsumerGroupOffsets(group, std::move(offsets)).all.get();
-  } catch (const UnknownMemberIdException&) {
+    (isShareGroup ? admin.alterShareGroupOffsets(group, starts) : admin.alterConsumerGroupOffsets(group, commits))
+        .all.get();
+  } catch (const KafkaException& error) {
+    if (error.error().code() != (isShareGroup ? ErrorCode::NonEmptyGroup : ErrorCode::UnknownMemberId)) throw;
     throw std::invalid_argument("the group has members: stop them first");
   }
   return {};

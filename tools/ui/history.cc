@@ -50,7 +50,7 @@ Measurements measure(const inspect::Snapshot& snapshot) {
     sums[{Kind::GroupLag, group.id}] = addend(group.lag);
     for (const auto& partition : group.partitions) {
       const inspect::TopicStatus* topic = snapshot.topic(partition.partition.topic);
-      if (topic == nullptr || !partition.committed || lacksGroups) continue;
+      if (topic == nullptr || !partition.countsForLag() || lacksGroups) continue;
       sums[{Kind::TopicLag, subjectOf(*topic)}] += addend(partition.lag);
       sums[{Kind::ClusterLag}] += addend(partition.lag);
     }

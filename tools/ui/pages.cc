@@ -75,7 +75,7 @@ Json eventsJson(const Timeline& timeline, const std::string& topic) {
 inspect::MaybeOffset lagOn(const GroupStatus& group, const std::string& topic) {
   inspect::MaybeOffset sum;
   for (const auto& partition : group.partitions) {
-    if (partition.partition.topic != topic || !partition.committed) continue;
+    if (partition.partition.topic != topic || !partition.countsForLag()) continue;
     if (!partition.lag || *partition.lag > INT64_MAX - sum.value_or(0)) return std::nullopt;
     sum = sum.value_or(0) + std::max<std::int64_t>(0, *partition.lag);
   }
@@ -192,6 +192,7 @@ class PageWriter {
               {"committed", exact(one.committed)},
               {"highWatermark", exact(one.highWatermark)},
               {"lag", exact(one.lag)},
+              {"sharedBy", one.sharedBy},
               {"clientId", one.member ? Json(found.members.at(*one.member).clientId) : Json()}};
     };
     const auto memberRow = [](const MemberDescription& one) -> Json {

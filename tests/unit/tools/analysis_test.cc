@@ -60,6 +60,19 @@ TEST_F(SnapshotAnalysis, FollowsAPartitionAsItLosesReplicas) {
   EXPECT_EQ(result.groups[0].lag, std::nullopt);
 }
 
+TEST_F(SnapshotAnalysis, AShareGroupHasTheBrokersLagOrNone) {
+  group.type = "Share";
+  read = {.partition = {"t", 0}, .committed = 4, .lag = 7, .sharedBy = 2};  // it has finished what was deleted
+  EXPECT_EQ(after(1), "");
+  EXPECT_EQ(result.groups[0].lag, 7);
+  EXPECT_THAT(after(10), HasSubstr("may still hold the lock"));
+  result.groups[0].partitions.push_back({.partition = {"t", 1}, .error = "NOT_COORDINATOR"});
+  analysis.complete(result, now);
+  EXPECT_EQ(result.groups[0].lag, std::nullopt);
+  read = {.partition = {"t", 0}, .error = "NOT_COORDINATOR"};
+  EXPECT_EQ(after(1), "no-share-state: The broker cannot read the group's state (NOT_COORDINATOR) for t-0.");
+}
+
 TEST_F(SnapshotAnalysis, CountsOnlyTheTimeThatItObserved) {
   EXPECT_EQ(after(100), "");
   EXPECT_EQ(after(9), "");

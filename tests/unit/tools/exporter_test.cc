@@ -41,6 +41,15 @@ TEST(Exporter, OmitsUnknownValuesAndTheSumsThatNeedThem) {
   EXPECT_EQ(metricsOf({.error = "connection refused"}), "");
 }
 
+TEST(Exporter, GivesShareGroupsTheirOwnMetricsAndNoPartialSums) {
+  Snapshot snapshot{.groups = {{.id = "g", .type = "Share", .state = "Empty"}}};
+  snapshot.groups[0].partitions = {{{"t", 0}, 5, 9, 2}, {.partition = {"t", 1}, .error = "NOT_COORDINATOR"}};
+  EXPECT_THAT(exportedLines(snapshot, "kafka_"),
+              testing::ElementsAre("brokers 0", R"(sharegroup_members{sharegroup="g"} 0)",
+                                   R"(sharegroup_start_offset{sharegroup="g",partition="0",topic="t"} 5)",
+                                   R"(sharegroup_lag{sharegroup="g",partition="0",topic="t"} 2)"));
+}
+
 TEST(Exporter, KeepsHostileNamesValidAndDistinct) {
   Snapshot snapshot;
   for (const char* id : {"\"} 1\n\\", "a\xff", "a\xfe"}) snapshot.groups.push_back({.id = id, .state = "Empty"});

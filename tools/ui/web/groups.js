@@ -7,6 +7,8 @@ import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Search } fr
 const State = ({ of }) =>
   html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
 const nameOf = (group) => visible(group.id) || '""';
+const isShare = (group) => group.type === "Share";
+const offsetName = (group) => (isShare(group) ? "start offset" : "committed offset");
 
 export function GroupList({ data, list, hasTrends, children }) {
   if (!data.hasGroups && !data.error) return html`<${Loading}>Reading the groups…<//>`;
@@ -29,18 +31,18 @@ export function GroupList({ data, list, hasTrends, children }) {
 
 function GroupActions({ group }) {
   const reset = ({ to }) =>
-    request("reset-group", { group: group.id, to }).then(() => notify("The offsets were reset"));
+    request("reset-group", { group: group.id, type: group.type, to }).then(() => notify("The offsets were reset"));
   const remove = () => request("delete-group", { group: group.id }).then(() => location.assign(link("groups")));
   return html`
     <${Action} label="Reset offsets" verb="Reset" isDangerous run=${reset}>
-      <p>This moves every committed offset of <b>${nameOf(group)}</b>. The group must have no members.</p>
+      <p>This moves every ${offsetName(group)} of <b>${nameOf(group)}</b>. The group must have no members.</p>
       <label>Move to<select name="to">
         <option value="earliest">The oldest record: read everything again</option>
         <option value="latest">The end: skip all unread records</option>
       </select></label>
     <//>
     <${Action} label="Delete group" verb="Delete" isDangerous run=${remove}>
-      <p>This deletes <b>${nameOf(group)}</b> and its committed offsets. The group must have no members.</p>
+      <p>This deletes <b>${nameOf(group)}</b> and its ${offsetName(group)}s. The group must have no members.</p>
     <//>`;
 }
 
@@ -49,18 +51,20 @@ const unread = ({ topic, partition, committed: offset }) =>
     ? UNKNOWN
     : html`<a class="open" title="Show the records from here" href=${link("records", { topic, partition, offset, start: "offset" })}>${integer(offset)}</a>`;
 
-const PARTITION_COLUMNS = [
+const partitionColumns = (group) => [
   ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}>${visible(topic)}</a>`],
   ["Partition", (row) => row.partition, "number"],
-  ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide minor"],
-  ["Committed", unread, "number"],
+  isShare(group)
+    ? ["Shared by", (row) => (row.sharedBy ? count(row.sharedBy, "member") : html`<em>unassigned</em>`), "wide minor"]
+    : ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide minor"],
+  [isShare(group) ? "Start offset" : "Committed", unread, "number"],
   ["High watermark", (row) => integer(row.highWatermark), "number minor"],
   ["Lag", (row) => integer(row.lag), "number"],
 ];
-const MEMBER_COLUMNS = [
+const memberColumns = (group) => [
   ["Client", (member) => visible(member.clientId)],
   ["Member id", (member) => html`<code>${visible(member.id)}</code>`, "wide"],
-  ["Instance id", (member) => visible(member.instanceId ?? UNKNOWN)],
+  ...(isShare(group) ? [] : [["Instance id", (member) => visible(member.instanceId ?? UNKNOWN)]]),
   ["Host", (member) => visible(member.host.replace(/^\//, ""))],
   ["Partitions", (member) => integer(member.partitionCount), "number"],
 ];
@@ -70,7 +74,7 @@ function Group({ data }) {
   const facts = [
     group.memberCount != null && count(group.memberCount, "member"),
     group.lag && `${count(group.lag, "record")} behind`,
-    group.type && `${visible(group.type).toLowerCase()} protocol`,
+    isShare(group) ? "share group" : group.type && `${visible(group.type).toLowerCase()} protocol`,
     group.coordinator != null && `coordinated by node ${group.coordinator}`,
   ];
   const blank = (icon, title) => html`<${Empty} icon=${icon} title=${group.state ? title : "Unknown"} />`;
@@ -79,14 +83,14 @@ function Group({ data }) {
       ${data.allowsWrites && html`<${GroupActions} group=${group} />`}
     <//>
     ${group.findings.map((text) => html`<${Banner}>${sentence(text)}<//>`)}
-    <div class="charts"><${RateAndLag} data=${data} rate="Committed" /></div>
+    <div class="charts"><${RateAndLag} data=${data} rate=${isShare(group) ? "Finished" : "Committed"} /></div>
     <${Card} title="Partitions">
-      <${List} list=${partitions} columns=${PARTITION_COLUMNS} keyOf=${(row) => `${row.topic}/${row.partition}`}>
+      <${List} list=${partitions} columns=${partitionColumns(group)} keyOf=${(row) => `${row.topic}/${row.partition}`}>
         ${blank("topic", "No commits or assignments")}
       <//>
     <//>
     <${Card} title="Members">
-      <${List} list=${members} columns=${MEMBER_COLUMNS} keyOf=${(member) => member.id}>${blank("groups", "No members")}<//>
+      <${List} list=${members} columns=${memberColumns(group)} keyOf=${(member) => member.id}>${blank("groups", "No members")}<//>
     <//>`;
 }
 
@@ -94,7 +98,7 @@ export function GroupsPage({ data, query }) {
   if (data.content.group) return html`<${Group} data=${data} />`;
   const { groups } = data.content;
   return html`
-    <${Heading} title="Groups" facts=${["Lag is the distance from a group's committed offsets to the high watermarks."]} />
+    <${Heading} title="Groups" facts=${["Lag counts the records that a consumer group has not committed, or a share group has not finished."]} />
     ${query.group != null && data.hasGroups && html`<${Banner}>The group ${visible(query.group)} was not found, or this login may not describe it.<//>`}
     <${Card} title=${data.hasGroups && !data.lacksGroups ? count(groups.total, "group") : "Groups"} tools=${html`<${Search} query=${query} label="Filter groups" />`}>
       <${GroupList} data=${data} list=${groups} hasTrends>
