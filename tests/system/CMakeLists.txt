@@ -51,7 +51,7 @@ if(loads_openssl AND NOT CMAKE_CROSSCOMPILING)  # an emulator has its own thread
 endif()
 klamm_system_test(verifiable_invariants TIER full)
 klamm_system_test(growing TIER full TARGETS programs klamm-chaos)
-foreach(name replica_tools config_tools group_tools security_tools perf java_admin tools_under_stress verifiable quorum replication transaction_tools)
+foreach(name replica_tools config_tools group_tools share_tools security_tools perf java_admin tools_under_stress verifiable quorum replication transaction_tools)
   klamm_system_test(${name} TIER full TARGETS programs NEEDS kafka)
 endforeach()
 klamm_system_test(console TIER full TARGETS programs NEEDS kafka kcat)

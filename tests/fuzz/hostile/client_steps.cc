@@ -132,6 +132,14 @@ void manageAcls(const StepContext& context) {
   allow<SecurityDisabledException>(admin.deleteAcls({acl.toFilter()}).all);
 }
 
+void manageShareGroup(const StepContext& context) {
+  Admin admin = adminOf(context);
+  admin.alterShareGroupOffsets(context.fresh, {{kPartition, 0}}).all.get();
+  admin.describeShareGroups({context.fresh}).all.get();
+  admin.listShareGroupOffsets({{context.fresh, std::nullopt}}).all.get();
+  admin.deleteShareGroupOffsets(context.fresh, {kTopic}).all.get();
+}
+
 void manageQuotas(const StepContext& context) {
   const ClientQuotaEntity entity{{{ClientQuotaEntity::kUser, context.fresh}}};
   Admin admin = adminOf(context);
@@ -326,6 +334,7 @@ const std::vector<Step>& clientSteps() {
       {"inspect transactions", 3 * kCall, inspectTransactions},
       {"inspect producers", 3 * kCall, inspectProducers},
       {"trim a topic", 3 * kCall, trimTopic},
+      {"manage a share group", 4 * kCall, manageShareGroup},
       {"manage ACLs", 3 * kCall, manageAcls},
       {"manage quotas", 2 * kCall, manageQuotas},
       {"manage users", 2 * kCall, manageUsers},

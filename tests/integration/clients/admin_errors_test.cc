@@ -242,6 +242,28 @@ TEST_F(AdminErrorsList, AMissingGroupIsReported) {
                UnknownTopicOrPartitionException);
 }
 
+TEST_F(AdminErrorsList, AShareGroupsOffsetsChangeOnlyWhereTheTopicExists) {
+  const std::string topic = makeTopic("jobs");
+  const std::string missing = uniqueName("nowhere");
+  const std::string group = uniqueName("workers");
+  const auto describe = [&] { return admin().describeShareGroups({group}).values.at(group).get(); };
+  if (isRefusedBefore("4.1", describe) || isBefore("4.2")) return;
+  EXPECT_THROW(describe(), GroupIdNotFoundException);
+  const auto altered = admin().alterShareGroupOffsets(group, {{{topic, 0}, 0}, {{missing, 0}, 0}});
+  altered.values.at({topic, 0}).get();
+  EXPECT_THROW(altered.values.at({missing, 0}).get(), UnknownTopicOrPartitionException);
+  EXPECT_EQ(describe().state, "Empty");
+  const auto listed = admin().listShareGroupOffsets({{group, TopicPartitions{{topic, 0}, {missing, 0}, {topic, 0}}}});
+  EXPECT_EQ(listed.values.at(group).get().at({topic, 0}).startOffset, 0);
+  EXPECT_EQ(listed.values.at(group).get().at({missing, 0}).startOffset, std::nullopt);
+  const auto deleted = admin().deleteShareGroupOffsets(group, {topic, missing, topic});
+  deleted.values.at(topic).get();
+  EXPECT_THROW(deleted.values.at(missing).get(), UnknownTopicOrPartitionException);
+  EXPECT_TRUE(admin().listShareGroupOffsets({{group, std::nullopt}}).values.at(group).get().empty());
+  admin().deleteShareGroups({group}).all.get();
+  EXPECT_THROW(admin().deleteShareGroupOffsets(group, {topic}).all.get(), GroupIdNotFoundException);
+}
+
 TEST_F(AdminErrorsList, ManyConcurrentCallsAllComplete) {
   std::vector<AdminResult<std::string, CreatedTopic>> made;
   std::vector<std::string> names;

@@ -71,6 +71,18 @@ class Pages(BrowserTest):
             self.go(page, **{parameter: html(page)})
             self.see(html(page))
 
+    def test_a_share_group_shows_its_start_offsets_and_is_reset(self):
+        self.console.create_topic("jobs")
+        self.console.send("jobs", b"a\nb\nc\n")
+        harness.rewind_share_group(self.console.bootstrap, "workers", "jobs")
+        self.open(self.console)
+        self.go("groups", group="workers")
+        self.see("share group", "3 records behind", "Start offset", "Shared by")
+        self.press("Reset offsets")
+        self.page.locator("select[name=to]").select_option("latest")
+        self.press("Reset")
+        self.see("0 records behind")
+
     def test_paging_searching_and_following_miss_no_record(self):
         def send(start, end, partition=0):
             self.console.send("numbers", "".join(f"{n}\n" for n in range(start, end)).encode(), "-p", partition)

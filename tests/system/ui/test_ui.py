@@ -51,6 +51,20 @@ class AnyCluster(unittest.TestCase):
         console.await_page("topic", lambda content: "topic" not in content, topic=name)
         console.await_page("groups", lambda content: "group" not in content, group=name)
 
+    def test_a_share_group_is_shown_reset_and_deleted(self):
+        console, name = self.console, f"ui-share-{os.getpid()}"
+        console.create_topic(name)
+        harness.produce_lines(self.bootstrap, name, b"a\nb\nc\n")
+        harness.rewind_share_group(self.bootstrap, name, name)
+        page = console.await_page("groups", lambda content: content["group"]["lag"] == "3", group=name)
+        self.assertEqual(page["content"]["group"]["type"], "Share")
+        console.post("reset-group", group=name, type="Share", to="latest")
+        console.await_page(
+            "topic", lambda content: [row["lag"] for row in content["groups"]["rows"]] == ["0"], topic=name
+        )
+        console.post("delete-group", group=name)
+        console.await_page("groups", lambda content: "group" not in content, group=name)
+
     def test_every_call_needs_the_token_the_host_and_the_origin(self):
         calls = [(f"/api/{page}", None) for page in PAGES] + [(f"/api/{name}", "{}") for name in ("search", *WRITES)]
         for path, body in [*calls, ("/metrics", None)]:
