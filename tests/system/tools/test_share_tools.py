@@ -11,6 +11,11 @@ from klammtest.run import BIN, run, wait_for_value, wait_until
 from compared_tools import ComparedTools, our_tools
 
 
+def comparable(fields):
+    """Drops an event's time, and sorts the offsets, which Kafka prints in hash table order."""
+    return {key: sorted(value) if key == "offsets" else value for key, value in fields.items() if key != "timestamp"}
+
+
 class ShareToolsTest(ComparedTools):
     @classmethod
     def setUpClass(cls):
@@ -63,7 +68,7 @@ class ShareToolsTest(ComparedTools):
         ):
             code, output, errors = our_tools("share-groups", *self.server, "--group", name, *words.split())
             self.assertEqual(code, 1)
-            self.assertRegex(output + errors, "not empty|NON_EMPTY")
+            self.assertRegex(output + errors, "not empty|has members")
         for member in members:
             member.terminate()
         self.assertEqual(
@@ -100,7 +105,7 @@ class ShareToolsTest(ComparedTools):
             ("[dry-run]", "--reset-offsets --group g --topic t --to-latest"),
             ("[all-topics]", "--reset-offsets --group g --topic t --all-topics --to-latest --execute"),
             ("[to-latest]", "--reset-offsets --group g --topic t --execute"),
-            ("[topic]", "--delete --group g --topic t"),
+            ("Option [delete] d", "--delete --group g --topic t"),
             ("Invalid state list 'assigning'", "--list --state assigning"),
         ):
             self.rejected(reason, "share-groups", *words.split())
@@ -151,7 +156,7 @@ class ShareToolsTest(ComparedTools):
             words = ("--topic", name, "--group-id", name, "--max-messages", 5, *options.split())
             output = harness.run_tool(self.broker.bootstrap, "verifiable-share-consumer", *words, java=java).stdout
             reports.append(
-                [json.loads(line) | {"timestamp": 0} for line in output.decode().replace(name, "T").splitlines()]
+                [json.loads(line, object_hook=comparable) for line in output.decode().replace(name, "T").splitlines()]
             )
         self.assertEqual(*reports)
         counts = [event["ackTypeCounts"] for event in reports[1] if "ackTypeCounts" in event]
