@@ -20,11 +20,10 @@
 #include <klamm/consumer.h>
 #include <klamm/detail/asio_operations.h>
 #include <klamm/producer.h>
+#include <klamm/share_consumer.h>
 
-#include <algorithm>
 #include <chrono>
 #include <concepts>
-#include <memory>
 #include <optional>
 #include <utility>
 
@@ -113,18 +112,7 @@ auto asyncClose(Producer<K, V>& producer, Token&& token) {
 /// `||` operator may do, the next poll returns its records again. That operator also hides errors, so prefer `timeout`.
 template <class K, class V, class Token>
 auto asyncPoll(Consumer<K, V>& consumer, Millis timeout, Token&& token) {
-  using Records = ConsumerRecords<K, V>;
-  using Clock = std::chrono::steady_clock;
-  auto step = [&consumer, timeout, begun = Clock::time_point::min()](Records& records) mutable {
-    if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
-    const Clock::time_point now = Clock::now();
-    if (begun == Clock::time_point::min()) begun = now;
-    const Millis left = timeout - std::chrono::duration_cast<Millis>(now - begun);
-    // After a timeout the descriptor stays readable, so that any other pending poll sets its own time again.
-    records = detail::LoopAccess::poll(consumer, std::max(left, Millis(0)));
-    return left <= Millis(0) || detail::LoopAccess::hasAdvanced(records);
-  };
-  return detail::repeatWhenReady<Records>(consumer, step, std::forward<Token>(token), detail::OnCancel::Abort);
+  return detail::pollWhenReady<ConsumerRecords<K, V>>(consumer, timeout, std::forward<Token>(token));
 }
 /// Polls without a timeout.
 template <class K, class V, class Token>
@@ -150,19 +138,43 @@ auto asyncCommit(Consumer<K, V>& consumer, Token&& token) {
 /// cancellation.
 template <class K, class V, class Token>
 auto asyncClose(Consumer<K, V>& consumer, const CloseOptions& options, Token&& token) {
-  auto step = [&consumer, options, closed = std::shared_ptr<bool>()]() mutable {
-    if (!closed) {
-      closed = std::make_shared<bool>(false);
-      consumer.closeAsync([closed](const Error&) { *closed = true; }, options);
-    }
-    if (!*closed) static_cast<void>(consumer.poll(Millis(0)));
-    return *closed;
-  };
-  return detail::repeatWhenReady<>(consumer, std::move(step), std::forward<Token>(token), detail::OnCancel::Ignore);
+  return detail::closeWhenReady(consumer, options, std::forward<Token>(token));
 }
 template <class K, class V, class Token>
 auto asyncClose(Consumer<K, V>& consumer, Token&& token) {
   return asyncClose(consumer, CloseOptions(), std::forward<Token>(token));
+}
+
+/// Like ShareConsumer::poll(). A cancelled poll has taken no records. If the result is destroyed before any of its
+/// methods was called, the next poll returns its records again. Do not move the consumer while this is pending, and do
+/// not start a second poll: in implicit mode, it would accept the records of the first.
+template <class K, class V, class Token>
+auto asyncPoll(ShareConsumer<K, V>& consumer, Millis timeout, Token&& token) {
+  return detail::pollWhenReady<ConsumerRecords<K, V>>(consumer, timeout, std::forward<Token>(token));
+}
+/// Polls without a timeout.
+template <class K, class V, class Token>
+auto asyncPoll(ShareConsumer<K, V>& consumer, Token&& token) {
+  return asyncPoll(consumer, Millis::max(), std::forward<Token>(token));
+}
+
+/// Like ShareConsumer::commitSync(), and completes with the AcknowledgementResults. Cancelling ends only the wait.
+template <class K, class V, class Token>
+auto asyncCommit(ShareConsumer<K, V>& consumer, Token&& token) {
+  auto start = [&consumer](auto done) {
+    consumer.commitWithRetries([done](const AcknowledgementResults& results) { done(results, Error()); });
+  };
+  return detail::adapt<AcknowledgementResults>(start, std::forward<Token>(token));
+}
+
+/// Like ShareConsumer::close(). Ignores cancellation.
+template <class K, class V, class Token>
+auto asyncClose(ShareConsumer<K, V>& consumer, Millis timeout, Token&& token) {
+  return detail::closeWhenReady(consumer, timeout, std::forward<Token>(token));
+}
+template <class K, class V, class Token>
+auto asyncClose(ShareConsumer<K, V>& consumer, Token&& token) {
+  return asyncClose(consumer, CloseOptions().timeout, std::forward<Token>(token));
 }
 
 }  // namespace with_asio

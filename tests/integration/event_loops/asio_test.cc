@@ -367,5 +367,29 @@ TEST_F(OnAsio, RecordsThatAsiosOrOperatorDropsComeAgain) {
   EXPECT_EQ(values.at(1), "dropped");
 }
 
+TEST_F(OnAsio, AShareConsumerPollsRenewsCommitsAndCloses) {
+  ShareConsumer<std::string, std::string> worker(cluster.clientConfig()
+                                                     .set("group.id", "s")
+                                                     .set("share.acknowledgement.mode", "explicit")
+                                                     .set("fetch.max.wait.ms", 10));
+  worker.subscribe({"t"});
+  const auto work = [&]() -> Task {
+    Records records;
+    while (records.empty()) {  // the group starts at the end of the topic
+      producer.send(recordOf("job")).get();
+      records = co_await asyncPoll(worker, 50ms, use_awaitable);
+    }
+    for (const auto& record : records) worker.acknowledge(record, AcknowledgeType::Renew);
+    const Records renewed = co_await asyncPoll(worker, use_awaitable);
+    EXPECT_EQ(renewed.count(), records.count());
+    for (const auto& record : renewed) worker.acknowledge(record);
+    const AcknowledgementResults results = co_await asyncCommit(worker, use_awaitable);
+    EXPECT_FALSE(results.at({"t", 0}));
+    co_await asyncClose(worker, use_awaitable);
+  };
+  run(work());
+  EXPECT_THROW(worker.commitAsync(), IllegalStateException);
+}
+
 }  // namespace
 }  // namespace klamm

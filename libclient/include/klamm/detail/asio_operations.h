@@ -3,7 +3,9 @@
 
 #include <klamm/consumer.h>
 
+#include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdint>
 #include <exception>
 #include <list>
@@ -43,13 +45,13 @@ namespace klamm::detail {
 
 /// The private parts of a consumer that the operations need.
 struct LoopAccess {
-  template <class K, class V>
-  static std::weak_ptr<const void> lifetime(const Consumer<K, V>& consumer) {
+  template <class Client>
+  static std::weak_ptr<const void> lifetime(const Client& consumer) {
     return consumer.backend_->lifetime();
   }
   /// Polls without waiting. The records stay unfinished, and the descriptor becomes readable within `timeLeft`.
-  template <class K, class V>
-  static ConsumerRecords<K, V> poll(Consumer<K, V>& consumer, Millis timeLeft) {
+  template <class Client>
+  static auto poll(Client& consumer, Millis timeLeft) {
     return consumer.pollWith(Millis(0), {.isAsync = true, .readyWithin = timeLeft});
   }
   /// Does not count as reading the result. Allocates nothing, because an exception would lose the records.
@@ -302,6 +304,36 @@ template <class... Results, class Client, class Step, class Token>
 auto repeatWhenReady(Client& consumer, Step step, Token&& token, OnCancel onCancel) {
   return io::async_compose<Token, void(std::exception_ptr, Results...)>(
       ReadyLoop<Client, Step, Results...>(consumer, std::move(step), onCancel), token);
+}
+
+/// Implements asyncPoll() for both kinds of consumer.
+template <class Records, class Client, class Token>
+auto pollWhenReady(Client& consumer, Millis timeout, Token&& token) {
+  using Clock = std::chrono::steady_clock;
+  auto step = [&consumer, timeout, begun = Clock::time_point::min()](Records& records) mutable {
+    if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
+    const Clock::time_point now = Clock::now();
+    if (begun == Clock::time_point::min()) begun = now;
+    const Millis left = timeout - std::chrono::duration_cast<Millis>(now - begun);
+    // After a timeout the descriptor stays readable, so that any other pending poll sets its own time again.
+    records = LoopAccess::poll(consumer, std::max(left, Millis(0)));
+    return left <= Millis(0) || LoopAccess::hasAdvanced(records);
+  };
+  return repeatWhenReady<Records>(consumer, step, std::forward<Token>(token), OnCancel::Abort);
+}
+
+/// Implements asyncClose() for both kinds of consumer.
+template <class Client, class Options, class Token>
+auto closeWhenReady(Client& consumer, const Options& options, Token&& token) {
+  auto step = [&consumer, options, closed = std::shared_ptr<bool>()]() mutable {
+    if (!closed) {
+      closed = std::make_shared<bool>(false);
+      consumer.closeAsync([closed](const Error&) { *closed = true; }, options);
+    }
+    if (!*closed) static_cast<void>(consumer.poll(Millis(0)));
+    return *closed;
+  };
+  return repeatWhenReady<>(consumer, std::move(step), std::forward<Token>(token), OnCancel::Ignore);
 }
 
 }  // namespace with_asio
