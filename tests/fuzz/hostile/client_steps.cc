@@ -3,6 +3,7 @@
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
+#include <klamm/share_consumer.h>
 
 #include <chrono>
 
@@ -66,7 +67,8 @@ StepContext around(const StepContext& context) {
 }
 
 /// Throws if no record arrives in time.
-void pollSome(const StepContext& context, TextConsumer& consumer) {
+template <class AnyConsumer>
+void pollSome(const StepContext& context, AnyConsumer& consumer) {
   const auto deadline = std::chrono::steady_clock::now() + context.timeoutFactor * kRecords;
   while (consumer.poll(100ms).empty()) {
     if (std::chrono::steady_clock::now() > deadline)
@@ -193,6 +195,17 @@ void consumeInConsumerGroup(const StepContext& context) {
   consumeAsMember(context, consumer);
 }
 
+void consumeInShareGroup(const StepContext& context) {
+  adminOf(around(context)).alterShareGroupOffsets(context.fresh, {{kPartition, 0}}).all.get();
+  ShareConsumer<std::string, std::string> consumer(
+      clientConfig(context).set("group.id", context.fresh).set("fetch.max.wait.ms", 100));
+  consumer.setAcknowledgementCommitCallback([](const AcknowledgedOffsets&, const Error&) {});
+  consumer.subscribe({kTopic});
+  pollSome(context, consumer);
+  for (const auto& [partition, error] : consumer.commitSync(context.timeoutFactor * kCall)) throwIfError(error);
+  consumer.close(context.timeoutFactor * kClose);
+}
+
 void consumeFromAnEpoch(const StepContext& context) {
   TextConsumer consumer(consumerConfig(context));
   consumer.assign({kPartition});
@@ -226,6 +239,7 @@ const std::vector<Step>& clientSteps() {
       {"consume, assigned", kRecords + 7 * kCall + kClose, consumeAssigned},
       {"consume, in a group", kRecords + 3 * 100ms + 2 * kCall + kClose, consumeInGroup},
       {"consume, in a consumer group", kRecords + 3 * 100ms + 2 * kCall + kClose, consumeInConsumerGroup},
+      {"consume, in a share group", kRecords + 2 * kCall + kClose, consumeInShareGroup},
       {"consume, from an epoch", kRecords + kClose, consumeFromAnEpoch},
       {"list and describe topics", 3 * kCall, listAndDescribe},
       {"log in", kCall,

@@ -22,6 +22,7 @@
 #include "fuzz/hostile/proxy.h"
 #include "protocol/01_fetch.h"
 #include "protocol/18_api_versions.h"
+#include "protocol/78_share_fetch.h"
 #include "support/fixtures/random_message.h"
 
 namespace klamm::hostile {
@@ -261,6 +262,7 @@ class HostileBroker : public testing::Test {
     broker = std::make_unique<broker::Embedded>(
         broker::Embedded::start({.config = {{"group.initial.rebalance.delay.ms", "0"},
                                             {"offsets.topic.num.partitions", "1"},
+                                            {"share.coordinator.state.topic.num.partitions", "1"},
                                             {"transaction.state.log.num.partitions", "1"}}}));
     prepare(broker->bootstrapServers(), kAlone);
     learn();
@@ -429,15 +431,16 @@ class HostileBroker : public testing::Test {
     return cases;
   }
 
-  /// Flips each byte of the first batch header, and some record bytes, in every Fetch response.
+  /// Flips each byte of the first batch header, and some record bytes, in every response.
+  template <class Request>
   static std::vector<Case> brokenBatches() {
     constexpr std::size_t kBytes = 96;
     std::vector<Case> cases;
-    const Sample& sample = samples.at(ApiKey::Fetch);
+    const Sample& sample = samples.at(Request::kApiKey);
     for (std::size_t at = 0; at < kBytes; ++at) {
-      cases.push_back({"Fetch: byte " + std::to_string(at) + " of the records", ApiKey::Fetch, sample.step,
-                       [at](const ProxiedResponse& response) {
-                         const auto message = decode<FetchResponse>(response.body, response.version);
+      cases.push_back({std::string(sample.api->name) + ": byte " + std::to_string(at) + " of the records",
+                       Request::kApiKey, sample.step, [at](const ProxiedResponse& response) {
+                         const auto message = decode<typename Request::Response>(response.body, response.version);
                          std::vector<std::byte> body(response.body.view().begin(), response.body.view().end());
                          for (const auto& topic : message->responses) {
                            for (const auto& partition : topic.partitions) {
@@ -558,7 +561,8 @@ TEST_F(HostileBroker, SeesEveryApiThatTheClientsCanSend) {
 TEST_F(HostileBroker, CannotHarmWithWrongLengths) { runAll(lies()); }
 TEST_F(HostileBroker, CannotHarmWithExtremeNumbers) { runAll(extremes()); }
 TEST_F(HostileBroker, CannotHarmWithReorderedResponses) { runAll(faults()); }
-TEST_F(HostileBroker, CannotHarmWithCorruptBatches) { runAll(brokenBatches()); }
+TEST_F(HostileBroker, CannotHarmWithCorruptBatches) { runAll(brokenBatches<FetchRequest>()); }
+TEST_F(HostileBroker, CannotHarmWithCorruptAcquiredBatches) { runAll(brokenBatches<ShareFetchRequest>()); }
 
 }  // namespace
 }  // namespace klamm::hostile
