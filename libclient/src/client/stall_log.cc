@@ -84,9 +84,9 @@ void StallLog::note(Subject subject, const Error& error, TimePoint now, const De
   TimePoint& quietUntil = quietUntil_[stall.code];
   if (now < quietUntil) return;
   quietUntil = now + kRepeatInterval;
-  log_.warn("cannot {} {} for {} s: {}{}{}{}", options_.activity, summarize(stall), wholeSeconds(now - stall.since),
-            stallCause(error, details.node), adviceFor(stall.code), options_.advice.empty() ? "" : "; ",
-            options_.advice);
+  const std::string duration = now > stall.since ? fmt::format(" for {} s", wholeSeconds(now - stall.since)) : "";
+  log_.warn("cannot {} {}{}: {}{}{}{}", options_.activity, summarize(stall), duration, stallCause(error, details.node),
+            adviceFor(stall.code), options_.advice.empty() ? "" : "; ", options_.advice);
 }
 
 std::string StallLog::summarize(const Stall& stall) {

@@ -82,6 +82,7 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
   Problems problems;
   if (config.has(key::shareAcknowledgementMode.name))
     problems.add("share.acknowledgement.mode is only for share consumers");
+  if (config.has(key::shareAcquireMode.name)) problems.add("share.acquire.mode is only for share consumers");
   if (settings.hasGroup && settings.group.groupId.empty())
     problems.add(Error(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it"));
   if (settings.group.instanceId && !isLegalName(*settings.group.instanceId))

@@ -305,10 +305,12 @@ const std::vector<Wire> kWires = {
     {kConsumer, "session.timeout.ms", "10000", {"group.sessionTimeout"}},
 };
 
-/// Keys that only affect validation, change how another key is read, or substitute for another key.
+/// Keys that only affect validation, change how another key is read, substitute for another key, or belong to
+/// the share consumer.
 const std::set<std::string> kCheckedElsewhere = {
-    "ssl.keystore.location",   "ssl.keystore.password", "ssl.keystore.type",     "ssl.truststore.location",
-    "ssl.truststore.password", "ssl.truststore.type",   "bootstrap.controllers", "config.providers",
+    "ssl.keystore.location",      "ssl.keystore.password", "ssl.keystore.type",     "ssl.truststore.location",
+    "ssl.truststore.password",    "ssl.truststore.type",   "bootstrap.controllers", "config.providers",
+    "share.acknowledgement.mode", "share.acquire.mode",
 };
 
 constexpr std::string_view kNoEffect[] = {"no effect", "without effect", "not supported"};
@@ -349,7 +351,8 @@ TEST(Wiring, UnusedKeysAreDocumentedAsHavingNoEffect) {
 TEST(Wiring, ConsumerRefusesConflictingSettings) {
   for (const auto& [key, value] :
        {std::pair("group.remote.assignor", "uniform"), std::pair("share.acknowledgement.mode", "explicit"),
-        std::pair("group.id", " "), std::pair("group.instance.id", "a b")})
+        std::pair("share.acquire.mode", "record_limit"), std::pair("group.id", " "),
+        std::pair("group.instance.id", "a b")})
     EXPECT_TRUE(fieldsOf(Config{{"bootstrap.servers", "a:1"}}.set(key, value), ClientKind::Consumer).contains("error"))
         << key;
 }

@@ -8,15 +8,17 @@ namespace {
 
 using ShareAllocations = ShareFixture;
 
-TEST_F(ShareAllocations, PollingAndAcknowledgingAllocateNothingPerRecord) {
+TEST_F(ShareAllocations, PollingAndAcknowledgingAllocateNothingPerRecordOrBatch) {
   start(explicitMode());
   assign({0});
-  deliver(makeBatch({.count = 5000}), {{0, 4999, 1}});
+  std::vector<Buffer> batches;
+  for (int offset = 0; offset < 500; ++offset) batches.push_back(makeBatch({.baseOffset = offset}));
+  deliver(joined(batches), {{0, 499, 1}});
   const std::size_t before = test::allocationCount();
   for (const auto& record : consumer->poll(Millis(0))) consumer->acknowledge(record);
   poll();
-  EXPECT_LT(test::allocationCount() - before, 60U);
-  EXPECT_EQ(deliver(), "epoch 1, accept 0-4999");
+  EXPECT_LT(test::allocationCount() - before, 100U);
+  EXPECT_EQ(deliver(), "epoch 1, accept 0-499");
 }
 
 TEST_F(ShareAllocations, APollThatRunsOutOfMemoryAcknowledgesNoRecordThatItDidNotReturn) {

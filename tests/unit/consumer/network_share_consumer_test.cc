@@ -6,6 +6,8 @@
 #include <stdexcept>
 
 #include "share_fixture.h"
+#include "support/fixtures/hex.h"
+#include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/state_chart.h"
 
 namespace klamm::consumer {
@@ -95,6 +97,18 @@ TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOn
   for (const char* expected : {"0", "CORRUPT_MESSAGE", "3", "CORRUPT_MESSAGE", ""}) EXPECT_EQ(poll(), expected);
   EXPECT_EQ(confirm(), "epoch 1, accept 0-0, reject 1-2");
   EXPECT_EQ(confirm(), "epoch 2, accept 3-3, release 4-4");
+}
+
+TEST_F(ShareConsumerTest, ReadsMessagesInTheOldFormats) {
+  start();
+  assign({0});
+  for (const auto hex : {record::golden::kV0None, record::golden::kV1Gzip}) {
+    deliver(fromHex(hex), {{101, 105, 1}});
+    EXPECT_EQ(consumer->poll(Millis(0)).count(), 2U);
+    commit();
+    EXPECT_THAT(confirm(), ::testing::EndsWith(", accept 101-101, gap 102-104, accept 105-105"));
+    poll();
+  }
 }
 
 TEST_F(ShareConsumerTest, SurvivesOverlappingAndEndlessRanges) {

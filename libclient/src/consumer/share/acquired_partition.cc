@@ -109,8 +109,10 @@ std::size_t AcquiredPartition::index(const record::BatchHeader& header, record::
   const record::RecordReader::Run passed = records.pass(ranges_.back().firstOffset, SIZE_MAX);
   const detail::RecordRun run = runOf(header, passed);
   const auto batch = static_cast<std::uint32_t>(opened_.size());
-  using Memory = std::pair<Buffer, std::shared_ptr<const Acquisition>>;
-  opened_.push_back({run, std::make_shared<const Memory>(records.bytes(), acquisition_)});
+  const auto& bytes = records.bytes().owner();
+  const bool sharesBytes = !opened_.empty() && opened_.back().owner->bytes == bytes;
+  opened_.push_back(
+      {run, sharesBytes ? opened_.back().owner : std::make_shared<const Memory>(Memory{bytes, acquisition_})});
   const std::byte* at = run.first;
   for (std::int32_t i = 0; i < run.count; ++i) {
     const detail::RawRecord raw = detail::decodeRecord(run, at);
@@ -173,7 +175,7 @@ bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::
     run.count = length;
     run.deliveryCount = first.deliveryCount;
     run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);
-    if (decoder != nullptr) run.count = decoder->decode(acquisition_->name, run, batch.owner, out.count);
+    if (decoder != nullptr) run.count = decoder->decode(acquisition_->name, run, out.owners.back(), out.count);
     isWhole = run.count == length;
     if (run.count > 0) out.runs.push_back(run);
     out.count += static_cast<std::size_t>(run.count);

@@ -87,9 +87,14 @@ class AcquiredPartition {
     State state;
     AcknowledgeType outcome;
   };
+  /// What the application's records point into.
+  struct Memory {
+    std::shared_ptr<const void> bytes;
+    std::shared_ptr<const Acquisition> acquisition;
+  };
   struct OpenBatch {
     detail::RecordRun run;  ///< all of its records
-    std::shared_ptr<const void> owner;
+    std::shared_ptr<const Memory> owner;
   };
 
   [[nodiscard]] std::size_t openBatch();
