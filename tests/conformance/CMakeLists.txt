@@ -45,7 +45,7 @@ klamm_cases(differential.harness PROGRAM differential_harness TIER full SANITIZE
 # ./dev stress differential-clients. The test has fixed seeds, so that a faster machine runs the same programs.
 klamm_harness(klamm-interpreter SOURCES differential_clients/interpreter.cc LINK klamm::klamm)
 klamm_test(differential.clients TIER full TARGETS klamm-interpreter klamm-broker NEEDS kafka TIMEOUT 400
-           COMMAND ${python} ${here}/differential_clients/differential_clients.py --runs 110 PROPERTIES COST 90)
+           COMMAND ${python} ${here}/differential_clients/differential_clients.py --runs 121 PROPERTIES COST 90)
 
 # The same requests go to a single node of Klamm or of Apache Kafka.
 klamm_test_program(conformance api klamm_test_cluster klamm_test_support)

@@ -18,6 +18,7 @@ import org.apache.kafka.clients.producer.*;
 import org.apache.kafka.common.Cluster;
 import org.apache.kafka.common.ElectionType;
 import org.apache.kafka.common.IsolationLevel;
+import org.apache.kafka.common.TopicIdPartition;
 import org.apache.kafka.common.TopicPartition;
 import org.apache.kafka.common.errors.RecordDeserializationException;
 import org.apache.kafka.common.header.Header;
@@ -32,6 +33,7 @@ import org.apache.kafka.common.serialization.StringSerializer;
 public final class Interpreter {
     private final Map<String, ConsumerCalls> consumers = new HashMap<>();
     private final Map<String, ProducerCalls> producers = new HashMap<>();
+    private final Map<String, ShareCalls> shareConsumers = new HashMap<>();
     private Admin admin;
 
     static List<String> after(List<String> words, int count) { return words.subList(count, words.size()); }
@@ -63,6 +65,10 @@ public final class Interpreter {
         return mapOf(words, Interpreter::keyOf, Interpreter::valueOf);
     }
 
+    static String nameOf(ConsumerRecord<?, ?> record) {
+        return record.topic() + ":" + record.partition() + "=" + record.offset();
+    }
+
     static String show(Object value) {
         if (value instanceof Optional<?> optional) return show(optional.orElse(null));
         if (value instanceof Future<?> future)
@@ -82,6 +88,16 @@ public final class Interpreter {
         if (value instanceof ConsumerGroupDescription group)
             return group.groupState()
                 + group.members().stream().map(m -> "," + m.clientId()).sorted().collect(joining());
+        if (value instanceof ShareGroupDescription group)
+            return group.groupState() + group.members().stream().map(m -> "," + show(m)).collect(joining());
+        if (value instanceof ShareMemberDescription member)
+            return member.clientId()
+                + member.assignment().topicPartitions().stream().map(p -> "/" + show(p)).sorted().collect(joining());
+        if (value instanceof SharePartitionOffsetInfo info) return info.startOffset() + "/" + show(info.lag());
+        if (value instanceof TopicIdPartition partition) return show(partition.topicPartition());
+        if (value instanceof ConsumerRecord<?, ?> record)
+            return nameOf(record) + "," + record.key() + "," + record.value() + "," + record.timestamp() + ","
+                + show(record.leaderEpoch()) + show(record.headers());
         if (value instanceof ConsumerGroupMetadata member)
             return (member.generationId() > 0 ? "generation" : "none")
                 + (member.memberId().isEmpty() ? ",none," : ",member,") + show(member.groupInstanceId());
@@ -157,6 +173,14 @@ public final class Interpreter {
         return text;
     }
 
+    static Deserializer<String> deserializer(boolean isStrict, Set<String> accepted) {
+        return (topic, bytes) -> {
+            String text = show(bytes);
+            if (isStrict && text.startsWith("bad") && !accepted.contains(text)) throw new RuntimeException("bad");
+            return text;
+        };
+    }
+
     static final class ConsumerCalls {
         final Set<String> accepted = new HashSet<>();
         final List<String> events = new ArrayList<>();
@@ -164,11 +188,7 @@ public final class Interpreter {
         ConsumerGroupMetadata kept;
 
         ConsumerCalls(boolean isStrict, Map<String, Object> config) {
-            Deserializer<String> deserializer = (topic, bytes) -> {
-                String text = show(bytes);
-                if (isStrict && text.startsWith("bad") && !accepted.contains(text)) throw new RuntimeException("bad");
-                return text;
-            };
+            Deserializer<String> deserializer = deserializer(isStrict, accepted);
             config.replace("partition.assignment.strategy", "modulo", List.of(ModuloAssignor.class));
             consumer = new KafkaConsumer<>(config, deserializer, deserializer);
         }
@@ -234,11 +254,7 @@ public final class Interpreter {
         List<String> poll(long timeout) {
             ConsumerRecords<String, String> records = consumer.poll(Duration.ofMillis(timeout));
             List<String> words = new ArrayList<>();
-            for (ConsumerRecord<String, String> record : records) {
-                words.add(record.topic() + ":" + record.partition() + "=" + record.offset() + "," + record.key() + ","
-                    + record.value() + "," + record.timestamp() + "," + show(record.leaderEpoch())
-                    + show(record.headers()));
-            }
+            for (ConsumerRecord<String, String> record : records) words.add(show(record));
             records.nextOffsets().forEach((partition, next) ->
                 words.add(show(partition) + "=next," + next.offset() + "," + show(next.leaderEpoch())));
             return words;
@@ -262,6 +278,48 @@ public final class Interpreter {
                 consumer.commitSync(Map.of());  // runs the callback
             }
             return result.get(0);
+        }
+    }
+
+    static final class ShareCalls {
+        final Set<String> accepted = new HashSet<>();
+        final List<String> events = new ArrayList<>();
+        final Map<String, ConsumerRecord<String, String>> delivered = new HashMap<>();
+        final KafkaShareConsumer<String, String> consumer;
+
+        ShareCalls(Map<String, Object> config) {
+            consumer = new KafkaShareConsumer<>(config, deserializer(true, accepted), deserializer(true, accepted));
+            consumer.setAcknowledgementCommitCallback((offsets, error) -> offsets.forEach((partition, numbers) ->
+                numbers.forEach(offset -> events.add(show(partition) + "=" + offset + "," + outcome(error)))));
+        }
+
+        static String outcome(Exception error) { return error == null ? "ok" : show(error); }
+
+        Object call(String verb, List<String> args) {
+            List<String> words = new ArrayList<>();
+            switch (verb) {
+                case "events" -> words.add(drain(events));
+                case "subscription" -> words.addAll(consumer.subscription());
+                case "acquisitionLockTimeoutMs" -> words.add(show(consumer.acquisitionLockTimeoutMs()));
+                case "poll" -> consumer.poll(Duration.ofMillis(Long.parseLong(args.get(0)))).forEach(record -> {
+                    delivered.put(nameOf(record), record);
+                    words.add(show(record) + ",#" + show(record.deliveryCount()));
+                });
+                case "commitSync" -> consumer.commitSync().forEach((partition, error) ->
+                    words.add(show(partition) + "=" + outcome(error.orElse(null))));
+                case "commitAsync" -> consumer.commitAsync();
+                case "acknowledge" ->
+                    consumer.acknowledge(delivered.get(args.get(0)), AcknowledgeType.valueOf(args.get(1)));
+                case "acknowledgeOffset" -> consumer.acknowledge(partitionOf(args.get(0)).topic(),
+                    partitionOf(args.get(0)).partition(), numberOf(args.get(0)), AcknowledgeType.valueOf(args.get(1)));
+                case "subscribe" -> consumer.subscribe(args);
+                case "unsubscribe" -> consumer.unsubscribe();
+                case "wakeup" -> consumer.wakeup();
+                case "close" -> consumer.close();
+                case "accept" -> accepted.addAll(args);
+                default -> throw new Error("unknown share consumer call " + verb);
+            }
+            return words;
         }
     }
 
@@ -351,6 +409,17 @@ public final class Interpreter {
             }
             case "removeAllMembers" ->
                 admin.removeMembersFromConsumerGroup(group, new RemoveMembersFromConsumerGroupOptions()).all();
+            case "describeShareGroups" -> admin.describeShareGroups(args).describedGroups();
+            case "deleteShareGroups" -> admin.deleteShareGroups(args).deletedGroups();
+            case "listShareGroupOffsets" -> admin.listShareGroupOffsets(Map.of(group, new ListShareGroupOffsetsSpec()))
+                .partitionsToOffsetInfo(group);
+            case "alterShareGroupOffsets" -> {
+                var offsets = mapOf(after(args, 1), Interpreter::partitionOf, Interpreter::numberOf);
+                var result = admin.alterShareGroupOffsets(group, offsets);
+                yield mapOf(after(args, 1), Interpreter::keyOf, word -> result.partitionResult(partitionOf(word)));
+            }
+            case "deleteShareGroupOffsets" -> mapOf(after(args, 1), topic -> topic,
+                admin.deleteShareGroupOffsets(group, Set.copyOf(after(args, 1)))::topicResult);
             case "describeTransactions" -> mapOf(args, id -> id, admin.describeTransactions(args)::description);
             case "fenceProducers" -> admin.fenceProducers(args).fencedProducers();
             default -> callAboutTopics(verb, args);
@@ -361,6 +430,7 @@ public final class Interpreter {
         if (verb.equals("new")) return create(client, args);
         if (client.startsWith("c")) return consumers.get(client).call(verb, args);
         if (client.startsWith("p")) return producers.get(client).call(verb, args);
+        if (client.startsWith("s")) return shareConsumers.get(client).call(verb, args);
         return callAdmin(verb, args);
     }
 
@@ -368,6 +438,7 @@ public final class Interpreter {
         if (client.startsWith("c"))
             consumers.put(client, new ConsumerCalls(args.get(0).equals("strict"), configOf(after(args, 1))));
         else if (client.startsWith("p")) producers.put(client, new ProducerCalls(configOf(args)));
+        else if (client.startsWith("s")) shareConsumers.put(client, new ShareCalls(configOf(args)));
         else admin = Admin.create(configOf(args));
         return "";
     }
@@ -384,6 +455,7 @@ public final class Interpreter {
             error.printStackTrace();
         }
         for (String client : consumers.keySet()) resultOrException(() -> call(client, "close", List.of()));
+        for (String client : shareConsumers.keySet()) resultOrException(() -> call(client, "close", List.of()));
         for (ProducerCalls calls : producers.values()) calls.producer.close(Duration.ZERO);
         if (admin != null) admin.close(Duration.ZERO);
     }

@@ -10,11 +10,12 @@ import threading
 import time
 
 from calls import STEP_SECONDS, Stuck
-from execution import Run
-from generator import generate
+from generator import Generator
 from group import EXTRA_REBALANCE
 from klammtest import KlammCluster, kafka, stress
 from klammtest.run import BIN
+from share import ShareRun
+from share_generator import ShareGenerator, is_share_seed
 
 NAME = "differential-clients"
 BROKER_SETTINGS = """auto.create.topics.enable=false
@@ -30,6 +31,13 @@ broker.session.timeout.ms=60000
 group.consumer.min.heartbeat.interval.ms=100
 group.consumer.heartbeat.interval.ms=100
 group.consumer.assignment.interval.ms=0
+share.coordinator.state.topic.replication.factor=2
+share.coordinator.state.topic.min.isr=1
+share.coordinator.state.topic.num.partitions=2
+group.share.min.heartbeat.interval.ms=100
+group.share.heartbeat.interval.ms=100
+group.share.assignment.interval.ms=0
+group.share.record.lock.duration.ms=60000
 """
 # The rows of docs/deviations.md that programs can see: for each kind of step, pairs of Java's word and Klamm's.
 MUST_ABORT = [
@@ -49,6 +57,10 @@ DEVIATIONS = {
 }
 JAVA_RUNS = 3
 SHRINK_SECONDS = 60
+
+
+def generate(seed):
+    return (ShareGenerator if is_share_seed(seed) else Generator)(seed).program()
 
 
 def agree(step, java, klamm):
@@ -95,7 +107,7 @@ class Comparison:
                     raise Stuck(f"{line[:200]}: the interpreter crashed")
                 return reply
 
-            run = Run(self.cluster, channel, f"run{next(self.run_numbers)}_", is_java=connect == self.connect_java)
+            run = ShareRun(self.cluster, channel, f"run{next(self.run_numbers)}_", is_java=connect == self.connect_java)
             return list(run.results(program))
 
     def difference(self, program):

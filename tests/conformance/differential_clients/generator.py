@@ -270,7 +270,3 @@ class Generator:
                 ("call", self.consumer(), "partitionsFor", self.pick(*TOPICS, "$missing")),
             )
         )
-
-
-def generate(seed):
-    return Generator(seed).program()

@@ -3,6 +3,7 @@
 #include <klamm/admin.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
+#include <klamm/share_consumer.h>
 
 #include <algorithm>
 #include <chrono>
@@ -64,6 +65,7 @@ Config configOf(const Words& words) {
 
 Text show(const Text& text) { return text; }
 Text show(std::int64_t number) { return to_string(number); }
+Text show(Millis time) { return to_string(time.count()); }
 Text show(BytesView bytes) { return Text(asText(bytes)); }
 Text show(const TopicPartition& partition) { return partition.topic + ":" + to_string(partition.partition); }
 Text show(const OffsetAndMetadata& committed) { return to_string(committed.offset) + "/" + committed.metadata; }
@@ -84,6 +86,28 @@ Text show(const ConsumerGroupDescription& group) {
   for (const MemberDescription& member : group.members) clients.insert(member.clientId);
   Text text = group.state;
   for (const Text& client : clients) text += "," + client;
+  return text;
+}
+
+Text show(const ShareGroupDescription& group) {
+  Text text = group.state;
+  for (const MemberDescription& member : group.members) {
+    text += "," + member.clientId;
+    for (const auto& partition : std::set(member.assignment.begin(), member.assignment.end()))
+      text += "/" + show(partition);
+  }
+  return text;
+}
+
+Text show(const SharePartitionOffsetInfo& info) {
+  return info.startOffset ? show(info.startOffset) + "/" + show(info.lag) : "null";
+}
+
+Text show(const ConsumerRecord<Text, Text>& record) {
+  Text text = show(TopicPartition{Text(record.topic), record.partition}) + "=" + show(record.offset) + "," +
+              show(record.key) + "," + show(record.value) + "," + show(record.timestamp) + "," +
+              show(record.leaderEpoch);
+  for (const Header& header : record.headers) text += "," + Text(header.key) + "/" + show(header.value);
   return text;
 }
 
@@ -275,13 +299,7 @@ class ConsumerCalls {
   Text poll(Millis timeout) {
     const auto records = consumer_.poll(timeout);
     Text text;
-    for (const auto& record : records) {
-      text += show(TopicPartition{Text(record.topic), record.partition}) + "=" + show(record.offset) + "," +
-              show(record.key) + "," + show(record.value) + "," + show(record.timestamp) + "," +
-              show(record.leaderEpoch);
-      for (const Header& header : record.headers) text += "," + Text(header.key) + "/" + show(header.value);
-      text += " ";
-    }
+    for (const auto& record : records) text += show(record) + " ";
     for (const auto& [partition, next] : records.nextOffsets())
       text += show(partition) + "=next," + show(next.offset) + "," + show(next.leaderEpoch) + " ";
     return text;
@@ -317,6 +335,59 @@ class ConsumerCalls {
   Text events_;
   std::optional<ConsumerGroupMetadata> kept_;
   Consumer<Text, Text> consumer_;
+};
+
+class ShareCalls {
+ public:
+  explicit ShareCalls(const Config& config) : consumer_(config, {strict_, strict_}) {
+    consumer_.setAcknowledgementCommitCallback([this](const auto& offsets, const Error& error) {
+      for (const auto& [partition, numbers] : offsets)
+        for (const std::int64_t offset : numbers)
+          events_ += show(partition) + "=" + show(offset) + "," + outcome(error);
+    });
+  }
+
+  Text call(const Text& verb, const Words& args) {
+    if (verb == "events") return std::exchange(events_, {});
+    if (verb == "subscription") return list(consumer_.subscription());
+    if (verb == "acquisitionLockTimeoutMs") return show(consumer_.acquisitionLockTimeoutMs());
+    Text text;
+    if (verb == "poll") {
+      for (const auto& record : consumer_.poll(Millis(std::stoi(args.at(0)))))
+        text += show(record) + ",#" + show(record.deliveryCount) + " ";
+    } else if (verb == "commitSync") {
+      for (const auto& [partition, error] : consumer_.commitSync()) text += show(partition) + "=" + outcome(error);
+    } else {
+      change(verb, args);
+    }
+    return text;
+  }
+
+ private:
+  static Text outcome(const Error& error) { return error ? exceptionName(error) + " " : "ok "; }
+
+  void change(const Text& verb, const Words& args) {
+    if (verb == "acknowledge" || verb == "acknowledgeOffset") return acknowledge(args.at(0), args.at(1));
+    if (verb == "commitAsync") return consumer_.commitAsync();
+    if (verb == "subscribe") return consumer_.subscribe(args);
+    if (verb == "unsubscribe") return consumer_.unsubscribe();
+    if (verb == "wakeup") return consumer_.wakeup();
+    if (verb == "close") return consumer_.close();
+    if (verb == "accept") return strict_->accepted.insert(args.begin(), args.end());
+    throw std::invalid_argument("unknown share consumer call " + verb);
+  }
+
+  void acknowledge(const Text& record, const Text& type) {
+    using enum AcknowledgeType;
+    const std::map<Text, AcknowledgeType> types{
+        {"ACCEPT", Accept}, {"RELEASE", Release}, {"REJECT", Reject}, {"RENEW", Renew}};
+    const TopicPartition partition = partitionOf(record);
+    consumer_.acknowledge(partition.topic, partition.partition, std::stoll(valueOf(record)), types.at(type));
+  }
+
+  std::shared_ptr<StrictDeserializer> strict_ = std::make_shared<StrictDeserializer>();
+  Text events_;
+  ShareConsumer<Text, Text> consumer_;
 };
 
 class ProducerCalls {
@@ -405,6 +476,13 @@ Text callAdmin(Admin& admin, const Text& verb, const Words& args) {
     return list(admin.deleteConsumerGroupOffsets(args.at(0), partitionsOf(after(args, 1))));
   if (verb == "removeMember") return list(admin.removeMembersFromConsumerGroup(args.at(0), after(args, 1)));
   if (verb == "removeAllMembers") return resultOf(admin.removeAllMembersFromConsumerGroup(args.at(0)).share());
+  if (verb == "describeShareGroups") return list(admin.describeShareGroups(args));
+  if (verb == "deleteShareGroups") return list(admin.deleteShareGroups(args));
+  if (verb == "listShareGroupOffsets")
+    return list(admin.listShareGroupOffsets({{args.at(0), std::nullopt}}).values.at(args[0]).get());
+  if (verb == "alterShareGroupOffsets")
+    return list(admin.alterShareGroupOffsets(args.at(0), {{partitionOf(args.at(1)), std::stoll(valueOf(args.at(1)))}}));
+  if (verb == "deleteShareGroupOffsets") return list(admin.deleteShareGroupOffsets(args.at(0), after(args, 1)));
   if (verb == "describeTransactions") return list(admin.describeTransactions(args));
   if (verb == "fenceProducers") return list(admin.fenceProducers(args));
   return callAboutTopics(admin, verb, args);
@@ -416,6 +494,7 @@ class Clients {
     if (verb == "new") return create(client, args);
     if (client.starts_with('c')) return consumers_.at(client).call(verb, args);
     if (client.starts_with('p')) return producers_.at(client).call(verb, args, consumers_);
+    if (client.starts_with('s')) return shareConsumers_.at(client).call(verb, args);
     return callAdmin(admin_.value(), verb, args);
   }
 
@@ -426,6 +505,8 @@ class Clients {
       consumers_.try_emplace(client, args.at(0) == "strict", after(args, 1));
     else if (client.starts_with('p'))
       producers_.try_emplace(client, configOf(args));
+    else if (client.starts_with('s'))
+      shareConsumers_.try_emplace(client, configOf(args));
     else
       admin_.emplace(configOf(args));
     return "";
@@ -433,6 +514,7 @@ class Clients {
 
   std::map<Text, ConsumerCalls> consumers_;
   std::map<Text, ProducerCalls> producers_;
+  std::map<Text, ShareCalls> shareConsumers_;
   std::optional<Admin> admin_;
 };
 

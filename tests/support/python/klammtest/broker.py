@@ -10,7 +10,7 @@ from .kafka import KafkaCluster
 from .run import BIN, repeated
 
 METADATA_VERSION = "4.4-IV2"  # kMetadataLevel in broker-ref/src/image/features.h
-MISSING_FEATURES = ["share.version", "streams.version"]
+MISSING_FEATURES = ["streams.version"]
 
 
 class KlammCluster(Cluster):

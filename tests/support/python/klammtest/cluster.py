@@ -8,8 +8,8 @@ import tempfile
 import time
 
 from .relay import Relay
-from .run import release_ports, reserve_ports, wait_until
-from .wire import ProtocolError, Wire
+from .run import release_ports, reserve_ports, wait_for_value, wait_until
+from .wire import GROUP_RESOURCE, ProtocolError, Wire, check
 
 CLUSTER_ID = "klammTestKafkaCluster0"
 
@@ -257,6 +257,16 @@ log.dirs={self.data(node)}
         """Returns the node's view of all topics: {name: [(partition, leader, replicas, isr), ...]}."""
         with self.connect(node) as wire:
             return wire.metadata()[1]
+
+    def configure_group(self, group, settings):
+        """Changes a group's settings, and waits until every node has them."""
+        with self.connect() as wire:
+            for key, value in settings.items():
+                check(wire.set_config(group, key, str(value), GROUP_RESOURCE), f"{key} of {group}")
+        for node in self.nodes:
+            with self.connect(node) as wire:
+                for key, value in settings.items():
+                    wait_for_value(lambda: wire.config(group, key, GROUP_RESOURCE), str(value))
 
     def await_in_sync(self, seconds=60):
         """Waits until every node reports a leader and a full ISR for every partition."""

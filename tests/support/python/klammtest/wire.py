@@ -11,7 +11,7 @@ from .messages import api, api_keys, parse_response, request_body, request_heade
 NO_ERROR, UNKNOWN_TOPIC, REQUEST_TIMED_OUT, TOPIC_EXISTS, INVALID_PARTITIONS = 0, 3, 7, 36, 37
 NOT_SERVED_YET = (UNKNOWN_TOPIC, 5, 6)  # LEADER_NOT_AVAILABLE, NOT_LEADER_OR_FOLLOWER; normal just after topic creation
 COORDINATOR_LOADS = (14, 15)
-TOPIC_RESOURCE, SET = 2, 0
+TOPIC_RESOURCE, GROUP_RESOURCE, SET = 2, 32, 0
 
 
 class ProtocolError(Exception):
@@ -160,9 +160,9 @@ class Wire:
         topics = [dict(name=topic, count=count, assignments=None)]
         return self.call("CreatePartitions", 0, topics=topics, timeoutMs=10_000)["results"][0]["errorCode"]
 
-    def set_config(self, topic, key, value):
+    def set_config(self, name, key, value, kind=TOPIC_RESOURCE):
         change = dict(name=key, configOperation=SET, value=value)
-        resources = [dict(resourceType=TOPIC_RESOURCE, resourceName=topic, configs=[change])]
+        resources = [dict(resourceType=kind, resourceName=name, configs=[change])]
         return self.call("IncrementalAlterConfigs", 0, resources=resources)["responses"][0]["errorCode"]
 
     def set_quota(self, entity_type, name, key, value):
@@ -170,10 +170,10 @@ class Wire:
         entry = dict(entity=[dict(entityType=entity_type, entityName=name)], ops=[dict(key=key, value=value)])
         return self.call("AlterClientQuotas", 0, entries=[entry])["entries"][0]["errorCode"]
 
-    def config(self, topic, key):
-        resources = [dict(resourceType=TOPIC_RESOURCE, resourceName=topic, configurationKeys=[key])]
+    def config(self, name, key, kind=TOPIC_RESOURCE):
+        resources = [dict(resourceType=kind, resourceName=name, configurationKeys=[key])]
         (result,) = self.call("DescribeConfigs", 1, resources=resources)["results"]
-        check(result["errorCode"], f"DescribeConfigs {topic}")
+        check(result["errorCode"], f"DescribeConfigs {name}")
         return result["configs"][0]["value"]
 
     def metadata(self, topic=None):
