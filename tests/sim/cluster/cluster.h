@@ -18,6 +18,7 @@ namespace klamm::cluster_sim {
 
 inline const TopicPartition kOffsets{"__consumer_offsets", 0};
 inline const TopicPartition kTransactionLog{"__transaction_state", 0};
+inline const TopicPartition kShareState{"__share_group_state", 0};
 
 using sim::Network;
 using sim::Record;

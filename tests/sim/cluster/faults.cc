@@ -52,6 +52,11 @@ void Faults::includeCompaction() {
   kinds_.push_back(&Faults::outrunReplica);
 }
 
+void Faults::includeShareGroups() {
+  if (cluster_.onceIn(3)) kinds_ = {&Faults::crashAny};  // more acknowledgements get through
+  kinds_.push_back(&Faults::holdShareMessages);
+}
+
 void Faults::step() {
   pause(cluster_.onceIn(3) ? 20 : 500);
   if (cluster_.onceIn(2)) (this->*cluster_.anyOf(kinds_))();
@@ -236,8 +241,19 @@ void Faults::churnLeaders() {
 }
 
 void Faults::holdTransactionMessages() {
-  const auto api = cluster_.anyOf<ApiKey>({ApiKey::InitProducerId, ApiKey::AddPartitionsToTxn, ApiKey::Produce,
-                                           ApiKey::TxnOffsetCommit, ApiKey::EndTxn, ApiKey::WriteTxnMarkers});
+  holdForAWhile(cluster_.anyOf<ApiKey>({ApiKey::InitProducerId, ApiKey::AddPartitionsToTxn, ApiKey::Produce,
+                                        ApiKey::TxnOffsetCommit, ApiKey::EndTxn, ApiKey::WriteTxnMarkers}));
+}
+
+void Faults::holdShareMessages() {
+  holdForAWhile(cluster_.anyOf<ApiKey>({ApiKey::ShareGroupHeartbeat, ApiKey::ShareFetch, ApiKey::ShareAcknowledge,
+                                        ApiKey::ReadShareGroupState, ApiKey::WriteShareGroupState,
+                                        ApiKey::WriteShareGroupState, ApiKey::Produce}));
+  const std::int32_t leader = stateOf(anyPartition()).leader;
+  if (leader >= 0 && cluster_.onceIn(2)) depose(leader);
+}
+
+void Faults::holdForAWhile(ApiKey api) {
   const bool isResponse = cluster_.onceIn(2);
   // Let retries on new connections through, so that the held messages arrive after them.
   const TimePoint until = cluster_.scheduler.now() + Millis(cluster_.below(1000));

@@ -19,6 +19,8 @@ class Faults {
   void includeTransactions();
   /// Adds the faults that target compaction.
   void includeCompaction();
+  /// Adds the faults that target share groups.
+  void includeShareGroups();
   /// Advances time, and may start or end a fault.
   void step();
   /// Heals the network and the disks, and starts all nodes.
@@ -39,7 +41,10 @@ class Faults {
   void outdateProposal();
   /// Replaces the leader of a partition several times, while its followers are mostly cut off.
   void churnLeaders();
+  void holdForAWhile(protocol::ApiKey api);
   void holdTransactionMessages();
+  /// Holds one kind of message of share groups, and may replace a leader or coordinator meanwhile.
+  void holdShareMessages();
   /// Replaces the transaction coordinator while its latest records or its markers are held.
   void moveCoordinator();
   /// Holds back a replica of the compacted topic while the others clean. It is cut off, down, or down and unassigned.

@@ -3,6 +3,7 @@
 #include "sim/cluster/applications.h"
 #include "sim/cluster/faults.h"
 #include "sim/cluster/requests.h"
+#include "sim/cluster/share_group.h"
 #include "sim/cluster/table.h"
 #include "sim/cluster/transactions.h"
 
@@ -18,9 +19,17 @@ constexpr auto kLongerCopy = 60s;
 /// Below this seed, every tenth run has transactions. Such a run costs about three times as much.
 constexpr std::uint64_t kOnlyTransactionsFrom = 1'000'000'000;
 constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
+constexpr std::uint64_t kOnlySharingFrom = 3'000'000'000;
+/// The recorded seeds of the mutants are below this one.
+constexpr std::uint64_t kSomeSharingFrom = 1000;
+
+[[nodiscard]] bool hasShareGroup(std::uint64_t seed) {
+  return seed >= kOnlySharingFrom || (seed % 10 == 9 && seed >= kSomeSharingFrom && seed < kOnlyTransactionsFrom);
+}
 
 /// In these runs the cleaner is always busy, also with the internal topics, and some records expire.
 [[nodiscard]] bool cleans(std::uint64_t seed) {
+  if (hasShareGroup(seed)) return seed % 7 == 0;
   return seed >= kOnlyCleaningFrom || (seed % 7 == 0 && seed < kOnlyTransactionsFrom);
 }
 
@@ -51,6 +60,8 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
       .listener = std::move(listener)};
   if (cleans(seed))
     for (auto& entry : sim::busyCleanerConfig(*random)) options.config.push_back(std::move(entry));
+  if (hasShareGroup(seed))
+    for (auto& entry : ShareGroup::brokerConfig(*random)) options.config.push_back(std::move(entry));
   return options;
 }
 
@@ -58,7 +69,11 @@ constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
 class Run {
  public:
   Run(std::uint64_t seed, sim::Trace::Listener listener) : cluster_(optionsFor(seed, std::move(listener))) {
-    if (seed % 10 == 4 || (seed >= kOnlyTransactionsFrom && seed < kOnlyCleaningFrom)) {
+    if (hasShareGroup(seed)) {
+      copyTime_ = kLongerCopy;
+      workload_ = std::make_unique<ShareGroup>(cluster_, invariants_, machine_);
+      faults_.includeShareGroups();
+    } else if (seed % 10 == 4 || (seed >= kOnlyTransactionsFrom && seed < kOnlyCleaningFrom)) {
       copyTime_ = kLongerCopy;
       workload_ = std::make_unique<Transactions>(cluster_, invariants_, machine_);
       faults_.includeTransactions();

@@ -35,14 +35,20 @@ class RawClient {
     peer_.close();
     cluster_.network.endProcess(*loop_.process);
   }
-  /// Lets time pass until the response arrives.
+  /// Returns a function that lets time pass until the response arrives.
   template <class Request>
-  auto call(Request request) {
+  auto send(Request request) {
     const auto response = std::make_shared<std::optional<Result<typename Request::Response>>>();
     peer_.send(id_, client::Channel::General, std::move(request), {},
                [response](Result<typename Request::Response> received) { response->emplace(std::move(received)); });
-    EXPECT_TRUE(cluster_.await([&] { return response->has_value(); }));
-    return response->value();
+    return [this, response] {
+      EXPECT_TRUE(cluster_.await([&] { return response->has_value(); }));
+      return response->value();
+    };
+  }
+  template <class Request>
+  auto call(Request request) {
+    return send(std::move(request))();
   }
 
  private:

@@ -4,6 +4,7 @@
 #include <string>
 
 #include "base/bytes.h"
+#include "protocol/frame.h"
 #include "sim/core/connection.h"
 
 namespace klamm::sim {
@@ -24,9 +25,11 @@ class Network::End final : public test::MemoryConnection {
     const std::string_view bytes = all.text();
     if (isClient) api_ = static_cast<protocol::ApiKey>(bytes.at(5));
     const auto to = peer.lock();
-    for (std::string_view rest = bytes; to && !rest.empty();) {  // a broker may send several responses at once
+    for (std::string_view rest = bytes; !rest.empty();) {  // a broker may send several responses at once
       const std::size_t size = loadBigEndian<std::uint32_t>(asBytes(rest).data());
-      to->receive({api_, Buffer::copyOf(rest.substr(4, size))});
+      const Buffer message = Buffer::copyOf(rest.substr(4, size));
+      if (to) to->receive({api_, message});
+      if (network_.onResponse && !isClient) reportResponse(message);
       rest.remove_prefix(4 + size);
     }
   }
@@ -67,6 +70,16 @@ class Network::End final : public test::MemoryConnection {
     inbox_.push_back(std::move(frame));
     wake();
   }
+  void noteRequest(const Frame& frame) {
+    const protocol::RequestHeader header = protocol::parseRequest(frame.bytes).value().header;
+    exchanges_[header.correlationId] = {node, frame.api, header.requestApiVersion, network_.scheduler_.now()};
+  }
+  void reportResponse(const Buffer& response) {
+    auto exchange = exchanges_.extract(protocol::correlationIdOf(response).value());
+    if (!exchange) return;
+    exchange.mapped().response = response;
+    network_.onResponse(exchange.mapped());
+  }
   void read() {
     while (!inbox_.empty() && !isClosed() && !isPaused() && handler && !network_.isCut(other, node)) {
       const Frame frame = inbox_.front();
@@ -76,6 +89,7 @@ class Network::End final : public test::MemoryConnection {
       inbox_.pop_front();
       api_ = frame.api;
       lastActive_ = network_.scheduler_.now();
+      if (network_.onResponse && !isClient) noteRequest(frame);
       handler->onFrame(*this, frame.bytes);
     }
   }
@@ -83,6 +97,7 @@ class Network::End final : public test::MemoryConnection {
   Network& network_;
   std::shared_ptr<Process> process_;
   std::deque<Frame> inbox_;
+  std::map<std::int32_t, Exchange> exchanges_;  ///< by correlation id
   protocol::ApiKey api_ = {};
 };
 

@@ -32,6 +32,14 @@ class Network {
     bool isOnControllerPort = false;
     TimePoint sent = {};
   };
+  /// A node's response, at the moment it is sent.
+  struct Exchange {
+    std::int32_t node = 0;
+    protocol::ApiKey api = {};
+    std::int16_t version = 0;
+    TimePoint requestRead = {};
+    Buffer response = {};
+  };
   using Filter = std::function<bool(const Message&)>;
   /// The id of the machine that runs all clients.
   static constexpr std::int32_t kClients = 9;
@@ -55,6 +63,8 @@ class Network {
   void hold(Filter holds);
   void heal();
   void setLongestDelay(Duration delay) noexcept { longestDelay_ = delay; }
+
+  std::function<void(const Exchange&)> onResponse;  ///< may be null
 
  private:
   class End;

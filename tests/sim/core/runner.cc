@@ -21,7 +21,10 @@ constexpr const char* kCountNames[] = {"requests",
                                        "cleaning passes",
                                        "tombstones removed",
                                        "replicas started over",
-                                       "swaps interrupted"};
+                                       "swaps interrupted",
+                                       "accepts confirmed",
+                                       "dead letters",
+                                       "share states pruned"};
 static_assert(std::size(kCountNames) == kCounts);
 
 std::string describeCounts(const Totals& totals) {

@@ -32,8 +32,11 @@ enum class Count : std::uint8_t {
   RemovedTombstones,
   StartOvers,  ///< a replica of a compacted log dropped all its records
   InterruptedSwaps,
+  ConfirmedAccepts,
+  DeadLetters,
+  PrunedStates,
 };
-inline constexpr std::size_t kCounts = static_cast<std::size_t>(Count::InterruptedSwaps) + 1;
+inline constexpr std::size_t kCounts = static_cast<std::size_t>(Count::PrunedStates) + 1;
 
 /// The result of a run. Threading: value type.
 struct Report {

@@ -1,0 +1,262 @@
+// Event sequences that are known to break share groups: state writes that fail, and nodes that die between two steps.
+
+#include "protocol/76_share_group_heartbeat.h"
+#include "protocol/78_share_fetch.h"
+#include "protocol/79_share_acknowledge.h"
+#include "protocol/90_describe_share_group_offsets.h"
+#include "protocol/91_alter_share_group_offsets.h"
+#include "protocol/92_delete_share_group_offsets.h"
+#include "sim/cluster/schedule.h"
+
+namespace klamm::cluster_sim {
+namespace {
+
+using testing::IsEmpty;
+
+/// Broker 1 is the group coordinator and broker 2 the share coordinator; each is the other's successor. Broker 1 also
+/// has the dead letters. Broker 3 leads "orders", which has three records, with 2 as its successor.
+class ShareSchedule : public Schedule {
+ protected:
+  using Offsets = std::vector<std::int64_t>;
+  using Types = std::vector<std::int8_t>;
+  static constexpr const char* kGroup = "workers";
+  static constexpr const char* kDeadLetters = "dlq.orders";
+  static constexpr std::int8_t kAccept = 1, kRelease = 2, kReject = 3;
+
+  /// A share session with a connection of its own.
+  struct Session {
+    Session(Cluster& cluster, std::int32_t leader, std::string member)
+        : client(cluster, leader), member(std::move(member)) {}
+    RawClient client;
+    std::string member;
+    std::int32_t epoch = 0;
+  };
+
+  ShareSchedule()
+      : Schedule(Settings{{"group.share.min.record.lock.duration.ms", "1000"},
+                          {"share.coordinator.state.topic.num.partitions", "1"}}) {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({kOffsets.topic, -1, -1, {{0, {1, 2}}}});
+    request.topics.push_back({kShareState.topic, -1, -1, {{0, {2, 1}}}});
+    request.topics.push_back({kDeadLetters, -1, -1, {{0, {1}}}, {{"errors.deadletterqueue.group.enable", "true"}}});
+    controller().controller.createTopics(request, [](const auto&) {});
+    createTopic({3, 2});
+    configureGroup("share.auto.offset.reset", "earliest");
+    for (const char* value : {"a", "b", "c"}) produce(3, value);
+  }
+
+  void configureGroup(const std::string& key, const std::string& value) { configure(32, kGroup, key, value); }
+  Uuid topicId() { return cluster.image()->topic("orders")->id; }
+  template <class Request>
+  auto callCoordinator(const Request& request) {
+    cluster.pass(100ms);
+    return RawClient(cluster, cluster.image()->partition(kOffsets.topic, 0)->leader).call(request).value();
+  }
+  static protocol::ShareGroupHeartbeatRequest heartbeat(std::int32_t epoch) {
+    return {kGroup, "first", epoch, std::nullopt, std::vector<std::string>{"orders"}};
+  }
+  void join() {
+    std::int32_t epoch = 0;
+    await("the member has the partition", [&] {
+      const auto response = callCoordinator(heartbeat(epoch));
+      if (response.errorCode == ErrorCode::None) epoch = response.memberEpoch;
+      return response.assignment && !response.assignment->topicPartitions.empty();
+    });
+  }
+  std::int64_t storedStartOffset() {
+    const protocol::DescribeShareGroupOffsetsRequest request{{{kGroup, {{{"orders", {0}}}}}}};
+    const auto group = callCoordinator(request).groups.at(0);
+    return group.topics.empty() ? -1 : group.topics[0].partitions.at(0).startOffset;
+  }
+
+  /// Returns the offsets that one request acquires.
+  Offsets fetch(Session& session) {
+    protocol::ShareFetchRequest request{kGroup, session.member, session.epoch++};
+    request.maxWaitMs = request.maxRecords = request.batchSize = 100;
+    request.minBytes = 1;
+    request.topics.push_back({topicId(), {{0}}});
+    const auto response = session.client.call(request).value();
+    EXPECT_EQ(response.errorCode, ErrorCode::None);
+    Offsets offsets;
+    for (const auto& topic : response.responses) {
+      for (const auto& range : topic.partitions.at(0).acquiredRecords)
+        for (std::int64_t offset = range.firstOffset; offset <= range.lastOffset; ++offset) offsets.push_back(offset);
+    }
+    return offsets;
+  }
+  /// Fetches until the session has acquired `last`.
+  Offsets fetchUpTo(Session& session, std::int64_t last) {
+    std::set<std::int64_t> offsets;
+    await(fmt::format("offset {} is delivered", last), [&] {
+      for (const std::int64_t offset : fetch(session)) offsets.insert(offset);
+      return offsets.contains(last);
+    });
+    return {offsets.begin(), offsets.end()};
+  }
+  /// Returns a function that waits for the result.
+  std::function<ErrorCode()> startAcknowledging(Session& session, std::int64_t first, const Types& types) {
+    protocol::ShareAcknowledgeRequest request{kGroup, session.member, session.epoch++};
+    request.topics.push_back({topicId(), {{0, {{first, first + std::ssize(types) - 1, types}}}}});
+    return [response = session.client.send(request)] {
+      return response().value().responses.at(0).partitions.at(0).errorCode;
+    };
+  }
+
+  /// Holds the messages of one kind between brokers, and waits for the first.
+  void awaitHeld(ApiKey api, bool isResponse) {
+    const auto isHeld = std::make_shared<bool>(false);
+    cluster.network.hold([=](const Network::Message& one) {
+      const bool matches = one.api == api && one.isResponse == isResponse;
+      *isHeld |= matches;
+      return matches;
+    });
+    await("a message is held", [&] { return *isHeld; });
+  }
+};
+
+/// The parameters are the coordinator that dies, and whether the share coordinator has done its part by then.
+class HalfInitialized : public ShareSchedule, public testing::WithParamInterface<std::tuple<std::int32_t, bool>> {
+ protected:
+  /// Sends a request to the group coordinator, and kills a coordinator during the `step` between the two.
+  template <class Request>
+  void interrupt(const Request& request, ApiKey step) {
+    const auto [victim, isStored] = GetParam();
+    RawClient client(cluster, 1);
+    (void)client.send(request);
+    awaitHeld(step, isStored);
+    cluster.kill(victim);
+    cluster.network.reset(3 - victim);
+    cluster.network.heal();
+    cluster.start(victim);
+    settle();
+  }
+  /// Leaves the group empty, and the old state in the leader's memory.
+  void acceptAllAndLeave() {
+    join();
+    Session session(cluster, 3, "first");
+    ASSERT_THAT(fetchUpTo(session, 2), ElementsAre(0, 1, 2));
+    ASSERT_EQ(startAcknowledging(session, 0, Types(3, kAccept))(), ErrorCode::None);
+    ASSERT_EQ(callCoordinator(heartbeat(-1)).errorCode, ErrorCode::None);
+  }
+  void expectDeliveries(const Offsets& offsets) {
+    join();
+    Session session(cluster, 3, "first");
+    EXPECT_EQ(fetchUpTo(session, 2), offsets);
+    EXPECT_EQ(startAcknowledging(session, offsets.at(0), Types(offsets.size(), kAccept))(), ErrorCode::None);
+  }
+};
+INSTANTIATE_TEST_SUITE_P(Share, HalfInitialized, testing::Combine(testing::Values(1, 2), testing::Bool()));
+
+TEST_P(HalfInitialized, CreationResumes) {
+  interrupt(heartbeat(0), ApiKey::InitializeShareGroupState);
+  expectDeliveries({0, 1, 2});
+}
+
+TEST_P(HalfInitialized, AResetCanBeRepeated) {
+  acceptAllAndLeave();
+  const protocol::AlterShareGroupOffsetsRequest request{kGroup, {{"orders", {{0, 1}}}}};
+  interrupt(request, ApiKey::InitializeShareGroupState);
+  await("the reset succeeds", [&] {
+    const auto response = callCoordinator(request);
+    return response.errorCode == ErrorCode::None &&
+           response.responses.at(0).partitions.at(0).errorCode == ErrorCode::None;
+  });
+  expectDeliveries({1, 2});
+}
+
+TEST_P(HalfInitialized, ADeletionCanBeRepeated) {
+  acceptAllAndLeave();
+  const protocol::DeleteShareGroupOffsetsRequest request{kGroup, {{"orders"}}};
+  interrupt(request, ApiKey::DeleteShareGroupState);
+  await("the state is gone",
+        [&] { return callCoordinator(request).errorCode == ErrorCode::None && storedStartOffset() == -1; });
+  expectDeliveries({0, 1, 2});
+}
+
+class CrashWhileArchiving : public ShareSchedule {
+ protected:
+  /// Rejects the first record, and kills the leader while its dead letter or the response to it is on the way.
+  void rejectAndCrash(bool isWritten) {
+    configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
+    configureGroup("errors.deadletterqueue.copy.record.enable", "true");
+    join();
+    Session session(cluster, 3, "first");
+    ASSERT_THAT(fetchUpTo(session, 2), ElementsAre(0, 1, 2));
+    (void)startAcknowledging(session, 0, {kReject, kAccept});
+    awaitHeld(ApiKey::Produce, isWritten);
+    cluster.kill(3);
+    cluster.network.reset(1);
+    cluster.network.heal();
+    awaitLeader(2);
+  }
+  void expectArchived() {
+    Session session(cluster, 2, "first");
+    EXPECT_THAT(fetchUpTo(session, 2), ElementsAre(2));
+    await("the record is archived", [this] { return storedStartOffset() == 2; });
+  }
+  std::size_t letters() { return invariants.history({kDeadLetters, 0}).find("a").size(); }
+};
+
+TEST_F(CrashWhileArchiving, TheNextLeaderWritesTheDeadLetter) {
+  rejectAndCrash(false);
+  ASSERT_EQ(letters(), 0U);
+  expectArchived();
+  EXPECT_EQ(letters(), 1U);
+}
+
+TEST_F(CrashWhileArchiving, TheNextLeaderRepeatsAnUnconfirmedDeadLetter) {
+  rejectAndCrash(true);
+  expectArchived();
+  EXPECT_EQ(letters(), 2U);
+}
+
+TEST_F(CrashWhileArchiving, TheRecordIsArchivedEvenIfItsDeadLetterFails) {
+  rejectAndCrash(false);
+  stop(1);
+  expectArchived();
+  EXPECT_EQ(letters(), 0U);
+}
+
+class WriteInFlight : public ShareSchedule {
+ protected:
+  /// Holds the write of an acknowledgement during `meanwhile`, and then fails it. The leader must repeat the write.
+  void failWrite(const std::function<void()>& meanwhile, const Offsets& released) {
+    join();
+    Session first(cluster, 3, "first");
+    Session second(cluster, 3, "second");
+    EXPECT_THAT(fetchUpTo(first, 2), ElementsAre(0, 1, 2));
+    const auto result = startAcknowledging(first, 0, {kRelease, kAccept, kRelease});
+    awaitHeld(ApiKey::WriteShareGroupState, false);
+    meanwhile();
+    EXPECT_THAT(fetch(second), IsEmpty());
+    for (const std::int32_t id : {1, 2}) cluster.kill(id);
+    cluster.network.heal();
+    EXPECT_NE(result(), ErrorCode::None);
+    for (const std::int32_t id : {1, 2}) cluster.start(id);
+    settle();
+    EXPECT_EQ(fetchUpTo(second, 2), released);
+    for (const std::int64_t offset : released)
+      EXPECT_EQ(startAcknowledging(second, offset, {kAccept})(), ErrorCode::None);
+    EXPECT_EQ(storedStartOffset(), 3);
+  }
+};
+
+TEST_F(WriteInFlight, ReleasedRecordsReturnOnlyOnceTheyAreStored) {
+  failWrite([] {}, {0, 2});
+}
+
+TEST_F(WriteInFlight, TheEndOfTheLockChangesNoOutcome) {
+  configureGroup("share.record.lock.duration.ms", "1000");
+  failWrite([this] { cluster.pass(1500ms); }, {0, 2});
+}
+
+TEST_F(WriteInFlight, RecordsThatAreDeletedMeanwhileDoNotReturn) {
+  const auto deleteFirst = [this] {
+    invariants.history(kOrders).allowDeletionBelow(1);
+    ASSERT_TRUE(cluster.node(3)->context().replicas.deleteRecords(kOrders, 1));
+  };
+  failWrite(deleteFirst, {2});
+}
+
+}  // namespace
+}  // namespace klamm::cluster_sim
