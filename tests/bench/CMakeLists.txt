@@ -53,6 +53,8 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/groups.py --quick)
   klamm_test(bench.processing TIER bench TARGETS programs bench-klamm NEEDS kafka parallelconsumer TIMEOUT 600
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/processing.py --quick)
+  klamm_test(bench.share TIER bench TARGETS programs bench-klamm NEEDS kafka TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest TIMEOUT 300
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.tracing TIER bench FEATURES OPENTELEMETRY TARGETS programs bench-tracing klamm-python NEEDS otelpython

@@ -14,9 +14,8 @@ from klammtest.run import BIN, run
 
 import clients
 from brokers import NO_REBALANCE_DELAY, Topic, one_broker
-from goals import verdict
 from program import Page, Parser, progress
-from report import number, table
+from report import judged, number, table
 
 KEYS = 10_000
 BUFFERED_BYTES = 64 << 20  # the default
@@ -62,10 +61,7 @@ class Runner:
 
 def row(title, ours, theirs, bound, goal):
     cells = ["" if figure is None else number(figure) for figure in (ours, theirs)]
-    if ours is None:
-        return [title, *cells, ""]
-    is_met = ours >= goal if bound == "at least" else ours <= goal
-    return [title, *cells, f"{bound} {number(goal)}: {verdict(is_met)}"]
+    return [title, *cells, "" if ours is None else judged(ours, bound, goal)]
 
 
 def slow_handler(runner):

@@ -46,6 +46,11 @@ def spread(figures):
     return middle if len(figures) == 1 else f"{middle} ({number(min(figures))}-{number(max(figures))})"
 
 
+def judged(figure, bound, goal):
+    """Returns a goal with its verdict. `bound` is "at least" or "at most"."""
+    return f"{bound} {number(goal)}: {goals.verdict(figure >= goal if bound == 'at least' else figure <= goal)}"
+
+
 def table(titles, rows):
     return "".join("| " + " | ".join(row) + " |\n" for row in [titles, ["---"] * len(titles), *rows])
 
@@ -143,7 +148,8 @@ def page(results, pictures):
 
 Clients and brokers shared one machine. {conditions(results.runs_in_use()[0])}{caveats(results)}
 See the [goals and all figures](figures.md), the [method](method.md), and the pages on [replication](replication.md),
-[transactions](transactions.md), [consumer groups](groups.md), [parallel processing](processing.md), [Avro](serdes.md),
+[transactions](transactions.md), [consumer groups](groups.md), [share groups](share.md),
+[parallel processing](processing.md), [Avro](serdes.md),
 [the quick commands](console.md), [Python](python.md), [tracing](tracing.md),
 [compaction](cleaner.md) and [the explorer](explore.md).
 

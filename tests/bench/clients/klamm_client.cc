@@ -4,6 +4,7 @@
 #include <klamm/consumer.h>
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
+#include <klamm/share_consumer.h>
 
 #include <atomic>
 #include <exception>
@@ -74,12 +75,11 @@ void consume(const Arguments& arguments) {
 }
 
 /// Reads keys and values into strings, as the only member of the group --group.
-void strings(const Arguments& arguments) {
+template <class Member>
+void readStrings(const Arguments& arguments, Config config) {
   Throughput throughput(arguments);
   throughput.run([&] {
-    Config config = configOf(arguments);
-    config.set("group.id", arguments.text("group")).set("auto.offset.reset", "earliest");
-    Consumer<std::string, std::string> consumer(config);
+    Member consumer(config.set("group.id", arguments.text("group")));
     consumer.subscribe({arguments.text("topic")});
     for (;;) {
       std::int64_t records = 0, bytes = 0;
@@ -92,6 +92,14 @@ void strings(const Arguments& arguments) {
       throughput.read(records, bytes);
     }
   });
+}
+
+void strings(const Arguments& arguments) {
+  readStrings<Consumer<std::string, std::string>>(arguments, configOf(arguments).set("auto.offset.reset", "earliest"));
+}
+
+void share(const Arguments& arguments) {
+  readStrings<ShareConsumer<std::string, std::string>>(arguments, configOf(arguments));
 }
 
 void latency(const Arguments& arguments) {
@@ -207,7 +215,7 @@ void groups(const Arguments& arguments) {
   }
 }
 
-/// Writes the backlog for process() and strings(). The caller checks that the broker has all of it.
+/// Writes the backlog for process(), strings() and share(). The caller checks that the broker has all of it.
 void fill(const Arguments& arguments) {
   TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
@@ -262,7 +270,8 @@ const Modes kModes = {{"produce", produce},     {"consume", consume},
                       {"strings", strings},     {"latency", latency},
                       {"end-to-end", endToEnd}, {"transactions", runTransactionLoads<Writer>},
                       {"groups", groups},       {"send-and-wait", sendAndWait},
-                      {"fill", fill},           {"process", process}};
+                      {"fill", fill},           {"process", process},
+                      {"share", share}};
 
 }  // namespace
 }  // namespace klamm::bench

@@ -51,11 +51,13 @@ class Throughput {
         }
       }).detach();
     }
-    if (await(1, kFirstRecordMillis).records == 0) abandon("no record was acknowledged or read");
+    const Reading first = await(1, kFirstRecordMillis);
+    if (first.records == 0) abandon("no record was acknowledged or read");
     const Reading begin = await(limit_ / 4, arguments_.numberOr("warmup-millis", 300));
     const Reading end = await(limit_, arguments_.numberOr("millis", 1000));
     isOver_ = true;
-    print(end.records > begin.records ? begin : start, end);  // a very short run may end during its warm-up
+    // A very short run may end during its warm-up.
+    print(end.records > begin.records ? begin : start, end, first.at - start.at);
     std::_Exit(0);
   }
 
@@ -82,12 +84,13 @@ class Throughput {
     return kibibytes * 1024 / 1e6;
   }
 
-  void print(const Reading& begin, const Reading& end) const {
+  void print(const Reading& begin, const Reading& end, std::chrono::duration<double, std::milli> untilFirst) const {
     const auto records = static_cast<double>(end.records - begin.records);
-    std::printf("{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld}\n",
-                records / std::chrono::duration<double>(end.at - begin.at).count(),
-                static_cast<double>(end.cpu - begin.cpu) / CLOCKS_PER_SEC / records * 1e9, peakMegabytes(),
-                static_cast<long long>(end.records), static_cast<long long>(sent_));
+    std::printf(
+        "{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld, \"first_ms\": %.0f}\n",
+        records / std::chrono::duration<double>(end.at - begin.at).count(),
+        static_cast<double>(end.cpu - begin.cpu) / CLOCKS_PER_SEC / records * 1e9, peakMegabytes(),
+        static_cast<long long>(end.records), static_cast<long long>(sent_), untilFirst.count());
     std::fflush(stdout);
   }
 

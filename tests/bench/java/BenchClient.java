@@ -16,11 +16,13 @@ import java.util.SplittableRandom;
 import java.util.concurrent.atomic.AtomicLong;
 import java.util.concurrent.atomic.AtomicLongArray;
 import java.util.concurrent.locks.LockSupport;
+import java.util.function.Function;
 import java.util.function.Supplier;
 import java.util.function.ToIntFunction;
 import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.ConsumerRecords;
 import org.apache.kafka.clients.consumer.KafkaConsumer;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.Callback;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
@@ -51,7 +53,7 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (List.of("consume", "strings", "process", "groups").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            (List.of("consume", "strings", "share", "process", "groups").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));
@@ -180,11 +182,11 @@ public final class BenchClient {
         });
     }
 
-    private static <T> void readAll(Supplier<KafkaConsumer<T, T>> open, ToIntFunction<T> sizeOf) throws Exception {
+    private static <T> void readAll(Supplier<Function<Duration, ConsumerRecords<T, T>>> open, ToIntFunction<T> sizeOf) throws Exception {
         int size = number("size");
         measure(() -> {
-            for (KafkaConsumer<T, T> consumer = open.get();;) {
-                ConsumerRecords<T, T> records = consumer.poll(Duration.ofMillis(100));
+            for (var poll = open.get();;) {
+                ConsumerRecords<T, T> records = poll.apply(Duration.ofMillis(100));
                 for (ConsumerRecord<T, T> record : records) {
                     if (sizeOf.applyAsInt(record.value()) != size) throw new IllegalStateException("a value does not have the size given by --size");
                 }
@@ -197,6 +199,13 @@ public final class BenchClient {
         CONSUMER.put("group.id", VALUES.get("group"));
         CONSUMER.put("auto.offset.reset", "earliest");
         KafkaConsumer<String, String> consumer = new KafkaConsumer<>(CONSUMER, new StringDeserializer(), new StringDeserializer());
+        consumer.subscribe(List.of(VALUES.get("topic")));
+        return consumer;
+    }
+
+    private static KafkaShareConsumer<String, String> shareMember() {
+        CONSUMER.put("group.id", VALUES.get("group"));
+        var consumer = new KafkaShareConsumer<>(CONSUMER, new StringDeserializer(), new StringDeserializer());
         consumer.subscribe(List.of(VALUES.get("topic")));
         return consumer;
     }
@@ -276,8 +285,9 @@ public final class BenchClient {
         read(words);
         switch (words[0]) {
             case "produce" -> produce();
-            case "consume" -> readAll(BenchClient::consumer, value -> value.length);
-            case "strings" -> readAll(BenchClient::member, String::length);
+            case "consume" -> readAll(() -> consumer()::poll, (byte[] value) -> value.length);
+            case "strings" -> readAll(() -> member()::poll, String::length);
+            case "share" -> readAll(() -> shareMember()::poll, String::length);
             case "latency" -> latency();
             case "end-to-end" -> endToEnd();
             default -> throw new IllegalArgumentException("unknown mode " + words[0]);
