@@ -79,6 +79,7 @@ klamm_system_test(metrics TIER full TARGETS programs klamm-python NEEDS promethe
 klamm_system_test(client_metrics TIER full TARGETS programs klamm-python health-check NEEDS kafka streams prometheus pytest)
 klamm_system_test(processing TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
 klamm_system_test(processing_kafka STARTS_KAFKA TIER full TARGETS programs klamm-processing-peer NEEDS kafka)
+klamm_system_test(share_kills TIER full TARGETS programs NEEDS kafka kcat)
 klamm_system_test(fastapi_service TIER full TARGETS programs klamm-python NEEDS fastapi kcat)
 klamm_system_test(spring TIER full TARGETS programs klamm-peer klamm-processing-peer NEEDS kafka spring kcat)
 klamm_system_test(tracing TIER full FEATURES OPENTELEMETRY TARGETS programs klamm-tracing-peer klamm-python NEEDS kafka oteljava otelpython kotel)

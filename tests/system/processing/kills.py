@@ -35,6 +35,12 @@ group.consumer.session.timeout.ms={SESSION_MS}
 group.consumer.min.session.timeout.ms={SESSION_MS}
 group.consumer.heartbeat.interval.ms={HEARTBEAT_MS}
 group.consumer.min.heartbeat.interval.ms={HEARTBEAT_MS}
+group.share.session.timeout.ms={SESSION_MS}
+group.share.min.session.timeout.ms={SESSION_MS}
+group.share.heartbeat.interval.ms={HEARTBEAT_MS}
+group.share.min.heartbeat.interval.ms={HEARTBEAT_MS}
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.snapshot.update.records.per.snapshot=20
 """
 PROCESS_FAULTS = ["processor", "clean stop"]
 

@@ -15,6 +15,8 @@ Record = collections.namedtuple("Record", "partition offset timestamp key value 
 class Processes(contextlib.ExitStack):
     """Copies of one program. They append to one file, which therefore has their events in the order they happened."""
 
+    clean_exit_code = 0
+
     def __init__(self, home, name, command):
         super().__init__()
         self.name, self.command, self.running = name, command, []
@@ -33,7 +35,8 @@ class Processes(contextlib.ExitStack):
     def stop(self, process):
         self.running.remove(process)
         process.terminate()
-        assert process.wait(TIMEOUT) == 0, f"{self.name} stopped with {process.returncode}\n{self.log_tail()}"
+        code = process.wait(TIMEOUT)
+        assert code == self.clean_exit_code, f"{self.name} stopped with {code}\n{self.log_tail()}"
 
     def log_tail(self):
         return self.log.read_text(errors="replace")[-3000:]
