@@ -15,8 +15,9 @@ namespace klamm::broker::config {
                                 {"log.dirs", directory},
                                 {"default.replication.factor", replicas}};
   if (nodes >= 3) return entries;  // the defaults are meant for three brokers
-  for (const char* key : {"offsets.topic.replication.factor", "transaction.state.log.replication.factor",
-                          "transaction.state.log.min.isr"})
+  for (const char* key :
+       {"offsets.topic.replication.factor", "transaction.state.log.replication.factor", "transaction.state.log.min.isr",
+        "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.min.isr"})
     entries.emplace_back(key, replicas);
   return entries;
 }

@@ -106,7 +106,8 @@ AutoTopicCreator::Topic AutoTopicCreator::settingsOf(const std::string& name) co
     context_->log.warn("{} gets two replicas, because only two brokers are known: reassign it if a third one joins",
                        name);
   configure(topic, "cleanup.policy", internal->policy);
-  if (internal->policy == "delete") configure(topic, "retention.ms", "-1");  // its coordinator deletes the records
+  if (internal->policy == "delete")  // its coordinator deletes the records
+    for (const char* key : {"retention.ms", "retention.bytes"}) configure(topic, key, "-1");
   configure(topic, "compression.type", internal->compression);
   configure(topic, "segment.bytes", config.text(internal->segmentBytes));
   if (internal->minIsr) configure(topic, "min.insync.replicas", std::to_string(capped(*internal->minIsr)));

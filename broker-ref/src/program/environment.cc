@@ -137,6 +137,8 @@ void deriveListeners(Variables& variables) {
           {"controller.listener.names", "CONTROLLER"},
           {"log.dir", "/tmp/kraft-combined-logs"},
           {"offsets.topic.replication.factor", "1"},
+          {"share.coordinator.state.topic.replication.factor", "1"},
+          {"share.coordinator.state.topic.min.isr", "1"},
           {"transaction.state.log.replication.factor", "1"},
           {"transaction.state.log.min.isr", "1"}};
 }

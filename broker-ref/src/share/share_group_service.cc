@@ -21,6 +21,9 @@ Result<const coordinator::ShareGroup*> ShareGroupService::find(const std::string
 
 void ShareGroupService::heartbeat(const std::shared_ptr<coordinator::ShareHeartbeat>& call) {
   const std::string& groupId = call->request.groupId;
+  // A member that joined during a reset or a deletion would lose its progress.
+  if (call->request.memberEpoch == 0 && changing_.contains(groupId) && changing_[groupId] != Change::Kind::Initialize)
+    return call->respond({.errorCode = ErrorCode::CoordinatorLoadInProgress});
   Runtime* runtime = nullptr;
   if (const ErrorCode error = shards_.find(groupId, runtime); error != ErrorCode::None)
     return call->respond({.errorCode = error});
@@ -49,7 +52,7 @@ void ShareGroupService::deleteGroup(const coordinator::ShareGroup& group, coordi
 }
 
 void ShareGroupService::change(Change change, coordinator::Respond<Status> done) {
-  if (changing_.insert(change.groupId).second)
+  if (changing_.emplace(change.groupId, change.kind).second)
     return store(std::make_shared<Job>(Job{std::move(change), std::move(done)}), false);
   const auto group = find(change.groupId);
   done(fail(group && !(*group)->members().empty() ? ErrorCode::NonEmptyGroup : ErrorCode::CoordinatorLoadInProgress));

@@ -1,7 +1,7 @@
 #pragma once
 // The requests for share groups that need both the group coordinator and the share coordinators.
 
-#include <set>
+#include <map>
 
 #include "coordinator/group_coordinator.h"
 #include "protocol/90_describe_share_group_offsets.h"
@@ -44,7 +44,7 @@ class ShareGroupService {
   Persister& persister_;
   const Environment& environment_ = persister_.environment;
   coordinator::ShardHost<coordinator::GroupShard>& shards_;
-  std::set<std::string> changing_;  ///< group ids
+  std::map<std::string, Change::Kind> changing_;  ///< by group id
   Lifetime lifetime_;
 };
 

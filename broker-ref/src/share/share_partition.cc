@@ -72,9 +72,10 @@ std::pair<std::int64_t, std::int64_t> SharePartition::nextOffsets(std::int64_t m
   return {firstFree_, fresh > 0 ? tail() + fresh : end};
 }
 
-void SharePartition::discard(std::int64_t first, std::int64_t end) {
-  forEachIn(first, end, [this](Range& range) {
-    if (range.state == RecordState::Available) settle(range, kGap);
+void SharePartition::discard(std::int64_t first, std::int64_t end, bool endsLocks) {
+  forEachIn(first, end, [&](Range& range) {
+    if (range.state == RecordState::Available || (endsLocks && range.state == RecordState::Acquired))
+      settle(range, kGap);
   });
 }
 
@@ -84,8 +85,10 @@ std::vector<Acquired> SharePartition::acquire(const Demand& demand, std::span<co
   Demand allowed = demand;
   if (room > 0) allowed.maxRecords = std::min(demand.maxRecords, room);
   std::int64_t next = firstFree_;
-  for (const LogBatch& batch : batches)
-    discard(std::exchange(next, batch.end), std::min(batch.isAborted ? batch.end : batch.first, end));
+  for (const LogBatch& batch : batches) {
+    discard(next, std::min(batch.isAborted ? batch.end : batch.first, end));
+    next = batch.end;
+  }
 
   std::vector<Acquired> out;
   std::int64_t taken = 0;
@@ -95,12 +98,12 @@ std::vector<Acquired> SharePartition::acquire(const Demand& demand, std::span<co
       const std::int64_t wanted =
           std::clamp<std::int64_t>(demand.isRecordLimit ? INT64_MAX : demand.batchSize, 1, allowed.maxRecords - taken);
       const LogBatch& last = *std::ranges::lower_bound(batches, std::min(first + wanted, end), {}, &LogBatch::end);
-      range->second.batchSize = split(std::min({last.end, endOf(range), first + kMaxBatchRecords}))->first - first;
+      split(std::min({last.end, endOf(range), first + kMaxBatchRecords}));
+      range->second.batchSize = endOf(range) - first;
       range->second.batchFirst = first;
     }
-    if (!acquireBatch(range, std::min(end, range->second.batchFirst + range->second.batchSize), allowed, now, taken,
-                      out))
-      break;
+    const std::int64_t batchEnd = std::min(end, range->second.batchFirst + range->second.batchSize);
+    if (!acquireBatch(range, batchEnd, allowed, now, taken, out)) break;
   }
   return out;
 }

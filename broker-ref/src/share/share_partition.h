@@ -80,8 +80,8 @@ class SharePartition {
   [[nodiscard]] std::pair<std::int64_t, std::int64_t> nextOffsets(std::int64_t maxRecords);
   /// Takes the batches at nextOffsets(), at least one. Archives the aborted ones, and the offsets between batches.
   [[nodiscard]] std::vector<Acquired> acquire(const Demand& demand, std::span<const LogBatch> batches, Millis now);
-  /// Archives the available offsets in [first, end), which have nothing to deliver.
-  void discard(std::int64_t first, std::int64_t end);
+  /// Archives the available offsets in [first, end), which have nothing to deliver, and perhaps the acquired ones.
+  void discard(std::int64_t first, std::int64_t end, bool endsLocks = false);
   /// Applies all of the acknowledgements or none. They must be well formed, and ascending.
   [[nodiscard]] Status acknowledge(const std::string& member, std::span<const Acknowledgement> batches, Millis now);
   void release(const std::string& member);

@@ -68,6 +68,8 @@ SharePartitionDriver::~SharePartitionDriver() {
 
 const Error& SharePartitionDriver::failure() {
   const Partition* partition = replica();
+  // After a reassignment, the same broker may lead in the next epoch. Nobody else can have served the group then.
+  if (partition != nullptr && partition->checkLeader(leaderEpoch_ + 1) == ErrorCode::None) ++leaderEpoch_;
   if (!failure_ && (partition == nullptr || partition->checkLeader(leaderEpoch_) != ErrorCode::None))
     forget(failure_ = ErrorCode::NotLeaderOrFollower);
   return failure_;
@@ -85,10 +87,12 @@ std::int64_t SharePartitionDriver::readableEnd() const {
 }
 
 std::pair<std::int64_t, std::int64_t> SharePartitionDriver::nextOffsets(std::int64_t maxRecords) {
-  if (!isInFlight_ && environment_.loop.now() >= confirmedAt_ + kVerifyInterval) verify();
+  if (environment_.loop.now() >= confirmedAt_ + kVerifyInterval) verify();
   if (mustRead_) return {};
-  core_->discard(0, replica()->logStartOffset());
-  if (!core_->isStored() && !isInFlight_) drive();
+  if (const std::int64_t logStart = replica()->logStartOffset(); core_->nextOffsets(1).first < logStart) {
+    core_->discard(0, logStart, true);  // a lock down there would keep the window from reaching the log
+    drive();
+  }
   const auto [first, end] = core_->nextOffsets(maxRecords);
   return {first, std::min(end, readableEnd())};
 }
@@ -190,7 +194,7 @@ void SharePartitionDriver::onRead(const SharePartition::StoredState& stored) {
   if (!core_ || !core_->continues(stored)) {
     forget(ErrorCode::NotLeaderOrFollower);
     const Result<std::int64_t> start = stored.startOffset == -1 ? chooseStartOffset() : stored.startOffset;
-    if (!conclude(start ? ErrorCode::None : start.error().code())) return drive();
+    if (!start) return timer_.runBy(retryAt_ = confirmedAt_ + kRetryDelay);  // a new leader does not know the end yet
     core_.emplace(settings_, stored, *start);
     isStarting_ = stored.startOffset < 0;
   }
@@ -222,7 +226,8 @@ bool SharePartitionDriver::conclude(ErrorCode error) {
   else if (isRetriable(error))
     notify(UINT64_MAX, error);
   else if (error == ErrorCode::InvalidRequest)
-    forget(failure_ = Error(ErrorCode::UnknownServerError, "The share group has no state for this partition."));
+    forget(failure_ = Error(ErrorCode::UnknownServerError,
+                            "The share group has no state for this partition. Resetting its offsets creates it."));
   else
     forget(failure_ = Error(ErrorCode::UnknownServerError,
                             fmt::format("The share coordinator responded with {}.", errorName(error))));

@@ -10,8 +10,8 @@ namespace klamm::broker::share {
 
 using FetchedShare = protocol::ShareFetchResponse::PartitionData;
 
-/// Serves one leader epoch. It has at most one request to the share coordinator in flight, and a write carries all the
-/// changes so far. Threading: the loop.
+/// Serves until the leader changes. It has at most one request to the share coordinator in flight, and a write carries
+/// all the changes so far. Threading: the loop.
 class SharePartitionDriver {
  public:
   /// Must not call the driver.

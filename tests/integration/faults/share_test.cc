@@ -3,9 +3,8 @@
 #include <klamm/broker/explore.h>
 #include <klamm/share_consumer.h>
 
-#include <set>
-
 #include "fixture.h"
+#include "protocol/76_share_group_heartbeat.h"
 
 namespace klamm::broker {
 namespace {
@@ -76,6 +75,40 @@ TEST(ShareFaults, AResetReachesALeaderThatAnExpiredMemberStillUses) {
   Worker next = startWorker(kafka);
   EXPECT_EQ(take(next), "0#1");
   kafka.heal();
+}
+
+TEST(ShareFaults, ALockOnADeletedRecordDoesNotHoldThePartitionBack) {
+  Embedded kafka = startQueue(2'501);
+  Worker stalled = startWorker(kafka), other = startWorker(kafka);
+  EXPECT_EQ(take(stalled), "0#1");
+  Admin(kafka.clientConfig()).deleteRecords({{{"jobs", 0}, 2'500}}).values.at({"jobs", 0}).get();
+  EXPECT_EQ(take(other), "2500#1");
+}
+
+class ShareCluster : public ClusterTest {};
+
+TEST_F(ShareCluster, OneProcessCanCreateTheStateTopic) {
+  startCluster(1, true);
+  Admin admin(Config().set("bootstrap.servers", servers));
+  admin.createTopics({{"jobs"}}).values.at("jobs").get();
+  EXPECT_NO_THROW(admin.alterShareGroupOffsets("g", {{{"jobs", 0}, 0}}).values.at({"jobs", 0}).get());
+}
+
+TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
+  startCluster(3, false,
+               {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
+  embedded->createTopic("jobs");
+  resetQueue(*embedded);
+  const int node = cluster().coordinator("g");
+  cluster().moveLeader("__share_group_state", 0, node % 3 + 1);
+  cluster().holdRequests("DeleteShareGroupState", {.clientId = fmt::format("node-{}", node)});
+  Admin admin(embedded->clientConfig());
+  const auto deleted = admin.deleteShareGroups({"g"});
+  cluster().awaitHeld("DeleteShareGroupState");
+  const protocol::ShareGroupHeartbeatRequest join{"g", "member", 0, {}, std::vector<std::string>{"jobs"}};
+  EXPECT_EQ(send(node, join).get().errorCode, ErrorCode::CoordinatorLoadInProgress);
+  cluster().heal();
+  EXPECT_NO_THROW(deleted.values.at("g").get());
 }
 
 TEST(ShareFaults, PruningKeepsTheStateOfAnIdleGroup) {

@@ -53,6 +53,16 @@ TEST_F(ShareGroups, ARepeatedInitializationFencesTheFirstAndAnAddedPartitionStar
   EXPECT_EQ(group().uninitialized(*topics.image()), (StartOffsets{{{TestTopics::idOf(1), 3}, 0}}));
 }
 
+TEST_F(ShareGroups, AGroupThatIsCreatedAgainFencesTheStateOfItsPredecessor) {
+  beat("a");
+  const StateChange first = begin();
+  advance(Millis(45'000));
+  finish({StateChange::Kind::DeleteGroup, "g"});
+  restart();
+  beat("a");
+  EXPECT_GT(begin().stateEpoch, first.stateEpoch);
+}
+
 TEST_F(ShareGroups, NoMemberIsIdleAndNoPartitionIsUnread) {
   beat("1");
   finish(begin());

@@ -208,6 +208,7 @@ void GroupShard::replayPart(const Record& record) {
 }
 
 void GroupShard::eraseGroup(const std::string& groupId) {
+  if (const ShareGroup* share = findGroup<ShareGroup>(groups_, groupId)) shares_.onDeleted(*share);
   groups_.erase(groupId);
   // A log written by another broker may delete a group before its offsets. Keep the group while it has offsets, or they
   // would never expire.

@@ -5,6 +5,13 @@
 #include "coordinator/group/share/simple_assignor.h"
 
 namespace klamm::broker::coordinator {
+namespace {
+
+std::uint16_t shortHashOf(const ShareGroup& group) {
+  return static_cast<std::uint16_t>(std::hash<std::string>()(group.id().text()));
+}
+
+}  // namespace
 
 Result<const ShareGroup*> ShareProtocol::find(const std::string& groupId, bool mayCreate) const {
   if (const ShareGroup* group = findGroup<ShareGroup>(groups_, groupId)) return group;
@@ -86,10 +93,17 @@ void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment
   });
 }
 
-void ShareProtocol::raiseEpoch(const ShareGroup& group, Step& step) const {
-  const std::int32_t epoch = group.epoch().epoch + 1;
+void ShareProtocol::onDeleted(const ShareGroup& group) {
+  std::int32_t& epoch = deletedEpochs_[shortHashOf(group)];
+  epoch = std::max(epoch, group.epoch().epoch);
+}
+
+std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, Step& step) const {
+  const auto deleted = deletedEpochs_.find(shortHashOf(group));
+  const std::int32_t epoch = std::max(group.epoch().epoch, deleted == deletedEpochs_.end() ? 0 : deleted->second) + 1;
   step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{epoch, group.metadataHash(*image_)}));
   if (group.members().empty()) step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{epoch}));
+  return epoch;
 }
 
 void ShareProtocol::assign(const ShareGroup& group, Moment now, Step& step) const {
@@ -185,8 +199,7 @@ Status ShareProtocol::begin(StateChange& change, Step& step) {
     else
       fences |= !topic.initializing.insert(partition.index).second;
   }
-  if (fences) raiseEpoch(group, step);
-  change.stateEpoch = group.epoch().epoch + (fences ? 1 : 0);
+  change.stateEpoch = fences ? raiseEpoch(group, step) : group.epoch().epoch;
   store(group, std::move(topics), step);
   return {};
 }

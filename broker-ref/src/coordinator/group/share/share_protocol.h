@@ -51,12 +51,15 @@ class ShareProtocol {
   [[nodiscard]] Status begin(StateChange& change, Step& step);
   /// Call it once the change has succeeded for every partition.
   [[nodiscard]] Status finish(const StateChange& change, Step& step);
+  /// A new group with this id continues its epochs. That fences the leaders that still have the deleted state.
+  void onDeleted(const ShareGroup& group);
 
  private:
   [[nodiscard]] Status admit(const ShareHeartbeat& call, Step& step);
   /// Writes the next part that is out of date, and continues after its replay. Responds once there is none.
   void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step);
-  void raiseEpoch(const ShareGroup& group, Step& step) const;
+  /// Returns the new epoch.
+  std::int32_t raiseEpoch(const ShareGroup& group, Step& step) const;
   void assign(const ShareGroup& group, Moment now, Step& step) const;
   void advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const;
   void store(const ShareGroup& group, ShareTopics topics, Step& step) const;
@@ -67,6 +70,7 @@ class ShareProtocol {
   TimerQueue& timers_;
   const Log& log_;
   const std::shared_ptr<const image::ClusterImage>& image_;
+  std::map<std::uint16_t, std::int32_t> deletedEpochs_;  ///< by a short hash of the id, which bounds the size
 };
 
 }  // namespace klamm::broker::coordinator
