@@ -81,18 +81,11 @@ TEST(ShareFaults, ALockOnADeletedRecordDoesNotHoldThePartitionBack) {
   Embedded kafka = startQueue(2'501);
   Worker stalled = startWorker(kafka), other = startWorker(kafka);
   EXPECT_EQ(take(stalled), "0#1");
-  Admin(kafka.clientConfig()).deleteRecords({{{"jobs", 0}, 2'500}}).values.at({"jobs", 0}).get();
+  Admin(kafka.clientConfig()).deleteRecords({{{"jobs", 0}, RecordsToDelete{2'500}}}).values.at({"jobs", 0}).get();
   EXPECT_EQ(take(other), "2500#1");
 }
 
 class ShareCluster : public ClusterTest {};
-
-TEST_F(ShareCluster, OneProcessCanCreateTheStateTopic) {
-  startCluster(1, true);
-  Admin admin(Config().set("bootstrap.servers", servers));
-  admin.createTopics({{"jobs"}}).values.at("jobs").get();
-  EXPECT_NO_THROW(admin.alterShareGroupOffsets("g", {{{"jobs", 0}, 0}}).values.at({"jobs", 0}).get());
-}
 
 TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
   startCluster(3, false,

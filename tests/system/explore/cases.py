@@ -104,6 +104,13 @@ def consumer_examples():
 
 def service_examples():
     yield Case(
+        "job-queue",
+        "exec job-queue $KLAMM_BOOTSTRAP orders invoices",
+        "records invoices | sort | at_least_once orders",
+        options="--until-committed workers",
+        sample=only("lose-request,crash-after", "ShareAcknowledge"),
+    )
+    yield Case(
         "health-check",
         "exec health-check $KLAMM_BOOTSTRAP orders 0 60",
         "records orders-copy | once_unless_repeated orders; [ $(uncommitted copier) = 0 ]",
