@@ -21,7 +21,7 @@ if(KLAMM_INSTALL)
   install(TARGETS klamm-c EXPORT klamm-c-shared LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm1 NAMELINK_COMPONENT libklamm-dev)
   install(EXPORT klamm-c-shared NAMESPACE klamm:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/klamm COMPONENT libklamm-dev)
   install(FILES include/klamm.h include/klamm_admin.h include/klamm_errors.h include/klamm_groups.h include/klamm_loop.h
-                include/klamm_parallel.h
+                include/klamm_parallel.h include/klamm_share.h
           DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   include(klamm_pkg_config)
   klamm_pkg_config(klamm-c "A Kafka client for C and for bindings of other languages" "" "")

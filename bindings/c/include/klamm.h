@@ -93,6 +93,7 @@ typedef struct klamm_metrics klamm_metrics_t;
 typedef struct klamm_group_metadata klamm_group_metadata_t;
 typedef struct klamm_admin klamm_admin_t;
 typedef struct klamm_topics klamm_topics_t;
+typedef struct klamm_results klamm_results_t;
 typedef struct klamm_queue klamm_queue_t;
 
 /* Receives a call's result inside klamm_queue_run(). `error` is NULL on success. `offsets` is NULL except after a
@@ -313,7 +314,7 @@ typedef struct klamm_consumer_record {
   int32_t partition;
   int32_t leader_epoch;   /* -1 if unknown */
   int32_t timestamp_type; /* KLAMM_CREATE_TIME, KLAMM_LOG_APPEND_TIME, or KLAMM_NO_TIMESTAMP_TYPE in format v0 */
-  int32_t reserved;
+  int32_t delivery_count; /* in a share group, 1 for the first delivery; otherwise 0 */
 } klamm_consumer_record_t;
 
 /* Called from klamm_consumer_poll(), _unsubscribe() and _close(), on the calling thread. The callback may use the
@@ -546,5 +547,6 @@ KLAMM_API int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, cons
 #include "klamm_groups.h"
 #include "klamm_loop.h"
 #include "klamm_parallel.h"
+#include "klamm_share.h"
 
 #endif

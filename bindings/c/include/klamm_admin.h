@@ -17,7 +17,6 @@ extern "C" {
 #endif
 
 typedef struct klamm_groups klamm_groups_t;
-typedef struct klamm_results klamm_results_t;
 
 /* The options of one call. NULL selects the defaults. A flag that does not apply to the call gives
  * KLAMM_ILLEGAL_ARGUMENT. */
@@ -112,7 +111,7 @@ KLAMM_API void klamm_topics_free(klamm_topics_t* topics);
 typedef struct klamm_group {
   size_t struct_size;
   const char* group_id;
-  const char* type;           /* "Classic" or "Consumer" */
+  const char* type;           /* "Classic", "Consumer" or "Share" */
   const char* state;          /* "Stable", "Empty", "PreparingRebalance", "Reconciling", ... */
   const char* protocol;       /* "consumer", "connect", ...; "" for a group that only stores offsets */
   const char* assignor;       /* for another protocol than "consumer": the name that its members have agreed on */
@@ -168,7 +167,7 @@ KLAMM_API void klamm_groups_free(klamm_groups_t* groups);
 typedef struct klamm_result {
   size_t struct_size;
   const klamm_error_t* error; /* NULL on success; do not free it */
-  size_t row_count;           /* 0 after an error */
+  size_t row_count;           /* 0 after an error, unless a row names the item */
   int32_t error_code;
   int32_t reserved;
 } klamm_result_t;
@@ -213,6 +212,50 @@ KLAMM_API int32_t klamm_admin_delete_records(klamm_admin_t* admin, const klamm_p
                                              const klamm_admin_options_t* options, klamm_results_t** results,
                                              klamm_error_t** error);
 KLAMM_API const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, size_t index, size_t row);
+
+/* ---- Share groups ------------------------------------------------------------------------------------------------ */
+
+/* A share group's progress in one partition. */
+typedef struct klamm_share_offset {
+  size_t struct_size;
+  const char* topic;
+  int32_t partition;
+  int32_t leader_epoch; /* -1 if unknown */
+  int64_t start_offset; /* the group has finished all records before it; -1 after an error */
+  int64_t lag;          /* the number of unfinished offsets, or -1 if unknown */
+} klamm_share_offset_t;
+
+/* Describes share groups. Reports no assignor. A missing group, or one of another type, gives
+ * KLAMM_GROUP_ID_NOT_FOUND. */
+KLAMM_API int32_t klamm_admin_describe_share_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                                    const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                                    klamm_error_t** error);
+/* Gets a group's progress in these partitions, or in all if `partitions` is NULL. Omits those that have no start
+ * offset. The results are ordered by partition, and each has one row, even after an error. */
+KLAMM_API int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* group,
+                                                       const klamm_partitions_t* partitions,
+                                                       const klamm_admin_options_t* options, klamm_results_t** results,
+                                                       klamm_error_t** error);
+KLAMM_API const klamm_share_offset_t* klamm_results_share_offset(const klamm_results_t* results, size_t index,
+                                                                 size_t row);
+
+/* In the calls below, a group that has members gives KLAMM_NON_EMPTY_GROUP. */
+
+/* Sets a group's start offsets, and discards its acknowledgements in those partitions. Creates the group if it is
+ * missing. Has one result per partition. */
+KLAMM_API int32_t klamm_admin_alter_share_group_offsets(klamm_admin_t* admin, const char* group,
+                                                        const klamm_partitions_t* offsets,
+                                                        const klamm_admin_options_t* options, klamm_results_t** results,
+                                                        klamm_error_t** error);
+/* Deletes a group's progress in whole topics. Has one result per topic. */
+KLAMM_API int32_t klamm_admin_delete_share_group_offsets(klamm_admin_t* admin, const char* group,
+                                                         const char* const* topics, size_t count,
+                                                         const klamm_admin_options_t* options,
+                                                         klamm_results_t** results, klamm_error_t** error);
+/* Deletes groups and their progress. As in Java, it does not check their type. Reports only ids and errors. */
+KLAMM_API int32_t klamm_admin_delete_share_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                                  const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                                  klamm_error_t** error);
 
 /* ---- Settings ---------------------------------------------------------------------------------------------------- */
 

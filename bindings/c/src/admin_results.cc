@@ -1,62 +1,13 @@
 // The admin calls that return a klamm_results_t: offsets, settings, ACLs and the cluster.
 
-#include <deque>
-#include <forward_list>
 #include <variant>
 
 #include "admin.h"
 #include "partitions.h"
+#include "results.h"
 
 using namespace klamm;
 using detail::AdminBackend;
-
-namespace klamm::c {
-
-/// One item's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
-struct ItemResult {
-  using Row = std::variant<klamm_partition_t, klamm_config_entry_t, klamm_acl_t, klamm_node_t>;
-
-  klamm_result_t seen = {sizeof seen, nullptr, 0, KLAMM_OK, 0};
-  klamm_error error = {};
-  std::forward_list<std::string> texts = {};
-  std::vector<Row> rows = {};
-
-  const char* keep(std::optional<std::string_view> text) { return text ? texts.emplace_front(*text).c_str() : nullptr; }
-
-  void add(const Row& row) {
-    rows.push_back(row);
-    seen.row_count = rows.size();
-  }
-
-  void add(const TopicPartition& partition, const OffsetAndMetadata& at, std::int64_t timestamp = -1) {
-    add(klamm_partition_t{sizeof(klamm_partition_t), keep(partition.topic), partition.partition,
-                          at.leaderEpoch.has_value(), at.leaderEpoch.value_or(-1), 0, at.offset, timestamp,
-                          keep(at.metadata)});
-  }
-
-  void add(const std::vector<AclBinding>& acls) {
-    for (const auto& [pattern, entry] : acls)
-      add(klamm_acl_t{sizeof(klamm_acl_t), keep(pattern.name), keep(entry.principal), keep(entry.host),
-                      static_cast<int32_t>(pattern.resourceType), static_cast<int32_t>(pattern.patternType),
-                      static_cast<int32_t>(entry.operation), static_cast<int32_t>(entry.permissionType)});
-  }
-};
-
-}  // namespace klamm::c
-
-/// Implements klamm_results_t. Threading: one thread at a time.
-struct klamm_results : c::Handle<c::Kind::Results> {
-  std::deque<c::ItemResult> items = {};  // a deque keeps addresses stable
-  std::optional<klamm_cluster_t> cluster = {};
-
-  c::ItemResult& add(const auto& /*key*/, const Error& error) {
-    c::ItemResult& item = items.emplace_back();
-    if (!error) return item;
-    item.seen.error = &(item.error = c::describe(error));
-    item.seen.error_code = item.error.code;
-    return item;
-  }
-};
 
 namespace {
 
@@ -74,6 +25,15 @@ auto byPartition(const klamm_partitions_t* list, ValueOf valueOf) {
   for (const klamm_partition_t& row : list->rows)
     c::require(values.try_emplace({row.topic, row.partition}, valueOf(row)).second, "a partition appears twice");
   return values;
+}
+
+/// Returns the argument of the calls that list a group's offsets. A null list selects all partitions.
+auto selectionOf(const char* group, const klamm_partitions_t* partitions) {
+  c::require(group != nullptr, "the group is NULL");
+  c::require(partitions == nullptr || c::isA(partitions), "the partitions are not a valid handle");
+  std::map<std::string, std::optional<TopicPartitions>> request = {{group, std::nullopt}};
+  if (partitions != nullptr) request[group] = c::partitionsIn(*partitions);
+  return request;
 }
 
 template <class Enum>
@@ -131,6 +91,10 @@ const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, si
   return rowAt<klamm_partition_t>(results, index, row);
 }
 
+const klamm_share_offset_t* klamm_results_share_offset(const klamm_results_t* results, size_t index, size_t row) {
+  return rowAt<klamm_share_offset_t>(results, index, row);
+}
+
 const klamm_config_entry_t* klamm_results_config(const klamm_results_t* results, size_t index, size_t row) {
   return rowAt<klamm_config_entry_t>(results, index, row);
 }
@@ -156,10 +120,7 @@ int32_t klamm_admin_list_consumer_group_offsets(klamm_admin_t* admin, const char
                                                 const klamm_admin_options_t* options, klamm_results_t** results,
                                                 klamm_error_t** error) {
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
-    c::require(group != nullptr, "the group is NULL");
-    c::require(partitions == nullptr || c::isA(partitions), "the partitions are not a valid handle");
-    std::map<std::string, std::optional<TopicPartitions>> request = {{group, std::nullopt}};
-    if (partitions != nullptr) request[group] = c::partitionsIn(*partitions);
+    const auto request = selectionOf(group, partitions);
     const auto fill = [](c::ItemResult& item, const auto&, const OffsetMap& offsets) {
       for (const auto& [partition, offset] : offsets) item.add(partition, offset);
     };
@@ -193,6 +154,57 @@ int32_t klamm_admin_delete_consumer_group_offsets(klamm_admin_t* admin, const ch
     const TopicPartitions request = c::partitionsIn(*partitions);
     return call.runForEach<detail::Nothing>(request, results, c::kNoValue, &AdminBackend::deleteConsumerGroupOffsets,
                                             group, request);
+  });
+}
+
+int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* group,
+                                             const klamm_partitions_t* partitions, const klamm_admin_options_t* options,
+                                             klamm_results_t** results, klamm_error_t** error) {
+  return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
+    using Outcomes = detail::Outcomes<std::string, ShareGroupOffsets>;
+    const auto request = selectionOf(group, partitions);
+    const auto finish = [name = std::string(group), results](const Outcomes& outcomes) -> Error {
+      const auto& outcome = outcomes.at(name);
+      if (outcome.error) return outcome.error;
+      auto list = std::make_unique<klamm_results>();
+      Error first;
+      for (const auto& [partition, at] : outcome.value) {
+        if (!at.startOffset && !at.error) continue;
+        if (!first) first = at.error;
+        c::ItemResult& item = list->add(partition, at.error);
+        item.add(klamm_share_offset_t{sizeof(klamm_share_offset_t), item.keep(partition.topic), partition.partition,
+                                      at.leaderEpoch.value_or(-1), at.startOffset.value_or(-1), at.lag.value_or(-1)});
+      }
+      if (results != nullptr) *results = list.release();
+      return first;
+    };
+    return call.run<Outcomes>(finish, &AdminBackend::listShareGroupOffsets, request);
+  });
+}
+
+int32_t klamm_admin_alter_share_group_offsets(klamm_admin_t* admin, const char* group,
+                                              const klamm_partitions_t* offsets, const klamm_admin_options_t* options,
+                                              klamm_results_t** results, klamm_error_t** error) {
+  return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
+    c::require(group != nullptr, "the group is NULL");
+    const auto request = byPartition(offsets, [](const klamm_partition_t& row) {
+      c::require(row.offset >= 0, "an offset is negative");
+      return row.offset;
+    });
+    return call.runForEach<detail::Nothing>(c::partitionsIn(*offsets), results, c::kNoValue,
+                                            &AdminBackend::alterShareGroupOffsets, group, request);
+  });
+}
+
+int32_t klamm_admin_delete_share_group_offsets(klamm_admin_t* admin, const char* group, const char* const* topics,
+                                               size_t count, const klamm_admin_options_t* options,
+                                               klamm_results_t** results, klamm_error_t** error) {
+  return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
+    c::require(group != nullptr, "the group is NULL");
+    std::vector<std::string> names;
+    throwIfError(c::namesOf(topics, count, names));
+    return call.runForEach<detail::Nothing>(names, results, c::kNoValue, &AdminBackend::deleteShareGroupOffsets, group,
+                                            names);
   });
 }
 

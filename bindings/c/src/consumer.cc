@@ -120,13 +120,7 @@ int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t
 
 int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
                             klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    if (records == nullptr) return c::illegalArgument("the output pointer for the records is NULL");
-    auto polled = std::make_unique<klamm_records>();
-    if (Error wrong = consumer->backend->poll(c::millis(timeout_ms), polled->fetched)) return wrong;
-    *records = polled.release();
-    return {};
-  });
+  return c::pollRecords(consumer, timeout_ms, records, error);
 }
 
 int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error) {

@@ -8,6 +8,7 @@
 #include "error.h"
 #include "handle.h"
 #include "partitions.h"
+#include "records.h"
 #include "timeout.h"
 
 /// Implements klamm_consumer_t. Threading: as ConsumerBackend.
@@ -21,18 +22,34 @@ namespace klamm::c {
 /// Marks a consumer as being inside a callback.
 class InCallback {
  public:
-  explicit InCallback(klamm_consumer& consumer) noexcept : consumer_(consumer) { ++consumer_.callbacks; }
-  ~InCallback() { --consumer_.callbacks; }
+  template <class Consumer>
+  explicit InCallback(Consumer& consumer) noexcept : depth_(consumer.callbacks) {
+    ++depth_;
+  }
+  ~InCallback() { --depth_; }
   InCallback(const InCallback&) = delete;
   InCallback& operator=(const InCallback&) = delete;
 
  private:
-  klamm_consumer& consumer_;
+  int& depth_;
 };
 
 [[nodiscard]] inline detail::ConsumerBackend::Timeout timeoutOf(std::int64_t milliseconds) {
   if (milliseconds == KLAMM_DEFAULT_TIMEOUT) return std::nullopt;
   return millis(milliseconds);
+}
+
+/// Implements the poll of both kinds of consumer.
+template <class Consumer>
+[[nodiscard]] std::int32_t pollRecords(Consumer* consumer, std::int64_t timeout, klamm_records_t** records,
+                                       klamm_error_t** error) noexcept {
+  return guarded(consumer, error, [&]() -> Error {
+    if (records == nullptr) return illegalArgument("the output pointer for the records is NULL");
+    auto polled = std::make_unique<klamm_records>();
+    if (Error wrong = consumer->backend->poll(millis(timeout), polled->fetched)) return wrong;
+    *records = polled.release();
+    return {};
+  });
 }
 
 /// Calls `get(result)` and converts the result to a klamm_partitions_t.

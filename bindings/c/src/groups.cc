@@ -96,6 +96,23 @@ int32_t klamm_admin_describe_classic_groups(klamm_admin_t* admin, const char* co
       [](GroupRow& row, const auto&, const ClassicGroupDescription& group) { row.describe(group, "Classic"); });
 }
 
+int32_t klamm_admin_describe_share_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                          const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                          klamm_error_t** error) {
+  const auto fill = [](GroupRow& row, const auto&, const ShareGroupDescription& group) {
+    row.describe({group.groupId, "share", "", group.state, group.coordinator, group.members}, "Share");
+  };
+  return c::callWithNames<ShareGroupDescription>(admin, names, count, options, groups, error,
+                                                 &AdminBackend::describeShareGroups, fill);
+}
+
+int32_t klamm_admin_delete_share_groups(klamm_admin_t* admin, const char* const* names, size_t count,
+                                        const klamm_admin_options_t* options, klamm_groups_t** groups,
+                                        klamm_error_t** error) {
+  return c::callWithNames<detail::Nothing>(admin, names, count, options, groups, error,
+                                           &AdminBackend::deleteShareGroups, c::kNoValue);
+}
+
 int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
                                    size_t count, const char* reason, const klamm_admin_options_t* options,
                                    int32_t* codes, klamm_error_t** error) {

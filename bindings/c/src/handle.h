@@ -27,6 +27,7 @@ enum class Kind : std::uint32_t {
   Results,
   ParallelConsumer,
   Attempt,
+  ShareConsumer,
 };
 
 /// Threading: immutable.

@@ -9,6 +9,7 @@
 #include "consumer.h"
 #include "parallel.h"
 #include "producer.h"
+#include "share_consumer.h"
 #include "sized.h"
 
 using namespace klamm;
@@ -36,6 +37,15 @@ namespace {
   return {};
 }
 
+template <class Consumer>
+[[nodiscard]] int32_t consumerMetrics(Consumer* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
+  return c::guarded(consumer, error, [&]() -> Error {
+    Metrics values;
+    if (Error wrong = consumer->backend->metrics(values)) return wrong;
+    return giveMetrics(std::move(values), metrics);
+  });
+}
+
 [[nodiscard]] Error readMetric(const klamm_metric_t* given, Metric& metric) {
   klamm_metric_t row = {};
   if (Error wrong = c::readSized(given, row)) return wrong;
@@ -56,11 +66,12 @@ int32_t klamm_producer_metrics(klamm_producer_t* producer, klamm_metrics_t** met
 }
 
 int32_t klamm_consumer_metrics(klamm_consumer_t* consumer, klamm_metrics_t** metrics, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    Metrics values;
-    if (Error wrong = consumer->backend->metrics(values)) return wrong;
-    return giveMetrics(std::move(values), metrics);
-  });
+  return consumerMetrics(consumer, metrics, error);
+}
+
+int32_t klamm_share_consumer_metrics(klamm_share_consumer_t* consumer, klamm_metrics_t** metrics,
+                                     klamm_error_t** error) {
+  return consumerMetrics(consumer, metrics, error);
 }
 
 int32_t klamm_admin_metrics(klamm_admin_t* admin, klamm_metrics_t** metrics, klamm_error_t** error) {

@@ -99,7 +99,7 @@ void runToEnd(klamm_parallel_consumer& consumer, const std::vector<std::string>&
                   .partition = record.partition,
                   .leader_epoch = record.leaderEpoch.value_or(-1),
                   .timestamp_type = static_cast<std::int32_t>(record.timestampType),
-                  .reserved = 0};
+                  .delivery_count = 0};
   attempt->taken = std::move(taken);
   return attempt.release();
 }

@@ -52,7 +52,7 @@ klamm_consumer_record_t klamm_records::next() noexcept {
   row.partition = of.partition;
   row.leader_epoch = from.leaderEpoch;
   row.timestamp_type = static_cast<std::int32_t>(from.timestampType);
-  row.reserved = 0;
+  row.delivery_count = from.deliveryCount;
   return row;
 }
 

@@ -28,7 +28,7 @@ KLAMM_FIRST_LAST_FIELD(klamm_partition_t, metadata);
 KLAMM_FIRST_LAST_FIELD(klamm_producer_record_t, user);
 KLAMM_FIRST_LAST_FIELD(klamm_delivery_t, partition);
 KLAMM_FIRST_LAST_FIELD(klamm_producer_options_t, delivery_queue_limit);
-KLAMM_FIRST_LAST_FIELD(klamm_consumer_record_t, reserved);
+KLAMM_FIRST_LAST_FIELD(klamm_consumer_record_t, delivery_count);
 KLAMM_FIRST_LAST_FIELD(klamm_rebalance_listener_t, user);
 KLAMM_FIRST_LAST_FIELD(klamm_new_topic_t, config_count);
 KLAMM_FIRST_LAST_FIELD(klamm_admin_options_t, list_internal);

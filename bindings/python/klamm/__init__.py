@@ -28,6 +28,7 @@ from ._admin_types import (
     OffsetSpec,
     PatternType,
     ResourceType,
+    SharePartitionOffsetInfo,
     TopicDescription,
     TopicPartitionInfo,
 )
@@ -39,11 +40,13 @@ from ._native import version as __version__
 from ._parallel import ParallelConsumer
 from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
+from ._share import AcknowledgeType, ShareConsumer
 from ._transform import consume_transform_produce
 from ._types import Metric, OffsetAndMetadata, OffsetAndTimestamp, Token, TopicPartition
 from .errors import KafkaError
 
 __all__ = [
+    "AcknowledgeType",
     "AclBinding",
     "AclBindingFilter",
     "AclOperation",
@@ -79,6 +82,8 @@ __all__ = [
     "ResourceType",
     "SerializationContext",
     "Serializer",
+    "ShareConsumer",
+    "SharePartitionOffsetInfo",
     "Token",
     "TopicDescription",
     "TopicPartition",

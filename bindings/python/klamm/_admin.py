@@ -59,11 +59,14 @@ class Request:
         await self.run(output)
         return list(structs.rows(getattr(c, f"{kind}_at"), output))
 
-    async def each(self, kind: str, keys: Iterable[K], convert: Callable[[structs.Row], T]) -> dict[K, T]:
-        """Like items(), for a call whose items can fail separately."""
+    async def each(
+        self, kind: str, keys: Iterable[K] | Callable[[structs.Row], K], convert: Callable[[structs.Row], T]
+    ) -> dict[K, T]:
+        """Like items(), for a call whose items can fail separately. `keys` may be a function of an item."""
         output = Handle(kind)
         error = await self.outcome(output)
-        items = list(zip(keys, structs.rows(getattr(c, f"{kind}_at"), output)))
+        rows = list(structs.rows(getattr(c, f"{kind}_at"), output))
+        items = list(zip(map(keys, rows) if callable(keys) else keys, rows))
         results = {key: convert(item) for key, item in items if not item.error}
         if error:
             raise _itemized(
@@ -93,6 +96,14 @@ def _member_error(code: int, first: errors.KafkaError) -> errors.KafkaError:
 
 def _removal(group_id: str, reason: str, members: Sequence[object] = ()) -> tuple[object, ...]:
     return _arguments.text("group_id", group_id), *members, _arguments.text("reason", reason)
+
+
+def _plain_offsets(offsets: object, least: int) -> dict[TopicPartition, OffsetAndMetadata]:
+    checked = {}
+    for key, value in _arguments.pairs("offsets", offsets):
+        offset = _arguments.integer("a value in offsets", value, 64, least)
+        checked[_arguments.partition("a key in offsets", key)] = OffsetAndMetadata(offset)
+    return checked
 
 
 class AdminBackend(Backend):
@@ -352,6 +363,70 @@ class AdminBackend(Backend):
         request = Request(self, c.admin_delete_consumer_group_offsets, timeout, group, partition_list(checked))
         await request.each("results", checked, _nothing)
 
+    async def describe_share_groups(
+        self, group_ids: Iterable[str], *, timeout: float | None = None
+    ) -> dict[str, types.GroupDescription]:
+        """Describes share groups, like Java's describeShareGroups().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named GROUP_ID_NOT_FOUND if a group does not exist, or has another type.
+        """
+        return await self._by_name(c.admin_describe_share_groups, "groups", group_ids, timeout, structs.group_in)
+
+    async def list_share_group_offsets(
+        self, group_id: str, partitions: Iterable[Partition] | None = None, *, timeout: float | None = None
+    ) -> dict[TopicPartition, types.SharePartitionOffsetInfo]:
+        """Returns a share group's start offsets and lag, like Java's listShareGroupOffsets().
+
+        partitions: the default is all. The result omits those that have no start offset yet.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises the KafkaError of a partition whose state cannot be read. A group that does not exist has no offsets.
+        """
+        group = _arguments.text("group_id", group_id)
+        chosen = None if partitions is None else partition_list(_arguments.partitions("partitions", partitions))
+        request = Request(self, c.admin_list_share_group_offsets, timeout, group, chosen)
+        return await request.each(
+            "results", lambda item: structs.partition_of(item, c.results_share_offset), structs.share_offset_in
+        )
+
+    async def alter_share_group_offsets(
+        self, group_id: str, offsets: Mapping[Any, int], *, timeout: float | None = None
+    ) -> None:
+        """Sets a share group's start offsets, like Java's alterShareGroupOffsets(). Creates the group if necessary.
+
+        offsets: the first offset to deliver in each partition. The group forgets its acknowledgements there.
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named NON_EMPTY_GROUP if the group has members.
+        """
+        group, checked = _arguments.text("group_id", group_id), _plain_offsets(offsets, least=0)
+        request = Request(self, c.admin_alter_share_group_offsets, timeout, group, partition_list(checked))
+        await request.each("results", checked, _nothing)
+
+    async def delete_share_group_offsets(
+        self, group_id: str, topics: Iterable[str], *, timeout: float | None = None
+    ) -> None:
+        """Deletes a share group's progress in these topics, like Java's deleteShareGroupOffsets().
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named NON_EMPTY_GROUP if the group has members, or GROUP_ID_NOT_FOUND if it does not exist.
+        """
+        group, names = _arguments.text("group_id", group_id), _arguments.items("topics", topics)
+        request = Request(self, c.admin_delete_share_group_offsets, timeout, group, *structs.names("topics", names))
+        await request.each("results", names, _nothing)
+
+    async def delete_share_groups(self, group_ids: Iterable[str], *, timeout: float | None = None) -> None:
+        """Deletes share groups and their progress. Like Java's deleteShareGroups(), it does not check their type.
+
+        timeout: in seconds. The default is default.api.timeout.ms.
+
+        Raises a KafkaError named NON_EMPTY_GROUP if a group has members, or GROUP_ID_NOT_FOUND if it does not exist.
+        """
+        await self._by_name(c.admin_delete_share_groups, "groups", group_ids, timeout, _nothing)
+
     async def list_offsets(
         self, specs: Mapping[Any, types.OffsetSpec | int], *, read_committed: bool = False, timeout: float | None = None
     ) -> dict[TopicPartition, OffsetAndTimestamp]:
@@ -383,10 +458,7 @@ class AdminBackend(Backend):
 
         Raises InvalidOffsetError for an offset past the end of its partition.
         """
-        checked = {}
-        for key, value in _arguments.pairs("offsets", offsets):
-            offset = _arguments.integer("a value in offsets", value, 64, least=-1)
-            checked[_arguments.partition("a key in offsets", key)] = OffsetAndMetadata(offset)
+        checked = _plain_offsets(offsets, least=-1)
         request = Request(self, c.admin_delete_records, timeout, partition_list(checked))
         return await request.each("results", checked, lambda item: structs.offset_in(item).offset)
 
@@ -461,6 +533,11 @@ class Admin(BlockingClient[AdminBackend]):
     list_consumer_group_offsets = blocking(AdminBackend.list_consumer_group_offsets)
     alter_consumer_group_offsets = blocking(AdminBackend.alter_consumer_group_offsets)
     delete_consumer_group_offsets = blocking(AdminBackend.delete_consumer_group_offsets)
+    describe_share_groups = blocking(AdminBackend.describe_share_groups)
+    list_share_group_offsets = blocking(AdminBackend.list_share_group_offsets)
+    alter_share_group_offsets = blocking(AdminBackend.alter_share_group_offsets)
+    delete_share_group_offsets = blocking(AdminBackend.delete_share_group_offsets)
+    delete_share_groups = blocking(AdminBackend.delete_share_groups)
     list_offsets = blocking(AdminBackend.list_offsets)
     delete_records = blocking(AdminBackend.delete_records)
     create_acls = blocking(AdminBackend.create_acls)

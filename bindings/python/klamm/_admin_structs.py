@@ -104,7 +104,7 @@ def rows(function: Callable[..., Any], output: Handle, *parent: int) -> Iterator
         yield Row(output, index, pointer.contents)
 
 
-def _broker(number: int) -> int | None:
+def _known(number: int) -> int | None:
     return None if number < 0 else number
 
 
@@ -116,7 +116,7 @@ def topic_in(item: Row) -> types.TopicDescription:
     partitions = (
         types.TopicPartitionInfo(
             row.partition,
-            _broker(row.leader),
+            _known(row.leader),
             tuple(row.replicas[: row.replica_count]),
             tuple(row.in_sync_replicas[: row.in_sync_count]),
         )
@@ -142,6 +142,16 @@ def committed_in(item: Row) -> dict[TopicPartition, OffsetAndMetadata]:
         TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, row.metadata, _epoch(row))
         for row in item.rows(c.results_offset)
     }
+
+
+def partition_of(item: Row, function: Callable[..., Any]) -> TopicPartition:
+    (row,) = item.rows(function)
+    return TopicPartition(row.topic, row.partition)
+
+
+def share_offset_in(item: Row) -> types.SharePartitionOffsetInfo:
+    (row,) = item.rows(c.results_share_offset)
+    return types.SharePartitionOffsetInfo(row.start_offset, _known(row.leader_epoch), _known(row.lag))
 
 
 def offset_in(item: Row) -> OffsetAndTimestamp:
@@ -170,5 +180,5 @@ def cluster_in(item: Row) -> types.ClusterDescription:
     cluster = Row(item._output, 0, c.results_cluster(item._output).contents)
     nodes = (types.Node(row.id, row.host, row.port, row.rack) for row in item.rows(c.results_node))
     return types.ClusterDescription(
-        cluster.cluster_id, _broker(cluster.controller), tuple(sorted(nodes, key=lambda node: node.id))
+        cluster.cluster_id, _known(cluster.controller), tuple(sorted(nodes, key=lambda node: node.id))
     )

@@ -137,7 +137,7 @@ class GroupListing:
     """A group, like Java's GroupListing. The type and state are Kafka's texts, because new brokers add to them."""
 
     group_id: str
-    type: str  # "Classic", "Consumer", ...
+    type: str  # "Classic", "Consumer", "Share", ...
     state: str  # "Stable", "Empty", "PreparingRebalance", ...
     protocol: str  # "consumer", "connect", ...; "" for a group that only stores offsets
 
@@ -160,6 +160,18 @@ class GroupDescription(GroupListing):
     assignor: str
     coordinator: int
     members: tuple[MemberDescription, ...]
+
+
+@dataclass(frozen=True)
+class SharePartitionOffsetInfo:
+    """A share group's progress in a partition, like Java's SharePartitionOffsetInfo.
+
+    The group has finished all records before `start_offset`. `lag` counts the unfinished ones, or is None if unknown.
+    """
+
+    start_offset: int
+    leader_epoch: int | None
+    lag: int | None
 
 
 class OffsetSpec(enum.Enum):

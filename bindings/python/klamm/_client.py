@@ -94,6 +94,10 @@ class Backend(abc.ABC):
         return driver is not None and driver.is_inherited()
 
     @property
+    def name(self) -> str:
+        return self.kind.replace("_", " ")
+
+    @property
     def is_closed(self) -> bool:
         return self._handle is None
 
@@ -110,11 +114,11 @@ class Backend(abc.ABC):
         if driver is None or handle is None:
             raise self.closed_error()
         if driver.is_inherited():
-            raise errors.IllegalStateError(f"cannot use this {self.kind} in a forked child: create a new one there")
+            raise errors.IllegalStateError(f"cannot use this {self.name} in a forked child: create a new one there")
         return driver, handle
 
     def closed_error(self) -> errors.ClosedError:
-        return errors.ClosedError(f"the {self.kind} is closed")
+        return errors.ClosedError(f"the {self.name} is closed")
 
     def seconds_of(self, key: str, default: float) -> float:
         return int(self.config[key]) / 1000 if key in self.config else default
@@ -170,7 +174,7 @@ class Backend(abc.ABC):
             self._log_failure(failure)
 
     def _log_failure(self, failure: Exception) -> None:
-        log.error("closing the %s: %s", self.kind, ": ".join([*getattr(failure, "__notes__", ()), str(failure)]))
+        log.error("closing the %s: %s", self.name, ": ".join([*getattr(failure, "__notes__", ()), str(failure)]))
 
     async def _close(self, timeout: float | None) -> None:
         driver, handle = self._driver, self._handle

@@ -3,12 +3,12 @@ import contextlib
 import math
 import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
-from typing import Any, Generic
+from typing import Any, ClassVar, Generic
 
 from . import _arguments, _library, errors
 from . import _c as c
 from ._arguments import millis, seconds
-from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
+from ._client import EXIT_TIMEOUT, BlockingClient, C, Client, Backend, blocking, plain
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import Record
@@ -410,7 +410,11 @@ def _numbers_in(rows: Rows) -> dict[TopicPartition, int]:
     return {partition: at.offset for partition, at in _library.offsets_in(rows).items()}
 
 
-class ConsumerBase(Client[ConsumerBackend], Generic[K, V]):
+class Subscriber(Client[C], Generic[C, K, V]):
+    """The constructor of the consumers and the share consumers."""
+
+    _backend_type: ClassVar[Callable[..., Any]]
+
     def __init__(
         self,
         config: Config,
@@ -422,16 +426,21 @@ class ConsumerBase(Client[ConsumerBackend], Generic[K, V]):
     ) -> None:
         returns_bytes = key_deserializer is None and value_deserializer is None
         decoder = None if returns_bytes else Decoder(key_deserializer, value_deserializer)
-        self._start(ConsumerBackend(config, token_provider, isinstance(self, BlockingClient), decoder))
+        backend = type(self)._backend_type(config, token_provider, isinstance(self, BlockingClient), decoder)
+        self._start(backend)
         for role, function in ("key", key_deserializer), ("value", value_deserializer):
             if function is None and "Byte" not in self._backend.config.get(f"{role}.deserializer", "Byte"):
                 log.warning("%s.deserializer is ignored, so you get bytes: pass %s_deserializer= instead", role, role)
         try:
             if topics is not None:
-                self.subscribe(topics)
+                self.subscribe(topics)  # type: ignore[attr-defined]
         except Exception:
             self._backend.abandon()
             raise
+
+
+class ConsumerBase(Subscriber[ConsumerBackend, K, V]):
+    _backend_type = ConsumerBackend
 
     subscribe = plain(ConsumerBackend.subscribe)
     assign = plain(ConsumerBackend.assign)

@@ -26,6 +26,12 @@ def exception_at(address: int, /) -> KafkaError:
 def rows_at(address: int, /) -> list[_Row]:
     """Converts a klamm_partitions_t."""
 
+def records_at(address: int, /) -> tuple[Record, ...]:
+    """Converts a klamm_records_t, from its first record. NULL has none."""
+
+def acknowledge(consumer: int, records: tuple[Record[Any, Any], ...], type: int, /) -> None:
+    """Calls klamm_share_consumer_acknowledge() for each record."""
+
 def fork_count() -> int:
     """Returns a number that is one higher in a forked child than in its parent."""
 
@@ -60,6 +66,7 @@ class Record(Generic[K, V]):
         timestamp: int = -1,
         leader_epoch: int | None = None,
         is_log_append_time: bool = False,
+        delivery_count: int | None = None,
     ) -> Record[K, V]: ...
     def _with(self, key: object, value: object, /) -> Record[Any, Any]: ...
     @property
@@ -84,6 +91,9 @@ class Record(Generic[K, V]):
     @property
     def is_log_append_time(self) -> bool:
         """Whether the broker set the timestamp."""
+    @property
+    def delivery_count(self) -> int | None:
+        """In a share group, 1 for the first delivery. Otherwise None."""
 
 @final
 class RecordMetadata:

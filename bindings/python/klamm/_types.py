@@ -58,6 +58,7 @@ Partition: TypeAlias = tuple[str, int]
 Offsets: TypeAlias = Mapping[Any, int | OffsetAndMetadata]  # Mapping would reject subtypes of Partition as keys
 DeliveryCallback: TypeAlias = Callable[[RecordMetadata, KafkaError | None], object]
 CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], KafkaError | None], object]
+AcknowledgementCallback: TypeAlias = Callable[[dict[TopicPartition, set[int]], KafkaError | None], object]
 Listener: TypeAlias = Callable[[list[TopicPartition]], object]
 Partitioner: TypeAlias = Callable[[str, bytes | None, int], int]
 TokenProvider: TypeAlias = Callable[[], Token]

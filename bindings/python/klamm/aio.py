@@ -8,7 +8,7 @@ from threading import get_ident
 from time import monotonic
 from typing import Any
 
-from . import _arguments, _consumer
+from . import _arguments, _consumer, _share
 from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting
 from ._consumer import ConsumerBase, ConsumerBackend
@@ -16,10 +16,11 @@ from ._native import Record, RecordMetadata, try_send
 from ._parallel import ParallelBase
 from ._producer import ProducerBase, ProducerBackend
 from ._reports import SendFuture
+from ._share import ShareBackend, ShareBase
 from ._transform import TransformLoop
 from ._types import Config, Headers, K, KeyIn, TokenProvider, V, ValueIn
 
-__all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "consume_transform_produce"]
+__all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "ShareConsumer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
 _SECONDS_PER_TURN = 0.005  # nor one that reads a backlog
 
@@ -48,6 +49,11 @@ class Admin(AsyncClient[AdminBackend]):
     list_consumer_group_offsets = awaiting(AdminBackend.list_consumer_group_offsets)
     alter_consumer_group_offsets = awaiting(AdminBackend.alter_consumer_group_offsets)
     delete_consumer_group_offsets = awaiting(AdminBackend.delete_consumer_group_offsets)
+    describe_share_groups = awaiting(AdminBackend.describe_share_groups)
+    list_share_group_offsets = awaiting(AdminBackend.list_share_group_offsets)
+    alter_share_group_offsets = awaiting(AdminBackend.alter_share_group_offsets)
+    delete_share_group_offsets = awaiting(AdminBackend.delete_share_group_offsets)
+    delete_share_groups = awaiting(AdminBackend.delete_share_groups)
     list_offsets = awaiting(AdminBackend.list_offsets)
     delete_records = awaiting(AdminBackend.delete_records)
     create_acls = awaiting(AdminBackend.create_acls)
@@ -180,6 +186,38 @@ class _Records:
             self._turn_ends = monotonic() + _SECONDS_PER_TURN
             for record in reader.hand_out(taken):
                 return record
+        raise StopAsyncIteration
+
+
+class ShareConsumer(ShareBase[K, V], AsyncClient[ShareBackend]):
+    """Works like klamm.ShareConsumer, and has its arguments, errors and rule for accepting records.
+
+    One task at a time may poll or iterate, while others acknowledge and commit. A cancelled poll takes no records.
+    """
+
+    def __aiter__(self) -> AsyncIterator[Record[K, V]]:
+        return self.records()
+
+    def records(self, timeout: float | None = None) -> AsyncIterator[Record[K, V]]:
+        return _ShareRecords(self, timeout)
+
+    async def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+        reader = self._backend.reader
+        return reader.hand_out(await reader.take(_arguments.seconds("timeout", timeout)))
+
+    records.__doc__, poll.__doc__ = _share.ShareConsumer.records.__doc__, _share.ShareConsumer.poll.__doc__
+    commit = awaiting(ShareBackend.commit)
+    close = awaiting(ShareBackend.close)
+
+
+class _ShareRecords(_share.Steps):
+    def __aiter__(self) -> "_ShareRecords":
+        return self
+
+    async def __anext__(self) -> Record[Any, Any]:
+        reader = self.reader
+        for record in reader.hand_out(reader.take_ready() or await reader.take_one(self.timeout)):
+            return record
         raise StopAsyncIteration
 
 

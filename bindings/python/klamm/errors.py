@@ -138,6 +138,15 @@ class RebalanceInProgressError(KafkaError):
     name = "REBALANCE_IN_PROGRESS"
 
 
+class InvalidRecordStateError(KafkaError):
+    """A share consumer has acknowledged a record that it no longer holds, usually because its lock has expired.
+
+    Java throws InvalidRecordStateException.
+    """
+
+    name = "INVALID_RECORD_STATE"
+
+
 class InvalidOffsetError(KafkaError):
     """A partition has no valid position, and auto.offset.reset is none. Java throws InvalidOffsetException."""
 
@@ -172,8 +181,8 @@ class SerializationError(KafkaError):
 class RecordDeserializationError(SerializationError):
     """A consumer cannot deserialize a record. The deserializer's exception is the `__cause__`.
 
-    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1). Java
-    throws RecordDeserializationException.
+    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1). A
+    ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
     """
 
     partition: "TopicPartition"
@@ -234,6 +243,7 @@ _IN_SNAKE_CASE = """
     incrementalAlterConfigs listGroups describeConsumerGroups describeClassicGroups deleteConsumerGroups
     removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
     deleteConsumerGroupOffsets listOffsets deleteRecords createAcls describeAcls deleteAcls
+    describeShareGroups listShareGroupOffsets alterShareGroupOffsets deleteShareGroupOffsets deleteShareGroups
     deadLetterTopic drainTimeout maxBufferedBytes maxUncommittedRecords retryTopics sessionTimeout springHeaders
     topicDelays
 """

@@ -125,6 +125,18 @@ class Kit(Faults):
                 admin.create_topics([new], timeout=call.left())
         call.end_offsets(topic)
 
+    def create_share_group(self, group: str, topics: Iterable[str], *, timeout: float = TIMEOUT) -> None:
+        """Makes a share group start at the first record of these topics. By default it skips their earlier records.
+
+        Waits until the topics exist. Raises KafkaTimeoutError after `timeout` seconds, and a KafkaError named
+        NON_EMPTY_GROUP if the group has members.
+        """
+        call = self._call(timeout)
+        partitions = [part for topic in _arguments.items("topics", topics) for part in call.end_offsets(topic)]
+        with call.reader(uncommitted=True) as consumer, Admin(call.config) as admin:
+            starts = consumer.beginning_offsets(partitions, timeout=call.left())
+            admin.alter_share_group_offsets(group, starts, timeout=call.left())
+
     def produce(
         self,
         topic: str,
@@ -198,6 +210,20 @@ class Kit(Faults):
                 committed = found.offset if found else "nothing"
                 call.check(f"group {group} has committed {committed} for {topic}-{partition}, not {offset}")
                 time.sleep(_RETRY_MS / 1000)
+
+    def await_acknowledged(self, group: str, topic: str, *, timeout: float = TIMEOUT) -> None:
+        """Waits until a share group has no lag in a topic: it has accepted, archived or skipped every record.
+
+        Raises KafkaTimeoutError after `timeout` seconds.
+        """
+        call = self._call(timeout)
+        partitions = [part for part, end in call.end_offsets(topic).items() if end > 0]
+        with Admin(call.config) as admin:
+            for part in partitions:  # the stored start offset is of no use here: it can miss the last acknowledgements
+                while not (at := admin.list_share_group_offsets(group, timeout=call.left()).get(part)) or at.lag != 0:
+                    state = f"a lag of {at.lag}" if at else "no start offset"
+                    call.check(f"share group {group} has {state} in {topic}-{part.partition}")
+                    time.sleep(_RETRY_MS / 1000)
 
     def run_scenario(self, commands: str) -> str:
         if not self.fault_url:
@@ -290,7 +316,8 @@ class Cluster(Kit):
     ) -> None:
         options = [f"--nodes={_arguments.integer('nodes', nodes, least=1)}", "--fault-port=0"]
         # Some disks take seconds to delete the default of 50 partitions.
-        options += [f"--override={t}.num.partitions={nodes}" for t in ("offsets.topic", "transaction.state.log")]
+        internal = "offsets.topic", "transaction.state.log", "share.coordinator.state.topic"
+        options += [f"--override={topic}.num.partitions={nodes}" for topic in internal]
         options += [f"--override={key}={setting(key, v)}" for key, v in _arguments.pairs("config", config or {})]
         options += [f"--{name}" for name, on in (("acls", acls), ("tls", tls)) if _arguments.instance(name, on, bool)]
         if _arguments.instance("registry", registry, bool):

@@ -57,24 +57,6 @@ static void cursor_free(Cursor* self) {
   free_object(self);
 }
 
-static PyObject* tuple_of(Cursor* self, klamm_records_t* records) {
-  enum { CHUNK = 64 };
-  klamm_consumer_record_t rows[CHUNK];
-  rows[0].struct_size = sizeof *rows;
-  const Py_ssize_t total = (Py_ssize_t)klamm_records_count(records);
-  PyObject* tuple = PyTuple_New(total);
-  const char* name = NULL;
-  size_t count;
-  for (Py_ssize_t i = 0; i < total && tuple != NULL; i++) {
-    if (i % CHUNK == 0) klamm_records_read(records, rows, CHUNK, &count, NULL);
-    const klamm_consumer_record_t* row = &rows[i % CHUNK];
-    const bool has_topic = row->topic == name || cache_text(&self->topic, name = row->topic);
-    PyObject* record = has_topic ? new_record(row, self->topic) : NULL;
-    if (record == NULL || PyTuple_SetItem(tuple, i, record) < 0) Py_CLEAR(tuple);
-  }
-  return tuple;
-}
-
 /* Seeks back to the records, because there was no memory for them. */
 static void put_back(klamm_consumer_t* consumer, klamm_records_t* records) {
   klamm_consumer_record_t row = {.struct_size = sizeof row}, previous = {0};
@@ -96,7 +78,7 @@ static bool take(Cursor* self, size_t limit) {
   PyThreadState* thread = limit > 1 ? PyEval_SaveThread() : NULL;
   const int32_t code = klamm_consumer_take(consumer, limit, &records, &error);
   if (thread != NULL) PyEval_RestoreThread(thread);
-  PyObject* taken = code == KLAMM_OK ? tuple_of(self, records) : raise_error(error);
+  PyObject* taken = code == KLAMM_OK ? new_records(records, &self->topic) : raise_error(error);
   if (taken != NULL) replace(&self->taken, taken);
   if (taken == NULL && code == KLAMM_OK) put_back(self->consumer, records);
   if (self->records != NULL) klamm_records_free(self->records);

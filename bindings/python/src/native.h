@@ -59,6 +59,8 @@ PyObject* raise_error(klamm_error_t* error);
 /* ---- record.c and metadata.c ---- */
 
 PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic);
+/* Reads all records into a tuple. *topic caches the last one's topic; see cache_text(). */
+PyObject* new_records(klamm_records_t* records, PyObject** topic);
 PyObject* new_metadata(PyObject* topic, int partition, long long offset, long long timestamp);
 
 /* ---- mailbox.c ---- */

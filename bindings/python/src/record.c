@@ -11,6 +11,7 @@ typedef struct {
   int partition, leader_epoch;
   int key_size; /* -1 for no key */
   int header_count, headers_size;
+  short delivery_count; /* 0 outside share groups */
   char is_log_append_time;
   char bytes[]; /* the encoded headers and the key, which many applications never read */
 } Record;
@@ -37,10 +38,59 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
   self->timestamp = row->timestamp;
   self->partition = row->partition;
   self->leader_epoch = row->leader_epoch;
+  self->delivery_count = (short)row->delivery_count;
   self->header_count = (int)row->header_count;
   self->is_log_append_time = row->timestamp_type == KLAMM_LOG_APPEND_TIME;
   if (self->value == NULL) Py_CLEAR(self);
   return (PyObject*)self;
+}
+
+PyObject* new_records(klamm_records_t* records, PyObject** topic) {
+  enum { CHUNK = 64 };
+  klamm_consumer_record_t rows[CHUNK];
+  rows[0].struct_size = sizeof *rows;
+  const Py_ssize_t total = (Py_ssize_t)klamm_records_count(records);
+  PyObject* tuple = PyTuple_New(total);
+  const char* name = NULL;
+  size_t count;
+  for (Py_ssize_t i = 0; i < total && tuple != NULL; i++) {
+    if (i % CHUNK == 0) klamm_records_read(records, rows, CHUNK, &count, NULL);
+    const klamm_consumer_record_t* row = &rows[i % CHUNK];
+    const bool has_topic = row->topic == name || cache_text(topic, name = row->topic);
+    PyObject* record = has_topic ? new_record(row, *topic) : NULL;
+    if (record == NULL || PyTuple_SetItem(tuple, i, record) < 0) Py_CLEAR(tuple);
+  }
+  return tuple;
+}
+
+static PyObject* records_at(PyObject* Py_UNUSED(module), PyObject* address) {
+  klamm_records_t* records = PyLong_AsVoidPtr(address);
+  if (PyErr_Occurred()) return NULL;
+  PyObject* topic = NULL;
+  klamm_records_rewind(records);
+  PyObject* tuple = new_records(records, &topic);
+  Py_XDECREF(topic);
+  return tuple;
+}
+
+/* Keeps the GIL, because the library only notes the acknowledgements. */
+static PyObject* acknowledge(PyObject* Py_UNUSED(module), PyObject* arguments) {
+  unsigned long consumer;
+  PyObject* records;
+  int type;
+  if (!PyArg_ParseTuple(arguments, "kO!i", &consumer, &PyTuple_Type, &records, &type)) return NULL;
+  for (Py_ssize_t i = 0; i < Py_SIZE(records); i++) {
+    PyObject* item = PyTuple_GetItem(records, i);
+    if (!PyObject_TypeCheck(item, record_type)) return PyErr_Format(PyExc_TypeError, "acknowledge() takes records");
+    const Record* record = (Record*)item;
+    const char* topic = PyUnicode_AsUTF8AndSize(record->topic, NULL);
+    if (topic == NULL) return NULL;
+    klamm_error_t* error = NULL;
+    if (klamm_share_consumer_acknowledge((klamm_share_consumer_t*)consumer, topic, record->partition, record->offset,
+                                         type, &error) != KLAMM_OK)
+      return raise_error(error);
+  }
+  return Py_NewRef(Py_None);
 }
 
 /* Copies the fields, whose references are borrowed. */
@@ -58,17 +108,19 @@ static PyObject* new_tracked(Record* fields) {
 }
 
 static PyObject* record_new(PyTypeObject* Py_UNUSED(type), PyObject* arguments, PyObject* keywords) {
-  static char* names[] = {"topic",        "partition",          "offset", "key", "value", "headers", "timestamp",
-                          "leader_epoch", "is_log_append_time", NULL};
+  static char* names[] = {
+      "topic",        "partition",          "offset",         "key", "value", "headers", "timestamp",
+      "leader_epoch", "is_log_append_time", "delivery_count", NULL};
   Record fields = {.key = Py_None, .value = Py_None, .timestamp = -1, .leader_epoch = -1};
-  PyObject *headers = NULL, *epoch = Py_None;
+  PyObject *headers = NULL, *epoch = Py_None, *deliveries = Py_None;
   int is_log_append_time = 0;
-  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|OOOLOp:Record", names, &fields.topic, &fields.partition,
+  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|OOOLOpO:Record", names, &fields.topic, &fields.partition,
                                    &fields.offset, &fields.key, &fields.value, &headers, &fields.timestamp, &epoch,
-                                   &is_log_append_time))
+                                   &is_log_append_time, &deliveries))
     return NULL;
   fields.is_log_append_time = (char)is_log_append_time;
   if (epoch != Py_None && !PyArg_Parse(epoch, "i", &fields.leader_epoch)) return NULL;
+  if (deliveries != Py_None && !PyArg_Parse(deliveries, "h", &fields.delivery_count)) return NULL;
   if ((fields.headers = headers != NULL ? PySequence_Tuple(headers) : PyTuple_New(0)) == NULL) return NULL;
   PyObject* self = new_tracked(&fields);
   Py_DECREF(fields.headers);
@@ -136,10 +188,14 @@ static PyObject* record_epoch(Record* self, void* Py_UNUSED(closure)) {
   return self->leader_epoch >= 0 ? PyLong_FromLong(self->leader_epoch) : Py_NewRef(Py_None);
 }
 
+static PyObject* record_deliveries(Record* self, void* Py_UNUSED(closure)) {
+  return self->delivery_count > 0 ? PyLong_FromLong(self->delivery_count) : Py_NewRef(Py_None);
+}
+
 static PyObject* record_reduce(Record* self, PyObject* Py_UNUSED(argument)) {
-  return Py_BuildValue("O(OiLNONLNi)", record_type, self->topic, self->partition, self->offset, record_key(self, NULL),
+  return Py_BuildValue("O(OiLNONLNiN)", record_type, self->topic, self->partition, self->offset, record_key(self, NULL),
                        self->value, record_headers(self, NULL), self->timestamp, record_epoch(self, NULL),
-                       self->is_log_append_time);
+                       self->is_log_append_time, record_deliveries(self, NULL));
 }
 
 static PyObject* record_compare(PyObject* self, PyObject* other, int operation) {
@@ -175,6 +231,8 @@ bool add_record(PyObject* module) {
       {"key", (getter)record_key, NULL, "None for no key.", NULL},
       {"headers", (getter)record_headers, NULL, "A new list of (str, bytes or None) pairs. Names may repeat.", NULL},
       {"leader_epoch", (getter)record_epoch, NULL, "None if it is unknown.", NULL},
+      {"delivery_count", (getter)record_deliveries, NULL, "In a share group, 1 for the first delivery. Otherwise None.",
+       NULL},
       {0}};
   static PyMethodDef methods[] = {{"__reduce__", METHOD(record_reduce), METH_NOARGS, NULL},
                                   {"_with", METHOD(record_with), METH_FASTCALL, NULL},
@@ -197,6 +255,8 @@ bool add_record(PyObject* module) {
   static PyType_Spec spec = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
   static PyType_Slot tracked_slots[] = {{Py_tp_dealloc, tracked_free}, {Py_tp_traverse, tracked_traverse}, {0}};
   static PyType_Spec tracked = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC, tracked_slots};
-  return (record_type = add_type(module, &spec)) != NULL &&
+  static PyMethodDef functions[] = {
+      {"records_at", records_at, METH_O, NULL}, {"acknowledge", acknowledge, METH_VARARGS, NULL}, {0}};
+  return PyModule_AddFunctions(module, functions) == 0 && (record_type = add_type(module, &spec)) != NULL &&
          (tracked_type = (PyTypeObject*)PyType_FromSpecWithBases(&tracked, (PyObject*)record_type)) != NULL;
 }

@@ -5,7 +5,7 @@ execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py 
                 OUTPUT_VARIABLE example COMMAND_ERROR_IS_FATAL ANY)
 file(CONFIGURE OUTPUT header_example.c CONTENT "${example}" @ONLY)
 
-set(sources_c_client main.c check.c admin.c arguments.c producing.c consuming.c groups.c parallel.c transactions.c)
+set(sources_c_client main.c check.c admin.c arguments.c producing.c consuming.c groups.c parallel.c share.c transactions.c)
 set(sources_c_layout layout.c)
 set(sources_c_starved starved.c)
 set(sources_c_header_example ${CMAKE_CURRENT_BINARY_DIR}/header_example.c)

@@ -1,5 +1,6 @@
 #include "check.h"
 
+#include <poll.h>
 #include <time.h>
 
 static int property_count;
@@ -99,6 +100,16 @@ klamm_partitions_t* one(const char* topic, int32_t partition, int64_t offset) {
   klamm_partitions_t* list = klamm_partitions_new();
   OK(klamm_partitions_add(list, topic, partition, offset, &error));
   return list;
+}
+
+int is_readable(int32_t descriptor, int timeout_ms) {
+  struct pollfd watched = {.fd = descriptor, .events = POLLIN};
+  return poll(&watched, 1, timeout_ms) == 1;
+}
+
+void note_code(const klamm_partitions_t* offsets, const klamm_error_t* error, void* code) {
+  CHECK(offsets == NULL);
+  *(int32_t*)code = klamm_error_code(error);
 }
 
 void use_cluster(int count, char** arguments) {

@@ -48,6 +48,9 @@ void create_topic(const char* name, int32_t partitions);
 void produce_numbers(const char* topic, int count, int32_t partitions);
 /* Returns a list with one entry. */
 klamm_partitions_t* one(const char* topic, int32_t partition, int64_t offset);
+int is_readable(int32_t descriptor, int timeout_ms);
+/* A klamm_done_fn for calls without offsets. Stores the result's code in an int32_t. */
+void note_code(const klamm_partitions_t* offsets, const klamm_error_t* error, void* code);
 
 void test_arguments(void);
 void test_reading_arguments(void);
@@ -76,6 +79,8 @@ void test_failing_assignor(void);
 void test_removing_members(void);
 void test_consumer_protocol(void);
 void test_parallel_consumer(void);
+void test_share_consumer(void);
+void test_share_consumer_on_a_loop(void);
 void test_commits(void);
 void test_positions(void);
 void test_pause(void);

@@ -58,7 +58,7 @@ int main(void) {
   FIELD(klamm_consumer_record_t, partition);
   FIELD(klamm_consumer_record_t, leader_epoch);
   FIELD(klamm_consumer_record_t, timestamp_type);
-  FIELD(klamm_consumer_record_t, reserved);
+  FIELD(klamm_consumer_record_t, delivery_count);
   FIELD(klamm_rebalance_listener_t, struct_size);
   FIELD(klamm_rebalance_listener_t, on_revoked);
   FIELD(klamm_rebalance_listener_t, on_assigned);
@@ -194,5 +194,11 @@ int main(void) {
   FIELD(klamm_parallel_options_t, max_uncommitted_records);
   FIELD(klamm_parallel_options_t, drain_timeout_ms);
   FIELD(klamm_parallel_options_t, session_timeout_ms);
+  FIELD(klamm_share_offset_t, struct_size);
+  FIELD(klamm_share_offset_t, topic);
+  FIELD(klamm_share_offset_t, partition);
+  FIELD(klamm_share_offset_t, leader_epoch);
+  FIELD(klamm_share_offset_t, start_offset);
+  FIELD(klamm_share_offset_t, lag);
   return 0;
 }

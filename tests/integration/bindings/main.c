@@ -35,6 +35,8 @@ int main(int argc, char** argv) {
       {"removing members", test_removing_members},
       {"a pattern that the broker resolves", test_consumer_protocol},
       {"the parallel consumer", test_parallel_consumer},
+      {"the share consumer and its admin calls", test_share_consumer},
+      {"the share consumer on an event loop", test_share_consumer_on_a_loop},
       {"commits", test_commits},
       {"positions", test_positions},
       {"pause and resume", test_pause},

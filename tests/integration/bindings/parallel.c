@@ -1,12 +1,5 @@
 /* The parallel consumer. Python's tests cover retry topics, dead letters and delays through the same functions. */
-#include <poll.h>
-
 #include "check.h"
-
-static int is_readable(int32_t descriptor, int timeout_ms) {
-  struct pollfd watched = {.fd = descriptor, .events = POLLIN};
-  return poll(&watched, 1, timeout_ms) == 1;
-}
 
 /* Waits for an attempt, which must be the only one that may start. */
 static klamm_attempt_t* take_only(klamm_parallel_consumer_t* consumer, int64_t offset, int32_t number) {
@@ -31,11 +24,6 @@ static int32_t finish_and_free(klamm_attempt_t* attempt, int32_t verdict) {
   OK(klamm_attempt_finish(attempt, KLAMM_VERDICT_SUCCEEDED, NULL, NULL, NULL, &error)); /* does not count */
   klamm_attempt_free(attempt);
   return ends_run;
-}
-
-static void note_code(const klamm_partitions_t* offsets, const klamm_error_t* error, void* code) {
-  CHECK(offsets == NULL);
-  *(int32_t*)code = klamm_error_code(error);
 }
 
 void test_parallel_consumer(void) {

@@ -16,7 +16,7 @@ from klamm import _c, errors
 T0 = ("t", 0)
 NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "max.block.ms": 0, "default.api.timeout.ms": 0, "group.id": "g"}
 VALID = {"topic": "t", "topics": ["t"], "value": b"", "partitions": [T0], "offset": 0, "timeout": 0}
-VALID |= {"offsets": {T0: 0}, "timestamps": {T0: 0}}
+VALID |= {"offsets": {T0: 0}, "timestamps": {T0: 0}, "record": klamm.Record(*T0, 0), "callback": None}
 ODD = [
     -1,
     2**70,
@@ -31,7 +31,8 @@ ODD = [
     {1: 2},
     ("t", 2**40),
 ]
-METHODS = [(kind, name) for kind in (klamm.Producer, klamm.Consumer) for name in dir(kind) if name[0] != "_"]
+CLIENTS = klamm.Producer, klamm.Consumer, klamm.ShareConsumer
+METHODS = [(kind, name) for kind in CLIENTS for name in dir(kind) if name[0] != "_"]
 
 
 @pytest.mark.parametrize("kind, name", METHODS)
@@ -86,6 +87,9 @@ def test_mypy_accepts_the_package_and_finds_mistakes_in_its_use(tmp_path):
         "    n: int | None = klamm.Consumer({}, value_deserializer=len).poll()[0].value",
         "    n = klamm.Consumer({}).poll()[0].value  # type: ignore[assignment]",
         "    klamm.Producer({}, value_serializer=hex).send('t', n, key=b'')",
+        "    n = klamm.ShareConsumer({}, value_deserializer=len).poll()[0].value",
+        "    n = (await klamm.aio.ShareConsumer({}).poll())[0].value  # type: ignore[assignment]",
+        "    klamm.ShareConsumer({}).acknowledge(c.poll()[0], 1)  # type: ignore[arg-type]",
         "    c.commit(a.positions())",
         "    return (await a.poll())[0].offset + c.end_offsets([('t', 0)])[klamm.TopicPartition('t', 0)]",
     ]

@@ -72,6 +72,9 @@ def test_token_provider(caplog):
         member = config | {"group.id": "parallel", "auto.offset.reset": "earliest"}
         parallel = klamm.ParallelConsumer(member, token_provider=provider(""))
         parallel.run(["orders"], lambda record: parallel.stop())
+        with klamm.ShareConsumer(config | {"group.id": "jobs"}, ["orders"], token_provider=provider("?aud=x")) as jobs:
+            with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
+                jobs.poll(60)
         with klamm.Admin(config, token_provider=provider("?aud=billing")) as admin:
             with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
                 admin.list_topics()

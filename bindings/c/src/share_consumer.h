@@ -1,0 +1,14 @@
+#pragma once
+
+#include <klamm.h>
+#include <klamm/detail/share_backend.h>
+
+#include <memory>
+
+#include "handle.h"
+
+/// Implements klamm_share_consumer_t. Threading: as ShareConsumerBackend.
+struct klamm_share_consumer : klamm::c::Handle<klamm::c::Kind::ShareConsumer> {
+  int callbacks = 0;  // callback nesting depth; used only by the calling thread
+  std::unique_ptr<klamm::detail::ShareConsumerBackend> backend = {};
+};
