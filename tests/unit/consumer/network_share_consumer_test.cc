@@ -99,6 +99,20 @@ TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOn
   EXPECT_EQ(confirm(), "epoch 2, accept 3-3, release 4-4");
 }
 
+TEST_F(ShareConsumerTest, ABatchThatTheFetchSizeCutOffAfterAGapIsNoDamage) {
+  start(Config().set("check.crcs", false));
+  assign({0});
+  const Buffer cut = makeBatch({.baseOffset = 9}).slice(0, 30);
+  deliver(joined({makeMarker(0, 7, true), cut}), {{0, 0, 1}});
+  ASSERT_EQ(poll(), "");
+  const Buffer one = makeBatch({.baseOffset = 1});
+  const Buffer compacted = joined({one.slice(0, 23), fromHex("00000007"), one.slice(27)});  // its last offset delta
+  EXPECT_EQ(deliver(joined({compacted, cut}), {{1, 8, 1}}), "epoch 1, gap 0-0");
+  EXPECT_EQ(poll(), "1");
+  ASSERT_EQ(poll(), "");
+  EXPECT_EQ(deliver(), "epoch 2, accept 1-1, gap 2-8");
+}
+
 TEST_F(ShareConsumerTest, ReadsMessagesInTheOldFormats) {
   start();
   assign({0});
@@ -133,6 +147,22 @@ TEST_F(ShareConsumerTest, ReturnsTheRecordsOfADroppedAsyncPollAgain) {
   }
   EXPECT_EQ(poll(), "0 1");
   EXPECT_TRUE(isQuiet());
+}
+
+TEST_F(ShareConsumerTest, ACommitLeavesTheRecordsThatAsioHasNotHandedOverYet) {
+  start();
+  assign({0});
+  deliver(makeBatch({.count = 2}), {{0, 1, 1}});
+  {
+    detail::FetchedRecords dropped;
+    EXPECT_FALSE(backend->poll(Millis(0), dropped, {.isAsync = true}));
+    consumer->commitAsync();
+    consumer->commitWithRetries({});
+  }
+  ASSERT_EQ(poll(), "0 1");
+  EXPECT_TRUE(isQuiet());
+  commit();
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-1");
 }
 
 TEST_F(ShareConsumerTest, TheDescriptorIsReadableOnlyWhenAPollHasWork) {
@@ -362,6 +392,15 @@ TEST_F(ShareConsumerTest, AMemberThatStopsPollingLeavesUntilItsNextPoll) {
   EXPECT_TRUE(isQuiet());
   poll();
   EXPECT_EQ(assign({0}).memberEpoch, 0);
+}
+
+TEST_F(ShareConsumerTest, ANewSubscriptionEndsTheErrorsOfTheOldOneWithoutAPoll) {
+  start();
+  assign({}, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(poll(), "TOPIC_AUTHORIZATION_FAILED");
+  consumer->subscribe({"allowed"});
+  loop.advance(Millis(1000));
+  EXPECT_EQ(assign({}).subscribedTopicNames, Lines{"allowed"}) << "otherwise each poll finds a new error first";
 }
 
 TEST_F(ShareConsumerTest, APollThrowsAFatalErrorAndTheNextTriesAgain) {

@@ -19,6 +19,8 @@ class UnfinishedRecords {
   [[nodiscard]] bool empty() const noexcept;
   /// Remembers the result of a poll, and gives it a receipt.
   void track(detail::FetchedRecords& records);
+  /// Returns true if the result still exists, but the application has not looked at it.
+  [[nodiscard]] bool isUnread() const noexcept { return !runs_.empty() && *receipt_ == detail::Receipt::Unread; }
   /// Returns the partitions that must be read again, because the result was destroyed unread. Forgets them.
   [[nodiscard]] std::vector<detail::PartitionRun> takeDropped() noexcept;
   /// The application has chosen a position, which takeDropped() must not undo.

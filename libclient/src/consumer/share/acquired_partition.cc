@@ -83,7 +83,10 @@ std::size_t AcquiredPartition::openBatch() {
                AcknowledgeType::Release);
     return 0;
   }
-  if (header.isControl() || header.lastOffset() < ranges_.back().firstOffset) return 0;
+  if (header.isControl() || header.lastOffset() < ranges_.back().firstOffset) {
+    skipTo(header.lastOffset() + 1, kGap);
+    return 0;
+  }
   auto records = batch->records(kMaxDecompressedBatch);
   if (records) return index(header, std::move(*records));
   noteDamage(records.error(), AcknowledgeType::Release);  // another member may be able to read it
@@ -126,7 +129,9 @@ std::size_t AcquiredPartition::index(const record::BatchHeader& header, record::
     }
     at = raw.end;
   }
-  if (const Status read = records.status(); !read && !ranges_.empty())
+  if (const Status read = records.status())
+    skipTo(header.lastOffset() + 1, kGap);  // so that open() stops before a batch that fetch.max.bytes has cut off
+  else if (!ranges_.empty())
     noteDamage(read.error(), AcknowledgeType::Release);
   return records.bytes().size();
 }

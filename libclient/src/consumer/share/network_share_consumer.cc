@@ -111,14 +111,16 @@ Error NetworkShareConsumer::subscribe(std::vector<std::string> topics) {
   }
   std::set<std::string> wanted(topics.begin(), topics.end());
   if (wanted == topics_) return {};
-  topics_ = std::move(wanted);
   {
     const MutexLock lock(shared_.mutex);
-    shared_.needsJoin = true;
+    // Only joining waits for a poll. The errors of a member's old topics could end each poll before it gets that far.
+    const bool joins = !wanted.empty() && (topics_.empty() || shared_.needsJoin);
+    if (!joins) shared_.subscription = std::set(wanted);
+    topics_ = std::move(wanted);
+    shared_.needsJoin = joins;
     shared_.wantsRecords = false;
     shared_.errors.clear();
-    if (!topics_.empty()) return {};
-    shared_.subscription.emplace();
+    if (joins) return {};
   }
   postRun();
   return {};
@@ -311,6 +313,11 @@ void NetworkShareConsumer::finishLastPoll() noexcept {
   if (!settings_.isExplicit) held_.acceptDelivered();
 }
 
+void NetworkShareConsumer::prepareCommit() {
+  takeResults();
+  if (!unfinished_.isUnread()) finishLastPoll();  // otherwise Asio may still hold the result, and drop it
+}
+
 void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit) {
   held_.takeAcknowledgements(unsent_);
   {
@@ -378,16 +385,14 @@ Error NetworkShareConsumer::setAcknowledgementCommitCallback(AcknowledgementComm
 Error NetworkShareConsumer::commitAsync() {
   const Guard guard(*this);
   if (!guard.isOpen()) return guard.error();
-  takeResults();
-  finishLastPoll();
+  prepareCommit();
   submit(/*isPoll=*/false);
   return {};
 }
 
 Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsCallback callback) {
   if (timeout && *timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
-  takeResults();
-  finishLastPoll();
+  prepareCommit();
   held_.takeAcknowledgements(unsent_);
   const auto commit = std::make_shared<ShareCommit>();
   commit->deadline = timeout ? after(clock_.now(), *timeout) : clock_.now() + settings_.client.apiTimeout;

@@ -66,6 +66,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   void report(const Acknowledgements& result);
   /// Accepts the last poll's records in implicit mode, unless the application never saw them.
   void finishLastPoll() noexcept;
+  void prepareCommit();
   /// Hands the acknowledgements to the engine. With `isPoll`, also joins the group and asks for records if necessary.
   void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);
   [[nodiscard]] Error startCommit(Timeout timeout, AcknowledgementResultsCallback callback);
