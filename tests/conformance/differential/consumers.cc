@@ -2,7 +2,6 @@
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <array>
@@ -10,9 +9,7 @@
 #include "conformance/differential/groups.h"
 #include "conformance/differential/topics.h"
 #include "protocol/09_offset_fetch.h"
-#include "protocol/10_find_coordinator.h"
 #include "protocol/15_describe_groups.h"
-#include "protocol/22_init_producer_id.h"
 #include "protocol/25_add_offsets_to_txn.h"
 #include "protocol/26_end_txn.h"
 #include "protocol/28_txn_offset_commit.h"
@@ -33,15 +30,6 @@ constexpr std::int32_t kLongTimeout = 300'000;
 constexpr std::size_t kGeneratedIdLength = 22;
 constexpr const char* kInvalidPattern = "(";
 
-/// Polls for up to 20 seconds.
-template <class Condition>
-void pollUntil(const Peer& peer, const char* what, const Condition& holds) {
-  for (int tries = 0; !holds(); ++tries) {
-    if (tries == 10'000) throw std::runtime_error(fmt::format("{}: timed out waiting for {}", peer.broker(), what));
-    ::usleep(2'000);
-  }
-}
-
 Described describedGroup(Peer& peer, const std::string& groupId) {
   return peer.call(protocol::ConsumerGroupDescribeRequest{.groupIds = {groupId}}, 1).groups.front();
 }
@@ -58,9 +46,6 @@ bool hasMember(const Group& group, const Test& passes) {
 bool usesPattern(const Described& group) {
   return hasMember(group, [](const auto& one) { return !one.subscribedTopicRegex.value_or("").empty(); });
 }
-
-/// Apache Kafka's coordinator learns of a change after its partitions do, but before they learn of the next one.
-void awaitMetadata(Peer& peer) { createTopic(peer, fmt::format("later{}", ++peer.numbers["barriers"]), 1); }
 
 /// Gives a placeholder to an id that a consumer group has generated.
 void aliasMember(Peer& peer, const Member& who, const std::string& id) {
@@ -223,7 +208,7 @@ void sendBeat(Peer& peer, const BeatPlan& plan) {
   if (!after.members.empty()) peer.numbers["rebalances " + groupId] = 0;  // classic ones, since it was a consumer group
   // A new pattern is resolved in the background, which raises the group epoch.
   if (usesPattern(before) || !usesPattern(after)) return;
-  pollUntil(peer, "a pattern's topics", [&] { return describedGroup(peer, groupId).groupState == "Assigning"; });
+  peer.pollUntil("a pattern's topics", [&] { return describedGroup(peer, groupId).groupState == "Assigning"; });
 }
 
 // --- classic members -------------------------------------------------------------------------------------------------
@@ -265,17 +250,6 @@ bool downgradesEarly(const Described& group, const Member& who) {
 }
 
 // --- transactions ----------------------------------------------------------------------------------------------------
-
-/// Starts a new producer epoch. It succeeds only after the previous transaction's markers are written.
-protocol::InitProducerIdResponse initProducer(Peer& peer) {
-  protocol::InitProducerIdResponse producer;
-  pollUntil(peer, "a producer id", [&] {
-    (void)peer.call(protocol::FindCoordinatorRequest{.keyType = 1, .coordinatorKeys = {peer.name("writer")}}, 4);
-    producer = peer.call(protocol::InitProducerIdRequest{peer.name("writer"), 60'000}, 4);
-    return producer.errorCode == ErrorCode::None;
-  });
-  return producer;
-}
 
 /// Sends the request in a transaction, and fetches the group's offsets before the transaction ends.
 void transact(Peer& peer, protocol::TxnOffsetCommitRequest request, std::int16_t version, bool commits) {

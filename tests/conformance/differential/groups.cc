@@ -415,7 +415,7 @@ Step GroupSteps::list() {
                   {"Stable", "stable", "Empty", "PreparingRebalance", "Dead", "nonsense", "Assigning", "reconciling"}),
               "CompletingRebalance"};
   if (version >= 5 && chance_.percent(60))
-    types = {chance_.oneOf<std::string>({"classic", "Classic", "consumer", "nonsense"})};
+    types = {chance_.oneOf<std::string>({"classic", "Classic", "consumer", "share", "nonsense"})};
   return {fmt::format("a tool lists groups (version {}, states {}, types {})", version, states, types),
           [=](Peer& peer) {
             protocol::ListGroupsRequest request;

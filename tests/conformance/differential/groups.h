@@ -59,6 +59,7 @@ class GroupSteps {
   static Step restart();
   /// A leader sends words["share ID"] as each member's assignment, or else a short text.
   Step syncOf(const Member& who);
+  Step join();
   Step sync();
   Step heartbeat();
   Step leave();
@@ -73,7 +74,6 @@ class GroupSteps {
 
  private:
   Step next();
-  Step join();
 };
 
 }  // namespace klamm::differential

@@ -35,6 +35,7 @@ struct Arguments {
   std::string kafkaHome = {};
   std::vector<std::string> settings = {};  ///< KEY=VALUE settings for klamm-broker
   bool verbose = false;
+  bool kafkaTwice = false;
 };
 
 void say(const std::string& line) { std::cout << line << std::endl; }
@@ -145,6 +146,8 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
 
 /// Runs a suite on a fresh klamm-broker. Returns how many runs found a difference.
 std::size_t compare(const Suite& suite, const Arguments& arguments) {
+  const Broker kafka = findKafka(arguments.kafkaHome);
+  if (arguments.kafkaTwice) return runSuite(suite, arguments, kafka, kafka);
   const Directory directory;
   klamm::test::BrokerProcess process(
       {.program = arguments.broker, .directory = directory.path, .config = configOf(suite, arguments)});
@@ -154,7 +157,7 @@ std::size_t compare(const Suite& suite, const Arguments& arguments) {
                     .directory = directory.path,
                     .kill = [&] { process.kill(); },
                     .start = [&] { process.start(); }};
-  return runSuite(suite, arguments, ours, findKafka(arguments.kafkaHome));
+  return runSuite(suite, arguments, ours, kafka);
 }
 
 }  // namespace
@@ -169,9 +172,13 @@ int main(int argc, char** argv) {
                  "consumers: consumer groups (KIP-848) and migration\n"
                  "sessions: incremental fetches\n"
                  "settings: changes to the settings of topics, groups and brokers\n"
+                 "share-fetches: share sessions, deliveries and acknowledgements\n"
+                 "share-groups: members and tools of share groups\n"
+                 "share-states: the share coordinator\n"
                  "times: offsets by time\n"
                  "default: all")
-      ->check(CLI::IsMember({"groups", "consumers", "sessions", "settings", "times"}));
+      ->check(CLI::IsMember(
+          {"groups", "consumers", "sessions", "settings", "share-fetches", "share-groups", "share-states", "times"}));
   app.add_option("--runs", arguments.runs, "sequences of each kind (300)");
   app.add_option("--seconds", arguments.seconds, "start no sequence of a kind after this long (no limit)");
   app.add_option("--seed", arguments.seed, "seed of the first sequence (1)");
@@ -184,10 +191,12 @@ int main(int argc, char** argv) {
   app.add_option("--kafka-home", arguments.kafkaHome, "directory of a node that differential.py has started")
       ->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
+  app.add_flag("--kafka-twice", arguments.kafkaTwice, "compare Apache Kafka with itself, to find races in share-*");
   CLI11_PARSE(app, argc, argv);
   try {
     std::size_t differences = 0;
-    for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite(), consumersSuite(), settingsSuite()})
+    for (const Suite& suite : {sessionsSuite(), timesSuite(), groupsSuite(), consumersSuite(), shareFetchesSuite(),
+                               shareGroupsSuite(), shareStatesSuite(), settingsSuite()})
       if (arguments.what.empty() || arguments.what == suite.name) differences += compare(suite, arguments);
     return differences == 0 ? 0 : 1;
   } catch (const std::exception& error) {

@@ -1,6 +1,7 @@
 #include "conformance/differential/peer.h"
 
 #include <poll.h>
+#include <unistd.h>
 
 #include <algorithm>
 #include <cctype>
@@ -65,7 +66,6 @@ bool Peer::isBusy(const std::string& connection) const {
 
 void Peer::restart(const std::function<void()>& meanwhile) {
   lines_.clear();
-  harness_.reset();
   broker_.kill();
   meanwhile();
   broker_.start();
@@ -90,11 +90,20 @@ Socket Peer::connect() const {
   return connection;
 }
 
-Buffer Peer::exchange(const Parts& frame) {
-  if (!harness_) harness_ = connect();
-  if (auto response = exchangeOn(*harness_, frame)) return *std::move(response);
-  harness_.reset();
+Buffer Peer::exchange(const std::string& connection, const Parts& frame) {
+  auto& socket = lines_[connection].connection;
+  if (!socket) socket = connect();
+  if (auto response = exchangeOn(*socket, frame)) return *std::move(response);
+  socket.reset();
   throw std::runtime_error(broker_.name + " did not respond");
+}
+
+void Peer::pollUntil(const std::string& what, const std::function<bool()>& holds) const {
+  const TimePoint deadline = systemClock().now() + std::chrono::seconds(20);
+  while (!holds()) {
+    if (systemClock().now() > deadline) throw std::runtime_error(broker_.name + ": timed out waiting for " + what);
+    ::usleep(2'000);
+  }
 }
 
 void Peer::receiveOn(Line& line) {

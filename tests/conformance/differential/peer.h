@@ -48,6 +48,7 @@ class Peer {
   std::map<std::string, std::int64_t> numbers = {};
   using Partitions = std::set<std::pair<Uuid, std::int32_t>>;
   std::map<std::string, Partitions> partitions = {};
+  std::map<std::string, std::set<std::int64_t>> offsets = {};
   [[nodiscard]] std::string word(const std::string& key) const;
   [[nodiscard]] std::int64_t number(const std::string& key, std::int64_t otherwise) const;
 
@@ -69,11 +70,16 @@ class Peer {
   }
   /// Sends a helper request and waits for the response, which is not compared.
   template <class Request>
-  typename Request::Response call(const Request& request, std::int16_t version) {
-    auto frame = protocol::encodeRequest(request, version, 0, "harness");
+  typename Request::Response call(const Request& request, std::int16_t version,
+                                  const std::string& connection = "harness") {
+    auto frame = protocol::encodeRequest(request, version, 0, connection);
     if (!frame) throw std::runtime_error("cannot encode: " + frame.error().message());
-    return decode<Request>(exchange(*frame), version);
+    return decode<Request>(exchange(connection, *frame), version);
   }
+  /// Closes a connection. The next request on it opens a new one.
+  void disconnect(const std::string& connection) { lines_.erase(connection); }
+  /// Polls for up to 20 seconds, then throws.
+  void pollUntil(const std::string& what, const std::function<bool()>& holds) const;
   /// Adds another value to compare.
   void note(Json what) { responses_[nextLabel()] = std::move(what); }
 
@@ -123,14 +129,13 @@ class Peer {
   void sendFrame(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read);
   /// Connects and waits until the broker reads from the connection, so that other connections cannot overtake it.
   [[nodiscard]] test::Socket connect() const;
-  [[nodiscard]] Buffer exchange(const Parts& frame);
+  [[nodiscard]] Buffer exchange(const std::string& connection, const Parts& frame);
   void receiveOn(Line& line);
   [[nodiscard]] std::string symbolised(std::string text);
 
   const Broker& broker_;
   const std::string prefix_;
   std::map<std::string, Line> lines_;
-  std::optional<test::Socket> harness_;
   std::size_t step_ = 0;
   std::size_t count_ = 0;
   std::map<Label, Json> responses_;

@@ -40,6 +40,9 @@ struct Suite {
 [[nodiscard]] Suite groupsSuite();
 [[nodiscard]] Suite sessionsSuite();
 [[nodiscard]] Suite settingsSuite();
+[[nodiscard]] Suite shareFetchesSuite();
+[[nodiscard]] Suite shareGroupsSuite();
+[[nodiscard]] Suite shareStatesSuite();
 [[nodiscard]] Suite timesSuite();
 
 /// Seeded random choices. Threading: one thread.

@@ -1,13 +1,16 @@
 #include "conformance/differential/topics.h"
 
+#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
 
 #include "protocol/02_list_offsets.h"
 #include "protocol/03_metadata.h"
+#include "protocol/10_find_coordinator.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
+#include "record/batch.h"
 #include "record/batch_builder.h"
 
 namespace klamm::differential {
@@ -90,12 +93,38 @@ void deleteTopics(Peer& peer) {
   if (!request.topics.empty()) (void)peer.call(request, 6);
 }
 
+// Apache Kafka's coordinators learn of a change after its partitions do, but before they learn of the next one.
+void awaitMetadata(Peer& peer) { createTopic(peer, "later" + std::to_string(++peer.numbers["barriers"]), 1); }
+
+protocol::InitProducerIdResponse initProducer(Peer& peer) {
+  protocol::InitProducerIdResponse producer;
+  peer.pollUntil("a producer id", [&] {
+    (void)peer.call(protocol::FindCoordinatorRequest{.keyType = 1, .coordinatorKeys = {peer.name("writer")}}, 4);
+    producer = peer.call(protocol::InitProducerIdRequest{peer.name("writer"), 60'000}, 4);
+    return producer.errorCode == ErrorCode::None;
+  });
+  return producer;
+}
+
 std::int32_t leaderEpoch(Peer& peer, const std::string& topic) {
   protocol::MetadataRequest request;
   request.topics.emplace().emplace_back().name = topic;
   const auto response = peer.call(request, 12);
   const auto& partitions = response.topics.front().partitions;
   return partitions.empty() ? -1 : partitions.front().leaderEpoch;
+}
+
+Json batchesOf(const Buffer& records, std::int64_t& next) {
+  Json batches = Json::array();
+  record::BatchReader reader(records);
+  for (;;) {
+    const auto batch = reader.next();
+    if (!batch) return "damaged: " + batch.error().message();
+    if (!*batch) break;
+    next = (*batch)->header().nextOffset();
+    batches.push_back(fmt::format("{}..{}", (*batch)->header().baseOffset, next - 1));
+  }
+  return batches;
 }
 
 Buffer makeBatch(const std::vector<std::int64_t>& timestamps, std::size_t valueSize, compress::CompressionType codec,

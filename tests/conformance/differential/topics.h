@@ -9,6 +9,7 @@
 #include "compress/codec.h"
 #include "conformance/differential/peer.h"
 #include "protocol/00_produce.h"
+#include "protocol/22_init_producer_id.h"
 
 namespace klamm::differential {
 
@@ -24,9 +25,15 @@ void awaitTopic(Peer& peer, const std::string& word);
 void deleteTopic(Peer& peer, const std::string& word);
 /// Deletes all topics that the run has created.
 void deleteTopics(Peer& peer);
+/// Waits until the whole broker has applied all changes to the metadata.
+void awaitMetadata(Peer& peer);
+/// Starts a new epoch of the transactional id "writer". Waits until the previous transaction's markers are written.
+protocol::InitProducerIdResponse initProducer(Peer& peer);
 /// Returns the current leader epoch of the topic's partitions.
 [[nodiscard]] std::int32_t leaderEpoch(Peer& peer, const std::string& topic);
 
+/// Lists the offsets of each whole batch. Sets `next` to the offset after the last one.
+[[nodiscard]] Json batchesOf(const Buffer& records, std::int64_t& next);
 /// Builds a batch with these timestamps and optional keys. Each value has `valueSize` bytes.
 [[nodiscard]] Buffer makeBatch(const std::vector<std::int64_t>& timestamps, std::size_t valueSize,
                                compress::CompressionType codec = compress::CompressionType::None,
