@@ -67,7 +67,7 @@ TEST_F(IncrementalAlterConfigs, RejectsInvalidSettingsOfAGroup) {
       {"consumer.assignment.interval.ms", "15001", "must be in the range 0 to 15000 inclusive."},
       {"share.delivery.count.limit", "11", "must be in the range 2 to 10 inclusive."},
       {"share.partition.max.record.locks", "4001", "must be in the range 100 to 4000 inclusive."},
-      {"share.record.lock.duration.ms", "14999", "must be in the range 15000 to 60000 inclusive."},
+      {"share.record.lock.duration.ms", "60001", " to 60000 inclusive."},
       {"share.auto.offset.reset", "by_duration:PT-1H", "for configuration share.auto.offset.reset"},
       {"streams.num.standby.replicas", "3", "must be less than or equal to 2"},
       {"streams.assignor.name", "range", "Registered assignors are: [sticky]."},

@@ -168,9 +168,10 @@ Json runSharePlan(Peer& peer, const SharePlan& plan) {
     for (const auto& topic : response.responses) result["acknowledged"] = topic.partitions.at(0).errorCode;
   }
   if (result["acknowledged"] == 0) {
-    for (const auto& [first, last, types] : ranges)
-      for (std::int64_t offset = first; offset <= last; ++offset)
-        if (types.at(static_cast<std::size_t>(offset - first) % types.size()) != kRenew)
+    for (const auto& range : ranges)
+      for (std::int64_t offset = range.firstOffset; offset <= range.lastOffset; ++offset)
+        if (const auto& types = range.acknowledgeTypes;
+            types.at(static_cast<std::size_t>(offset - range.firstOffset) % types.size()) != kRenew)
           heldBy(peer, plan.owner, plan.partition).erase(offset);
   }
   // Kafka responds with nothing when it skips deleted or aborted records.

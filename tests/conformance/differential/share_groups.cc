@@ -55,9 +55,15 @@ void awaitShareStates(Peer& peer) {
   });
 }
 
+/// Only our broker raises the group epoch for a reset: see docs/deviations.md.
+std::int32_t comparedEpoch(const Peer& peer, std::int32_t epoch) {
+  return peer.numbers.contains("reset") ? std::min(epoch, 1) : epoch;
+}
+
 void sendShareBeat(Peer& peer, const Member& who, const ShareBeat& request) {
   const auto response = peer.call(request, 1);
   Json json = jsonOf(response, 1);
+  json["memberEpoch"] = comparedEpoch(peer, response.memberEpoch);
   peer.numbers[who.key("generation")] = std::max(response.memberEpoch, 0);
   if (response.errorCode == ErrorCode::None && response.memberEpoch > 0) {
     // The assignor has a choice unless the member is alone.
@@ -76,10 +82,13 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
   bool isSettled = true;
   for (auto& member : group.members) {
     isSettled = isSettled && member.memberEpoch == group.groupEpoch;
+    member.memberEpoch = comparedEpoch(peer, member.memberEpoch);
     for (const auto& topic : std::exchange(member.assignment.topicPartitions, {}))
       for (const std::int32_t index : topic.partitions) assigned.insert(fmt::format("{}-{}", topic.topicName, index));
   }
   Json json = jsonOf(response, 1);
+  for (const char* key : {"groupEpoch", "assignmentEpoch"})
+    json["groups"][0][key] = comparedEpoch(peer, json["groups"][0][key].get<std::int32_t>());
   if (isSettled) json["assigned"] = assigned;
   peer.note(normalized(peer, json));
 }
@@ -213,6 +222,7 @@ class ShareGroupSteps final : public GroupSteps {
                 request.topics.push_back({peer.name(topic)});
                 for (const std::int32_t index : indexes) request.topics.back().partitions.push_back({index, offset});
               }
+              if (word != "g1" || shareMembers(peer).empty()) peer.numbers["reset"] = 1;
               compareCall(peer, request, 0);
             }};
   }

@@ -69,6 +69,8 @@ class RequestMemory : public testing::Test {
         {"offsets.topic.replication.factor", "1"},
         {"transaction.state.log.replication.factor", "1"},
         {"transaction.state.log.num.partitions", "1"},
+        {"share.coordinator.state.topic.replication.factor", "1"},
+        {"share.coordinator.state.topic.num.partitions", "1"},
         {"group.initial.rebalance.delay.ms", "0"}};
     const LogSink format = [](LogLevel, std::string_view) {};
     node_ = broker::Broker::start(

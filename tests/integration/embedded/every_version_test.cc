@@ -58,6 +58,18 @@
 #include "protocol/69_consumer_group_describe.h"
 #include "protocol/74_list_config_resources.h"
 #include "protocol/75_describe_topic_partitions.h"
+#include "protocol/76_share_group_heartbeat.h"
+#include "protocol/77_share_group_describe.h"
+#include "protocol/78_share_fetch.h"
+#include "protocol/79_share_acknowledge.h"
+#include "protocol/83_initialize_share_group_state.h"
+#include "protocol/84_read_share_group_state.h"
+#include "protocol/85_write_share_group_state.h"
+#include "protocol/86_delete_share_group_state.h"
+#include "protocol/87_read_share_group_state_summary.h"
+#include "protocol/90_describe_share_group_offsets.h"
+#include "protocol/91_alter_share_group_offsets.h"
+#include "protocol/92_delete_share_group_offsets.h"
 #include "record/batch_builder.h"
 
 namespace klamm::broker {
@@ -124,6 +136,18 @@ const std::set<ApiKey> kSentApis{
     ApiKey::UnregisterController,
     ApiKey::ListConfigResources,
     ApiKey::DescribeTopicPartitions,
+    ApiKey::ShareGroupHeartbeat,
+    ApiKey::ShareGroupDescribe,
+    ApiKey::ShareFetch,
+    ApiKey::ShareAcknowledge,
+    ApiKey::InitializeShareGroupState,
+    ApiKey::ReadShareGroupState,
+    ApiKey::WriteShareGroupState,
+    ApiKey::DeleteShareGroupState,
+    ApiKey::ReadShareGroupStateSummary,
+    ApiKey::DescribeShareGroupOffsets,
+    ApiKey::AlterShareGroupOffsets,
+    ApiKey::DeleteShareGroupOffsets,
 };
 
 class EveryVersion : public EveryVersionFixture {
@@ -366,6 +390,37 @@ TEST_F(EveryVersion, OfGroups) {
   EXPECT_EQ(joined.assignment.value().topicPartitions.at(0).topicId, topicId);
   const auto described =
       sendAll<ConsumerGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"g"}; });
+  EXPECT_EQ(described.groups.at(0).members.size(), 1U);
+}
+
+TEST_F(EveryVersion, OfShareGroups) {
+  sendAll<AlterShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t", {{1, 0}}}}}; });
+  const auto offsets = sendAll<DescribeShareGroupOffsetsRequest>(
+      [](auto& request, std::int16_t) { request.groups.push_back({"s", std::nullopt}); });
+  EXPECT_EQ(offsets.groups.at(0).topics.at(0).partitions.at(0).startOffset, 0);
+  const auto name = [](auto& request, std::int16_t) {
+    request.groupId = "s";
+    request.topics.push_back({topicId, {{}}});
+  };
+  const auto errorOf = [](const auto& response) { return response.results.at(0).partitions.at(0).errorCode; };
+  EXPECT_EQ(errorOf(sendAll<InitializeShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendAll<ReadShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendAll<WriteShareGroupStateRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendAll<ReadShareGroupStateSummaryRequest>(name)), ErrorCode::None);
+  EXPECT_EQ(errorOf(sendAll<DeleteShareGroupStateRequest>(name)), ErrorCode::None);
+  std::int32_t epoch = 0;
+  const auto inSession = [&](auto& request, std::int16_t version) {
+    name(request, version);
+    request.memberId = "m";
+    request.shareSessionEpoch = epoch++;
+  };
+  EXPECT_EQ(sendAll<ShareFetchRequest>(inSession).errorCode, ErrorCode::None);
+  EXPECT_EQ(sendAll<ShareAcknowledgeRequest>(inSession).errorCode, ErrorCode::None);
+  sendAll<DeleteShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t"}}}; });
+  sendAll<ShareGroupHeartbeatRequest>(
+      [](auto& request, std::int16_t) { request = {"s", "m", 0, {}, std::vector<std::string>{"t"}}; });
+  const auto described =
+      sendAll<ShareGroupDescribeRequest>([](auto& request, std::int16_t) { request.groupIds = {"s"}; });
   EXPECT_EQ(described.groups.at(0).members.size(), 1U);
 }
 

@@ -14,6 +14,7 @@ TOPIC_DENIED, GROUP_DENIED, CLUSTER_DENIED, TRANSACTION_DENIED = DENIALS = 29, 3
 
 USERS = ["alice", "bob", "root"]
 NAMES = ["a", "ab", "abc", "b"]  # each is a topic, a group and a transactional id
+EMPTY_SHARE_GROUP, BUSY_SHARE_GROUP = SHARE_GROUPS = ["aa", "abe"]
 SPARE_TOPIC = "abd"  # the only one that requests may delete
 EVERY_ACL = dict(
     resourceTypeFilter=ANY,
@@ -71,6 +72,12 @@ offsets.topic.num.partitions=1
 offsets.topic.replication.factor=1
 transaction.state.log.num.partitions=1
 transaction.state.log.replication.factor=1
+share.coordinator.state.topic.num.partitions=1
+share.coordinator.state.topic.replication.factor=1
+share.coordinator.state.topic.min.isr=1
+group.share.assignment.interval.ms=0
+group.share.session.timeout.ms=3600000
+group.share.max.session.timeout.ms=3600000
 """
 
     def user(self, name, role="broker", source="127.0.0.1", node=None):
@@ -127,6 +134,10 @@ transaction.state.log.replication.factor=1
         for group in NAMES:
             self.retry(lambda root: root.call("OffsetCommit", 7, groupId=group, topics=topics))
 
+    def set_start_offsets(self, group):
+        topics = [dict(topicName=name, partitions=[{}]) for name in NAMES]
+        self.retry(lambda root: root.call("AlterShareGroupOffsets", 0, groupId=group, topics=topics))
+
     def retry(self, call):
         """Repeats a request until its coordinator is ready. Returns the response."""
         responses = []
@@ -139,13 +150,20 @@ transaction.state.log.replication.factor=1
         return responses[-1]
 
     def populate(self):
-        """Gives each of NAMES a record, offsets in all topics, and an open transaction on all topics."""
+        """Gives each of NAMES a record, offsets in all topics, and an open transaction on all topics.
+
+        Both share groups get start offsets in all topics, and one gets a member.
+        """
         for name in [*NAMES, SPARE_TOPIC]:
             self.create_topic(name)
             check(self.user("root").produce(name, one_record_batch()), f"Produce {name}")
         for key_type in (0, 1):
             self.retry(lambda root: root.call("FindCoordinator", 3, key="a", keyType=key_type))
         self.commit_offsets()
+        for group in SHARE_GROUPS:
+            self.set_start_offsets(group)
+        member = dict(groupId=BUSY_SHARE_GROUP, memberId="member", subscribedTopicNames=NAMES[:2])
+        self.retry(lambda root: root.call("ShareGroupHeartbeat", 1, **member))
         for name in NAMES:
             identity = dict(transactionalId=name, transactionTimeoutMs=900_000)
             producer = self.retry(lambda root: root.call("InitProducerId", 4, **identity))

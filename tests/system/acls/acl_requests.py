@@ -3,7 +3,19 @@
 from klammtest.messages import NO_ID, embedded, request_frame
 from klammtest.wire import one_record_batch
 
-from acl_cluster import ANY, CLUSTER, GROUP, NAMES, SPARE_TOPIC, TOPIC, TRANSACTIONAL_ID, USERS, Acl
+from acl_cluster import (
+    ANY,
+    CLUSTER,
+    EMPTY_SHARE_GROUP,
+    GROUP,
+    NAMES,
+    SHARE_GROUPS,
+    SPARE_TOPIC,
+    TOPIC,
+    TRANSACTIONAL_ID,
+    USERS,
+    Acl,
+)
 
 MISSING = ["ax", "z"]
 UNKNOWN_ID, UNKNOWN_PRODUCER, UNKNOWN_NODE = bytes(range(16)), 987_654, 77
@@ -37,6 +49,8 @@ def restore(cluster, name, response):
         cluster.create_topic(SPARE_TOPIC)
     if name in ("DeleteGroups", "OffsetDelete"):
         cluster.commit_offsets()
+    if name == "DeleteShareGroupOffsets":
+        cluster.set_start_offsets(EMPTY_SHARE_GROUP)
     if name == "ControllerRegistration":
         cluster.user("root").call("UnregisterController", 0, controllerId=UNKNOWN_NODE)
 
@@ -162,6 +176,8 @@ class Requests:
     # Groups.
 
     def FindCoordinator(self):
+        if self.version >= 6 and self.flip():
+            return dict(coordinatorKeys=[f"{name}:AAAAAAAAAAEAAAAAAAAAAg:0" for name in self.names()], keyType=2)
         return dict(key=self.name(), coordinatorKeys=self.names(), keyType=int(self.flip()))
 
     def JoinGroup(self):
@@ -201,6 +217,40 @@ class Requests:
 
     def DeleteGroups(self):
         return dict(groupsNames=self.names())
+
+    # Share groups.
+
+    def ShareGroupHeartbeat(self):
+        return {**self.ConsumerGroupHeartbeat(), "groupId": self.rng.choice(SHARE_GROUPS)}
+
+    def ShareGroupDescribe(self):
+        return dict(groupIds=SHARE_GROUPS + self.missing, includeAuthorizedOperations=self.flip())
+
+    def ShareAcknowledge(self):
+        """Continues a session that root opens for it. No record is ever acquired."""
+        member = dict(groupId=self.rng.choice(SHARE_GROUPS), memberId="m")
+        self.cluster.user("root").call("ShareFetch", 1, **member)
+        partitions = [dict(acknowledgementBatches=[dict(acknowledgeTypes=[1])])]
+        topics = [dict(topicId=self.id_of(name), partitions=partitions) for name in self.names()]
+        return dict(**member, shareSessionEpoch=1, topics=topics)
+
+    ShareFetch = ShareAcknowledge
+
+    def DescribeShareGroupOffsets(self):
+        topics = None if self.sometimes() else self.topics("topicName", partitions=[0])
+        return dict(groups=[dict(groupId=group, topics=topics) for group in SHARE_GROUPS])
+
+    def AlterShareGroupOffsets(self):
+        return dict(groupId=self.rng.choice(SHARE_GROUPS), topics=self.topics("topicName", partitions=[{}]))
+
+    def DeleteShareGroupOffsets(self):
+        return dict(groupId=self.rng.choice(SHARE_GROUPS), topics=self.topics("topicName"))
+
+    def ReadShareGroupState(self):
+        return dict(groupId=self.name(), topics=[dict(topicId=UNKNOWN_ID, partitions=[{}])])
+
+    InitializeShareGroupState = WriteShareGroupState = ReadShareGroupState
+    DeleteShareGroupState = ReadShareGroupStateSummary = ReadShareGroupState
 
     # Transactions.
 

@@ -22,7 +22,8 @@ KEYS = """name topic topicName topicId groupId key transactionalId index partiti
     resourceType resourceName patternType principal host operation permissionType user""".split()
 # These are compared: all that a permission decides or hides.
 VALUES = """errorCode partitionErrorCode topicConfigErrorCode authorizedOperations topicAuthorizedOperations
-    clusterAuthorizedOperations isInternal numPartitions committedOffset configs records""".split()
+    clusterAuthorizedOperations isInternal numPartitions committedOffset configs records
+    acknowledgeErrorCode startOffset""".split()
 # These describe the nodes, which differ.
 SKIPPED = """brokers nodes nodeEndpoints currentLeader currentVoters observers activeProducers""".split()
 # Once these are permitted, the response depends on the nodes or on their mistakes. Only denials are compared.

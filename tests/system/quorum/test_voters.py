@@ -117,7 +117,7 @@ class VotersTest(SystemTest):
         self.repeat("features", "upgrade", "--metadata", "4.4")
         for words, why in (
             (["downgrade", "--metadata", "4.3"], b"might delete metadata information"),
-            (["upgrade", "--feature", "share.version=1"], b"does not support this feature"),
+            (["upgrade", "--feature", "streams.version=1"], b"does not support this feature"),
         ):
             rejected = self.tool("features", *words)
             self.assertIn(why, rejected.stdout + rejected.stderr)
