@@ -141,7 +141,9 @@ void fetchShare(Peer& peer, const SharePlan& plan, const Ranges& ranges, Json& r
                      .maxRecords = plan.maxRecords,
                      .batchSize = plan.maxRecords,
                      .shareAcquireMode = static_cast<std::int8_t>(plan.limitsRecords)};
-  if (plan.forgetsOther) request.forgottenTopicsData = {{topicId(peer, "t1"), {1 - plan.partition}}};
+  // A partition stays in the session while the member has its records: see docs/deviations.md.
+  if (plan.forgetsOther && heldBy(peer, plan.member, 1 - plan.partition).empty())
+    request.forgottenTopicsData = {{topicId(peer, "t1"), {1 - plan.partition}}};
   const auto response = callInSession(peer, plan, request, ranges, result);
   for (const auto& topic : response.responses) {
     for (const auto& partition : topic.partitions) {
@@ -267,6 +269,7 @@ class ShareFetchSteps {
     plan.limitsRecords = chance_.percent(recordLimitPercent_);
     if (plan.limitsRecords) plan.version = 2;
     if (theme_ == Theme::TwoPartitions) {
+      if (plan.epoch == 0) plan.epoch.reset();  // it would forget the other partition
       plan.forgetsOther = chance_.percent(15);
       if (chance_.percent(3)) plan.topic = "unknown";
       if (chance_.percent(3)) plan.partition = 7;

@@ -194,10 +194,10 @@ class ShareGroupSteps final : public GroupSteps {
   }
 
   Step describeStarts() {
-    const std::string word = anyGroup();
+    const std::string word = group();
     const bool all = chance_.percent(50);
     const auto words = topics();
-    const auto indexes = partitions();
+    const std::vector<std::int32_t> indexes = {0, 1};  // for a missing one, see docs/deviations.md
     const std::int16_t version = chance_.version(0, 1);
     return {fmt::format("a tool describes the start offsets of {} in '{}' (version {})",
                         all ? "everything" : fmt::format("{} {}", words, indexes), word, version),

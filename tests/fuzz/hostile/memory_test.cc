@@ -28,6 +28,8 @@
 #include "protocol/42_delete_groups.h"
 #include "protocol/44_incremental_alter_configs.h"
 #include "protocol/68_consumer_group_heartbeat.h"
+#include "protocol/78_share_fetch.h"
+#include "protocol/91_alter_share_group_offsets.h"
 #include "protocol/frame.h"
 #include "record/batch_builder.h"
 #include "support/fixtures/random_message.h"
@@ -265,6 +267,27 @@ TEST_F(RequestMemory, IsProportionalWhenMembersShareALongGroupId) {
     leave.members.push_back({.memberId = join.memberId});
   }
   expectProportional(leave, 5);
+}
+
+TEST_F(RequestMemory, IsProportionalWhenSharePartitionsHaveALongGroupId) {
+  start();
+  storeNames();
+  const std::string group = kLongName + "s";
+  AlterShareGroupOffsetsRequest reset{group, {{subjects_.topic}}};
+  ShareFetchRequest fetch{.groupId = group, .memberId = "m", .maxRecords = 1, .topics = {{subjects_.topicId}}};
+  for (std::int32_t partition = 0; partition < kPartitions; ++partition) {
+    reset.topics[0].partitions.push_back({partition, -1});
+    fetch.topics[0].partitions.push_back({partition});
+  }
+  expectProportional(reset, 0);
+  retry([&] { return call(reset, 0).errorCode; });
+  expectProportional(fetch, 2);
+  const MemoryWatch watch;
+  node_.reset();
+  start();
+  retry([&] { return call(reset, 0).errorCode; });
+  EXPECT_LE(watch.held(), kPeakFloor) << "the loaded state should share the group id";
+  expectProportional(DeleteGroupsRequest{.groupsNames = {group}}, 2);
 }
 
 TEST_F(RequestMemory, IsProportionalWhenALongSettingIsRequestedRepeatedly) {

@@ -29,6 +29,9 @@ producer.id.expiration.check.interval.ms=5000
 group.initial.rebalance.delay.ms=0
 group.consumer.min.session.timeout.ms=6000
 group.consumer.session.timeout.ms=6000
+group.share.min.session.timeout.ms=6000
+group.share.session.timeout.ms=6000
+share.coordinator.state.topic.num.partitions=3
 max.incremental.fetch.session.cache.slots=20
 max.connections.per.ip=100
 log.roll.ms=15000
@@ -42,7 +45,7 @@ metadata.log.max.snapshot.interval.ms=15000
 metadata.log.segment.ms=15000
 metadata.max.retention.ms=15000
 """
-LASTING = "lasting"  # a topic and two groups that outlive their producers and members
+LASTING = "lasting"  # a topic and three groups that outlive their producers and members
 RETRIABLE = {
     3,
     5,
@@ -138,6 +141,19 @@ class Round(contextlib.ExitStack):
         if self.is_tidy:
             self.call(node, "ConsumerGroupHeartbeat", 1, memberEpoch=-1, **member)
 
+    def share_group(self):
+        """Leaves its session open. The group is always the same one, because share groups never expire."""
+        member = dict(groupId=f"share-{LASTING}", memberId=self.name)
+        node = self.coordinator(GROUP, member["groupId"])
+        self.call(node, "ShareGroupHeartbeat", 1, subscribedTopicNames=[self.name, LASTING], **member)
+        for topic in self.call(self.anyone, "Metadata", 12, topics=[dict(name=self.name), dict(name=LASTING)])[
+            "topics"
+        ]:
+            topics = [dict(topicId=topic["topicId"], partitions=[{}])]
+            self.leader(topic["name"]).call("ShareFetch", 2, maxRecords=10, topics=topics, **member)
+        if self.is_tidy:
+            self.call(node, "ShareGroupHeartbeat", 1, memberEpoch=-1, **member)
+
     def transaction(self):
         node, group = self.coordinator(TRANSACTION, self.name), f"transactional-{self.name}"
         given = self.call(node, "InitProducerId", 4, transactionalId=self.name, transactionTimeoutMs=8000)
@@ -163,6 +179,7 @@ class Round(contextlib.ExitStack):
             self.classic_group(f"classic-{suffix}")
             self.consumer_group(f"consumer-{suffix}")
         self.transaction()
+        self.share_group()
         topics = [dict(topic=self.name, partitions=[dict(partitionMaxBytes=1000)])]
         self.call(self.leader(self.name), "Fetch", 12, sessionEpoch=0, topics=topics)
         if self.number >= 3:
