@@ -110,11 +110,11 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
   if (call->error != ErrorCode::None) return wake();
   for (const auto& topic : request.topics)
     for (const auto& partition : topic.partitions)
-      if (call->onlyAcknowledges || !partition.acknowledgementBatches.empty())
-        acknowledge(*call, {topic.topicId, partition.partitionIndex}, partition.acknowledgementBatches);
+      if (const PartitionId id{topic.topicId, partition.partitionIndex};
+          !partition.acknowledgementBatches.empty() || (call->onlyAcknowledges && !find(*call, id, false)))
+        acknowledge(*call, id, partition.acknowledgementBatches);
   if (request.shareSessionEpoch == kClosingEpoch) return endSession(*request.memberId, call.get());
-  if (const auto session = call->session.lock(); session && request.maxRecords > 0 && request.maxBytes > 0)
-    addSources(*call, *session);
+  if (const auto session = call->session.lock(); session && !request.isRenewAck) addSources(*call, *session);
   if (call->unstored == 0) wake();
 }
 
@@ -142,19 +142,18 @@ void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, std::spa
   const auto found = find(call, id, false);
   if (environment_.image->topic(id.topic) != nullptr && !isWellFormed(batches, call.request.isRenewAck))
     return done(ErrorCode::InvalidRequest);
-  if (!found || batches.empty()) return done(found ? Error() : found.error());
+  if (!found) return done(found.error());
   if (*found == nullptr) return done(ErrorCode::UnknownTopicOrPartition);
   const Status applied = (*found)->acknowledge(*call.request.memberId, batches);
   applied ? (*found)->whenStored(done) : done(applied.error());
 }
 
 void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
+  const bool wantsRecords = call.request.maxRecords > 0 && call.request.maxBytes > 0;
   for (const auto& [id, isNew] : session.partitions) {
-    const auto found = find(call, id, true);
-    if (!found) {
-      report(found.error(), call.results[id].errorCode, call.results[id].errorMessage);
-      continue;
-    }
+    const auto found = find(call, id, wantsRecords);
+    if (!found) report(found.error(), call.results[id].errorCode, call.results[id].errorMessage);
+    if (!found || !wantsRecords) continue;
     call.sources.emplace_back(id, *found);
     if (!isNew) continue;
     call.results.try_emplace(id);

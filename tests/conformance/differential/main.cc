@@ -35,6 +35,7 @@ struct Arguments {
   std::string kafkaHome = {};
   std::vector<std::string> settings = {};  ///< KEY=VALUE settings for klamm-broker
   bool verbose = false;
+  bool skipsShrinking = false;
   bool kafkaTwice = false;
 };
 
@@ -92,7 +93,7 @@ std::vector<std::pair<std::string, std::string>> configOf(const Suite& suite, co
 void reportDifference(const Suite& suite, const std::vector<Step>& steps, const Difference& difference,
                       std::uint64_t seed) {
   say(fmt::format("\nDIFFERENCE in {}, seed {}:", suite.name, seed));
-  for (std::size_t i = 0; i < steps.size(); ++i) say(fmt::format("  {:2}. {}", i + 1, steps[i].text));
+  for (std::size_t i = 0; i <= difference.during; ++i) say(fmt::format("  {:2}. {}", i + 1, steps[i].text));
   say(fmt::format("responses to step {}{}:", difference.step + 1,
                   difference.step == difference.during ? "" : fmt::format(", after step {}", difference.during + 1)));
   say("  klamm-broker: " + difference.ours);
@@ -131,7 +132,9 @@ std::size_t runSuite(const Suite& suite, const Arguments& arguments, const Broke
     responses += outcome.responses;
     if (outcome.difference) {
       ++differences;
-      const auto [shortest, difference] = runner.shrink(suite, sequence, *outcome.difference);
+      const auto [shortest, difference] = arguments.skipsShrinking
+                                              ? std::pair(sequence, *outcome.difference)
+                                              : runner.shrink(suite, sequence, *outcome.difference);
       reportDifference(suite, shortest, difference, seed);
     }
     if (const auto now = systemClock().now(); now - lastReport >= kProgressEvery) {
@@ -192,6 +195,7 @@ int main(int argc, char** argv) {
       ->required();
   app.add_flag("--verbose", arguments.verbose, "print each sequence before it runs");
   app.add_flag("--kafka-twice", arguments.kafkaTwice, "compare Apache Kafka with itself, to find races in share-*");
+  app.add_flag("--no-shrink", arguments.skipsShrinking, "report a difference at once, with all its steps");
   CLI11_PARSE(app, argc, argv);
   try {
     std::size_t differences = 0;

@@ -10,6 +10,7 @@
 #include "conformance/differential/topics.h"
 #include "protocol/01_fetch.h"
 #include "protocol/21_delete_records.h"
+#include "record/batch.h"
 
 namespace klamm::differential {
 namespace {
@@ -103,6 +104,20 @@ protocol::FetchRequest requestOf(const FetchPlan& plan, const Peer& peer) {
     for (const Place& one : plan.forgotten)
       topicIn(request.forgottenTopicsData, peer, one.topic).partitions.push_back(one.partition);
   return request;
+}
+
+/// Returns the offset range of each complete batch in a response, such as "0..4".
+Json batchesOf(const Buffer& records, std::int64_t& next) {
+  Json batches = Json::array();
+  record::BatchReader reader(records);
+  for (;;) {
+    const auto batch = reader.next();
+    if (!batch) return "damaged: " + batch.error().message();
+    if (!*batch) break;
+    next = (*batch)->header().nextOffset();
+    batches.push_back(fmt::format("{}..{}", (*batch)->header().baseOffset, next - 1));
+  }
+  return batches;
 }
 
 /// Returns whether the error means that the topic is missing or was recreated. In a session with topic ids, the brokers

@@ -13,6 +13,7 @@
 #include "protocol/79_share_acknowledge.h"
 #include "protocol/90_describe_share_group_offsets.h"
 #include "protocol/91_alter_share_group_offsets.h"
+#include "record/batch.h"
 #include "record/batch_builder.h"
 
 namespace klamm::differential {
@@ -136,6 +137,21 @@ Json deliveriesIn(const ShareFetch::Response::PartitionData& partition, std::set
   return ranges;
 }
 
+/// Lists the batches that have acquired records. Kafka also sends those in between: see docs/deviations.md.
+Json acquiredBatches(const ShareFetch::Response::PartitionData& partition) {
+  Json batches = Json::array();
+  const Buffer records = partition.records.value().buffer();
+  record::BatchReader reader(records);
+  while (const auto batch = reader.next().value()) {
+    const auto& header = batch->header();
+    const auto overlaps = [&](const auto& range) {
+      return range.firstOffset <= header.lastOffset() && range.lastOffset >= header.baseOffset;
+    };
+    if (std::ranges::any_of(partition.acquiredRecords, overlaps)) batches.push_back(header.baseOffset);
+  }
+  return batches;
+}
+
 void fetchShare(Peer& peer, const SharePlan& plan, const Ranges& ranges, Json& result) {
   ShareFetch request{.maxBytes = plan.maxBytes,
                      .maxRecords = plan.maxRecords,
@@ -152,10 +168,9 @@ void fetchShare(Peer& peer, const SharePlan& plan, const Ranges& ranges, Json& r
       if (isNamed && !ranges.empty()) result["acknowledged"] = partition.acknowledgeErrorCode;
       if (partition.errorCode != ErrorCode::None) result["errors"].push_back({index, partition.errorCode});
       if (partition.acquiredRecords.empty()) continue;
-      std::int64_t next = 0;
       result["acquired"].push_back({{"partition", index},
                                     {"ranges", deliveriesIn(partition, heldBy(peer, plan.member, index))},
-                                    {"batches", batchesOf(partition.records.value().buffer(), next)}});
+                                    {"batches", acquiredBatches(partition)}});
     }
   }
 }

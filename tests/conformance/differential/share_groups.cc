@@ -206,7 +206,12 @@ class ShareGroupSteps final : public GroupSteps {
               auto& named = request.groups[0].topics.emplace();
               for (const std::string& topic : words) named.push_back({peer.name(topic), indexes});
               if (all) request.groups[0].topics.reset();
-              compareCall(peer, request, version);
+              auto response = peer.call(request, version);
+              // Kafka's lag is negative if the start offset is past the end: see docs/deviations.md.
+              for (auto& topic : response.groups.at(0).topics)
+                for (auto& partition : topic.partitions)
+                  if (partition.startOffset > 0) partition.lag = std::max<std::int64_t>(partition.lag, 0);
+              peer.note(normalized(peer, jsonOf(response, version)));
             }};
   }
 
@@ -249,6 +254,10 @@ class ShareGroupSteps final : public GroupSteps {
                 createTopic(peer, "t2", 2);
               }
               awaitMetadata(peer);
+              // On our broker, even a heartbeat that fails would create the new partitions' state.
+              std::map<std::string, std::int32_t> epochs;
+              for (const auto& member : shareMembers(peer)) epochs[member.memberId] = member.memberEpoch;
+              for (const auto& [id, epoch] : epochs) sendShareBeat(peer, {"g1", id}, {peer.name("g1"), id, epoch});
             }};
   }
 };

@@ -60,7 +60,7 @@ class StateSteps {
   }
 
   template <class Request>
-  Step stepFor(const char* verb, typename Request::PartitionData data, std::int16_t newestVersion) {
+  Step stepFor(const std::string& verb, typename Request::PartitionData data, std::int16_t newestVersion) {
     const std::int16_t version = chance_.version(0, newestVersion);
     const std::string topic = chance_.percent(96) ? "t1" : "unknown";
     Request plan{chance_.percent(98) ? "g1" : "", {{Uuid{}, {data}}}};
@@ -72,7 +72,13 @@ class StateSteps {
               Request request = plan;
               if (!plan.groupId.empty()) request.groupId = peer.name(plan.groupId);
               request.topics[0].topicId = topicId(peer, topic);
-              compareCall(peer, request, version);
+              Json json = jsonOf(peer.call(request, version), version);
+              // After a reset, only our broker still reports the leader epoch: see docs/deviations.md.
+              if (verb == "initialize") ++peer.numbers["initializations"];
+              for (Json& result : json["results"])
+                for (Json& partition : result["partitions"])
+                  if (peer.numbers["initializations"] > 1) partition.erase("leaderEpoch");
+              peer.note(normalized(peer, json));
             }};
   }
 

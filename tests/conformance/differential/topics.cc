@@ -1,6 +1,5 @@
 #include "conformance/differential/topics.h"
 
-#include <fmt/format.h>
 #include <unistd.h>
 
 #include <algorithm>
@@ -10,7 +9,6 @@
 #include "protocol/10_find_coordinator.h"
 #include "protocol/19_create_topics.h"
 #include "protocol/20_delete_topics.h"
-#include "record/batch.h"
 #include "record/batch_builder.h"
 
 namespace klamm::differential {
@@ -112,19 +110,6 @@ std::int32_t leaderEpoch(Peer& peer, const std::string& topic) {
   const auto response = peer.call(request, 12);
   const auto& partitions = response.topics.front().partitions;
   return partitions.empty() ? -1 : partitions.front().leaderEpoch;
-}
-
-Json batchesOf(const Buffer& records, std::int64_t& next) {
-  Json batches = Json::array();
-  record::BatchReader reader(records);
-  for (;;) {
-    const auto batch = reader.next();
-    if (!batch) return "damaged: " + batch.error().message();
-    if (!*batch) break;
-    next = (*batch)->header().nextOffset();
-    batches.push_back(fmt::format("{}..{}", (*batch)->header().baseOffset, next - 1));
-  }
-  return batches;
 }
 
 Buffer makeBatch(const std::vector<std::int64_t>& timestamps, std::size_t valueSize, compress::CompressionType codec,

@@ -32,8 +32,6 @@ protocol::InitProducerIdResponse initProducer(Peer& peer);
 /// Returns the current leader epoch of the topic's partitions.
 [[nodiscard]] std::int32_t leaderEpoch(Peer& peer, const std::string& topic);
 
-/// Lists the offsets of each whole batch. Sets `next` to the offset after the last one.
-[[nodiscard]] Json batchesOf(const Buffer& records, std::int64_t& next);
 /// Builds a batch with these timestamps and optional keys. Each value has `valueSize` bytes.
 [[nodiscard]] Buffer makeBatch(const std::vector<std::int64_t>& timestamps, std::size_t valueSize,
                                compress::CompressionType codec = compress::CompressionType::None,

@@ -231,7 +231,8 @@ class Requests:
         member = dict(groupId=self.rng.choice(SHARE_GROUPS), memberId="m")
         self.cluster.user("root").call("ShareFetch", 1, **member)
         partitions = [dict(acknowledgementBatches=[dict(acknowledgeTypes=[1])])]
-        topics = [dict(topicId=self.id_of(name), partitions=partitions) for name in self.names()]
+        # For an unknown topic id, see docs/deviations.md.
+        topics = [dict(topicId=self.id_of(name), partitions=partitions) for name in self.rng.sample(NAMES, 2)]
         return dict(**member, shareSessionEpoch=1, topics=topics)
 
     ShareFetch = ShareAcknowledge

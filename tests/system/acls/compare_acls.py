@@ -13,7 +13,7 @@ from klammtest import kafka, stress
 from klammtest.messages import NO_ID, parse_response
 from klammtest.wire import ProtocolError
 
-from acl_cluster import DENIALS, KafkaWithAcls, KlammWithAcls, errors_in
+from acl_cluster import DENIALS, TOPIC_DENIED, KafkaWithAcls, KlammWithAcls, errors_in
 from acl_requests import OPEN, SOURCES, Requests, random_acl, restore
 
 RUNS_PER_ROUND = 10
@@ -62,6 +62,9 @@ def outcome(cluster, seed, user, source, role, name, version):
         name, response = "CreateTopics", parse_response("CreateTopics", 7, response["responseData"])
     for topic in response["topics"] if name == "CreateTopics" else []:
         topic.pop("topicId", None)  # random
+    for topic in response["responses"] if name == "AlterShareGroupOffsets" else []:
+        if isinstance(cluster, KafkaWithAcls) and TOPIC_DENIED in errors_in(topic):
+            topic["topicId"] = NO_ID  # see docs/deviations.md
     is_denied = bool(set(errors_in(response)) & set(DENIALS))
     if name in COARSE or (name, role) == ("Fetch", "controller"):
         return request, {("denied", is_denied)}, is_denied

@@ -53,7 +53,7 @@ std::int64_t ShareGroup::metadataHash(const image::ClusterImage& image) const {
   std::uint64_t hash = subscriptionsHash_;
   for (const auto& [name, members] : subscribers_)
     if (const image::TopicImage* topic = image.topic(name))
-      hash += (std::hash<Uuid>()(topic->id) | 1) * (initialized(topic).size() + 1);
+      hash += (std::hash<Uuid>()(topic->id) | 1) * (initialized(topic).size() + topic->partitions.size());
   return static_cast<std::int64_t>(hash);
 }
 

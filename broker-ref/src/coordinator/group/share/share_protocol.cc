@@ -186,6 +186,7 @@ protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(con
 Status ShareProtocol::begin(StateChange& change, Step& step) {
   const bool isReset = change.kind == StateChange::Kind::Reset;
   KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(change.groupId, isReset));
+  if (found == nullptr && change.partitions.empty()) return {};
   const ShareGroup empty(change.groupId);
   const ShareGroup& group = found != nullptr ? *found : empty;
   if (change.kind != StateChange::Kind::Initialize && !group.members().empty()) return fail(ErrorCode::NonEmptyGroup);
@@ -205,6 +206,7 @@ Status ShareProtocol::begin(StateChange& change, Step& step) {
 }
 
 Status ShareProtocol::finish(const StateChange& change, Step& step) {
+  if (change.kind == StateChange::Kind::Reset && change.partitions.empty()) return {};
   KLAMM_TRY_ASSIGN(const ShareGroup* const group, find(change.groupId));
   if (change.kind == StateChange::Kind::DeleteGroup) {
     if (!group->members().empty()) return fail(ErrorCode::NonEmptyGroup);
