@@ -118,13 +118,15 @@ bool SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, cons
                                   [&](const auto& one) { return isFree(one.second) && one.second.deliveries >= late; });
   if (isLate && taken > 0) return false;
   std::int64_t most = demand.isRecordLimit ? demand.maxRecords : INT64_MAX;
+  std::int64_t part = 0;  // as in Kafka, the first late record sets it, and it binds only if it is not reached yet
   for (const std::size_t earlier = out.size(); range->first < end; ++range) {
     auto& [first, records] = *range;
     if (!isFree(records)) continue;
-    if (limit > 2 && records.deliveries >= limit - 1)
-      most = 1;
-    else if (records.deliveries >= late)
-      most = std::clamp<std::int64_t>(records.batchSize >> std::min(records.deliveries - late + 1, limit), 1, most);
+    if (limit > 2 && records.deliveries >= limit - 1) most = 1;
+    if (records.deliveries >= late && part == 0) {
+      part = std::max<std::int64_t>(records.batchSize >> std::min(records.deliveries - late + 1, limit), 1);
+      if (part > taken) most = std::min(most, part);
+    }
     const std::int64_t count = std::min(std::min(endOf(range), end) - first, most - taken);
     if (count <= 0) break;
     split(first + count);

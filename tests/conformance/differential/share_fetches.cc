@@ -246,8 +246,8 @@ class ShareFetchSteps {
 
   [[nodiscard]] std::vector<Step> make() {
     const std::map<std::string, std::string> settings = {
-        {"share.delivery.count.limit", std::to_string(chance_.between(2, 6))},
-        {"share.isolation.level", chance_.percent(70) ? "read_committed" : "read_uncommitted"},
+        {"share.delivery.count.limit", std::to_string(theme_ == Theme::ReadCommitted ? 2 : chance_.between(2, 6))},
+        {"share.isolation.level", theme_ == Theme::ReadCommitted ? "read_committed" : "read_uncommitted"},
         {"share.partition.max.record.locks", theme_ == Theme::FewLocks ? "100" : "2000"},
         {"share.record.lock.duration.ms", "60000"},
         {"share.renew.acknowledge.enable", chance_.percent(80) ? "true" : "false"}};
@@ -263,7 +263,8 @@ class ShareFetchSteps {
     Releases,       ///< records reach the delivery limit
     TwoPartitions,  ///< fetches have no limits, since the order of the partitions is free
     FewLocks,
-    Transactions,
+    ReadUncommitted,
+    ReadCommitted,  ///< fetches have no limits and never shrink, since Kafka counts aborted records towards them
     Deletions,
   };
 
@@ -290,6 +291,7 @@ class ShareFetchSteps {
       if (chance_.percent(3)) plan.partition = 7;
       return plan;
     }
+    if (theme_ == Theme::ReadCommitted) return plan;
     plan.maxRecords = chance_.oneOf<std::int32_t>({0, 1, 2, 3, 5, 8, 20, kPlenty, kPlenty, kPlenty});
     if (chance_.percent(10)) plan.maxBytes = chance_.oneOf<std::int32_t>({0, 1, 250});
     return plan;
@@ -311,22 +313,23 @@ class ShareFetchSteps {
 
   Step changeLog() {
     const auto records = static_cast<std::size_t>(chance_.between(1, theme_ == Theme::FewLocks ? 70 : 10));
-    if (theme_ == Theme::Transactions && chance_.percent(65)) {
+    if ((theme_ == Theme::ReadUncommitted || theme_ == Theme::ReadCommitted) && chance_.percent(65)) {
       const bool commits = chance_.percent(40);
       return {fmt::format("a transaction begins with {} records, or {}", records, commits ? "commits" : "aborts"),
               [=](Peer& peer) { toggleTransaction(peer, records, commits); }};
     }
     if (theme_ == Theme::Deletions && chance_.percent(30)) {
-      const std::int64_t offset = chance_.between(produced_ / 2, produced_);
+      const std::int64_t offset = chance_.oneOf(batchEnds_);  // inside a batch, see docs/deviations.md
       return {fmt::format("the records before offset {} are deleted", offset), [=](Peer& peer) {
                 compareCall(peer, protocol::DeleteRecordsRequest{{{peer.name("t1"), {{0, offset}}}}, 10'000}, 2);
                 peer.numbers["skips"] = 2;
               }};
     }
     const std::int32_t index = partition();
-    produced_ += static_cast<std::int64_t>(records);
+    batchEnds_.push_back(batchEnds_.back() + static_cast<std::int64_t>(records));
     return {fmt::format("t1-{} gets a batch of {} records", index, records),
-            [=](Peer& peer) { produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), 12); }};
+            [=](Peer& peer) { produce(peer, "t1", index, makeBatch(std::vector<std::int64_t>(records, 1), 1), 12); },
+            theme_ == Theme::Deletions};
   }
 
   Step disconnect() {
@@ -339,6 +342,7 @@ class ShareFetchSteps {
 
   static Step describeLag() {
     return {"a tool describes the lag", [](Peer& peer) {
+              if (peer.numbers.contains("skips")) return;  // Kafka counts skipped records until its next write
               auto response = startOffsets(peer);
               // Kafka stores a new start offset only with the next write.
               for (auto& partition : response.groups.at(0).topics.at(0).partitions) partition.startOffset = 0;
@@ -347,9 +351,9 @@ class ShareFetchSteps {
   }
 
   Chance chance_;
-  const Theme theme_ = static_cast<Theme>(chance_.between(0, 5));
+  const Theme theme_ = static_cast<Theme>(chance_.between(0, 6));
   const std::uint64_t recordLimitPercent_ = chance_.oneOf<std::uint64_t>({0, 50, 100});
-  std::int64_t produced_ = 1;
+  std::vector<std::int64_t> batchEnds_ = {1};
 };
 
 }  // namespace

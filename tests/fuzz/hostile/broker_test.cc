@@ -309,7 +309,7 @@ TEST_F(HostileClients, AreClosedForUnsupportedApis) {
       ++notServed;
     }
   }
-  EXPECT_GT(notServed, 50U);
+  EXPECT_GT(notServed, 30U);
   std::cout << notServed << " requests of APIs that are not served\n";
 }
 

@@ -408,14 +408,12 @@ TEST_F(EveryVersion, OfShareGroups) {
   EXPECT_EQ(errorOf(sendAll<WriteShareGroupStateRequest>(name)), ErrorCode::None);
   EXPECT_EQ(errorOf(sendAll<ReadShareGroupStateSummaryRequest>(name)), ErrorCode::None);
   EXPECT_EQ(errorOf(sendAll<DeleteShareGroupStateRequest>(name)), ErrorCode::None);
-  std::int32_t epoch = 0;
   const auto inSession = [&](auto& request, std::int16_t version) {
     name(request, version);
     request.memberId = "m";
-    request.shareSessionEpoch = epoch++;
   };
   EXPECT_EQ(sendAll<ShareFetchRequest>(inSession).errorCode, ErrorCode::None);
-  EXPECT_EQ(sendAll<ShareAcknowledgeRequest>(inSession).errorCode, ErrorCode::None);
+  EXPECT_EQ(sendAll<ShareAcknowledgeRequest>(inSession).errorCode, ErrorCode::InvalidShareSessionEpoch);
   sendAll<DeleteShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t"}}}; });
   sendAll<ShareGroupHeartbeatRequest>(
       [](auto& request, std::int16_t) { request = {"s", "m", 0, {}, std::vector<std::string>{"t"}}; });

@@ -53,7 +53,7 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
     rejected.memberId = request.memberId;
     // Only a new member may create a group. If the request has a member id, its group no longer exists.
     if (groups_.contains(groupId))
-      rejected.errorCode = ErrorCode::InconsistentGroupProtocol;  // a share group
+      rejected = {.errorCode = ErrorCode::InconsistentGroupProtocol};  // a share group
     else if (!request.memberId.empty())
       rejected.errorCode = ErrorCode::UnknownMemberId;
     else if (groups_.size() >= config_.maxGroups)
