@@ -77,6 +77,14 @@ TEST_F(ShareFetch, LatestSkipsTheRecordsBeforeTheFirstFetch) {
   EXPECT_GT(std::stoi(ranges), 10);
 }
 
+TEST_F(ShareFetch, SkipsDeletedRecords) {
+  startWithTen();
+  ASSERT_EQ(acquire(a_), "0-9#1");
+  appendBatch(10);
+  ASSERT_EQ(deleteBefore(13).errorCode, ErrorCode::None);
+  EXPECT_EQ(acquire(b_), isKafka() ? "10-19#1" : "13-19#1");  // see docs/deviations.md
+}
+
 TEST_F(ShareFetch, ByDurationSkipsOlderRecords) {
   configure("share.auto.offset.reset", "by_duration:PT1H");
   append(nowMillis() - 7'200'000);

@@ -22,6 +22,14 @@ TEST_F(ShareGroupOffsets, ChangeOnlyWhileTheGroupIsEmpty) {
   EXPECT_EQ(progress().startOffset, -1);
 }
 
+TEST_F(ShareGroupOffsets, DescribesAStartPastTheEndAndAMissingPartition) {
+  startWithTen();
+  ASSERT_EQ(setStart(15), ErrorCode::None);
+  EXPECT_EQ(progress().lag, isKafka() ? -5 : 0);  // see docs/deviations.md
+  if (isKafka()) return;
+  EXPECT_EQ(progress(9).startOffset, -1);
+}
+
 TEST_F(ShareGroupOffsets, AResetDeliversAcceptedRecordsAgain) {
   startWithTen();
   ASSERT_EQ(acquire(a_), "0-9#1");

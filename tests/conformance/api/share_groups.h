@@ -61,9 +61,9 @@ class ShareGroups : public Transactions {
     appendBatch(10);
     EXPECT_TRUE(eventually([&] { return setStart(0) == ErrorCode::None; }));
   }
-  auto progress() {
+  auto progress(std::int32_t partition = 0) {
     protocol::DescribeShareGroupOffsetsRequest request{{{group_}}};
-    request.groups[0].topics.emplace().push_back({topic_, {0}});
+    request.groups[0].topics.emplace().push_back({topic_, {partition}});
     return client_.call(request, 1).groups.at(0).topics.at(0).partitions.at(0);
   }
 

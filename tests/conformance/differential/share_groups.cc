@@ -55,13 +55,15 @@ void awaitShareStates(Peer& peer) {
   });
 }
 
-/// Only our broker raises the group epoch for a reset: see docs/deviations.md.
+/// Counts from the first member's join. The epochs of an empty group differ: see docs/deviations.md.
 std::int32_t comparedEpoch(const Peer& peer, std::int32_t epoch) {
-  return peer.numbers.contains("reset") ? std::min(epoch, 1) : epoch;
+  return epoch <= 0 ? epoch : epoch + 1 - static_cast<std::int32_t>(peer.number("first epoch", 0));
 }
 
 void sendShareBeat(Peer& peer, const Member& who, const ShareBeat& request) {
+  const bool isFirst = shareMembers(peer).empty();
   const auto response = peer.call(request, 1);
+  if (isFirst) peer.numbers["first epoch"] = response.memberEpoch;
   Json json = jsonOf(response, 1);
   json["memberEpoch"] = comparedEpoch(peer, response.memberEpoch);
   peer.numbers[who.key("generation")] = std::max(response.memberEpoch, 0);
@@ -88,7 +90,8 @@ void describeShareGroup(Peer& peer, const protocol::ShareGroupDescribeRequest& r
   }
   Json json = jsonOf(response, 1);
   for (const char* key : {"groupEpoch", "assignmentEpoch"})
-    json["groups"][0][key] = comparedEpoch(peer, json["groups"][0][key].get<std::int32_t>());
+    json["groups"][0][key] =
+        group.members.empty() ? 0 : comparedEpoch(peer, json["groups"][0][key].get<std::int32_t>());
   if (isSettled) json["assigned"] = assigned;
   peer.note(normalized(peer, json));
 }
@@ -227,7 +230,6 @@ class ShareGroupSteps final : public GroupSteps {
                 request.topics.push_back({peer.name(topic)});
                 for (const std::int32_t index : indexes) request.topics.back().partitions.push_back({index, offset});
               }
-              if (word != "g1" || shareMembers(peer).empty()) peer.numbers["reset"] = 1;
               compareCall(peer, request, 0);
             }};
   }

@@ -280,8 +280,8 @@ TEST_F(RequestMemory, IsProportionalWhenSharePartitionsHaveALongGroupId) {
     fetch.topics[0].partitions.push_back({partition});
   }
   expectProportional(reset, 0);
-  retry([&] { return call(reset, 0).errorCode; });
   expectProportional(fetch, 2);
+  reset.topics[0].partitions.resize(1);
   const MemoryWatch watch;
   node_.reset();
   start();

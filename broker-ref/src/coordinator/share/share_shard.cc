@@ -117,7 +117,10 @@ void ShareShard::replay(const ShareStateRecord& record, std::int64_t) {
   if (!record.value) {
     entries_.erase(record.key);
   } else if (!record.isUpdate) {
-    entries_[record.key] = {*record.value};
+    // Each loaded record has its own copy of the group id, which may be long.
+    const auto first = entries_.lower_bound({record.key.group, {}});
+    const bool isKnown = first != entries_.end() && first->first.group == record.key.group;
+    entries_[{(isKnown ? first->first : record.key).group, record.key.partition}] = {*record.value};
   } else if (const auto found = entries_.find(record.key); found != entries_.end()) {  // else a snapshot follows
     applyUpdate(*record.value, found->second.state);
     ++found->second.updates;
