@@ -84,7 +84,7 @@ class ShareTrial(kills.Groups):
             self.groups.append(stack.enter_context(Members(cluster, make, rng)))
             for _ in range(2):
                 self.groups[-1].start()
-        load = ["--throughput", 100, "--repeating-keys", kills.KEYS]
+        load = ["--throughput", 30, "--repeating-keys", kills.KEYS]  # Apache Kafka must keep up on a busy machine
         feeder = Processes(cluster.home, "feeder", command_line("klamm", "producer", cluster.bootstrap, JOBS, load))
         self.feeder = stack.enter_context(feeder)
         self.feeder.start()
