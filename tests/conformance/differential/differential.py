@@ -25,6 +25,7 @@ group.consumer.assignment.interval.ms=0
 group.consumer.session.timeout.ms=300000
 group.consumer.max.session.timeout.ms=300000
 group.consumer.heartbeat.interval.ms=5000
+group.share.assignment.interval.ms=0
 share.coordinator.append.linger.ms=0
 log.retention.minutes=10080
 log.roll.hours=168

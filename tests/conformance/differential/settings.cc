@@ -77,11 +77,12 @@ Verdict checkVerdicts(const Json& ours, const Json& kafkas) {
   return ours["validateOnly"] == true && isListed ? Verdict::Same : Verdict::Different;
 }
 
-/// Klamm has lower defaults for two keys of consumer groups.
+/// Klamm has lower defaults for two keys of consumer groups and of share groups.
 void dropOwnDefaults(std::vector<protocol::DescribeConfigsResponse::DescribeConfigsSynonym>& synonyms) {
   std::erase_if(synonyms, [](const auto& one) {
     return one.source == kDefaultSource &&
-           containsAny(one.name, {"consumer.assignment.interval", "consumer.heartbeat.interval"});
+           containsAny(one.name, {"consumer.assignment.interval", "consumer.heartbeat.interval",
+                                  "share.assignment.interval", "share.heartbeat.interval"});
   });
 }
 
@@ -333,7 +334,10 @@ Suite settingsSuite() {
           .cleanUp = resetBrokers,
           .check = checkVerdicts,
           // As in Apache Kafka's file, so that the sources agree.
-          .config = {{"log.cleaner.backoff.ms", "50"},
+          .config = {{"group.share.assignment.interval.ms", "0"},
+                     {"group.share.heartbeat.interval.ms", "500"},
+                     {"group.share.min.record.lock.duration.ms", "1000"},
+                     {"log.cleaner.backoff.ms", "50"},
                      {"log.retention.minutes", "10080"},
                      {"log.roll.hours", "168"},
                      {"log.segment.delete.delay.ms", "1000"},
