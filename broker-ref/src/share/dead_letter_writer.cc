@@ -8,6 +8,35 @@
 #include "record/batch_builder.h"
 
 namespace klamm::broker::share {
+namespace {
+
+constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
+
+/// Reads records in ascending order, and decompresses each batch once.
+struct Originals {
+  /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
+  record::RecordView at(std::int64_t offset) {
+    if (offset < log.logStartOffset()) return {};
+    if (offset >= batchEnd) {
+      (void)log.forEachBatch(offset, [this](const record::RecordBatchView& batch) {
+        batchEnd = batch.header().lastOffset() + 1;
+        records = batch.records(kMaxDecompressed).value_or(record::RecordReader());
+        current.offset = batch.header().isControl() ? INT64_MAX : -1;
+        return Status(fail(ErrorCode::Cancelled));
+      });
+    }
+    while (current.offset < offset)
+      if (!records.next(current)) current.offset = INT64_MAX;
+    return current.offset == offset ? current : record::RecordView();
+  }
+
+  log::PartitionLog& log;
+  std::int64_t batchEnd = 0;
+  record::RecordReader records = {};
+  record::RecordView current{.offset = -1};
+};
+
+}  // namespace
 
 Result<const image::TopicImage*> DeadLetterWriter::findTopic() {
   constexpr char kEnable[] = "errors.deadletterqueue.group.enable";
@@ -34,49 +63,42 @@ Result<const image::TopicImage*> DeadLetterWriter::findTopic() {
   return fail(ErrorCode::UnknownTopicOrPartition, "it could not be created");
 }
 
-/// A record that is gone, unreadable or too large for the topic gets a dead letter without its key and value.
 Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBytes) {
-  constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
-  record::RecordReader originals;
-  if (settings_.copiesDeadLetters) {
-    (void)source.log().forEachBatch(std::max(letters_.first, source.logStartOffset()),
-                                    [&](const record::RecordBatchView& batch) {
-                                      letters_.end = std::min(letters_.end, batch.header().lastOffset() + 1);
-                                      if (!batch.header().isControl())
-                                        originals = batch.records(kMaxDecompressed).value_or(record::RecordReader());
-                                      return Status(fail(ErrorCode::Cancelled));
-                                    });
-  }
+  const TimePoint until = environment_.loop.now() + coordinator::kTurn;
   const std::string partition = std::to_string(key_.partition.index);
-  const std::string deliveries = std::to_string(letters_.deliveries);
-  const std::string_view cause =
-      letters_.wereRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.";
+  Originals originals{source.log()};
   record::BatchBuilder builder;
-  record::RecordView original{.offset = -1};
-  for (std::int64_t offset = letters_.first; offset < letters_.end; ++offset) {
-    while (original.offset < offset)
-      if (!originals.next(original)) original.offset = INT64_MAX;
-    const std::string number = std::to_string(offset);
-    const Header headers[] = {{"__dlq.errors.topic", asBytes(source.topicPartition().topic)},
-                              {"__dlq.errors.partition", asBytes(partition)},
-                              {"__dlq.errors.offset", asBytes(number)},
-                              {"__dlq.errors.group", asBytes(key_.group.text())},
-                              {"__dlq.errors.delivery.count", asBytes(deliveries)},
-                              {"__dlq.errors.message", asBytes(cause)}};
-    const bool isCopied =
-        original.offset == offset && offset >= source.logStartOffset() &&
-        record::BatchHeader::kSize + record::maxRecordSize(original.key, original.value, headers) <= maxBytes;
-    const record::RecordView copy = isCopied ? original : record::RecordView();
-    if (!builder.hasRoomFor(record::maxRecordSize(copy.key, copy.value, headers), std::min(maxBytes, kMaxDecompressed)))
-      break;
-    if (!builder.append(environment_.loop.clock().wallMillis(), copy.key, copy.value, headers))
-      return fail(ErrorCode::MessageTooLarge);
+  bool hasKeys = false;
+  for (const DeadLetters& letters : letters_) {
+    const std::string deliveries = std::to_string(letters.deliveries);
+    const std::string_view cause =
+        letters.wereRejected ? "Offset rejected by client." : "Offset delivery count exceeded the threshold.";
+    for (std::int64_t offset = letters.first; offset < letters.end; ++offset) {
+      const std::string number = std::to_string(offset);
+      const Header headers[] = {{"__dlq.errors.topic", asBytes(source.topicPartition().topic)},
+                                {"__dlq.errors.partition", asBytes(partition)},
+                                {"__dlq.errors.offset", asBytes(number)},
+                                {"__dlq.errors.group", asBytes(key_.group.text())},
+                                {"__dlq.errors.delivery.count", asBytes(deliveries)},
+                                {"__dlq.errors.message", asBytes(cause)}};
+      record::RecordView copy = settings_.copiesDeadLetters ? originals.at(offset) : record::RecordView();
+      if (record::BatchHeader::kSize + record::maxRecordSize(copy.key, copy.value, headers) > maxBytes) copy = {};
+      const bool fits = builder.hasRoomFor(record::maxRecordSize(copy.key, copy.value, headers), maxBytes);
+      // A compacted topic rejects a whole batch for one record without a key.
+      if (!builder.empty() && (!fits || hasKeys != copy.key.has_value() || environment_.loop.now() >= until)) {
+        batchEnd_ = offset;
+        return builder.close({});
+      }
+      hasKeys = copy.key.has_value();
+      if (!builder.append(environment_.loop.clock().wallMillis(), copy.key, copy.value, headers))
+        return fail(ErrorCode::MessageTooLarge);
+    }
   }
-  letters_.end = letters_.first + builder.count();
   return builder.close({});
 }
 
 Status DeadLetterWriter::send() {
+  batchEnd_ = letters_.back().end;
   Partition* source = environment_.replicas.find(key_.partition.topic, key_.partition.index);
   if (source == nullptr) return fail(ErrorCode::NotLeaderOrFollower);
   KLAMM_TRY_ASSIGN(const image::TopicImage* const topic, findTopic());
@@ -86,6 +108,7 @@ Status DeadLetterWriter::send() {
   const auto index = static_cast<std::int32_t>(key_.partition.index % std::ssize(topic->partitions));
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
   const auto timeout = static_cast<std::int32_t>(environment_.config.number("share.coordinator.write.timeout.ms"));
+  if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
   if (leader == environment_.brokerId) {
     environment_.replicas.append({topic->name, index}, batch, {.timeout = Millis(timeout), .topicId = topic->id},
                                  lifetime_.guard([this](const log::AppendResult& result) { finish(result.error); }));
@@ -106,11 +129,17 @@ void DeadLetterWriter::finish(const Error& error) {
   const TimePoint now = environment_.loop.now();
   if (error.retriable() && now < deadline_) return attempts_.runBy(now + kRetryDelay);
   if (error) {
-    environment_.log.error("share partition {}: offsets {} to {} are archived without dead letters in '{}': {}",
-                           shortened(key_.toString()), letters_.first, letters_.end - 1,
-                           shortened(settings_.deadLetterTopic), error.message());
+    environment_.log.error(
+        "share partition {}: the dead letters between offsets {} and {} cannot be written to '{}': {}",
+        shortened(key_.toString()), letters_.front().first, batchEnd_ - 1, shortened(settings_.deadLetterTopic),
+        error.message());
+  } else {
+    deadline_ = now + kPatience;
   }
-  (void)environment_.loop.post(lifetime_.guard([this] { std::exchange(done_, {})(letters_); }));
+  std::erase_if(letters_, [this](const DeadLetters& letters) { return letters.end <= batchEnd_; });
+  if (letters_.empty()) return (void)environment_.loop.post(lifetime_.guard([this] { std::exchange(done_, {})(); }));
+  letters_.front().first = std::max(letters_.front().first, batchEnd_);
+  attempts_.post();
 }
 
 }  // namespace klamm::broker::share

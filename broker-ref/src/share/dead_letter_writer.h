@@ -6,29 +6,37 @@
 
 namespace klamm::broker::share {
 
-/// Writes one batch, and retries it for up to 30 seconds. Destroying it abandons the work. Threading: the loop.
+/// Writes one batch at a time. It stops retrying after 30 seconds without a success, because the records hold back
+/// their share partition. Destroying it abandons the work. Threading: the loop.
 class DeadLetterWriter {
  public:
-  /// `done` gets the leading letters that were written or given up, and may destroy the writer.
+  /// Calls `done`, which may destroy the writer, once all letters are written or given up.
   DeadLetterWriter(const Environment& environment, const ShareKey& key, const ShareSettings& settings,
-                   DeadLetters letters, std::function<void(DeadLetters)> done)
-      : environment_(environment), key_(key), settings_(settings), letters_(letters), done_(std::move(done)) {
+                   std::vector<DeadLetters> letters, std::function<void()> done)
+      : environment_(environment),
+        key_(key),
+        settings_(settings),
+        letters_(std::move(letters)),
+        done_(std::move(done)) {
     attempts_.post();
   }
 
  private:
+  static constexpr Millis kPatience{30'000};
+
   [[nodiscard]] Status send();
   [[nodiscard]] Result<const image::TopicImage*> findTopic();
-  /// Shortens letters_ to those that fit.
+  /// Lowers batchEnd_ to the first letter that it leaves out.
   [[nodiscard]] Result<Buffer> buildBatch(Partition& source, std::size_t maxBytes);
   void finish(const Error& error);
 
   const Environment& environment_;
   const ShareKey& key_;
   const ShareSettings& settings_;
-  DeadLetters letters_;
-  std::function<void(DeadLetters)> done_;
-  TimePoint deadline_ = environment_.loop.now() + Millis(30'000);
+  std::vector<DeadLetters> letters_;  ///< those that remain, ascending
+  std::int64_t batchEnd_ = 0;
+  std::function<void()> done_;
+  TimePoint deadline_ = environment_.loop.now() + kPatience;
   TimePoint nextCreation_ = {};
   Deferred attempts_{environment_.loop, [this] {
                        if (const Status sent = send(); !sent) finish(sent.error());

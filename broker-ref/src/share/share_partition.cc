@@ -204,11 +204,12 @@ Millis SharePartition::expireLocks(Millis now) {
   return nextExpiry_;
 }
 
-std::optional<DeadLetters> SharePartition::nextDeadLetters() const {
+std::vector<DeadLetters> SharePartition::deadLetters() const {
+  std::vector<DeadLetters> due;
   for (auto range = ranges_.begin(); range != ranges_.end(); ++range)
     if (range->second.state == RecordState::Archiving && range->second.change <= lastStored_)
-      return DeadLetters{range->first, endOf(range), range->second.deliveries, range->second.wasRejected};
-  return std::nullopt;
+      due.push_back({range->first, endOf(range), range->second.deliveries, range->second.wasRejected});
+  return due;
 }
 
 void SharePartition::finishArchiving(const DeadLetters& letters) {

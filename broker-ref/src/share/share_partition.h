@@ -2,7 +2,6 @@
 // Which records of one partition a share group has been given, and what became of them.
 
 #include <map>
-#include <optional>
 #include <span>
 #include <string>
 #include <vector>
@@ -88,7 +87,7 @@ class SharePartition {
   /// Releases the records whose locks have run out, and returns when to call it again.
   Millis expireLocks(Millis now);
 
-  [[nodiscard]] std::optional<DeadLetters> nextDeadLetters() const;
+  [[nodiscard]] std::vector<DeadLetters> deadLetters() const;
   void finishArchiving(const DeadLetters& letters);
 
   /// Each change gets the next number.

@@ -158,9 +158,9 @@ void SharePartitionDriver::drive() {
   const TimePoint now = environment_.loop.now();
   const Millis expiry = core_ ? core_->expireLocks(lockTime()) : Millis::max();
   if (expiry != Millis::max()) timer_.runBy(now + (expiry - lockTime()));
-  if (const auto letters = core_ && !deadLetters_ ? core_->nextDeadLetters() : std::nullopt) {
-    deadLetters_.emplace(environment_, key_, settings_, *letters, [this](DeadLetters written) {
-      core_->finishArchiving(written);
+  if (const auto due = core_ && !deadLetters_ ? core_->deadLetters() : std::vector<DeadLetters>(); !due.empty()) {
+    deadLetters_.emplace(environment_, key_, settings_, due, [this, due] {
+      for (const DeadLetters& letters : due) core_->finishArchiving(letters);
       deadLetters_.reset();
       drive();
     });

@@ -85,6 +85,24 @@ TEST(ShareFaults, ALockOnADeletedRecordDoesNotHoldThePartitionBack) {
   EXPECT_EQ(take(other), "2500#1");
 }
 
+TEST(ShareFaults, ADeadLetterThatTheTopicRejectsSparesItsNeighbours) {
+  Embedded kafka = startQueue(1);  // without a key
+  kafka.produce("jobs", {"a", "accepted", std::string(1'900, 'x'), "b"}, {.key = "k"});
+  kafka.produce("jobs", {"c"}, {.key = "k"});
+  kafka.createTopic("dlq.jobs", {.configs = {{"errors.deadletterqueue.group.enable", "true"},
+                                             {"cleanup.policy", "compact"},
+                                             {"max.message.bytes", "2000"}}});
+  const std::vector<AlterConfigOp> settings = {{"errors.deadletterqueue.topic.name", "dlq.jobs"},
+                                               {"errors.deadletterqueue.copy.record.enable", "true"}};
+  Admin(kafka.clientConfig()).incrementalAlterConfigs({{{ConfigResource::Type::Group, "g"}, settings}}).all.get();
+  Worker worker(kafka.clientConfig().set("group.id", "g").set("share.acknowledgement.mode", "explicit"));
+  worker.subscribe({"jobs"});
+  for (const auto& job : worker.poll(20s))
+    worker.acknowledge(job, job.offset == 2 ? AcknowledgeType::Accept : AcknowledgeType::Reject);
+  EXPECT_EQ(commit(worker), ErrorCode::None);
+  EXPECT_EQ(kafka.values("dlq.jobs", {.atLeast = 3}), (Values{"a", "b", "c"}));
+}
+
 class ShareCluster : public ClusterTest {};
 
 TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {

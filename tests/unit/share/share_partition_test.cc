@@ -102,11 +102,11 @@ TEST_F(SharePartitionTest, TheNextLeaderDeliversTheGapsAndResumesDeadLetters) {
   log = {{0, 5}, {5, 10}, {10, 20}, {20, 30}};
   EXPECT_EQ(fetch(20), "0-19#1");
   EXPECT_EQ(acknowledge({{10, 18, {kAccept}}, {19, 19, {kReject}}}), ErrorCode::None);
-  EXPECT_FALSE(core->nextDeadLetters());
+  EXPECT_TRUE(core->deadLetters().empty());
   moveLeader();
   EXPECT_EQ(fetch(1), "0-4#1");
   EXPECT_EQ(fetch(), "5-9#1 20-29#1");
-  core->finishArchiving(core->nextDeadLetters().value());
+  core->finishArchiving(core->deadLetters().at(0));
   EXPECT_EQ(core->pendingWrite().deliveryCompleteCount, 10);
 }
 
