@@ -10,7 +10,7 @@
 namespace klamm::admin {
 namespace {
 
-using ListRequest = protocol::DescribeShareGroupOffsetsRequest;
+using ShareQuery = protocol::DescribeShareGroupOffsetsRequest;
 using AlterRequest = protocol::AlterShareGroupOffsetsRequest;
 using DeleteRequest = protocol::DeleteShareGroupOffsetsRequest;
 
@@ -21,21 +21,21 @@ Error coordinatorError(ErrorCode code) {
   return isRetried ? Error(code) : Error();
 }
 
-ListRequest listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
-  ListRequest request;
+ShareQuery listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {
+  ShareQuery request;
   auto& entry = request.groups.emplace_back();
   entry.groupId = group;
   entry.topics.reset();
   if (!partitions) return request;
   auto& topics = entry.topics.emplace();
   for (const TopicPartition& one : std::set(partitions->begin(), partitions->end())) {
-    entryFor(topics, &ListRequest::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
+    entryFor(topics, &ShareQuery::DescribeShareGroupOffsetsRequestTopic::topicName, one.topic)
         .partitions.push_back(one.partition);
   }
   return request;
 }
 
-ShareGroupOffsets offsetsOf(const ListRequest::Response::DescribeShareGroupOffsetsResponseGroup& group) {
+ShareGroupOffsets offsetsOf(const ShareQuery::Response::DescribeShareGroupOffsetsResponseGroup& group) {
   ShareGroupOffsets offsets;
   for (const auto& topic : group.topics) {
     for (const auto& one : topic.partitions) {
@@ -60,19 +60,19 @@ void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<Top
   for (const auto& [group, partitions] : groups) gather->expect(group);
   for (const auto& [group, partitions] : groups) {
     auto spec =
-        specOf<ListRequest>("listShareGroupOffsets", Route::coordinatorOf(group).orAddress(options.address), options);
-    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ListRequest> { return request; };
+        specOf<ShareQuery>("listShareGroupOffsets", Route::coordinatorOf(group).orAddress(options.address), options);
+    spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ShareQuery> { return request; };
     spec.retriableError = [](const auto& response) {
       return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
     };
-    spec.done = [group = group, gather](Result<ListRequest::Response> response) {
+    spec.done = [group = group, gather](Result<ShareQuery::Response> response) {
       if (!response) return gather->fail(group, response.error());
       if (response->groups.empty()) return;
       const auto& found = response->groups.front();
       if (Error error = errorOf(found.errorCode, found.errorMessage)) return gather->fail(group, std::move(error));
       gather->set(group, offsetsOf(found));
     };
-    RoutedCall<ListRequest>::start(router_, std::move(spec));
+    RoutedCall<ShareQuery>::start(router_, std::move(spec));
   }
 }
 
