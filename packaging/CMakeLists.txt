@@ -10,7 +10,7 @@ set(KLAMM_SOVERSION 1)
 set(client_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
                   klamm_producer klamm_consumer klamm_admin klamm_processing)
 set(broker_layers klamm_work klamm_log klamm_raft klamm_config klamm_image klamm_controller klamm_replica klamm_coordinator
-                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_node klamm_http_server klamm_faults klamm_broker
+                  klamm_authentication klamm_server klamm_handlers klamm_replication klamm_share klamm_node klamm_http_server klamm_faults klamm_broker
                   klamm_explore)
 # The client layers that the broker depends on. The broker's shared library includes them.
 set(common_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
