@@ -394,6 +394,9 @@ TEST_F(EveryVersion, OfGroups) {
 }
 
 TEST_F(EveryVersion, OfShareGroups) {
+  Admin admin(Config{{"bootstrap.servers", broker->bootstrapServers()}});  // waits for the coordinators
+  admin.alterShareGroupOffsets("s", {{{"t", 1}, 1}}).all.get();
+  admin.listShareGroupOffsets({{"s", TopicPartitions{{"t", 0}}}}).all.get();
   sendAll<AlterShareGroupOffsetsRequest>([](auto& request, std::int16_t) { request = {"s", {{"t", {{1, 0}}}}}; });
   const auto offsets = sendAll<DescribeShareGroupOffsetsRequest>(
       [](auto& request, std::int16_t) { request.groups.push_back({"s", std::nullopt}); });

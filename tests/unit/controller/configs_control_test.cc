@@ -74,10 +74,10 @@ TEST_F(ConfigsControl, NamesEachChangeThatHasNoEffectOnce) {
 }
 
 TEST_F(ConfigsControl, NamesTheSettingsOfAGroupThatHaveNoEffect) {
-  for (const char* key : {"consumer.session.timeout.ms", "share.session.timeout.ms"})
+  for (const char* key : {"consumer.session.timeout.ms", "streams.session.timeout.ms"})
     ASSERT_EQ(alter({image::ConfigResourceType::Group, "g"}, kSet, key, "50000"), ErrorCode::None);
   EXPECT_EQ(warnings_,
-            std::vector<std::string>{"group g: these settings have no effect yet: share.session.timeout.ms=50000"});
+            std::vector<std::string>{"group g: these settings have no effect yet: streams.session.timeout.ms=50000"});
 }
 
 TEST_F(ConfigsControl, AGroupTakesItsLimitsAndDefaultsFromTheBroker) {

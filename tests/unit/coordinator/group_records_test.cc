@@ -65,9 +65,9 @@ TEST(GroupRecords, ANewGroupRecordMatchesKafkasBytes) {
 }
 
 TEST(GroupRecords, IgnoresUnsupportedRecordTypes) {
-  const auto shareGroup = deserialize(fromHex("000b0001670000"), fromHex("0000"));
-  ASSERT_TRUE(shareGroup);
-  EXPECT_FALSE(shareGroup->has_value());
+  const auto streamsGroup = deserialize(fromHex("00110001670000"), fromHex("0000"));
+  ASSERT_TRUE(streamsGroup);
+  EXPECT_FALSE(streamsGroup->has_value());
 }
 
 TEST(GroupRecords, DamagedBytesAreAnError) {
