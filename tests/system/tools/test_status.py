@@ -92,7 +92,8 @@ class StatusTest(harness.SystemTest):
         )
         plain = self.text("status", "--timeout", "30s")
         self.assertRegex(plain, r"\nstatus-compared +3 +\d +96  healthy\n")
-        self.assertRegex(plain, r"\nstatus-empty +Empty +0 +79  no-members\n")
+        # The type is shown if another test has left a share group.
+        self.assertRegex(plain, r"\nstatus-empty +(Classic +)?Empty +0 +79  no-members\n")
 
     def test_lag_names_an_open_transaction(self):
         name = "lag-blocked"
