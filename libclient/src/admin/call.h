@@ -229,7 +229,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
       if (router_.client().loop().now() - sentAt_ >= brokerTimeout_ && hasTimedOut(*response))
         return failed(node, Error(ErrorCode::RequestTimedOut, "the broker did not finish in time"));
     }
-    if (Error error = spec_.retriableError(*response)) return failed(node, std::move(error));
+    if (const Error error = spec_.retriableError(*response)) return failed(node, error);
     router_.report(spec_.name, node, {}, failingSince_);
     spec_.done(std::move(response));
   }
