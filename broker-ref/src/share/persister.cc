@@ -5,10 +5,10 @@ namespace klamm::broker::share {
 template <class Request>
 void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
   // A deletion has no epoch. If it were retried, it could remove the state that another group coordinator has created.
-  const Millis patience(std::is_same_v<Request, coordinator::DeleteState> ? 0 : 10'000);
+  const Millis retryFor(std::is_same_v<Request, coordinator::DeleteState> ? 0 : 10'000);
   const TimePoint now = environment_.loop.now();
   data.partition = key.partition.index;
-  queued_.emplace(now, std::make_shared<Call>(Call{key, std::move(data), std::move(done), now + patience}));
+  queued_.emplace(now, std::make_shared<Call>(Call{key, std::move(data), std::move(done), now + retryFor}));
   flusher_.post();
 }
 
