@@ -101,7 +101,7 @@ def check_find_package(installed, work):
         "find_package(klamm QUIET COMPONENTS streams)\nif(klamm_FOUND)\nmessage(FATAL_ERROR found)\nendif()\n"
         "if(NOT klamm_NOT_FOUND_MESSAGE MATCHES \"'streams'.*: client\")\n"
         'message(FATAL_ERROR "${klamm_NOT_FOUND_MESSAGE}")\nendif()\n'
-        "find_package(klamm 0.1 REQUIRED)\n"
+        "find_package(klamm REQUIRED)\n"
     )
     installed.configure(missing, missing / "build")
 

@@ -1,7 +1,7 @@
 # A project that knows nothing of Klamm's tree and uses what is installed.
 cmake_minimum_required(VERSION 3.25)
 project(downstream LANGUAGES CXX)
-find_package(klamm 0.1 REQUIRED COMPONENTS client serdes broker registry)
+find_package(klamm REQUIRED COMPONENTS client serdes broker registry)
 find_package(GTest REQUIRED)
 enable_testing()
 
