@@ -14,7 +14,8 @@ jobs:
     steps:
       - uses: actions/checkout@v4
       - name: Check that the tag is the project's version
-        run: grep -F "project(klamm VERSION ${GITHUB_REF_NAME#v} " CMakeLists.txt
+        run: test "$GITHUB_REF_NAME" = "v$(packaging/release.py version)"
+      - run: packaging/release.py check
 
   linux:
     needs: version
@@ -37,11 +38,14 @@ jobs:
           init-shell: none
       - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
       - run: ./dev test
-      - run: ./dev dist test
+      - run: ./dev release test
+      - name: Leave the files for all platforms to one runner
+        if: endsWith(matrix.runner, '-arm')
+        run: cd build/artifacts && rm "klamm-${GITHUB_REF_NAME#v}.tar.gz" NOTES.md SHA256SUMS
       - uses: actions/upload-artifact@v4
         with:
           name: ${{ matrix.runner }}
-          path: build/dist
+          path: build/artifacts
 
   macos:
     needs: version
@@ -68,7 +72,7 @@ jobs:
       - uses: actions/download-artifact@v4
         with:
           merge-multiple: true
-      - run: sha256sum klamm-* >SHA256SUMS
-      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --generate-notes klamm-* SHA256SUMS
+      - run: sha256sum -- *klamm* >SHA256SUMS
+      - run: gh release create "$GITHUB_REF_NAME" --repo "$GITHUB_REPOSITORY" --draft --verify-tag --notes-file NOTES.md ./*klamm* SHA256SUMS
         env:
           GH_TOKEN: ${{ github.token }}

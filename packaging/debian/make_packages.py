@@ -3,10 +3,12 @@
 
 usage: make_packages.py BUILD_FOLDER OUTPUT_FOLDER      needs dpkg-dev; not root
 """
+import email.utils
 import gzip
 import os
 import pathlib
 import re
+import runpy
 import shutil
 import subprocess
 import sys
@@ -14,9 +16,15 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
-CHANGELOG = (HERE / "changelog").read_text()
-VERSION = re.match(r"klamm \((.*)\)", CHANGELOG).group(1)
-MAINTAINER = re.search(r"^ -- (.*)  ", CHANGELOG, re.M).group(1)
+RELEASE = runpy.run_path(str(HERE.parent / "release.py"))
+VERSION = f"{RELEASE['VERSION']}-1"
+MAINTAINER = "Klamm maintainers <maintainers@klamm.invalid>"
+CHANGELOG = f"""klamm ({VERSION}) unstable; urgency=medium
+
+  * New upstream release; see changelog.gz.
+
+ -- {MAINTAINER}  {email.utils.format_datetime(RELEASE["latest_changes"]()[1])}
+"""
 
 # libklamm-dev depends on the libraries that the static libraries require.
 PACKAGES = {
@@ -100,6 +108,7 @@ def document(stage, name):
     folder.mkdir(parents=True)
     shutil.copy(HERE / "copyright", folder / "copyright")
     (folder / "changelog.Debian.gz").write_bytes(gzip.compress(CHANGELOG.encode(), 9, mtime=0))
+    (folder / "changelog.gz").write_bytes(gzip.compress((ROOT / "CHANGELOG.md").read_bytes(), 9, mtime=0))
     return folder
 
 

@@ -3,7 +3,8 @@
 
 usage: test_dist.py local BUILD_TREE   packs the build, and uses the wheel and the archive on this machine
        test_dist.py oldest FOLDER      checks the symbols of those in FOLDER, and uses them with glibc 2.28 and GCC 11
-       test_dist.py bare FOLDER        uses them on a bare Debian 12 and 13, then builds and runs the image
+       test_dist.py sources FOLDER     checks a release's checksums, and compiles and uses its source distribution
+       test_dist.py bare FOLDER        uses the binaries on a bare Debian 12 and 13, then builds and runs the image
        test_dist.py image FOLDER       only builds and runs the image
 
 The last two need root, debootstrap, mounts and Debian's mirror; otherwise they exit with 77.
@@ -35,7 +36,7 @@ only_bundled() {
 # The store's certificate is encrypted with RC2, which only OpenSSL's legacy provider has.
 UNPACK = r"""
 mkdir "moved here" sdk
-for folder in "moved here" sdk; do tar -xzf klamm-*.tar.gz -C "$folder" --strip-components 1; done
+for folder in "moved here" sdk; do tar -xzf klamm-*-linux-*.tar.gz -C "$folder" --strip-components 1; done
 openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout key.pem -out certificate.pem \
   -subj /CN=test -addext subjectAltName=IP:127.0.0.1 2>openssl.log
 openssl pkcs12 -export -legacy -in certificate.pem -inkey key.pem -passout pass:secret -out old.p12
@@ -123,6 +124,25 @@ only_bundled venv/lib/*/site-packages/klamm/{_native.abi3.so,bin/*}
 timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
 """
 
+# Every package has a checksum and the programs' version, and the sources can be configured without Git.
+RELEASE = r"""
+version=$(sdk/bin/klamm --version | cut -d' ' -f2)
+sha256sum --quiet --check SHA256SUMS
+for file in klamm-$version{.tar.gz,-linux-*.tar.gz,-*.whl} NOTES.md; do grep -qF "  $file" SHA256SUMS; done
+tar -xzf klamm-$version.tar.gz
+grep -qx "Version: $version" klamm-$version/PKG-INFO
+klamm-$version/dev help >/dev/null
+cmake -S klamm-$version -B from-sources -G Ninja -DKLAMM_BUILD_TESTS=OFF &>cmake.log
+"""
+
+# Continues RELEASE.
+SOURCES = r"""
+for file in *.deb; do grep -qF "  $file" SHA256SUMS; test "$(dpkg-deb --field $file Version)" = $version-1; done
+echo "pip compiles the source distribution: about 10 minutes on two cores"
+venv/bin/python3 -m pip install klamm-$version.tar.gz &>pip.log
+timeout 300 venv/bin/python3 -m pytest -q -p no:cacheprovider wheel_smoke.py
+"""
+
 # Runs everything with the loader and the libraries of the compiler's sysroot. Only C++ programs get a libstdc++.
 OLDEST = r"""
 sysroot=$(g++ -print-sysroot)
@@ -177,6 +197,8 @@ await 9091; await 9092; echo tea | tool console-producer --topic orders
 """
 
 CONDA = ROOT / "build" / "env" / "dist"
+BUNDLED = """asio cli11 cpp-expected fmt libboost libdeflate libstdc++ lz4 nlohmann openssl prometheus protobuf re2
+    snappy xxhash zlib zstd"""
 
 
 def copy_sources(folder):
@@ -186,18 +208,32 @@ def copy_sources(folder):
         shutil.copytree(source, folder / source.name)
 
 
-def run_script(script, work):
+def run_script(script, work, environment=None):
     (work / "script").write_text(PRELUDE + UNPACK + script)
-    run("bash", "script", cwd=work, env={"PATH": os.environ["PATH"], "TMPDIR": work})
+    run("bash", "script", cwd=work, env={"PATH": os.environ["PATH"], **(environment or {}), "TMPDIR": work})
 
 
-def local(tree, work):
-    run(peers.packers(), ROOT / "packaging" / "dist" / "make_dist.py", tree, work)
-    copy_sources(work)
+def make_venv(work):
     run(peers.pytest(), "-m", "venv", "--without-pip", work / "venv")
     own, with_pytest = (next(venv.glob("lib/*/site-packages")) for venv in (work / "venv", peers.pytest().parents[1]))
     (own / "pytest.pth").write_text(str(with_pytest))
-    run_script(ARCHIVE + SDK + WHEEL, work)
+
+
+def local(tree, work):
+    made, work = work / "made", work / "release"
+    run(peers.packers(), ROOT / "packaging" / "dist" / "make_dist.py", tree, made)
+    run(peers.packers(), ROOT / "packaging" / "release.py", "collect", work, *made.iterdir())
+    copy_sources(work)
+    make_venv(work)
+    run_script(ARCHIVE + SDK + WHEEL + RELEASE, work)
+
+
+def sources(folder, work):
+    shutil.copytree(folder, work, dirs_exist_ok=True)
+    copy_sources(work)
+    make_venv(work)
+    run_script(RELEASE + SOURCES, work, os.environ)  # pip needs this machine's network settings
+    print("checked the checksums, and installed and used the source distribution")
 
 
 def check_binary(path):
@@ -218,7 +254,7 @@ def oldest(folder, work):
         for path in (top / "bin" / "klamm", top / "bin" / "klamm-broker", *top.rglob("*.so*")):
             check_binary(path)
     for licences in (work / "sdk" / "licenses", *work.glob("wheel/*.dist-info/licenses")):
-        for name in "openssl zlib zstd lz4 libdeflate snappy re2 protobuf prometheus fmt libstdc++".split():
+        for name in BUNDLED.split():
             expect(any(licences.glob(f"{name}*/*")), f"{licences} lacks {name}")
     print("used the archive and the wheel with glibc 2.28, and the C++ library with the libstdc++ of GCC 11")
 
@@ -256,7 +292,7 @@ def image(folder, work):
 
 
 def main():
-    modes = {"local": local, "oldest": oldest, "bare": bare, "image": image}
+    modes = {"local": local, "oldest": oldest, "sources": sources, "bare": bare, "image": image}
     if len(sys.argv) != 3 or sys.argv[1] not in modes:
         sys.exit(__doc__)
     with tempfile.TemporaryDirectory(prefix="klamm-dist-") as work:
