@@ -100,6 +100,11 @@ class Figures(WithResults):
         for words in ("busy", "from 2 runs", "cells are missing"):
             self.assertIn(words, report.page(self.results, []))
 
+    def test_the_readme_and_the_page_show_the_recorded_figures(self):
+        recorded = Results(program.DOCS / "results.json")
+        self.assertEqual(report.IN_README.search(report.README.read_text())[0], report.summary(recorded))
+        self.assertEqual((program.DOCS / "figures.md").read_text(), report.figures(recorded))
+
     def test_only_a_full_run_replaces_its_section_of_a_page(self):
         path = self.folder / "page.md"
         for words, expected in ((["--quick"], "old"), (["--busy-ok"], "old"), (["--case=a"], "old"), ([], "new")):

@@ -145,6 +145,7 @@ def matches(expected, printed):
         if line.strip() == "...":
             parts.append(r"(?:[^\n]*\n)*?")
         else:
+            line = re.sub(r"^ +\d+ ms  ", "... ms  ", line)  # the times in the explorer's reports vary
             parts.append(r"[^\n]*?".join(re.escape(piece) for piece in line.rstrip().split("...")) + r"[ \t]*\n")
     return (
         re.fullmatch("".join(parts), printed if printed.endswith("\n") or not printed else printed + "\n") is not None
