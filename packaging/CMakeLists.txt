@@ -3,9 +3,8 @@ include(GNUInstallDirs)
 include(CMakePackageConfigHelpers)
 include(klamm_pkg_config)
 
-# The ABI version of the shared libraries. Increment it in any release that removes an exported symbol or changes its meaning
-# (CONTRIBUTING.md, "Versions"). Additions do not change it.
-set(KLAMM_SOVERSION 1)
+# The C++ libraries keep their ABI only within a minor version, so that is their soname (docs/compatibility.md).
+set(KLAMM_SOVERSION ${PROJECT_VERSION_MAJOR}.${PROJECT_VERSION_MINOR})
 
 set(client_layers klamm_base klamm_json klamm_compress klamm_record klamm_protocol klamm_net klamm_http klamm_security klamm_client
                   klamm_producer klamm_consumer klamm_admin klamm_processing)
@@ -40,7 +39,7 @@ set(KLAMM_LIBRARIES static shared CACHE STRING "Kinds of libraries to install")
 # klamm_installed(TARGET KIND NAME EXPORT name [MAP version script] [PACKAGE name] OBJECTS layers...): links the layers' objects into a
 # library, so that nothing is compiled twice.
 function(klamm_installed target kind name)
-  cmake_parse_arguments(arg "" "EXPORT;MAP;PACKAGE" "OBJECTS" PACKAGE libklamm1 ${ARGN})
+  cmake_parse_arguments(arg "" "EXPORT;MAP;PACKAGE" "OBJECTS" PACKAGE libklamm${KLAMM_SOVERSION} ${ARGN})
   string(TOLOWER ${kind} lower)
   if(NOT lower IN_LIST KLAMM_LIBRARIES)
     return()
@@ -60,7 +59,7 @@ function(klamm_installed target kind name)
   list(TRANSFORM needs PREPEND klamm_dep::)
   target_link_libraries(${target} PRIVATE ${needs} Threads::Threads ${CMAKE_DL_LIBS})
   if(kind STREQUAL "SHARED")
-    set_target_properties(${target} PROPERTIES VERSION ${KLAMM_SOVERSION}.${PROJECT_VERSION} SOVERSION ${KLAMM_SOVERSION})
+    set_target_properties(${target} PROPERTIES VERSION ${PROJECT_VERSION} SOVERSION ${KLAMM_SOVERSION})
     klamm_limit_exports(${target} ${arg_MAP} ${client_layers} klamm_avro klamm_serdes)
   endif()
   install(TARGETS ${target} EXPORT klamm-${arg_EXPORT}-${lower}
@@ -97,7 +96,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/libclient/include/klamm DESTINATION ${CM
 klamm_link_flags(client_flags ${client_needs})
 klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "" "${client_flags} -lstdc++ -lm -pthread")
 if(KLAMM_BUILD_SERDES)
-  klamm_add_on(serdes klamm libklamm1 klamm_avro klamm_serdes)
+  klamm_add_on(serdes klamm libklamm${KLAMM_SOVERSION} klamm_avro klamm_serdes)
   klamm_link_flags(serdes_flags ${serdes_needs})
   klamm_pkg_config(klamm_serdes "Avro, Protobuf and JSON Schema for Klamm, with a Schema Registry client" klamm "${serdes_flags}")
 endif()
@@ -115,7 +114,7 @@ if(KLAMM_BUILD_BROKER)
   install(TARGETS klamm-broker RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT klamm-broker)
 endif()
 if(KLAMM_BUILD_TOOLS)
-  klamm_add_on(registry klamm_serdes libklamm-registry1 klamm_registry klamm_formats klamm_http_server)
+  klamm_add_on(registry klamm_serdes libklamm-registry${KLAMM_SOVERSION} klamm_registry klamm_formats klamm_http_server)
   install(DIRECTORY ${PROJECT_SOURCE_DIR}/tools/registry/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   klamm_link_flags(registry_flags ${registry_needs})
   klamm_pkg_config(klamm_registry "A schema registry inside a process" klamm_serdes "${registry_flags}")

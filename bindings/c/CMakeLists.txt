@@ -18,9 +18,9 @@ set_target_properties(klamm-c PROPERTIES SOVERSION 1 VERSION 1.${PROJECT_VERSION
 if(KLAMM_INSTALL)
   include(GNUInstallDirs)
   target_include_directories(klamm-c INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
-  install(TARGETS klamm-c EXPORT klamm-c-shared LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm1 NAMELINK_COMPONENT libklamm-dev)
+  install(TARGETS klamm-c EXPORT klamm-c-shared LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm-c1 NAMELINK_COMPONENT libklamm-dev)
   install(EXPORT klamm-c-shared NAMESPACE klamm:: DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/klamm COMPONENT libklamm-dev)
-  install(FILES include/klamm.h include/klamm_admin.h include/klamm_errors.h include/klamm_groups.h include/klamm_loop.h
+  install(FILES include/klamm.h include/klamm_admin.h include/klamm_errors.h include/klamm_assignor.h include/klamm_loop.h
                 include/klamm_parallel.h include/klamm_share.h
           DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
   include(klamm_pkg_config)

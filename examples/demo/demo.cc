@@ -249,7 +249,7 @@ void verify(const std::string& servers, const Input& input) {
 void demo(const Input& input) {
   const auto start = Clock::now();
   auto cluster =
-      Embedded::start({.brokers = 3, .config = {{"default.replication.factor", "3"}, {"min.insync.replicas", "2"}}});
+      Embedded::start({.nodes = 3, .config = {{"default.replication.factor", "3"}, {"min.insync.replicas", "2"}}});
   report(Green, "Started", "3 nodes inside this process in " + milliseconds(Clock::now() - start));
   report(Green, "", "(one partition, 3 replicas, min.insync.replicas=2)");
   requireDiskSpace(cluster.dataDirectory(), input);
@@ -276,7 +276,7 @@ void demoWithConsole(const Input& input, const std::string& tool) {
   requireDiskSpace(clusterVariable("KLAMM_CLUSTER_DIR"), input);
   const int killed = produce(cluster, servers, input);
   verify(servers, input);
-  if (!cluster.restart(killed)) throw std::runtime_error("node " + number(killed) + " did not restart in time");
+  cluster.restart(killed);
   report(Green, "Restarted", "node " + number(killed));
   const auto announce = [&] {
     std::printf(

@@ -15,9 +15,9 @@ function(klamm_drop_unused_libraries target)
 endfunction()
 
 # klamm_apple_exports(MAP OUTPUT): translates a version script for Apple's linker, which matches mangled names. It reads C names,
-# and C++ scopes such as `klamm::broker::Embedded::*`. A scope includes its type information, vtables and static variables.
+# and C++ prefixes such as `klamm::broker::Embedded::*`. A scope includes its type information, vtables and static variables.
 function(klamm_apple_exports map output)
-  file(STRINGS ${map} entries REGEX "^ +([A-Za-z0-9_]+|[A-Za-z0-9_:]+::[*]);")
+  file(STRINGS ${map} entries REGEX "^ +([A-Za-z0-9_]+|[A-Za-z0-9_:]+[*]);")
   set(patterns "")
   foreach(entry ${entries})
     string(REGEX MATCHALL "[A-Za-z0-9_]+" names ${entry})

@@ -33,7 +33,7 @@ def file_problems(file):
         if library not in SYSTEM and not LINKED.fullmatch(library):
             yield f"needs {library}"
     if file.suffix == ".dylib":
-        if not re.search(rf"LC_ID_DYLIB\n.*\n +name @rpath/{file.stem}\.1\.dylib", headers):
+        if not re.search(rf"LC_ID_DYLIB\n.*\n +name @rpath/{file.stem}(\.\d+){{1,2}}\.dylib", headers):
             yield "has the wrong install name"
         if "MH_HAS_TLV_DESCRIPTORS" not in headers:
             yield "has no thread-local variable, so it can be unloaded"
@@ -62,7 +62,7 @@ def link_downstream(tree):
     for static in "OFF", "ON":
         output_of("cmake", *project, f"-Dklamm_USE_STATIC_LIBS={static}")
         output_of("ninja", "-C", tree / "downstream")
-        if ("libklamm.1.dylib" in output_of("llvm-otool", "-L", tree / "downstream" / "client")) != (static == "OFF"):
+        if ("@rpath/libklamm." in output_of("llvm-otool", "-L", tree / "downstream" / "client")) != (static == "OFF"):
             sys.exit(f"klamm_USE_STATIC_LIBS={static} chose the other kind of library")
 
 

@@ -90,7 +90,8 @@ def needed(program):
 
 def check_find_package(installed, work):
     build = downstream(installed, work, 20)
-    expect("libklamm.so.1" in needed(build / "client"), "the client does not use the shared library")
+    soname = "libklamm.so." + re.search(r"\d+\.\d+", run(installed.program("klamm"), "--version"))[0]
+    expect(soname in needed(build / "client"), f"the client does not use {soname}")
     for library in ("libklamm.so", "libklamm_serdes.so"):
         libraries = " ".join(needed(installed.libraries / library))
         expect(not re.search("protobuf|curl", libraries), f"{library} needs {libraries}")

@@ -65,7 +65,7 @@ void checkApi(std::string_view name) {
 
 [[nodiscard]] Names clientsOf(const Requests& requests) {
   Names names;
-  for (const RecordedRequest& request : requests) names.insert(request.client);
+  for (const RecordedRequest& request : requests) names.insert(request.clientId);
   return names;
 }
 
@@ -182,7 +182,7 @@ std::string Fault::filter() const {
 }
 
 bool Fault::counts(const RecordedRequest& request) const {
-  return hasApi(request, api) && (client.empty() || request.client == client) &&
+  return hasApi(request, api) && (client.empty() || request.clientId == client) &&
          (topic.empty() || isListed(request.topics, topic));
 }
 

@@ -155,7 +155,7 @@ constexpr Wording kWordings[] = {
     if (!isWorthShowing(fault, entry)) continue;
     std::string text = fault.counts(entry) ? fmt::format("{}#{}", fault.api, ++ordinal) : entry.api;
     text = entry.api.empty() ? "** " + entry.detail
-                             : fmt::format("{:<17} {}: {}", text, shortened(entry.client, 30), subjectOf(entry));
+                             : fmt::format("{:<17} {}: {}", text, shortened(entry.clientId, 30), subjectOf(entry));
     if (!entry.error.empty()) text += " -> " + entry.error;
     if (centre < 0 && fault.hits(entry)) {
       centre = std::ssize(lines);

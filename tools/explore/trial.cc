@@ -155,7 +155,7 @@ void Trial::inject(int node) {
 bool Trial::expireMembers() {
   std::set<std::pair<std::string, std::string>> members;
   for (const auto& [number, request] : requests_)
-    if (isJoin(request)) members.emplace(request.group, request.client);
+    if (isJoin(request)) members.emplace(request.group, request.clientId);
   bool hasExpired = false;
   for (const auto& [group, client] : members) {
     hasExpired |= isWord(group);

@@ -379,7 +379,7 @@ Error Inspector::State::listGroups(const Scope& scope, std::map<std::string, Gro
     const Error error = whenDone(std::exchange(coordinator.listing, {}), [&](const std::vector<GroupListing>& listed) {
       coordinator.heardAt = start;
       for (const GroupListing& one : listed) {
-        const bool hasLag = one.type == "Share" || one.isSimpleConsumerGroup() || one.protocolType == "consumer";
+        const bool hasLag = one.type == "Share" || one.isSimpleConsumerGroup() || one.protocol == "consumer";
         if (hasLag && (!scope.groups || scope.groups->contains(one.groupId)))
           groups.try_emplace(one.groupId, GroupStatus{.id = one.groupId, .type = one.type, .coordinator = node});
       }

@@ -35,7 +35,7 @@
  * NULL. Otherwise *error is always set: to NULL on success, or to an object with details that you free with
  * klamm_error_free(). Other outputs are written only on success. A NULL handle or a handle of the wrong type gives
  * KLAMM_ILLEGAL_ARGUMENT. A call after close gives KLAMM_CLOSED. Klamm never terminates the process, installs no
- * signal handlers and lets no C++ exception escape. Warnings go to standard error; see klamm_config_set_log().
+ * signal handlers and lets no C++ exception escape. Warnings go to standard error; see klamm_config_set_logger().
  *
  * OWNERSHIP. You own every object that a function returns through a pointer to a non-const pointer. Release it with
  * the _free function for its type; all of these accept NULL. A pointer to const is valid as long as the object it
@@ -62,7 +62,8 @@
  * structs without bit-fields, and has no variadic functions. klamm_producer_send_batch, klamm_deliveries_read and
  * klamm_records_read take arrays, so one call handles many records.
  *
- * VERSIONS. Within libklamm-c.so.1, functions and fields may be added but are never changed or removed. */
+ * VERSIONS. Within libklamm-c.so.1, functions and fields may be added but are never changed or removed. In a
+ * struct that the library owns, check struct_size before you read a field that an older library lacks. */
 #ifndef KLAMM_H
 #define KLAMM_H
 
@@ -83,7 +84,7 @@ extern "C" {
 
 typedef struct klamm_error klamm_error_t;
 typedef struct klamm_config klamm_config_t;
-typedef struct klamm_token klamm_token_t;
+typedef struct klamm_oauth_bearer_token klamm_oauth_bearer_token_t;
 typedef struct klamm_partitions klamm_partitions_t;
 typedef struct klamm_producer klamm_producer_t;
 typedef struct klamm_deliveries klamm_deliveries_t;
@@ -103,7 +104,7 @@ typedef void (*klamm_done_fn)(const klamm_partitions_t* offsets, const klamm_err
 
 enum { KLAMM_DEFAULT_TIMEOUT = -1 };
 
-/* Returns the library version, for example "0.1.0". */
+/* Returns the version of the library that the program runs with, as "MAJOR.MINOR.PATCH". */
 KLAMM_API const char* klamm_version(void);
 
 /* ---- Errors ------------------------------------------------------------------------------------------------------ */
@@ -145,25 +146,28 @@ KLAMM_API int32_t klamm_config_set_unchecked(klamm_config_t* config, const char*
 KLAMM_API int32_t klamm_config_load(klamm_config_t* config, const char* path, klamm_error_t** error);
 /* Sends log lines at or above `threshold` to `log`. NULL disables logging. By default, warnings go to standard
  * error. */
-KLAMM_API int32_t klamm_config_set_log(klamm_config_t* config, int32_t threshold, klamm_log_fn log, void* user,
-                                       klamm_error_t** error);
+KLAMM_API int32_t klamm_config_set_logger(klamm_config_t* config, int32_t threshold, klamm_log_fn log, void* user,
+                                          klamm_error_t** error);
 
-/* Provides a token for sasl.mechanism=OAUTHBEARER by calling klamm_token_set() or klamm_token_set_failure(). `token`
- * is valid until it returns. A client calls it before its first login and before each token expires. It runs on a
- * separate thread and may block, but closing the client waits for it. Must not call the client. Clients that share it
- * may call it at the same time. */
-typedef void (*klamm_token_fn)(klamm_token_t* token, void* user);
+/* Provides a token for sasl.mechanism=OAUTHBEARER by calling klamm_oauth_bearer_token_set() or
+ * klamm_oauth_bearer_token_set_failure(). `token` is valid until it returns. A client calls it before its first login
+ * and before each token expires. It runs on a separate thread and may block, but closing the client waits for it. Must
+ * not call the client. Clients that share it may call it at the same time. */
+typedef void (*klamm_oauth_bearer_token_fn)(klamm_oauth_bearer_token_t* token, void* user);
 
 /* Takes tokens from `callback` instead of the sasl.oauthbearer.* keys. NULL removes the callback. */
-KLAMM_API int32_t klamm_config_set_token_callback(klamm_config_t* config, klamm_token_fn callback, void* user,
-                                                  klamm_error_t** error);
+KLAMM_API int32_t klamm_config_set_oauth_bearer_token_callback(klamm_config_t* config,
+                                                               klamm_oauth_bearer_token_fn callback, void* user,
+                                                               klamm_error_t** error);
 /* Sets the token, usually a JWT, and the timestamp at which it expires. */
-KLAMM_API int32_t klamm_token_set(klamm_token_t* token, const char* value, int64_t expires_at, klamm_error_t** error);
+KLAMM_API int32_t klamm_oauth_bearer_token_set(klamm_oauth_bearer_token_t* token, const char* value, int64_t expires_at,
+                                               klamm_error_t** error);
 /* Adds a SASL extension (KIP-342), such as logicalCluster. */
-KLAMM_API int32_t klamm_token_set_extension(klamm_token_t* token, const char* name, const char* value,
-                                            klamm_error_t** error);
+KLAMM_API int32_t klamm_oauth_bearer_token_set_extension(klamm_oauth_bearer_token_t* token, const char* name,
+                                                         const char* value, klamm_error_t** error);
 /* Says why there is no token. The client keeps its current one, and calls again after sasl.login.retry.backoff.ms. */
-KLAMM_API int32_t klamm_token_set_failure(klamm_token_t* token, const char* message, klamm_error_t** error);
+KLAMM_API int32_t klamm_oauth_bearer_token_set_failure(klamm_oauth_bearer_token_t* token, const char* message,
+                                                       klamm_error_t** error);
 
 /* ---- Lists of partitions ----------------------------------------------------------------------------------------- */
 
@@ -330,9 +334,9 @@ typedef void (*klamm_rebalance_fn)(klamm_consumer_t* consumer, const klamm_parti
 
 typedef struct klamm_rebalance_listener {
   size_t struct_size;
-  klamm_rebalance_fn on_revoked;  /* the member gives these up; the last chance to commit processed records */
-  klamm_rebalance_fn on_assigned; /* the member has gained these, and has not fetched from them yet */
-  klamm_rebalance_fn on_lost;     /* other members may already own the partitions; if NULL, on_revoked is called */
+  klamm_rebalance_fn on_partitions_revoked;  /* the member gives these up; the last chance to commit */
+  klamm_rebalance_fn on_partitions_assigned; /* the member has gained these, and has not fetched from them yet */
+  klamm_rebalance_fn on_partitions_lost;     /* others may already own these; if NULL, they count as revoked */
   void* user;
 } klamm_rebalance_listener_t;
 
@@ -357,6 +361,9 @@ KLAMM_API int32_t klamm_consumer_subscribe_pattern(klamm_consumer_t* consumer, c
 KLAMM_API int32_t klamm_consumer_subscribe_on_broker(klamm_consumer_t* consumer, const char* pattern,
                                                      const klamm_rebalance_listener_t* listener, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** error);
+/* Gets the subscribed topics. Only their names are set. */
+KLAMM_API int32_t klamm_consumer_subscription(klamm_consumer_t* consumer, klamm_topics_t** topics,
+                                              klamm_error_t** error);
 /* Assigns partitions manually, without group management. Cannot be combined with a subscription. Ignores the offsets
  * in the list. */
 KLAMM_API int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
@@ -544,7 +551,7 @@ KLAMM_API int32_t klamm_consumer_release_resets(klamm_consumer_t* consumer, cons
 #endif
 
 #include "klamm_admin.h"
-#include "klamm_groups.h"
+#include "klamm_assignor.h"
 #include "klamm_loop.h"
 #include "klamm_parallel.h"
 #include "klamm_share.h"

@@ -75,8 +75,8 @@ typedef struct klamm_topic_partition_info {
   size_t struct_size;
   const int32_t* replicas; /* broker ids, preferred leader first */
   size_t replica_count;
-  const int32_t* in_sync_replicas;
-  size_t in_sync_count;
+  const int32_t* isr;
+  size_t isr_count;
   int32_t partition;
   int32_t leader; /* -1 if there is no leader */
 } klamm_topic_partition_info_t;
@@ -93,8 +93,8 @@ KLAMM_API int32_t klamm_admin_describe_topics(klamm_admin_t* admin, const char* 
                                               klamm_error_t** error);
 KLAMM_API int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_t* options,
                                           klamm_topics_t** topics, klamm_error_t** error);
-/* Increases a topic's partition count to `total`. */
-KLAMM_API int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total,
+/* Increases a topic's partition count to `total_count`. */
+KLAMM_API int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total_count,
                                                 const klamm_admin_options_t* options, klamm_error_t** error);
 
 KLAMM_API size_t klamm_topics_count(const klamm_topics_t* topics);
@@ -111,11 +111,11 @@ KLAMM_API void klamm_topics_free(klamm_topics_t* topics);
 typedef struct klamm_group {
   size_t struct_size;
   const char* group_id;
-  const char* type;           /* "Classic", "Consumer" or "Share" */
-  const char* state;          /* "Stable", "Empty", "PreparingRebalance", "Reconciling", ... */
-  const char* protocol;       /* "consumer", "connect", ...; "" for a group that only stores offsets */
-  const char* assignor;       /* for another protocol than "consumer": the name that its members have agreed on */
-  const klamm_error_t* error; /* NULL on success; do not free it */
+  const char* type;               /* "Classic", "Consumer" or "Share" */
+  const char* state;              /* "Stable", "Empty", "PreparingRebalance", "Reconciling", ... */
+  const char* protocol;           /* "consumer", "connect", ...; "" for a group that only stores offsets */
+  const char* partition_assignor; /* for other protocols than "consumer": the name that the members agreed on */
+  const klamm_error_t* error;     /* NULL on success; do not free it */
   size_t member_count;
   int32_t error_code;
   int32_t coordinator; /* a broker id, or -1 */
@@ -148,12 +148,16 @@ KLAMM_API int32_t klamm_admin_describe_classic_groups(klamm_admin_t* admin, cons
 /* Removes static members from a group, so that their partitions move without waiting for the session timeout. `count`
  * must be at least 1. `reason` is for the coordinator's log, and may be NULL. Returns the first member's error, such as
  * KLAMM_UNKNOWN_MEMBER_ID. If `codes` is not NULL, it receives each member's code, unless an argument was invalid. */
-KLAMM_API int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
-                                             size_t count, const char* reason, const klamm_admin_options_t* options,
-                                             int32_t* codes, klamm_error_t** error);
+KLAMM_API int32_t klamm_admin_remove_members_from_consumer_group(klamm_admin_t* admin, const char* group,
+                                                                 const char* const* group_instance_ids, size_t count,
+                                                                 const char* reason,
+                                                                 const klamm_admin_options_t* options, int32_t* codes,
+                                                                 klamm_error_t** error);
 /* Removes all current members from a group, static or not. A member that is still running joins again. */
-KLAMM_API int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, const char* reason,
-                                                 const klamm_admin_options_t* options, klamm_error_t** error);
+KLAMM_API int32_t klamm_admin_remove_all_members_from_consumer_group(klamm_admin_t* admin, const char* group,
+                                                                     const char* reason,
+                                                                     const klamm_admin_options_t* options,
+                                                                     klamm_error_t** error);
 
 KLAMM_API size_t klamm_groups_count(const klamm_groups_t* groups);
 /* These return the group at `index` and one of its members, or NULL if out of range. */
@@ -216,14 +220,14 @@ KLAMM_API const klamm_partition_t* klamm_results_offset(const klamm_results_t* r
 /* ---- Share groups ------------------------------------------------------------------------------------------------ */
 
 /* A share group's progress in one partition. */
-typedef struct klamm_share_offset {
+typedef struct klamm_share_partition_offset_info {
   size_t struct_size;
   const char* topic;
   int32_t partition;
   int32_t leader_epoch; /* -1 if unknown */
   int64_t start_offset; /* the group has finished all records before it; -1 after an error */
   int64_t lag;          /* the number of unfinished offsets, or -1 if unknown */
-} klamm_share_offset_t;
+} klamm_share_partition_offset_info_t;
 
 /* Describes share groups. Reports no assignor. A missing group, or one of another type, gives
  * KLAMM_GROUP_ID_NOT_FOUND. */
@@ -236,8 +240,8 @@ KLAMM_API int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, con
                                                        const klamm_partitions_t* partitions,
                                                        const klamm_admin_options_t* options, klamm_results_t** results,
                                                        klamm_error_t** error);
-KLAMM_API const klamm_share_offset_t* klamm_results_share_offset(const klamm_results_t* results, size_t index,
-                                                                 size_t row);
+KLAMM_API const klamm_share_partition_offset_info_t* klamm_results_share_offset(const klamm_results_t* results,
+                                                                                size_t index, size_t row);
 
 /* In the calls below, a group that has members gives KLAMM_NON_EMPTY_GROUP. */
 
@@ -273,20 +277,20 @@ enum {
   KLAMM_ALTER_SUBTRACT = 3 /* removes entries from a list */
 };
 
-typedef struct klamm_config_change {
+typedef struct klamm_alter_config_op {
   size_t struct_size;
   const char* name;
   const char* value; /* may be NULL for KLAMM_ALTER_DELETE */
-  int32_t operation; /* KLAMM_ALTER_* */
+  int32_t type;      /* KLAMM_ALTER_* */
   int32_t reserved;  /* must be 0 */
-} klamm_config_change_t;
+} klamm_alter_config_op_t;
 
 typedef struct klamm_config_resource {
   size_t struct_size;
-  const char* name;                     /* for a broker: its id in decimal, or "" for the cluster-wide defaults */
-  int32_t type;                         /* KLAMM_CONFIG_* */
-  int32_t reserved;                     /* must be 0 */
-  const klamm_config_change_t* changes; /* for klamm_admin_incremental_alter_configs() */
+  const char* name;                       /* for a broker: its id in decimal, or "" for the cluster-wide defaults */
+  int32_t type;                           /* KLAMM_CONFIG_* */
+  int32_t reserved;                       /* must be 0 */
+  const klamm_alter_config_op_t* changes; /* for klamm_admin_incremental_alter_configs() */
   size_t change_count;
 } klamm_config_resource_t;
 

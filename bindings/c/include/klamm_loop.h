@@ -88,9 +88,10 @@ KLAMM_API int32_t klamm_consumer_ready_descriptor(klamm_consumer_t* consumer, in
 KLAMM_API int32_t klamm_consumer_run_events(klamm_consumer_t* consumer, klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_take(klamm_consumer_t* consumer, size_t limit, klamm_records_t** records,
                                       klamm_error_t** error);
-/* Lets on_revoked return before its work is done. The member keeps the partitions and may commit them until you free
- * *revocation, for up to max.poll.interval.ms. Keep polling meanwhile. Sets *revocation to NULL if the partitions are
- * lost, and inside klamm_consumer_unsubscribe() or _close(). Fails with KLAMM_ILLEGAL_STATE outside the listener. */
+/* Lets on_partitions_revoked return before its work is done. The member keeps the partitions and may commit them until
+ * you free *revocation, for up to max.poll.interval.ms. Keep polling meanwhile. Sets *revocation to NULL if the
+ * partitions are lost, and inside klamm_consumer_unsubscribe() or _close(). Fails with KLAMM_ILLEGAL_STATE outside the
+ * listener. */
 KLAMM_API int32_t klamm_consumer_extend_revocation(klamm_consumer_t* consumer, klamm_revocation_t** revocation,
                                                    klamm_error_t** error);
 /* Lets the revocation continue. May be called from any thread, even after the consumer is freed. */

@@ -53,8 +53,8 @@ KLAMM_API int32_t klamm_share_consumer_acknowledge(klamm_share_consumer_t* consu
                                                    int32_t partition, int64_t offset, int32_t type,
                                                    klamm_error_t** error);
 /* Gets the duration of the locks on the last records, or -1 before the first ones. */
-KLAMM_API int32_t klamm_share_consumer_acquisition_lock_timeout(klamm_share_consumer_t* consumer, int64_t* timeout_ms,
-                                                                klamm_error_t** error);
+KLAMM_API int32_t klamm_share_consumer_acquisition_lock_timeout_ms(klamm_share_consumer_t* consumer,
+                                                                   int64_t* timeout_ms, klamm_error_t** error);
 
 /* Sends the acknowledgements and waits for up to `timeout_ms`; KLAMM_DEFAULT_TIMEOUT means default.api.timeout.ms.
  *
@@ -67,9 +67,9 @@ KLAMM_API int32_t klamm_share_consumer_commit_sync(klamm_share_consumer_t* consu
 KLAMM_API int32_t klamm_share_consumer_commit_async(klamm_share_consumer_t* consumer, klamm_error_t** error);
 /* Sets the callback that gets the result of every acknowledgement, once. Its list has an entry for each offset. It runs
  * inside a later poll, commit or close, and must not call the consumer. NULL removes it. */
-KLAMM_API int32_t klamm_share_consumer_set_acknowledgement_callback(klamm_share_consumer_t* consumer,
-                                                                    klamm_commit_fn callback, void* user,
-                                                                    klamm_error_t** error);
+KLAMM_API int32_t klamm_share_consumer_set_acknowledgement_commit_callback(klamm_share_consumer_t* consumer,
+                                                                           klamm_commit_fn callback, void* user,
+                                                                           klamm_error_t** error);
 
 /* These work like klamm_consumer_metrics() and klamm_consumer_wakeup(). Any thread may call them. */
 KLAMM_API int32_t klamm_share_consumer_metrics(klamm_share_consumer_t* consumer, klamm_metrics_t** metrics,

@@ -131,11 +131,11 @@ int32_t klamm_admin_list_topics(klamm_admin_t* admin, const klamm_admin_options_
   });
 }
 
-int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total,
+int32_t klamm_admin_create_partitions(klamm_admin_t* admin, const char* topic, int32_t total_count,
                                       const klamm_admin_options_t* options, klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(topic != nullptr, "the topic is NULL");
-    const std::map<std::string, NewPartitions> request = {{topic, {.totalCount = total}}};
+    const std::map<std::string, NewPartitions> request = {{topic, {.totalCount = total_count}}};
     const auto finish = [name = std::string(topic)](const auto& outcomes) { return outcomes.at(name).error; };
     return call.run<detail::Outcomes<std::string, detail::Nothing>>(finish, &AdminBackend::createPartitions, request);
   });

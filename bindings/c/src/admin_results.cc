@@ -55,12 +55,12 @@ ConfigResource resourceOf(const klamm_config_resource_t& given) {
   throwError(c::illegalArgument("the type of a resource is unknown"));
 }
 
-AlterConfigOp changeOf(const klamm_config_change_t& given) {
+AlterConfigOp changeOf(const klamm_alter_config_op_t& given) {
   using Type = AlterConfigOp::Type;
   c::require(given.name != nullptr, "the name of a setting is NULL");
   c::require(given.reserved == 0, "reserved is not 0");
   return {given.name, optionalText(given.value),
-          enumOf(given.operation, Type::Set, Type::Subtract, "the operation of a change is unknown")};
+          enumOf(given.type, Type::Set, Type::Subtract, "the type of a change is unknown")};
 }
 
 std::vector<AclBindingFilter> filtersOf(const klamm_acl_t* given, std::size_t count) {
@@ -91,8 +91,9 @@ const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, si
   return rowAt<klamm_partition_t>(results, index, row);
 }
 
-const klamm_share_offset_t* klamm_results_share_offset(const klamm_results_t* results, size_t index, size_t row) {
-  return rowAt<klamm_share_offset_t>(results, index, row);
+const klamm_share_partition_offset_info_t* klamm_results_share_offset(const klamm_results_t* results, size_t index,
+                                                                      size_t row) {
+  return rowAt<klamm_share_partition_offset_info_t>(results, index, row);
 }
 
 const klamm_config_entry_t* klamm_results_config(const klamm_results_t* results, size_t index, size_t row) {
@@ -172,8 +173,9 @@ int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* g
         if (!at.startOffset && !at.error) continue;
         if (!first) first = at.error;
         c::ItemResult& item = list->add(partition, at.error);
-        item.add(klamm_share_offset_t{sizeof(klamm_share_offset_t), item.keep(partition.topic), partition.partition,
-                                      at.leaderEpoch.value_or(-1), at.startOffset.value_or(-1), at.lag.value_or(-1)});
+        item.add(klamm_share_partition_offset_info_t{
+            sizeof(klamm_share_partition_offset_info_t), item.keep(partition.topic), partition.partition,
+            at.leaderEpoch.value_or(-1), at.startOffset.value_or(-1), at.lag.value_or(-1)});
       }
       if (results != nullptr) *results = list.release();
       return first;

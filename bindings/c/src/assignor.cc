@@ -59,13 +59,13 @@ void addMember(klamm_rebalance& rebalance, const std::string& id, const MemberSu
   row.struct_size = sizeof row;
   row.member_id = id.c_str();
   row.group_instance_id = c::textOrNull(subscription.groupInstanceId);
-  row.rack = c::textOrNull(subscription.rackId);
+  row.rack_id = c::textOrNull(subscription.rackId);
   row.topics = member.topics.data();
   row.topic_count = member.topics.size();
-  row.data = subscription.userData.data();
-  row.data_size = subscription.userData.size();
-  row.owned = member.owned.get();
-  row.generation = subscription.generationId;
+  row.user_data = subscription.userData.data();
+  row.user_data_size = subscription.userData.size();
+  row.owned_partitions = member.owned.get();
+  row.generation_id = subscription.generationId;
 }
 
 /// Adapts C function pointers to a PartitionAssignor. Threading: as PartitionAssignor.
@@ -75,12 +75,13 @@ class CAssignor final : public PartitionAssignor {
       : consumer_(consumer), functions_(functions), name_(functions.name) {}
 
   [[nodiscard]] std::string_view name() const override { return name_; }
-  [[nodiscard]] bool supportsCooperative() const override { return functions_.is_cooperative != 0; }
+  [[nodiscard]] bool supportsCooperative() const override { return functions_.supports_cooperative != 0; }
 
   [[nodiscard]] Bytes subscriptionUserData(const std::vector<std::string>& topics) override {
     const void* data = nullptr;
     std::size_t size = 0;
-    call("on_subscription", functions_.on_subscription, pointersTo(topics).data(), topics.size(), &data, &size);
+    call("subscription_user_data", functions_.subscription_user_data, pointersTo(topics).data(), topics.size(), &data,
+         &size);
     return copyOf(data, size);
   }
 

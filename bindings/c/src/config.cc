@@ -33,8 +33,8 @@ int32_t klamm_config_load(klamm_config_t* config, const char* path, klamm_error_
   });
 }
 
-int32_t klamm_config_set_log(klamm_config_t* config, int32_t threshold, klamm_log_fn log, void* user,
-                             klamm_error_t** error) {
+int32_t klamm_config_set_logger(klamm_config_t* config, int32_t threshold, klamm_log_fn log, void* user,
+                                klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     if (threshold < KLAMM_LOG_DEBUG || threshold > KLAMM_LOG_ERROR) return c::illegalArgument("unknown log threshold");
     LogSink sink;

@@ -8,6 +8,7 @@
 #include "queue.h"
 #include "records.h"
 #include "sized.h"
+#include "topics.h"
 
 using namespace klamm;
 
@@ -23,10 +24,15 @@ class CListener final : public RebalanceListener {
  public:
   CListener(klamm_consumer& consumer, const klamm_rebalance_listener_t& functions)
       : consumer_(consumer), functions_(functions) {}
-  void onPartitionsRevoked(const TopicPartitions& partitions) override { call(functions_.on_revoked, partitions); }
-  void onPartitionsAssigned(const TopicPartitions& partitions) override { call(functions_.on_assigned, partitions); }
+  void onPartitionsRevoked(const TopicPartitions& partitions) override {
+    call(functions_.on_partitions_revoked, partitions);
+  }
+  void onPartitionsAssigned(const TopicPartitions& partitions) override {
+    call(functions_.on_partitions_assigned, partitions);
+  }
   void onPartitionsLost(const TopicPartitions& partitions) override {
-    call(functions_.on_lost != nullptr ? functions_.on_lost : functions_.on_revoked, partitions);
+    call(functions_.on_partitions_lost != nullptr ? functions_.on_partitions_lost : functions_.on_partitions_revoked,
+         partitions);
   }
 
  private:
@@ -111,6 +117,10 @@ int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions
     return c::isA(partitions) ? consumer->backend->assign(c::partitionsIn(*partitions))
                               : c::illegalArgument("the list is NULL");
   });
+}
+
+int32_t klamm_consumer_subscription(klamm_consumer_t* consumer, klamm_topics_t** topics, klamm_error_t** error) {
+  return c::giveSubscription(consumer, topics, error);
 }
 
 int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t** partitions, klamm_error_t** error) {

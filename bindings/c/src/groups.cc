@@ -31,7 +31,7 @@ struct GroupRow {
     seen.type = type.c_str();
     seen.state = group.state.c_str();
     seen.protocol = group.protocol.c_str();
-    seen.assignor = group.protocolData.c_str();
+    seen.partition_assignor = group.protocolData.c_str();
     seen.member_count = members.size();
     seen.coordinator = group.coordinator.id;
   }
@@ -62,8 +62,8 @@ int32_t klamm_admin_list_groups(klamm_admin_t* admin, const klamm_admin_options_
   return c::adminCall(admin, options, groups, error, [&](c::AdminCall& call) {
     const auto fill = [](klamm_groups& list, const auto& listings) {
       for (const GroupListing& group : listings)
-        list.rows.emplace_back().describe(
-            {.groupId = group.groupId, .protocol = group.protocolType, .state = group.state}, group.type);
+        list.rows.emplace_back().describe({.groupId = group.groupId, .protocol = group.protocol, .state = group.state},
+                                          group.type);
     };
     return call.runForOne<std::vector<GroupListing>>(groups, fill, &AdminBackend::listGroups);
   });
@@ -113,15 +113,16 @@ int32_t klamm_admin_delete_share_groups(klamm_admin_t* admin, const char* const*
                                            &AdminBackend::deleteShareGroups, c::kNoValue);
 }
 
-int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, const char* const* instance_ids,
-                                   size_t count, const char* reason, const klamm_admin_options_t* options,
-                                   int32_t* codes, klamm_error_t** error) {
+int32_t klamm_admin_remove_members_from_consumer_group(klamm_admin_t* admin, const char* group,
+                                                       const char* const* group_instance_ids, size_t count,
+                                                       const char* reason, const klamm_admin_options_t* options,
+                                                       int32_t* codes, klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
     c::require(count != 0, "the list of members to remove is empty");
     call.reason = reason;
     std::vector<std::string> ids;
-    throwIfError(c::namesOf(instance_ids, count, ids));
+    throwIfError(c::namesOf(group_instance_ids, count, ids));
     const auto finish = [ids, codes](const auto& removed) {
       Error first;
       for (std::size_t i = 0; i < ids.size(); ++i) {
@@ -136,8 +137,9 @@ int32_t klamm_admin_remove_members(klamm_admin_t* admin, const char* group, cons
   });
 }
 
-int32_t klamm_admin_remove_all_members(klamm_admin_t* admin, const char* group, const char* reason,
-                                       const klamm_admin_options_t* options, klamm_error_t** error) {
+int32_t klamm_admin_remove_all_members_from_consumer_group(klamm_admin_t* admin, const char* group, const char* reason,
+                                                           const klamm_admin_options_t* options,
+                                                           klamm_error_t** error) {
   return c::adminCall(admin, options, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
     call.reason = reason;

@@ -17,7 +17,8 @@ namespace klamm::c {
 
 /// One item's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
 struct ItemResult {
-  using Row = std::variant<klamm_partition_t, klamm_config_entry_t, klamm_acl_t, klamm_node_t, klamm_share_offset_t>;
+  using Row = std::variant<klamm_partition_t, klamm_config_entry_t, klamm_acl_t, klamm_node_t,
+                           klamm_share_partition_offset_info_t>;
 
   klamm_result_t seen = {sizeof seen, nullptr, 0, KLAMM_OK, 0};
   klamm_error error = {};

@@ -66,15 +66,7 @@ int32_t klamm_share_consumer_unsubscribe(klamm_share_consumer_t* consumer, klamm
 
 int32_t klamm_share_consumer_subscription(klamm_share_consumer_t* consumer, klamm_topics_t** topics,
                                           klamm_error_t** error) {
-  return c::guarded(consumer, error, [&]() -> Error {
-    if (topics == nullptr) return c::illegalArgument("the output pointer for the topics is NULL");
-    std::vector<std::string> names;
-    if (Error wrong = consumer->backend->subscription(names)) return wrong;
-    auto list = std::make_unique<klamm_topics>();
-    for (const std::string& name : names) list->add(name, {});
-    *topics = list.release();
-    return {};
-  });
+  return c::giveSubscription(consumer, topics, error);
 }
 
 int32_t klamm_share_consumer_poll(klamm_share_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
@@ -92,8 +84,8 @@ int32_t klamm_share_consumer_acknowledge(klamm_share_consumer_t* consumer, const
   });
 }
 
-int32_t klamm_share_consumer_acquisition_lock_timeout(klamm_share_consumer_t* consumer, int64_t* timeout_ms,
-                                                      klamm_error_t** error) {
+int32_t klamm_share_consumer_acquisition_lock_timeout_ms(klamm_share_consumer_t* consumer, int64_t* timeout_ms,
+                                                         klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (timeout_ms == nullptr) return c::illegalArgument("the output pointer for the timeout is NULL");
     std::optional<Millis> timeout;
@@ -117,8 +109,9 @@ int32_t klamm_share_consumer_commit_async(klamm_share_consumer_t* consumer, klam
   return c::guarded(consumer, error, [&] { return consumer->backend->commitAsync(); });
 }
 
-int32_t klamm_share_consumer_set_acknowledgement_callback(klamm_share_consumer_t* consumer, klamm_commit_fn callback,
-                                                          void* user, klamm_error_t** error) {
+int32_t klamm_share_consumer_set_acknowledgement_commit_callback(klamm_share_consumer_t* consumer,
+                                                                 klamm_commit_fn callback, void* user,
+                                                                 klamm_error_t** error) {
   return c::guarded(consumer, error, [&] {
     if (callback == nullptr) return consumer->backend->setAcknowledgementCommitCallback({});
     return consumer->backend->setAcknowledgementCommitCallback(

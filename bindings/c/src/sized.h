@@ -33,7 +33,7 @@ KLAMM_FIRST_LAST_FIELD(klamm_rebalance_listener_t, user);
 KLAMM_FIRST_LAST_FIELD(klamm_new_topic_t, config_count);
 KLAMM_FIRST_LAST_FIELD(klamm_admin_options_t, list_internal);
 KLAMM_FIRST_LAST_FIELD(klamm_assignor_t, reserved);
-KLAMM_FIRST_LAST_FIELD(klamm_config_change_t, reserved);
+KLAMM_FIRST_LAST_FIELD(klamm_alter_config_op_t, reserved);
 KLAMM_FIRST_LAST_FIELD(klamm_config_resource_t, change_count);
 KLAMM_FIRST_LAST_FIELD(klamm_acl_t, permission_type);
 KLAMM_FIRST_LAST_FIELD(klamm_metric_t, value);

@@ -11,19 +11,19 @@
 #include "config.h"
 #include "error.h"
 
-/// Implements klamm_token_t. Threading: one thread at a time.
-struct klamm_token : klamm::c::Handle<klamm::c::Kind::Token> {
+/// Implements klamm_oauth_bearer_token_t. Threading: one thread at a time.
+struct klamm_oauth_bearer_token : klamm::c::Handle<klamm::c::Kind::Token> {
   klamm::OAuthBearerToken token = {};
-  std::optional<std::string> failure = "it did not call klamm_token_set()";
+  std::optional<std::string> failure = "it did not call klamm_oauth_bearer_token_set()";
 };
 
 using namespace klamm;
 
-int32_t klamm_config_set_token_callback(klamm_config_t* config, klamm_token_fn callback, void* user,
-                                        klamm_error_t** error) {
+int32_t klamm_config_set_oauth_bearer_token_callback(klamm_config_t* config, klamm_oauth_bearer_token_fn callback,
+                                                     void* user, klamm_error_t** error) {
   return c::guarded(config, error, [&]() -> Error {
     const auto call = [callback, user] {
-      klamm_token result;
+      klamm_oauth_bearer_token result;
       callback(&result, user);
       if (result.failure) throw std::runtime_error(*result.failure);
       return std::move(result.token);
@@ -33,7 +33,8 @@ int32_t klamm_config_set_token_callback(klamm_config_t* config, klamm_token_fn c
   });
 }
 
-int32_t klamm_token_set(klamm_token_t* token, const char* value, int64_t expires_at, klamm_error_t** error) {
+int32_t klamm_oauth_bearer_token_set(klamm_oauth_bearer_token_t* token, const char* value, int64_t expires_at,
+                                     klamm_error_t** error) {
   return c::guarded(token, error, [&]() -> Error {
     if (value == nullptr || expires_at <= 0) return c::illegalArgument("value is NULL, or expires_at is not positive");
     constexpr Millis kLatest = std::chrono::duration_cast<Millis>(std::chrono::system_clock::duration::max());
@@ -44,7 +45,8 @@ int32_t klamm_token_set(klamm_token_t* token, const char* value, int64_t expires
   });
 }
 
-int32_t klamm_token_set_extension(klamm_token_t* token, const char* name, const char* value, klamm_error_t** error) {
+int32_t klamm_oauth_bearer_token_set_extension(klamm_oauth_bearer_token_t* token, const char* name, const char* value,
+                                               klamm_error_t** error) {
   return c::guarded(token, error, [&]() -> Error {
     if (name == nullptr || value == nullptr) return c::illegalArgument("name or value is NULL");
     token->token.extensions.insert_or_assign(name, value);
@@ -52,7 +54,8 @@ int32_t klamm_token_set_extension(klamm_token_t* token, const char* name, const 
   });
 }
 
-int32_t klamm_token_set_failure(klamm_token_t* token, const char* message, klamm_error_t** error) {
+int32_t klamm_oauth_bearer_token_set_failure(klamm_oauth_bearer_token_t* token, const char* message,
+                                             klamm_error_t** error) {
   return c::guarded(token, error, [&]() -> Error {
     if (message == nullptr) return c::illegalArgument("the message is NULL");
     token->failure = message;

@@ -26,8 +26,8 @@ void TopicRow::describe(const TopicDescription& topic) {
     row.struct_size = sizeof row;
     row.replicas = replicas.data();
     row.replica_count = replicas.size();
-    row.in_sync_replicas = inSync.data();
-    row.in_sync_count = inSync.size();
+    row.isr = inSync.data();
+    row.isr_count = inSync.size();
     row.partition = info.partition;
     row.leader = info.leader ? info.leader->id : -1;
     partitions.push_back(row);

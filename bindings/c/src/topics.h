@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -38,3 +39,22 @@ struct klamm_topics : klamm::c::Handle<klamm::c::Kind::Topics> {
 
   klamm::c::TopicRow& add(const std::string& name, const klamm::Error& error);
 };
+
+namespace klamm::c {
+
+/// Gets the topics that either kind of consumer has subscribed to.
+template <class Consumer>
+[[nodiscard]] std::int32_t giveSubscription(Consumer* consumer, klamm_topics_t** topics,
+                                            klamm_error_t** error) noexcept {
+  return guarded(consumer, error, [&]() -> Error {
+    if (topics == nullptr) return illegalArgument("the output pointer for the topics is NULL");
+    std::vector<std::string> names;
+    if (Error wrong = consumer->backend->subscription(names)) return wrong;
+    auto list = std::make_unique<klamm_topics>();
+    for (const std::string& name : names) list->add(name, {});
+    *topics = list.release();
+    return {};
+  });
+}
+
+}  // namespace klamm::c

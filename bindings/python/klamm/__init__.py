@@ -32,17 +32,17 @@ from ._admin_types import (
     TopicDescription,
     TopicPartitionInfo,
 )
-from ._consumer import Consumer, GroupMetadata
+from ._consumer import Consumer, ConsumerGroupMetadata
 from ._handlers import Reject, current_attempt
 from ._library import to_prometheus
-from ._native import Attempt, Record, RecordMetadata
+from ._native import Attempt, ConsumerRecord, RecordMetadata
 from ._native import version as __version__
 from ._parallel import ParallelConsumer
 from ._producer import Producer
 from ._serialization import Deserializer, SerializationContext, Serializer, WouldBlock
 from ._share import AcknowledgeType, ShareConsumer
 from ._transform import consume_transform_produce
-from ._types import Metric, OffsetAndMetadata, OffsetAndTimestamp, Token, TopicPartition
+from ._types import Metric, OAuthBearerToken, OffsetAndMetadata, OffsetAndTimestamp, TimestampType, TopicPartition
 from .errors import KafkaError
 
 __all__ = [
@@ -61,22 +61,23 @@ __all__ = [
     "ConfigResourceType",
     "ConfigSource",
     "Consumer",
+    "ConsumerGroupMetadata",
+    "ConsumerRecord",
     "Deserializer",
     "GroupDescription",
     "GroupListing",
-    "GroupMetadata",
     "KafkaError",
     "MemberDescription",
     "Metric",
     "NewTopic",
     "Node",
+    "OAuthBearerToken",
     "OffsetAndMetadata",
     "OffsetAndTimestamp",
     "OffsetSpec",
     "ParallelConsumer",
     "PatternType",
     "Producer",
-    "Record",
     "RecordMetadata",
     "Reject",
     "ResourceType",
@@ -84,7 +85,7 @@ __all__ = [
     "Serializer",
     "ShareConsumer",
     "SharePartitionOffsetInfo",
-    "Token",
+    "TimestampType",
     "TopicDescription",
     "TopicPartition",
     "TopicPartitionInfo",

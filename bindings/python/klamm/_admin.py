@@ -11,7 +11,7 @@ from . import _c as c
 from ._client import BlockingClient, Backend, blocking
 from ._driver import Call
 from ._library import Handle, partition_list
-from ._types import Config, OffsetAndMetadata, OffsetAndTimestamp, Offsets, Partition, TokenProvider, TopicPartition
+from ._types import Config, OffsetAndMetadata, OffsetAndTimestamp, Offsets, Partition, TokenCallback, TopicPartition
 
 K = TypeVar("K")
 T = TypeVar("T")
@@ -59,14 +59,11 @@ class Request:
         await self.run(output)
         return list(structs.rows(getattr(c, f"{kind}_at"), output))
 
-    async def each(
-        self, kind: str, keys: Iterable[K] | Callable[[structs.Row], K], convert: Callable[[structs.Row], T]
-    ) -> dict[K, T]:
-        """Like items(), for a call whose items can fail separately. `keys` may be a function of an item."""
+    async def each(self, kind: str, keys: Iterable[K], convert: Callable[[structs.Row], T]) -> dict[K, T]:
+        """Like items(), for a call whose items can fail separately."""
         output = Handle(kind)
         error = await self.outcome(output)
-        rows = list(structs.rows(getattr(c, f"{kind}_at"), output))
-        items = list(zip(map(keys, rows) if callable(keys) else keys, rows))
+        items = list(zip(keys, structs.rows(getattr(c, f"{kind}_at"), output)))
         results = {key: convert(item) for key, item in items if not item.error}
         if error:
             raise _itemized(
@@ -109,9 +106,9 @@ def _plain_offsets(offsets: object, least: int) -> dict[TopicPartition, OffsetAn
 class AdminBackend(Backend):
     kind = "admin"
 
-    def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
+    def __init__(self, config: Config, token_callback: TokenCallback | None, blocks: bool) -> None:
         self.awaited: set[Call] = set()
-        super().__init__(config, token_provider, blocks)
+        super().__init__(config, token_callback, blocks)
 
     async def finish(self, timeout: float | None) -> None:
         await self.driver.until(
@@ -281,20 +278,20 @@ class AdminBackend(Backend):
         await self._by_name(c.admin_delete_consumer_groups, "groups", group_ids, timeout, _nothing)
 
     async def remove_members_from_consumer_group(
-        self, group_id: str, instance_ids: Iterable[str], *, reason: str = "", timeout: float | None = None
+        self, group_id: str, group_instance_ids: Iterable[str], *, reason: str = "", timeout: float | None = None
     ) -> None:
         """Removes static members, so that their partitions move at once, like Java's removeMembersFromConsumerGroup().
 
-        instance_ids: the group.instance.id of each member.
+        group_instance_ids: the group.instance.id of each member.
         reason: a text for the coordinator's log.
         timeout: in seconds. The default is default.api.timeout.ms.
 
         Raises IllegalArgumentError for an empty list, and a KafkaError named UNKNOWN_MEMBER_ID for an unknown id.
         """
-        ids = _arguments.items("instance_ids", instance_ids)
+        ids = _arguments.items("group_instance_ids", group_instance_ids)
         codes = (c_int32 * len(ids))()
-        arguments = _removal(group_id, reason, structs.names("instance_ids", ids))
-        if error := await Request(self, c.admin_remove_members, timeout, *arguments).outcome(codes):
+        arguments = _removal(group_id, reason, structs.names("group_instance_ids", ids))
+        if error := await Request(self, c.admin_remove_members_from_consumer_group, timeout, *arguments).outcome(codes):
             failures = {one: _member_error(code, error) for one, code in zip(ids, codes) if code}
             raise _itemized(error, {one: None for one in ids if failures and one not in failures}, failures)
 
@@ -310,7 +307,7 @@ class AdminBackend(Backend):
 
         Raises a KafkaError named GROUP_ID_NOT_FOUND if the group does not exist.
         """
-        await Request(self, c.admin_remove_all_members, timeout, *_removal(group_id, reason)).run()
+        await Request(self, c.admin_remove_all_members_from_consumer_group, timeout, *_removal(group_id, reason)).run()
 
     async def list_consumer_group_offsets(
         self,
@@ -382,14 +379,17 @@ class AdminBackend(Backend):
         partitions: the default is all. The result omits those that have no start offset yet.
         timeout: in seconds. The default is default.api.timeout.ms.
 
-        Raises the KafkaError of a partition whose state cannot be read. A group that does not exist has no offsets.
+        One partition's failure does not fail the call, so check each `error`. A group that does not exist has no
+        offsets. Raises AuthorizationError if the user may not describe the group.
         """
         group = _arguments.text("group_id", group_id)
         chosen = None if partitions is None else partition_list(_arguments.partitions("partitions", partitions))
-        request = Request(self, c.admin_list_share_group_offsets, timeout, group, chosen)
-        return await request.each(
-            "results", lambda item: structs.partition_of(item, c.results_share_offset), structs.share_offset_in
-        )
+        output = Handle("results")
+        error = await Request(self, c.admin_list_share_group_offsets, timeout, group, chosen).outcome(output)
+        items = list(structs.rows(c.results_at, output))
+        if error and not items:
+            raise error
+        return {structs.partition_of(item, c.results_share_offset): structs.share_offset_in(item) for item in items}
 
     async def alter_share_group_offsets(
         self, group_id: str, offsets: Mapping[Any, int], *, timeout: float | None = None
@@ -504,7 +504,7 @@ class Admin(BlockingClient[AdminBackend]):
     """Manages topics, settings, groups, offsets and ACLs, like Java's Admin. It is thread-safe.
 
     config: the keys of Java's admin client. Raises ConfigError if a setting is not valid.
-    token_provider: returns tokens for OAUTHBEARER. It runs on a separate thread.
+    oauth_bearer_token_callback: returns tokens for OAUTHBEARER. It runs on a separate thread.
 
     Besides the errors that a method names, any request can raise KafkaTimeoutError, AuthenticationError,
     AuthorizationError or ClosedError. If an item fails, the call raises the first such error, whose `results` and
@@ -512,8 +512,8 @@ class Admin(BlockingClient[AdminBackend]):
     shortly after the call returns, so the next call may still see the old state.
     """
 
-    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(AdminBackend(config, token_provider, blocks=True))
+    def __init__(self, config: Config, *, oauth_bearer_token_callback: TokenCallback | None = None) -> None:
+        self._start(AdminBackend(config, oauth_bearer_token_callback, blocks=True))
 
     close = blocking(AdminBackend.close)
     describe_cluster = blocking(AdminBackend.describe_cluster)

@@ -52,7 +52,7 @@ def _change(given: object) -> object:
     change = _arguments.instance("each change in configs", given, types.AlterConfigOp)
     operation = _arguments.instance("type", change.type, types.AlterConfigOpType)
     name, value = _property(change.name, "" if operation.name == "DELETE" else change.value)
-    return c.ConfigChange(name=name, value=value, operation=operation.value)
+    return c.AlterConfigOp(name=name, value=value, type=operation.value)
 
 
 def resources(name: str, changes: Sequence[tuple[object, object]]) -> tuple[object, int]:
@@ -62,7 +62,7 @@ def resources(name: str, changes: Sequence[tuple[object, object]]) -> tuple[obje
         kind = _arguments.instance("type", resource.type, types.ConfigResourceType)
         struct = c.ConfigResource(name=_arguments.text("name", resource.name), type=kind.value)
         converted = [_change(one) for one in _arguments.items("a value in configs", values)]
-        struct.changes, struct.change_count = _array(c.ConfigChange, converted)
+        struct.changes, struct.change_count = _array(c.AlterConfigOp, converted)
         structs.append(struct)
     return _array(c.ConfigResource, structs)
 
@@ -118,7 +118,7 @@ def topic_in(item: Row) -> types.TopicDescription:
             row.partition,
             _known(row.leader),
             tuple(row.replicas[: row.replica_count]),
-            tuple(row.in_sync_replicas[: row.in_sync_count]),
+            tuple(row.isr[: row.isr_count]),
         )
         for row in item.rows(c.topics_partition)
     )
@@ -133,7 +133,7 @@ def _member_in(row: Row) -> types.MemberDescription:
 def group_in(item: Row) -> types.GroupDescription:
     members = tuple(map(_member_in, item.rows(c.groups_member)))
     return types.GroupDescription(
-        item.group_id, item.type, item.state, item.protocol, item.assignor, item.coordinator, members
+        item.group_id, item.type, item.state, item.protocol, item.partition_assignor, item.coordinator, members
     )
 
 
@@ -151,7 +151,8 @@ def partition_of(item: Row, function: Callable[..., Any]) -> TopicPartition:
 
 def share_offset_in(item: Row) -> types.SharePartitionOffsetInfo:
     (row,) = item.rows(c.results_share_offset)
-    return types.SharePartitionOffsetInfo(row.start_offset, _known(row.leader_epoch), _known(row.lag))
+    error = _native.exception_at(item.error) if item.error else None
+    return types.SharePartitionOffsetInfo(_known(row.start_offset), _known(row.leader_epoch), _known(row.lag), error)
 
 
 def offset_in(item: Row) -> OffsetAndTimestamp:

@@ -6,6 +6,7 @@ from typing import Any
 
 from . import _c as c
 from ._types import TopicPartition
+from .errors import KafkaError
 
 
 @dataclass(frozen=True)
@@ -157,7 +158,7 @@ class MemberDescription:
 class GroupDescription(GroupListing):
     """A group and its members, like Java's ConsumerGroupDescription. `coordinator` is a broker id."""
 
-    assignor: str
+    partition_assignor: str
     coordinator: int
     members: tuple[MemberDescription, ...]
 
@@ -169,9 +170,11 @@ class SharePartitionOffsetInfo:
     The group has finished all records before `start_offset`. `lag` counts the unfinished ones, or is None if unknown.
     """
 
-    start_offset: int
+    start_offset: int | None
     leader_epoch: int | None
     lag: int | None
+    error: KafkaError | None = None
+    """Set if the broker could not read this partition's state. The other fields are then None."""
 
 
 class OffsetSpec(enum.Enum):

@@ -15,7 +15,7 @@ from . import _c as c
 from ._driver import LEVELS, Driver, apply_log_variable, log, run
 from ._library import Handle
 from ._reports import Reports
-from ._types import Config, Metric, Token, TokenProvider
+from ._types import Config, Metric, OAuthBearerToken, TokenCallback
 
 T = TypeVar("T")
 P = ParamSpec("P")
@@ -40,18 +40,23 @@ def setting(key: str, value: object) -> str:
     if str(key).endswith(("serializer", "partitioner")):
         raise TypeError(f"config[{key!r}] cannot be an object: pass it to the client as {key.replace('.', '_')}=")
     if callable(value):
-        raise TypeError(f"config[{key!r}] cannot be a function: use exceptions, logging, metrics() or token_provider")
+        raise TypeError(
+            f"config[{key!r}] cannot be a function: "
+            "use exceptions, logging, metrics() or oauth_bearer_token_callback"
+        )
     raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)
 
 
-def _provide_token(provider: TokenProvider, out: int) -> None:
+def _provide_token(provider: TokenCallback, out: int) -> None:
     try:
-        token = _arguments.instance("the result of token_provider", provider(), Token)
+        token = _arguments.instance("the result of oauth_bearer_token_callback", provider(), OAuthBearerToken)
         for name, value in _arguments.pairs("extensions", token.extensions):
-            c.token_set_extension(out, *_arguments.texts("extensions", (name, value)))
-        c.token_set(out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at))
+            c.oauth_bearer_token_set_extension(out, *_arguments.texts("extensions", (name, value)))
+        c.oauth_bearer_token_set(
+            out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at)
+        )
     except Exception as error:
-        c.token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+        c.oauth_bearer_token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
 
 
 class Backend(abc.ABC):
@@ -60,19 +65,19 @@ class Backend(abc.ABC):
     kind: ClassVar[str]  # as in klamm_KIND_new
     timeout_keys: ClassVar[tuple[str, ...]] = ()  # for seconds_of(); only the library expands variables
 
-    def __init__(self, config: Config, token_provider: TokenProvider | None, blocks: bool) -> None:
+    def __init__(self, config: Config, token_callback: TokenCallback | None, blocks: bool) -> None:
         self.config = {key: setting(key, value) for key, value in _arguments.pairs("config", config)}
         if provided := [key for key in self.timeout_keys if "${" in self.config.get(key, "")]:
             raise errors.ConfigError(
                 f"in Python, {', '.join(provided)} cannot come from a config provider: set a number"
             )
-        self.token_provider = _arguments.function("token_provider", token_provider)
+        self.token_callback = _arguments.function("oauth_bearer_token_callback", token_callback)
         self.is_closing = False
         self.blocks = blocks
         self._tasks: set[asyncio.Future[Any]] = set()
         self._driver: Driver | None = Driver(blocks)
         self.reports = self._driver.reports
-        token_target: object = token_provider and (functools.partial(_provide_token, token_provider), [])
+        token_target: object = token_callback and (functools.partial(_provide_token, token_callback), [])
         self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
         getattr(c, f"{self.kind}_new")(self._native_config(token_target), *self.options(), self._handle.out)
         _open.add(self)
@@ -205,12 +210,12 @@ class Backend(abc.ABC):
         config = Handle("config", c.config_new())
         apply_log_variable()
         threshold = next((level for level in (c.LOG_DEBUG, c.LOG_INFO) if log.isEnabledFor(LEVELS[level])), c.LOG_WARN)
-        c.config_set_log(config, threshold, _native.on_log, id(self.driver.mailbox))
+        c.config_set_logger(config, threshold, _native.on_log, id(self.driver.mailbox))
         for key, value in self.config.items():
             name = _arguments.text("a key in config", key)
             c.config_set_unchecked(config, name, _arguments.text(key, value))
         if token_target:
-            c.config_set_token_callback(config, _native.on_token, id(token_target))
+            c.config_set_oauth_bearer_token_callback(config, _native.on_token, id(token_target))
         return config
 
 

@@ -5,13 +5,14 @@ import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Generic
 
+from . import _admin_structs as structs
 from . import _arguments, _library, errors
 from . import _c as c
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, BlockingClient, C, Client, Backend, blocking, plain
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
-from ._native import Record
+from ._native import ConsumerRecord
 from ._reader import Reader, first_offsets
 from ._serialization import AnyDeserializer, Decoder
 from ._types import (
@@ -23,13 +24,13 @@ from ._types import (
     OffsetAndTimestamp,
     Offsets,
     Partition,
-    TokenProvider,
+    TokenCallback,
     TopicPartition,
     V,
 )
 
 
-class GroupMetadata:
+class ConsumerGroupMetadata:
     """A consumer's identity in its group, like Java's ConsumerGroupMetadata. See send_offsets_to_transaction()."""
 
     def __init__(self, handle: Handle) -> None:
@@ -41,11 +42,11 @@ class ConsumerBackend(Backend):
     timeout_keys = ("default.api.timeout.ms", "max.poll.interval.ms", "retry.backoff.ms")
 
     def __init__(
-        self, config: Config, token_provider: TokenProvider | None, blocks: bool, decoder: Decoder | None
+        self, config: Config, token_callback: TokenCallback | None, blocks: bool, decoder: Decoder | None
     ) -> None:
         self._membership = c.DEFAULT_MEMBERSHIP
         self._close_deadline = math.inf  # also bounds the requests of listeners
-        super().__init__(config, token_provider, blocks)
+        super().__init__(config, token_callback, blocks)
         self.reader = Reader(self, decoder)
         self.cursor, self._listeners = self.reader.cursor, self.reader.listeners
 
@@ -77,18 +78,23 @@ class ConsumerBackend(Backend):
         topics: Iterable[str] | None = None,
         *,
         pattern: str | None = None,
-        on_assigned: Listener | None = None,
-        on_revoked: Listener | None = None,
-        on_lost: Listener | None = None,
+        on_partitions_assigned: Listener | None = None,
+        on_partitions_revoked: Listener | None = None,
+        on_partitions_lost: Listener | None = None,
     ) -> None:
         """Joins the group for these topics, or all whose full name matches `pattern` (RE2), like Java's subscribe().
 
         The listeners get the partitions that move, and may seek and commit. They run during a poll, unsubscribe() or
-        close(), which raises their exceptions. on_lost defaults to on_revoked. In klamm.aio they may be coroutines.
+        close(), which raises their exceptions. on_partitions_lost defaults to on_partitions_revoked.
+        In klamm.aio they may be coroutines.
 
         Raises KafkaError without group.id, and IllegalStateError after assign() or the other kind of subscription.
         """
-        functions = {"on_assigned": on_assigned, "on_revoked": on_revoked, "on_lost": on_lost or on_revoked}
+        functions = {
+            "on_partitions_assigned": on_partitions_assigned,
+            "on_partitions_revoked": on_partitions_revoked,
+            "on_partitions_lost": on_partitions_lost or on_partitions_revoked,
+        }
         for name, function in functions.items():
             _arguments.function(name, function, may_be_async=not self.blocks)
         names = _arguments.texts("topics", () if topics is None else topics)
@@ -113,7 +119,7 @@ class ConsumerBackend(Backend):
                 await self.driver.until(listeners.is_idle)
                 self.reader.rewind()
                 if partitions := self.assignment():
-                    listeners.notify("on_revoked", partitions, may_extend=False)
+                    listeners.notify("on_partitions_revoked", partitions, may_extend=False)
                 await self.driver.until(listeners.is_idle)
             listeners.functions = {}
         self.reader.rewind()
@@ -134,6 +140,11 @@ class ConsumerBackend(Backend):
         self._listeners.functions = {}
         self._listeners.raise_exception()
 
+    def subscription(self) -> list[str]:
+        """Returns the subscribed topics, sorted, like Java's subscription(). Raises ClosedError after close()."""
+        topics = _library.create("topics", c.consumer_subscription, self.handle)
+        return sorted(row.name for row in structs.rows(c.topics_at, topics))
+
     def assignment(self) -> list[TopicPartition]:
         """Returns the partitions that it reads, like Java's assignment(). Raises ClosedError after close()."""
         return _library.partitions_in(_library.rows(c.consumer_assignment, self.handle))
@@ -153,12 +164,12 @@ class ConsumerBackend(Backend):
         """Returns the paused partitions, like Java's paused(). Raises ClosedError after close()."""
         return _library.partitions_in(_library.rows(c.consumer_paused, self.handle))
 
-    def group_metadata(self) -> GroupMetadata:
+    def group_metadata(self) -> ConsumerGroupMetadata:
         """Returns the consumer's identity in its group, like Java's groupMetadata().
 
         A rebalance makes it stale, so get one for each transaction. Raises KafkaError without group.id.
         """
-        return GroupMetadata(_library.create("group_metadata", c.consumer_group_metadata, self.handle))
+        return ConsumerGroupMetadata(_library.create("group_metadata", c.consumer_group_metadata, self.handle))
 
     # ---- positions
 
@@ -422,11 +433,13 @@ class Subscriber(Client[C], Generic[C, K, V]):
         *,
         key_deserializer: AnyDeserializer[K] = None,
         value_deserializer: AnyDeserializer[V] = None,
-        token_provider: TokenProvider | None = None,
+        oauth_bearer_token_callback: TokenCallback | None = None,
     ) -> None:
         returns_bytes = key_deserializer is None and value_deserializer is None
         decoder = None if returns_bytes else Decoder(key_deserializer, value_deserializer)
-        backend = type(self)._backend_type(config, token_provider, isinstance(self, BlockingClient), decoder)
+        backend = type(self)._backend_type(
+            config, oauth_bearer_token_callback, isinstance(self, BlockingClient), decoder
+        )
         self._start(backend)
         for role, function in ("key", key_deserializer), ("value", value_deserializer):
             if function is None and "Byte" not in self._backend.config.get(f"{role}.deserializer", "Byte"):
@@ -443,6 +456,7 @@ class ConsumerBase(Subscriber[ConsumerBackend, K, V]):
     _backend_type = ConsumerBackend
 
     subscribe = plain(ConsumerBackend.subscribe)
+    subscription = plain(ConsumerBackend.subscription)
     assign = plain(ConsumerBackend.assign)
     assignment = plain(ConsumerBackend.assignment)
     pause = plain(ConsumerBackend.pause)
@@ -466,16 +480,16 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
     config: has the keys of Java's consumer.
     topics: subscribes to these.
     key_deserializer, value_deserializer: a function of bytes, or a Deserializer. It is not called for None.
-    token_provider: returns tokens for OAUTHBEARER, on a separate thread.
+    oauth_bearer_token_callback: returns tokens for OAUTHBEARER, on a separate thread.
 
     Raises ConfigError for invalid settings. Its methods raise ClosedError after close(), IllegalStateError in a forked
     child, and ConcurrentModificationError on a second thread. Those that wait raise WakeupError after wakeup().
     """
 
-    def __iter__(self) -> Iterator[Record[K, V]]:
+    def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
         return self.records()
 
-    def records(self, timeout: float | None = None) -> Iterator[Record[K, V]]:
+    def records(self, timeout: float | None = None) -> Iterator[ConsumerRecord[K, V]]:
         """Returns the records one by one, until none arrives for `timeout` seconds or the consumer is closed.
 
         Each step finishes the previous record, and counts as Java's poll(). Raises RecordDeserializationError and the
@@ -484,7 +498,7 @@ class Consumer(ConsumerBase[K, V], BlockingClient[ConsumerBackend]):
         limit = seconds("timeout", timeout)
         return self._backend.reader.iterate(lambda: run(self._backend.reader.take_one(limit)))
 
-    def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+    def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         """Finishes the previous records, and returns up to max.poll.records more, like Java's poll().
 
         Returns an empty list after `timeout` seconds; None has no limit. Also runs rebalances and the automatic commit.

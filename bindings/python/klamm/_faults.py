@@ -20,7 +20,7 @@ class RequestFilter(TypedDict, total=False):
     """Number of matching requests to let through first."""
     node: int | None
     """Selects only the requests that this node receives."""
-    client: str | None
+    client_id: str | None
     """Selects only the requests with this client.id. Node 2 uses "node-2"."""
     topic: str | None
     """Selects only the requests for this topic. The fault applies to the whole request, including its other topics."""
@@ -38,8 +38,7 @@ class RecordedRequest:
     """Milliseconds since 1970."""
     node: int
     api: str
-    client: str
-    """The client.id."""
+    client_id: str
     group: str
     """The first group that the request names."""
     detail: str
@@ -56,7 +55,7 @@ def _word(name: str, value: object) -> str:
     """Converts an argument to one word of a command."""
     if name in ("seconds", "timeout") and value is not None:
         return f"{round(_arguments.seconds(name, value) * 1000)}ms"
-    if name not in ("api", "error", "client", "topic", "group") and value not in ("all", "clients"):
+    if name not in ("api", "error", "client_id", "topic", "group") and value not in ("all", "clients"):
         return str(_arguments.integer(name, value))
     word = _arguments.instance(name, value, str)
     if word.split() != [word] or word.startswith("#"):
@@ -127,9 +126,9 @@ class Faults(abc.ABC):
         """Ends the cuts and delays of a link, in both directions."""
         self._run("heal-link", node=node, other=other)
 
-    def drop_connections(self, *, node: int | None = None, client: str | None = None) -> None:
+    def drop_connections(self, *, node: int | None = None, client_id: str | None = None) -> None:
         """Closes the connections of clients, or only those to one node or with one client.id."""
-        self._run("drop-connections", {"node": node, "client": client})
+        self._run("drop-connections", {"node": node, "client_id": client_id})
 
     def slow_disk(self, node: int, seconds: float) -> None:
         """Delays every write and sync of a node by `seconds`."""
@@ -175,13 +174,13 @@ class Faults(abc.ABC):
         """
         self._run("move-leader", {"timeout": timeout}, topic=topic, partition=partition, node=node)
 
-    def expire_members(self, group: str, *, client: str | None = None, timeout: float = TIMEOUT) -> None:
+    def expire_members(self, group: str, *, client_id: str | None = None, timeout: float = TIMEOUT) -> None:
         """Removes the members of a group as if their sessions had timed out, or only those with one client.id.
 
         The others rebalance, and a removed member that is still running joins again. The group need not exist.
         Raises KafkaTimeoutError if the group has no working coordinator for `timeout` seconds.
         """
-        self._run("expire-members", {"client": client, "timeout": timeout}, group=group)
+        self._run("expire-members", {"client_id": client_id, "timeout": timeout}, group=group)
 
     def advance(self, seconds: float | timedelta, *, timeout: float = TIMEOUT) -> None:
         """Makes the records, producer ids, committed offsets and transactions that exist now older.
@@ -243,7 +242,7 @@ class Faults(abc.ABC):
         lines = [json.loads(line) for line in self._run("requests", {"api": api, "after": after}).split("\n")[:-1]]
         if lines and "lost" in lines[0]:
             raise errors.IllegalStateError(f"the journal has overflowed: it starts after request {lines[0]['lost']}")
-        return [RecordedRequest(**line) for line in lines]
+        return [RecordedRequest(client_id=line.pop("client"), **line) for line in lines]
 
     def release(self, api: str) -> None:
         """Ends all request faults of an API, and lets its held requests and responses continue."""
@@ -255,7 +254,9 @@ class Faults(abc.ABC):
 
     def _run(self, verb: str, options: dict[str, object] | None = None, /, **arguments: object) -> str:
         words = [_word(name, value) for name, value in arguments.items()]
-        words += [f"{name}={_word(name, value)}" for name, value in (options or {}).items() if value is not None]
+        for name, value in (options or {}).items():
+            if value is not None:
+                words.append(f"{'client' if name == 'client_id' else name}={_word(name, value)}")
         return self.run_scenario(" ".join([verb, *words]))
 
 

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, Any
 from . import _c as c
 from . import errors
 from ._driver import Call, Driver, log, run
-from ._native import Attempt, Record, take_attempt
+from ._native import Attempt, ConsumerRecord, take_attempt
 from ._serialization import Decoder, WouldBlock
 
 if TYPE_CHECKING:
@@ -145,7 +145,7 @@ class Handlers(abc.ABC):
         finally:
             attempt._end()
 
-    async def _deserialize(self, attempt: Attempt, decoder: Decoder) -> Record[Any, Any] | None:
+    async def _deserialize(self, attempt: Attempt, decoder: Decoder) -> ConsumerRecord[Any, Any] | None:
         """Returns None if the record is bad, or may no longer start."""
         raw = attempt._record()
         try:

@@ -23,9 +23,9 @@ class Listeners:
         self._due: collections.deque[tuple[Callable[[], Any], _library.Handle | None]] = collections.deque()
         self._target = (self._on_event, self._raised)
         self.callbacks = c.RebalanceListener(
-            on_revoked=_native.on_revoked,
-            on_assigned=_native.on_assigned,
-            on_lost=_native.on_lost,
+            on_partitions_revoked=_native.on_partitions_revoked,
+            on_partitions_assigned=_native.on_partitions_assigned,
+            on_partitions_lost=_native.on_partitions_lost,
             user=id(self._target),
         )
 
@@ -51,7 +51,7 @@ class Listeners:
             raise self._raised.pop(0)
 
     def _on_event(self, event: tuple[str, _library.Rows]) -> None:
-        self.notify(event[0], _library.partitions_in(event[1]), may_extend=event[0] == "on_revoked")
+        self.notify(event[0], _library.partitions_in(event[1]), may_extend=event[0] == "on_partitions_revoked")
 
     def notify(self, name: str, partitions: list[TopicPartition], may_extend: bool) -> None:
         listener = self.functions.get(name)

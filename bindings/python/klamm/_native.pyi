@@ -3,7 +3,7 @@ from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Generic, TypeAlias, final
 
 from ._reports import Reports
-from ._types import DeliveryCallback, Headers, K, KeyIn, V, ValueIn
+from ._types import DeliveryCallback, Headers, K, KeyIn, TimestampType, V, ValueIn
 from .errors import KafkaError
 
 # A klamm_partition_t: topic, partition, offset, metadata, leader epoch and timestamp.
@@ -16,9 +16,9 @@ on_log: int
 # Addresses of callbacks whose `user` is a tuple: a function of one argument, and a list for what it raises.
 on_done: int  # passes (rows, the arguments of errors._exception() or None)
 on_token: int  # passes the token's address
-on_assigned: int  # these pass (their name, rows)
-on_revoked: int
-on_lost: int
+on_partitions_assigned: int  # these pass (their name, rows)
+on_partitions_revoked: int
+on_partitions_lost: int
 
 def exception_at(address: int, /) -> KafkaError:
     """Converts a klamm_error_t."""
@@ -26,10 +26,10 @@ def exception_at(address: int, /) -> KafkaError:
 def rows_at(address: int, /) -> list[_Row]:
     """Converts a klamm_partitions_t."""
 
-def records_at(address: int, /) -> tuple[Record, ...]:
+def records_at(address: int, /) -> tuple[ConsumerRecord, ...]:
     """Converts a klamm_records_t, from its first record. NULL has none."""
 
-def acknowledge(consumer: int, records: tuple[Record[Any, Any], ...], type: int, /) -> None:
+def acknowledge(consumer: int, records: tuple[ConsumerRecord[Any, Any], ...], type: int, /) -> None:
     """Calls klamm_share_consumer_acknowledge() for each record."""
 
 def fork_count() -> int:
@@ -49,7 +49,7 @@ def try_send(
     """Dispatches the mailbox and sends. Returns False if the record has to wait, or after a close or fork."""
 
 @final
-class Record(Generic[K, V]):
+class ConsumerRecord(Generic[K, V]):
     """A consumed record, like Java's ConsumerRecord. It is immutable, and can be compared and pickled.
 
     The key and the value are bytes, unless the consumer has deserializers.
@@ -65,10 +65,10 @@ class Record(Generic[K, V]):
         headers: Iterable[tuple[str, bytes | None]] = (),
         timestamp: int = -1,
         leader_epoch: int | None = None,
-        is_log_append_time: bool = False,
+        timestamp_type: TimestampType = TimestampType.CREATE_TIME,
         delivery_count: int | None = None,
-    ) -> Record[K, V]: ...
-    def _with(self, key: object, value: object, /) -> Record[Any, Any]: ...
+    ) -> ConsumerRecord[K, V]: ...
+    def _with(self, key: object, value: object, /) -> ConsumerRecord[Any, Any]: ...
     @property
     def topic(self) -> str: ...
     @property
@@ -89,8 +89,8 @@ class Record(Generic[K, V]):
     @property
     def leader_epoch(self) -> int | None: ...
     @property
-    def is_log_append_time(self) -> bool:
-        """Whether the broker set the timestamp."""
+    def timestamp_type(self) -> TimestampType:
+        """Whether the producer or the broker set the timestamp."""
     @property
     def delivery_count(self) -> int | None:
         """In a share group, 1 for the first delivery. Otherwise None."""
@@ -140,7 +140,7 @@ class Attempt:
     @property
     def is_abandoned(self) -> bool:
         """Whether the handler's result will be ignored. Another member may already have the record."""
-    def _record(self) -> Record: ...
+    def _record(self) -> ConsumerRecord: ...
     def _may_start(self) -> bool: ...
     def _end(self, verdict: int = -1, exception_type: bytes = b"", reason: bytes = b"", /) -> bool:
         """Returns True if the verdict ends the run. Without one, puts the record back. Only the first call counts."""
@@ -165,8 +165,9 @@ class Mailbox:
 
 @final
 class Cursor:
-    taken: tuple[Record, ...]  # the library's positions are past these, but the application does not have them yet
-    unfinished: tuple[Record, ...]
+    # The library's positions are past these, but the application does not have them yet.
+    taken: tuple[ConsumerRecord, ...]
+    unfinished: tuple[ConsumerRecord, ...]
     is_ready: bool  # lets the iterators take records without calling `wait`
     is_interrupted: bool  # overrides that; any thread may set it
     def __new__(cls, consumer: int, mailbox: Mailbox, /) -> Cursor: ...
@@ -175,8 +176,11 @@ class Cursor:
     def detach(self) -> None:
         """Stops using the consumer."""
     def iterate(
-        self, decode: Callable[[], list[Record[K, V]]] | None, wait: Callable[[], list[Record[K, V]]] | None, /
-    ) -> Iterator[Record[K, V]]:
+        self,
+        decode: Callable[[], list[ConsumerRecord[K, V]]] | None,
+        wait: Callable[[], list[ConsumerRecord[K, V]]] | None,
+        /,
+    ) -> Iterator[ConsumerRecord[K, V]]:
         """Each step takes a record, and calls `decode`. Without a result, it calls `wait`, and then stops."""
 
 class Sender(Generic[KeyIn, ValueIn]):

@@ -11,9 +11,9 @@ from ._client import Backend, Client
 from ._driver import Call, Driver, log, run
 from ._handlers import Handlers, Tasks, Threads
 from ._library import Handle
-from ._native import Record
+from ._native import ConsumerRecord
 from ._serialization import AnyDeserializer, Decoder
-from ._types import Config, Metric, TokenProvider, TopicPartition
+from ._types import Config, Metric, TokenCallback, TopicPartition
 
 _ORDERINGS = {"key": c.ORDERING_KEY, "partition": c.ORDERING_PARTITION, "none": c.ORDERING_NONE}
 
@@ -38,7 +38,7 @@ class ParallelBackend(Backend):
         config: Config,
         options: c.ParallelOptions,
         decoder: Decoder | None,
-        token_provider: TokenProvider | None,
+        token_callback: TokenCallback | None,
         blocks: bool,
     ) -> None:
         self._options, self.decoder = options, decoder
@@ -48,7 +48,7 @@ class ParallelBackend(Backend):
         self.last_metrics: list[Metric] = []
         self._only_run = threading.Lock()
         self._ended: Call | None = None
-        super().__init__(config, token_provider, blocks)
+        super().__init__(config, token_callback, blocks)
 
     def options(self) -> tuple[object, ...]:
         return (self._options,)
@@ -115,7 +115,7 @@ def _failure_of(handle: Handle, ended: Call, handlers: Handlers) -> BaseExceptio
     error = ended.outcome()[1]
     if isinstance(error, errors.RecordProcessingError):
         (row,) = _library.rows(c.parallel_consumer_failed_record, handle)
-        error.partition, error.offset, error.__cause__ = TopicPartition(*row[:2]), row[2], handlers.cause
+        error.topic_partition, error.offset, error.__cause__ = TopicPartition(*row[:2]), row[2], handlers.cause
     return error
 
 
@@ -150,7 +150,7 @@ class ParallelBase(Client[ParallelBackend]):
         session_timeout: float = 45,
         key_deserializer: AnyDeserializer[Any] = None,
         value_deserializer: AnyDeserializer[Any] = None,
-        token_provider: TokenProvider | None = None,
+        oauth_bearer_token_callback: TokenCallback | None = None,
     ) -> None:
         """Creates a consumer without waiting for a broker. Raises ConfigError for an invalid setting or combination."""
         if _arguments.instance("ordering", ordering, str) not in _ORDERINGS:
@@ -181,7 +181,7 @@ class ParallelBase(Client[ParallelBackend]):
             options.dead_letter_topic = _arguments.text("dead_letter_topic", dead_letter_topic)
         is_raw = key_deserializer is None and value_deserializer is None
         decoder = None if is_raw else Decoder(key_deserializer, value_deserializer)
-        self._start(ParallelBackend(config, options, decoder, token_provider, self._blocks))
+        self._start(ParallelBackend(config, options, decoder, oauth_bearer_token_callback, self._blocks))
 
     def stop(self, timeout: float | None = None) -> None:
         """Makes run() end, and returns without waiting. Confluent's closeDontDrainFirst() is similar.
@@ -226,7 +226,7 @@ class ParallelConsumer(ParallelBase):
 
     _blocks = True
 
-    def run(self, topics: Iterable[str], handler: Callable[[Record[Any, Any]], object]) -> None:
+    def run(self, topics: Iterable[str], handler: Callable[[ConsumerRecord[Any, Any]], object]) -> None:
         """Calls handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
 
         The handler returns to finish the record, raises an exception to have it retried, or raises Reject. Each call

@@ -17,11 +17,11 @@ from typing import Any, Generic, TypeAlias
 from . import _arguments, _library, _native, errors
 from . import _c as c
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
-from ._consumer import GroupMetadata
+from ._consumer import ConsumerGroupMetadata
 from ._driver import Call, Condition, log, run
 from ._native import RecordMetadata
 from ._serialization import AnySerializer, Encoder, WouldBlock
-from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenProvider, TopicPartition, ValueIn
+from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback, TopicPartition, ValueIn
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
@@ -51,7 +51,7 @@ class ProducerBackend(Backend):
     def __init__(
         self,
         config: Config,
-        token_provider: TokenProvider | None,
+        token_callback: TokenCallback | None,
         blocks: bool,
         encoder: Encoder | None,
         partitioner: Partitioner | None,
@@ -66,7 +66,7 @@ class ProducerBackend(Backend):
         self._ending: str | None = None  # the call that still has to end the last transaction
         self._running: tuple[str, Call] | None = None  # a transaction call whose caller has not seen the result
         self._successors: dict[int, ProducerBackend] = {}
-        super().__init__(config, token_provider, blocks)
+        super().__init__(config, token_callback, blocks)
         self.mailbox = self.driver.mailbox
         self.mailbox.attach(self.handle.address)
         self.direct_mailbox = self.mailbox if encoder is None and partitioner is None else None
@@ -90,7 +90,7 @@ class ProducerBackend(Backend):
             raise errors.IllegalStateError(
                 "cannot use a transactional producer in a forked child: create one with its own transactional.id there"
             )
-        made = ProducerBackend(self.config, self.token_provider, self.blocks, self._encoder, self._partitioner)
+        made = ProducerBackend(self.config, self.token_callback, self.blocks, self._encoder, self._partitioner)
         first = self._successors.setdefault(_native.fork_count(), made)
         if first is not made:  # another thread was faster
             made.abandon()
@@ -337,7 +337,7 @@ class ProducerBackend(Backend):
         self._running = self._ending = self._failed_send = None
         self._in_transaction = True
 
-    async def send_offsets_to_transaction(self, offsets: Offsets, group: GroupMetadata) -> None:
+    async def send_offsets_to_transaction(self, offsets: Offsets, group: ConsumerGroupMetadata) -> None:
         """Adds a group's offsets to the transaction, like Java's sendOffsetsToTransaction().
 
         The arguments are usually consumer.positions() and consumer.group_metadata().
@@ -345,7 +345,7 @@ class ProducerBackend(Backend):
         """
         checked = _library.partition_list(_arguments.offsets("offsets", offsets))
         await self._transact(
-            "send_offsets_to_transaction", checked, _arguments.instance("group", group, GroupMetadata)._handle
+            "send_offsets_to_transaction", checked, _arguments.instance("group", group, ConsumerGroupMetadata)._handle
         )
 
     async def commit_transaction(self) -> None:
@@ -477,11 +477,13 @@ class ProducerBase(Client[ProducerBackend], Generic[KeyIn, ValueIn]):
         key_serializer: AnySerializer[KeyIn] = None,
         value_serializer: AnySerializer[ValueIn] = None,
         partitioner: Partitioner | None = None,
-        token_provider: TokenProvider | None = None,
+        oauth_bearer_token_callback: TokenCallback | None = None,
     ) -> None:
         takes_bytes = key_serializer is None and value_serializer is None
         encoder = None if takes_bytes else Encoder(key_serializer, value_serializer)
-        self._start(ProducerBackend(config, token_provider, isinstance(self, BlockingClient), encoder, partitioner))
+        self._start(
+            ProducerBackend(config, oauth_bearer_token_callback, isinstance(self, BlockingClient), encoder, partitioner)
+        )
 
     def _start(self, backend: ProducerBackend) -> None:
         self._mailbox = backend.direct_mailbox
@@ -503,7 +505,7 @@ class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], Blo
     config: has the keys of Java's producer.
     key_serializer, value_serializer: a function that returns bytes or str, or a Serializer. It is not called for None.
     partitioner: returns the partition for (topic, key as bytes or None, number of partitions), unless send() names one.
-    token_provider: returns tokens for OAUTHBEARER, on a separate thread.
+    oauth_bearer_token_callback: returns tokens for OAUTHBEARER, on a separate thread.
 
     In a forked child it reconnects, and leaves earlier records to the parent.
     Raises ConfigError for invalid settings. Its methods raise ClosedError after close().

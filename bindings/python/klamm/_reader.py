@@ -19,16 +19,16 @@ from . import _library, _native, errors
 from ._client import Backend
 from ._driver import Call
 from ._listeners import Listeners
-from ._native import Record
+from ._native import ConsumerRecord
 from ._serialization import Decoder, WouldBlock
 from ._types import CommitCallback, OffsetAndMetadata, TopicPartition
 
 Positions: TypeAlias = dict[TopicPartition, OffsetAndMetadata]
-Records: TypeAlias = list[Record[Any, Any]]
+Records: TypeAlias = list[ConsumerRecord[Any, Any]]
 _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
 
 
-def first_offsets(records: Sequence[Record]) -> Positions:
+def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
     first = {(record.topic, record.partition): record for record in reversed(records)}
     return {TopicPartition(*key): OffsetAndMetadata(one.offset, "", one.leader_epoch) for key, one in first.items()}
 
@@ -42,7 +42,7 @@ class Reader:
         self.descriptor = _library.number(c.consumer_ready_descriptor, handle)
         self._backend, self._decoder = backend, decoder
         self._thread: int | None = None  # that of the running poll
-        self._blocked: tuple[Record, Exception] | None = None  # was put back, with what the decoder has raised
+        self._blocked: tuple[ConsumerRecord, Exception] | None = None  # was put back, with what the decoder has raised
 
     def is_polled_elsewhere(self) -> bool:
         return self._thread not in (None, threading.get_ident())
@@ -103,7 +103,7 @@ class Reader:
 
     # ---- polling
 
-    def iterate(self, wait: Callable[[], Records] | None) -> Iterator[Record[Any, Any]]:
+    def iterate(self, wait: Callable[[], Records] | None) -> Iterator[ConsumerRecord[Any, Any]]:
         self._backend.check_usable()
         return self.cursor.iterate(self._decode if self._decoder else None, wait)
 

@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import Any, Generic, NoReturn, TypeAlias, TypeVar
 
 from . import _arguments, errors
-from ._native import ObservedHeaders, Record
+from ._native import ObservedHeaders, ConsumerRecord
 from ._types import Data, TopicPartition
 
 T = TypeVar("T")
@@ -118,7 +118,7 @@ class Decoder:
         self._key, self._key_has_context = _checked("key_deserializer", key_deserializer, Deserializer)
         self._value, self._value_has_context = _checked("value_deserializer", value_deserializer, Deserializer)
 
-    def __call__(self, record: Record) -> Record[Any, Any]:
+    def __call__(self, record: ConsumerRecord) -> ConsumerRecord[Any, Any]:
         """Raises WouldBlock, RecordDeserializationError, or an error that does not blame the record."""
         key, value, is_key = record.key, record.value, True
         try:
@@ -137,13 +137,13 @@ class Decoder:
         return record._with(key, value)
 
     @staticmethod
-    def check(record: Record, blocked: WouldBlock) -> None:
+    def check(record: ConsumerRecord, blocked: WouldBlock) -> None:
         """Raises the failure of a finished future, as the call would have."""
         if error := blocked.future.exception():
             _raise_for(record, blocked._is_key, error)
 
 
-def _raise_for(record: Record, is_key: bool, cause: BaseException) -> NoReturn:
+def _raise_for(record: ConsumerRecord, is_key: bool, cause: BaseException) -> NoReturn:
     is_retriable = isinstance(cause, errors.KafkaError) and cause.retriable
     if is_retriable or isinstance(cause, (errors.RegistryAccessError, MemoryError)) or not isinstance(cause, Exception):
         raise cause
@@ -151,6 +151,6 @@ def _raise_for(record: Record, is_key: bool, cause: BaseException) -> NoReturn:
         f"cannot deserialize the {'key' if is_key else 'value'} at offset {record.offset} of "
         f"{record.topic}-{record.partition}: {type(cause).__name__}: {cause}"
     )
-    error.partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
+    error.topic_partition, error.offset = TopicPartition(record.topic, record.partition), record.offset
     error.record, error.is_key = record, is_key
     raise error from cause

@@ -13,10 +13,10 @@ from ._client import EXIT_TIMEOUT, Backend, BlockingClient, blocking, plain, set
 from ._consumer import Subscriber
 from ._driver import Call, run
 from ._library import Handle
-from ._native import Record
+from ._native import ConsumerRecord
 from ._serialization import Decoder
 from ._share_reader import ShareReader
-from ._types import AcknowledgementCallback, Config, K, TokenProvider, TopicPartition, V
+from ._types import AcknowledgementCallback, Config, K, TokenCallback, TopicPartition, V
 
 _MODE = "share.acknowledgement.mode"
 
@@ -38,13 +38,13 @@ class ShareBackend(Backend):
     kind = "share_consumer"
 
     def __init__(
-        self, config: Config, token_provider: TokenProvider | None, blocks: bool, decoder: Decoder | None
+        self, config: Config, token_callback: TokenCallback | None, blocks: bool, decoder: Decoder | None
     ) -> None:
         settings = dict(_arguments.pairs("config", config))
         mode = setting(_MODE, settings.get(_MODE, "implicit")).strip()
         if mode not in ("implicit", "explicit"):
             raise errors.ConfigError(f"{_MODE} must be implicit or explicit, not {mode!r}")
-        super().__init__(settings | {_MODE: "explicit"}, token_provider, blocks)
+        super().__init__(settings | {_MODE: "explicit"}, token_callback, blocks)
         self.reader = ShareReader(self, decoder, is_explicit=mode == "explicit")
 
     @property
@@ -88,14 +88,14 @@ class ShareBackend(Backend):
         topics = _library.create("topics", c.share_consumer_subscription, self.handle)
         return sorted(row.name for row in structs.rows(c.topics_at, topics))
 
-    def acknowledge(self, record: Record[Any, Any], type: AcknowledgeType = AcknowledgeType.ACCEPT) -> None:
+    def acknowledge(self, record: ConsumerRecord[Any, Any], type: AcknowledgeType = AcknowledgeType.ACCEPT) -> None:
         """Sets the outcome of a record, like Java's acknowledge(). A later poll, commit or close() sends it.
 
         record: one from the last poll or step of an iterator, or that of its RecordDeserializationError.
 
         Raises IllegalStateError in implicit mode, for any other record, or if the outcome was already sent.
         """
-        _arguments.instance("record", record, Record)
+        _arguments.instance("record", record, ConsumerRecord)
         self.reader.acknowledge(record, _arguments.instance("type", type, AcknowledgeType).value)
 
     def acquisition_lock_timeout(self) -> float | None:
@@ -103,7 +103,7 @@ class ShareBackend(Backend):
 
         Returns None before the first records. Raises ClosedError after close().
         """
-        timeout = _library.number(c.share_consumer_acquisition_lock_timeout, self.handle)
+        timeout = _library.number(c.share_consumer_acquisition_lock_timeout_ms, self.handle)
         return timeout / 1000 if timeout >= 0 else None
 
     def set_acknowledgement_commit_callback(self, callback: AcknowledgementCallback | None) -> None:
@@ -114,7 +114,7 @@ class ShareBackend(Backend):
         """
         callbacks = self.reader.callbacks
         native = None if _arguments.function("callback", callback) is None else _native.on_done
-        c.share_consumer_set_acknowledgement_callback(self.handle, native, id(callbacks.target))
+        c.share_consumer_set_acknowledgement_commit_callback(self.handle, native, id(callbacks.target))
         callbacks.function = callback
 
     async def commit(self, timeout: float | None = None) -> dict[TopicPartition, errors.KafkaError | None]:
@@ -221,10 +221,10 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
     ConcurrentModificationError on a second thread. Those that wait raise WakeupError after wakeup().
     """
 
-    def __iter__(self) -> Iterator[Record[K, V]]:
+    def __iter__(self) -> Iterator[ConsumerRecord[K, V]]:
         return self.records()
 
-    def records(self, timeout: float | None = None) -> Iterator[Record[K, V]]:
+    def records(self, timeout: float | None = None) -> Iterator[ConsumerRecord[K, V]]:
         """Returns the records one by one, until none arrives for `timeout` seconds or the consumer is closed.
 
         Each step works like Java's poll() for one record. But the lock's duration and max.poll.interval.ms apply to all
@@ -234,7 +234,7 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
         """
         return _Records(self, timeout)
 
-    def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+    def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         """Sends the acknowledgements of the previous records, and returns more, like Java's poll().
 
         Returns an empty list after `timeout` seconds; None has no limit. The list may exceed max.poll.records to finish
@@ -267,7 +267,7 @@ class _Records(Steps):
     def __iter__(self) -> "_Records":
         return self
 
-    def __next__(self) -> Record[Any, Any]:
+    def __next__(self) -> ConsumerRecord[Any, Any]:
         reader = self.reader
         for record in reader.hand_out(reader.take_ready() or run(reader.take_one(self.timeout))):
             return record

@@ -18,7 +18,7 @@ from . import _c as c
 from . import _library, _native, errors
 from ._client import Backend
 from ._library import Handle
-from ._native import Record
+from ._native import ConsumerRecord
 from ._reader import Records
 from ._serialization import Decoder, WouldBlock
 from ._types import AcknowledgementCallback, TopicPartition
@@ -35,10 +35,11 @@ class ShareReader:
         self._backend, self._decoder, self._is_explicit = backend, decoder, is_explicit
         self._thread: int | None = None  # that of the running poll
         self._polled: Handle | None = None  # receives the library's records, so that Ctrl-C cannot drop them
-        self._records: tuple[Record, ...] = ()
+        self._records: tuple[ConsumerRecord, ...] = ()
         self._next = 0
         self._blocked: WouldBlock | None = None  # what the decoder has raised for the first waiting record
-        self._due: tuple[tuple[Record, ...], int] | None = None  # what the next poll or commit acknowledges, and how
+        # What the next poll or commit acknowledges, and how.
+        self._due: tuple[tuple[ConsumerRecord, ...], int] | None = None
         self._held: dict[tuple[str, int, int], bool] = {}  # in explicit mode: whether each record has an outcome
         self._turn_ends = self._sends_at = 0.0
 
@@ -52,7 +53,7 @@ class ShareReader:
 
     # ---- acknowledging
 
-    def acknowledge(self, record: Record[Any, Any], kind: int) -> None:
+    def acknowledge(self, record: ConsumerRecord[Any, Any], kind: int) -> None:
         handle, key = self._backend.handle, (record.topic, record.partition, record.offset)
         if not self._is_explicit:
             raise errors.IllegalStateError("acknowledge() needs share.acknowledgement.mode=explicit")
@@ -196,7 +197,7 @@ class ShareReader:
             self._thread = outer
         return records
 
-    def _on_failure(self, record: Record, error: Exception) -> None:
+    def _on_failure(self, record: ConsumerRecord, error: Exception) -> None:
         if isinstance(error, WouldBlock):
             self._backend.driver.watch(error.future)
             self._blocked = error

@@ -11,7 +11,7 @@ from . import _arguments, _library, errors
 from . import _c as c
 from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
-from ._native import Record
+from ._native import ConsumerRecord
 from ._producer import Producer, ProducerBackend, Transaction
 from ._types import K, OffsetAndMetadata, TopicPartition, V
 
@@ -24,7 +24,7 @@ class TransformLoop:
         self,
         consumer: ConsumerBackend,
         producer: ProducerBackend,
-        transform: Callable[[Record[Any, Any]], object],
+        transform: Callable[[ConsumerRecord[Any, Any]], object],
         max_attempts: int,
     ) -> None:
         settings = [consumer.config.get(key, "").strip().lower() for key in ("enable.auto.commit", "isolation.level")]
@@ -74,7 +74,7 @@ class TransformLoop:
         if resets and await self._attempt([], resets):
             c.consumer_release_resets(self._consumer.handle, _library.partition_list(resets))
 
-    async def _attempt(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> bool:
+    async def _attempt(self, records: list[ConsumerRecord], offsets: dict[TopicPartition, OffsetAndMetadata]) -> bool:
         """Runs one transaction. Returns False if it was aborted and can be repeated."""
         begun = time.monotonic()
         try:
@@ -97,7 +97,7 @@ class TransformLoop:
             self._refused_since = begun
         return time.monotonic() - self._refused_since < self._consumer.seconds_of("max.poll.interval.ms", 300)
 
-    async def _transact(self, records: list[Record], offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
+    async def _transact(self, records: list[ConsumerRecord], offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
         consumer, producer = self._consumer, self._producer
         if not producer.in_block:
             await self._repeat(producer.end_last_transaction)
@@ -131,7 +131,7 @@ class TransformLoop:
 def consume_transform_produce(
     consumer: Consumer[K, V],
     producer: Producer[Any, Any],
-    transform: Callable[[Record[K, V]], object],
+    transform: Callable[[ConsumerRecord[K, V]], object],
     *,
     max_attempts: int = 10,
 ) -> None:

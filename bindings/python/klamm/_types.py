@@ -1,10 +1,20 @@
 """The values that the clients take and return."""
 import dataclasses
+import enum
 from collections.abc import Callable, Mapping, Sequence
 from typing import TYPE_CHECKING, Any, NamedTuple, TypeAlias
 
+from . import _constants
 from ._native import RecordMetadata
 from .errors import KafkaError
+
+
+class TimestampType(enum.IntEnum):
+    """Says whether the producer or the broker has set a record's timestamp, like Java's TimestampType."""
+
+    NO_TIMESTAMP_TYPE = _constants.NO_TIMESTAMP_TYPE
+    CREATE_TIME = _constants.CREATE_TIME
+    LOG_APPEND_TIME = _constants.LOG_APPEND_TIME
 
 
 class TopicPartition(NamedTuple):
@@ -40,7 +50,7 @@ class Metric(NamedTuple):
 
 
 @dataclasses.dataclass(frozen=True)
-class Token:
+class OAuthBearerToken:
     """A token for sasl.mechanism=OAUTHBEARER, like Java's OAuthBearerToken.
 
     `expires_at` is in seconds, like time.time().
@@ -61,7 +71,7 @@ CommitCallback: TypeAlias = Callable[[dict[TopicPartition, OffsetAndMetadata], K
 AcknowledgementCallback: TypeAlias = Callable[[dict[TopicPartition, set[int]], KafkaError | None], object]
 Listener: TypeAlias = Callable[[list[TopicPartition]], object]
 Partitioner: TypeAlias = Callable[[str, bytes | None, int], int]
-TokenProvider: TypeAlias = Callable[[], Token]
+TokenCallback: TypeAlias = Callable[[], OAuthBearerToken]
 
 # The keys and values that consumers return and producers take. Only type checkers need the defaults.
 if TYPE_CHECKING:

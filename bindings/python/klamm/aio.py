@@ -12,13 +12,13 @@ from . import _arguments, _consumer, _share
 from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting
 from ._consumer import ConsumerBase, ConsumerBackend
-from ._native import Record, RecordMetadata, try_send
+from ._native import ConsumerRecord, RecordMetadata, try_send
 from ._parallel import ParallelBase
 from ._producer import ProducerBase, ProducerBackend
 from ._reports import SendFuture
 from ._share import ShareBackend, ShareBase
 from ._transform import TransformLoop
-from ._types import Config, Headers, K, KeyIn, TokenProvider, V, ValueIn
+from ._types import Config, Headers, K, KeyIn, TokenCallback, V, ValueIn
 
 __all__ = ["Admin", "Consumer", "ParallelConsumer", "Producer", "ShareConsumer", "consume_transform_produce"]
 _SENDS_PER_TURN = 250  # a task that only sends must not starve the others
@@ -28,8 +28,8 @@ _SECONDS_PER_TURN = 0.005  # nor one that reads a backlog
 class Admin(AsyncClient[AdminBackend]):
     """Works like klamm.Admin. Many tasks may share it. A cancelled call may still take effect."""
 
-    def __init__(self, config: Config, *, token_provider: TokenProvider | None = None) -> None:
-        self._start(AdminBackend(config, token_provider, blocks=False))
+    def __init__(self, config: Config, *, oauth_bearer_token_callback: TokenCallback | None = None) -> None:
+        self._start(AdminBackend(config, oauth_bearer_token_callback, blocks=False))
 
     close = awaiting(AdminBackend.close)
     describe_cluster = awaiting(AdminBackend.describe_cluster)
@@ -147,13 +147,13 @@ class Consumer(ConsumerBase[K, V], AsyncClient[ConsumerBackend]):
     One task at a time may poll or iterate, while others make other calls. A cancelled poll takes no records.
     """
 
-    def __aiter__(self) -> AsyncIterator[Record[K, V]]:
+    def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
         return self.records()
 
-    def records(self, timeout: float | None = None) -> AsyncIterator[Record[K, V]]:
+    def records(self, timeout: float | None = None) -> AsyncIterator[ConsumerRecord[K, V]]:
         return _Records(self, _arguments.seconds("timeout", timeout))
 
-    async def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+    async def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         return await self._backend.reader.poll(_arguments.seconds("timeout", timeout))
 
     records.__doc__, poll.__doc__ = _consumer.Consumer.records.__doc__, _consumer.Consumer.poll.__doc__
@@ -177,7 +177,7 @@ class _Records:
     def __aiter__(self) -> "_Records":
         return self
 
-    async def __anext__(self) -> Record[Any, Any]:
+    async def __anext__(self) -> ConsumerRecord[Any, Any]:
         if monotonic() < self._turn_ends:
             for record in self._ready:  # unlike next(), this is no place for a KeyboardInterrupt
                 return record
@@ -195,13 +195,13 @@ class ShareConsumer(ShareBase[K, V], AsyncClient[ShareBackend]):
     One task at a time may poll or iterate, while others acknowledge and commit. A cancelled poll takes no records.
     """
 
-    def __aiter__(self) -> AsyncIterator[Record[K, V]]:
+    def __aiter__(self) -> AsyncIterator[ConsumerRecord[K, V]]:
         return self.records()
 
-    def records(self, timeout: float | None = None) -> AsyncIterator[Record[K, V]]:
+    def records(self, timeout: float | None = None) -> AsyncIterator[ConsumerRecord[K, V]]:
         return _ShareRecords(self, timeout)
 
-    async def poll(self, timeout: float | None = None) -> list[Record[K, V]]:
+    async def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         reader = self._backend.reader
         return reader.hand_out(await reader.take(_arguments.seconds("timeout", timeout)))
 
@@ -214,7 +214,7 @@ class _ShareRecords(_share.Steps):
     def __aiter__(self) -> "_ShareRecords":
         return self
 
-    async def __anext__(self) -> Record[Any, Any]:
+    async def __anext__(self) -> ConsumerRecord[Any, Any]:
         reader = self.reader
         for record in reader.hand_out(reader.take_ready() or await reader.take_one(self.timeout)):
             return record
@@ -224,7 +224,7 @@ class _ShareRecords(_share.Steps):
 async def consume_transform_produce(
     consumer: Consumer[K, V],
     producer: Producer[Any, Any],
-    transform: Callable[[Record[K, V]], object],
+    transform: Callable[[ConsumerRecord[K, V]], object],
     *,
     max_attempts: int = 10,
 ) -> None:
@@ -239,7 +239,9 @@ class ParallelConsumer(ParallelBase):
 
     _blocks = False
 
-    async def run(self, topics: Iterable[str], handler: Callable[[Record[Any, Any]], Awaitable[object]]) -> None:
+    async def run(
+        self, topics: Iterable[str], handler: Callable[[ConsumerRecord[Any, Any]], Awaitable[object]]
+    ) -> None:
         """Awaits handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
 
         Abandoned handlers are cancelled. Cancelling run() cancels all handlers, waits for them, commits the finished

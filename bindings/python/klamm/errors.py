@@ -6,8 +6,38 @@ from typing import TYPE_CHECKING, Any
 from . import _constants
 
 if TYPE_CHECKING:
-    from ._native import Record
+    from ._native import ConsumerRecord
     from ._types import TopicPartition
+
+__all__ = [
+    "AuthenticationError",
+    "AuthorizationError",
+    "BufferExhaustedError",
+    "ClosedError",
+    "CommitFailedError",
+    "ConcurrentModificationError",
+    "ConfigError",
+    "IllegalArgumentError",
+    "IllegalStateError",
+    "InvalidOffsetError",
+    "InvalidRecordStateError",
+    "InvalidTopicError",
+    "KafkaError",
+    "KafkaTimeoutError",
+    "ProducerFencedError",
+    "RebalanceInProgressError",
+    "RecordDeserializationError",
+    "RecordProcessingError",
+    "RecordTooLargeError",
+    "RegistryAccessError",
+    "RegistryUnavailableError",
+    "SerializationError",
+    "TopicExistsError",
+    "TransactionAbortableError",
+    "TransactionAbortedError",
+    "UnknownTopicOrPartitionError",
+    "WakeupError",
+]
 
 
 class KafkaError(Exception):
@@ -181,13 +211,13 @@ class SerializationError(KafkaError):
 class RecordDeserializationError(SerializationError):
     """A consumer cannot deserialize a record. The deserializer's exception is the `__cause__`.
 
-    Every poll raises this again, until you skip the record with consumer.seek(error.partition, error.offset + 1). A
-    ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
+    Every poll raises this until you skip the record with consumer.seek(error.topic_partition, error.offset + 1).
+    A ShareConsumer releases the record instead, and continues. Java throws RecordDeserializationException.
     """
 
-    partition: "TopicPartition"
+    topic_partition: "TopicPartition"
     offset: int
-    record: "Record"
+    record: "ConsumerRecord"
     """The record, with its key and value as bytes."""
     is_key: bool
     """Whether the key has failed, and not the value."""
@@ -201,7 +231,7 @@ class RecordProcessingError(KafkaError):
     """
 
     name = "PROCESSING_FAILED"
-    partition: "TopicPartition"
+    topic_partition: "TopicPartition"
     """Where the record is stored, which may be a retry topic."""
     offset: int
 
@@ -244,20 +274,14 @@ _IN_SNAKE_CASE = """
     removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
     deleteConsumerGroupOffsets listOffsets deleteRecords createAcls describeAcls deleteAcls
     describeShareGroups listShareGroupOffsets alterShareGroupOffsets deleteShareGroupOffsets deleteShareGroups
-    deadLetterTopic drainTimeout maxBufferedBytes maxUncommittedRecords retryTopics sessionTimeout springHeaders
-    topicDelays
 """
 _PYTHON_NAMES = {name: re.sub("(?=[A-Z])", "_", name).lower() for name in _IN_SNAKE_CASE.split()} | {
     "flushAsync": "flush",
     "closeAsync": "close",
     "whenWritable": "send",
     "subscribePattern": "subscribe",
-    "onPartitionsRevoked()": "on_revoked",
-    "retry.attempts": "attempts",
-    "retry.backoff": "backoff",
-    "retry.maxBackoff": "max_backoff",
-    ".ordering = klamm::Ordering::None": 'ordering="none"',
-    "token callback": "token_provider",
+    "onPartitionsRevoked()": "on_partitions_revoked",
+    "token callback": "oauth_bearer_token_callback",
     "value is NULL, or expires_at is not positive": "expires_at must be positive",
     "a send's callback": "on_delivery",
     "wait for the future to send synchronously": "call send_and_wait() to wait for a record",

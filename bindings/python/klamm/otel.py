@@ -19,7 +19,7 @@ from opentelemetry.propagators.textmap import TextMapPropagator
 
 from . import _native, aio
 from ._driver import log
-from ._native import Record
+from ._native import ConsumerRecord
 from ._producer import Producer
 from ._types import K, V
 from .errors import KafkaError
@@ -33,7 +33,7 @@ except ImportError:  # only that package offers a way to suppress spans
 
 
 __all__ = ["Instrumentor", "instrument", "process", "traced", "uninstrument"]
-T = TypeVar("T")
+_T = TypeVar("_T")
 
 # OpenTelemetry's conventions for messaging are not stable yet. C++ has the same table, in otel_spans.h.
 _SYSTEM = "messaging.system"
@@ -94,7 +94,7 @@ class Instrumentor:
 
 
 @contextlib.contextmanager
-def process(record: Record[Any, Any], *, group: str | None = None) -> Iterator[trace.Span]:
+def process(record: ConsumerRecord[Any, Any], *, group: str | None = None) -> Iterator[trace.Span]:
     """Keeps a span "process TOPIC" active in a `with` block. The span fails if the block raises an exception.
 
     Its parent is the context in the record's headers, or else the active span. `group` names the consumer group.
@@ -110,7 +110,9 @@ def process(record: Record[Any, Any], *, group: str | None = None) -> Iterator[t
         _end_process(span)
 
 
-def traced(handler: Callable[[Record[K, V]], T], *, group: str | None = None) -> Callable[[Record[K, V]], T]:
+def traced(
+    handler: Callable[[ConsumerRecord[K, V]], _T], *, group: str | None = None
+) -> Callable[[ConsumerRecord[K, V]], _T]:
     """Wraps a function of a record in process(). If it returns an awaitable, the span covers that too.
 
     The wrapper passes on the function's result or exception. `group` names the consumer group.
@@ -123,11 +125,11 @@ def traced(handler: Callable[[Record[K, V]], T], *, group: str | None = None) ->
         finally:
             _end_process(span)
 
-    async def run_async(record: Record[K, V]) -> object:
+    async def run_async(record: ConsumerRecord[K, V]) -> object:
         with process(record, group=group):
             return await cast(Awaitable[object], handler(record))
 
-    def run(record: Record[K, V]) -> object:
+    def run(record: ConsumerRecord[K, V]) -> object:
         span, active = _start_process(record, group)
         result = None
         try:
@@ -139,7 +141,7 @@ def traced(handler: Callable[[Record[K, V]], T], *, group: str | None = None) ->
         return finish(result, span, active) if inspect.isawaitable(result) else result
 
     wrapper = run_async if inspect.iscoroutinefunction(handler) else run
-    return cast(Callable[[Record[K, V]], T], functools.wraps(handler)(wrapper))
+    return cast(Callable[[ConsumerRecord[K, V]], _T], functools.wraps(handler)(wrapper))
 
 
 class _Active:
@@ -192,7 +194,7 @@ def _set_position(span: trace.Span, partition: int, offset: int) -> None:
         span.set_attribute(_OFFSET, offset)
 
 
-def _start_process(record: Record[Any, Any], group: str | None) -> tuple[trace.Span, context.Context]:
+def _start_process(record: ConsumerRecord[Any, Any], group: str | None) -> tuple[trace.Span, context.Context]:
     parent = _extract(record.headers)
     try:
         span, active = _start(trace.SpanKind.CONSUMER, record.topic, parent)

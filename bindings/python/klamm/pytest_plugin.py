@@ -13,6 +13,8 @@ from . import Admin, errors
 from ._pytest_explore import Exploration
 from .testing import Cluster, Kit
 
+__all__: list[str] = []
+
 _CLUSTER = pytest.StashKey[Cluster]()
 _EXPLORATION = pytest.StashKey[Exploration]()
 _TIMER = pytest.StashKey[object]()

@@ -21,7 +21,7 @@ import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Self
 
-from . import Admin, Consumer, NewTopic, Producer, Record, TopicPartition, _arguments, errors
+from . import Admin, Consumer, NewTopic, Producer, ConsumerRecord, TopicPartition, _arguments, errors
 from ._client import setting
 from ._explorer import KLAMM, Session
 from ._faults import TIMEOUT, Faults, Peer, RecordedRequest, RequestFilter
@@ -163,7 +163,7 @@ class Kit(Faults):
 
     def records(
         self, topic: str, *, at_least: int = 0, uncommitted: bool = False, timeout: float = TIMEOUT
-    ) -> list[Record]:
+    ) -> list[ConsumerRecord]:
         """Returns all records of a topic, ordered by partition and offset.
 
         Waits until the topic exists, has `at_least` records, and its open transactions have ended. Leaves out aborted
@@ -174,7 +174,7 @@ class Kit(Faults):
         _arguments.integer("at_least", at_least)
         call = self._call(timeout)
         ends = call.end_offsets(topic)
-        found: list[Record] = []
+        found: list[ConsumerRecord] = []
         with call.reader(_arguments.instance("uncommitted", uncommitted, bool)) as consumer:
             consumer.assign(list(ends))
             while True:
@@ -221,6 +221,8 @@ class Kit(Faults):
         with Admin(call.config) as admin:
             for part in partitions:  # the stored start offset is of no use here: it can miss the last acknowledgements
                 while not (at := admin.list_share_group_offsets(group, timeout=call.left()).get(part)) or at.lag != 0:
+                    if at and at.error:
+                        raise at.error
                     state = f"a lag of {at.lag}" if at else "no start offset"
                     call.check(f"share group {group} has {state} in {topic}-{part.partition}")
                     time.sleep(_RETRY_MS / 1000)

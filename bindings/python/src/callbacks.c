@@ -27,7 +27,7 @@ typedef struct {
   const char* name;
   const klamm_partitions_t* partitions;
   const klamm_error_t* error;
-  klamm_token_t* token;
+  klamm_oauth_bearer_token_t* token;
 } Event;
 
 static PyObject* argument_of(Event event) {
@@ -69,19 +69,21 @@ static void on_done(const klamm_partitions_t* offsets, const klamm_error_t* erro
   enter_python(target, (Event){.partitions = offsets, .error = error});
 }
 
-static void on_token(klamm_token_t* token, void* target) { enter_python(target, (Event){.token = token}); }
+static void on_token(klamm_oauth_bearer_token_t* token, void* target) { enter_python(target, (Event){.token = token}); }
 
 #define LISTENER(function)                                                                                          \
   static void function(klamm_consumer_t* Py_UNUSED(consumer), const klamm_partitions_t* partitions, void* target) { \
     enter_python(target, (Event){.name = #function, .partitions = partitions});                                     \
   }
-LISTENER(on_revoked)
-LISTENER(on_assigned)
-LISTENER(on_lost)
+LISTENER(on_partitions_revoked)
+LISTENER(on_partitions_assigned)
+LISTENER(on_partitions_lost)
 
 bool add_callbacks(PyObject* module) {
   static PyMethodDef functions[] = {{"rows_at", rows_at, METH_O, NULL}, {0}};
   return PyModule_AddFunctions(module, functions) == 0 && add_address(module, "on_done", on_done) &&
-         add_address(module, "on_token", on_token) && add_address(module, "on_revoked", on_revoked) &&
-         add_address(module, "on_assigned", on_assigned) && add_address(module, "on_lost", on_lost);
+         add_address(module, "on_token", on_token) &&
+         add_address(module, "on_partitions_revoked", on_partitions_revoked) &&
+         add_address(module, "on_partitions_assigned", on_partitions_assigned) &&
+         add_address(module, "on_partitions_lost", on_partitions_lost);
 }

@@ -22,7 +22,7 @@ static PyObject* owner_new(PyTypeObject* type, PyObject* arguments, PyObject* Py
 
 static void owner_free(Owner* self) {
   if (self->forks == forks && Py_IsInitialized()) {
-    PyThreadState* thread = PyEval_SaveThread(); /* a client waits for its token_provider */
+    PyThreadState* thread = PyEval_SaveThread(); /* a client waits for its oauth_bearer_token_callback */
     self->release(self->object);
     PyEval_RestoreThread(thread);
     Py_DECREF(self->keep);

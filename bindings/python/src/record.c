@@ -1,4 +1,4 @@
-/* klamm.Record. It owns copies of its bytes, so a record that the application keeps does not pin a fetch response. */
+/* klamm.ConsumerRecord. It owns copies of its bytes, so keeping a record does not pin a fetch response. */
 #include "native.h"
 
 typedef struct {
@@ -12,7 +12,7 @@ typedef struct {
   int key_size; /* -1 for no key */
   int header_count, headers_size;
   short delivery_count; /* 0 outside share groups */
-  char is_log_append_time;
+  signed char timestamp_type;
   char bytes[]; /* the encoded headers and the key, which many applications never read */
 } Record;
 
@@ -40,7 +40,7 @@ PyObject* new_record(const klamm_consumer_record_t* row, PyObject* topic) {
   self->leader_epoch = row->leader_epoch;
   self->delivery_count = (short)row->delivery_count;
   self->header_count = (int)row->header_count;
-  self->is_log_append_time = row->timestamp_type == KLAMM_LOG_APPEND_TIME;
+  self->timestamp_type = (signed char)row->timestamp_type;
   if (self->value == NULL) Py_CLEAR(self);
   return (PyObject*)self;
 }
@@ -108,17 +108,18 @@ static PyObject* new_tracked(Record* fields) {
 }
 
 static PyObject* record_new(PyTypeObject* Py_UNUSED(type), PyObject* arguments, PyObject* keywords) {
-  static char* names[] = {
-      "topic",        "partition",          "offset",         "key", "value", "headers", "timestamp",
-      "leader_epoch", "is_log_append_time", "delivery_count", NULL};
+  static char* names[] = {"topic",        "partition",      "offset",         "key", "value", "headers", "timestamp",
+                          "leader_epoch", "timestamp_type", "delivery_count", NULL};
   Record fields = {.key = Py_None, .value = Py_None, .timestamp = -1, .leader_epoch = -1};
   PyObject *headers = NULL, *epoch = Py_None, *deliveries = Py_None;
-  int is_log_append_time = 0;
-  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|OOOLOpO:Record", names, &fields.topic, &fields.partition,
-                                   &fields.offset, &fields.key, &fields.value, &headers, &fields.timestamp, &epoch,
-                                   &is_log_append_time, &deliveries))
+  int timestamp_type = KLAMM_CREATE_TIME;
+  if (!PyArg_ParseTupleAndKeywords(arguments, keywords, "UiL|OOOLOiO:ConsumerRecord", names, &fields.topic,
+                                   &fields.partition, &fields.offset, &fields.key, &fields.value, &headers,
+                                   &fields.timestamp, &epoch, &timestamp_type, &deliveries))
     return NULL;
-  fields.is_log_append_time = (char)is_log_append_time;
+  if (timestamp_type < KLAMM_NO_TIMESTAMP_TYPE || timestamp_type > KLAMM_LOG_APPEND_TIME)
+    return PyErr_Format(PyExc_ValueError, "timestamp_type must be a TimestampType");
+  fields.timestamp_type = (signed char)timestamp_type;
   if (epoch != Py_None && !PyArg_Parse(epoch, "i", &fields.leader_epoch)) return NULL;
   if (deliveries != Py_None && !PyArg_Parse(deliveries, "h", &fields.delivery_count)) return NULL;
   if ((fields.headers = headers != NULL ? PySequence_Tuple(headers) : PyTuple_New(0)) == NULL) return NULL;
@@ -188,6 +189,13 @@ static PyObject* record_epoch(Record* self, void* Py_UNUSED(closure)) {
   return self->leader_epoch >= 0 ? PyLong_FromLong(self->leader_epoch) : Py_NewRef(Py_None);
 }
 
+static PyObject* record_timestamp_type(Record* self, void* Py_UNUSED(closure)) {
+  PyObject* types = PyImport_ImportModule("klamm._types"); /* not earlier, because it imports this module */
+  PyObject* member = types != NULL ? PyObject_CallMethod(types, "TimestampType", "i", self->timestamp_type) : NULL;
+  Py_XDECREF(types);
+  return member;
+}
+
 static PyObject* record_deliveries(Record* self, void* Py_UNUSED(closure)) {
   return self->delivery_count > 0 ? PyLong_FromLong(self->delivery_count) : Py_NewRef(Py_None);
 }
@@ -195,7 +203,7 @@ static PyObject* record_deliveries(Record* self, void* Py_UNUSED(closure)) {
 static PyObject* record_reduce(Record* self, PyObject* Py_UNUSED(argument)) {
   return Py_BuildValue("O(OiLNONLNiN)", record_type, self->topic, self->partition, self->offset, record_key(self, NULL),
                        self->value, record_headers(self, NULL), self->timestamp, record_epoch(self, NULL),
-                       self->is_log_append_time, record_deliveries(self, NULL));
+                       self->timestamp_type, record_deliveries(self, NULL));
 }
 
 static PyObject* record_compare(PyObject* self, PyObject* other, int operation) {
@@ -205,13 +213,13 @@ static PyObject* record_compare(PyObject* self, PyObject* other, int operation) 
 static Py_hash_t record_hash(Record* self) { return hash_position(self->topic, self->partition, self->offset); }
 
 static PyObject* refuse_subclass(PyObject* Py_UNUSED(type), PyObject* Py_UNUSED(argument)) {
-  return PyErr_Format(PyExc_TypeError, "klamm.Record cannot have subclasses");
+  return PyErr_Format(PyExc_TypeError, "klamm.ConsumerRecord cannot have subclasses");
 }
 
 static PyObject* record_repr(Record* self) {
   PyObject* key = record_key(self, NULL);
   if (key == NULL) return NULL;
-  PyObject* text = PyUnicode_FromFormat("Record(topic=%R, partition=%d, offset=%lld, key=%.200R, value=%.200R)",
+  PyObject* text = PyUnicode_FromFormat("ConsumerRecord(topic=%R, partition=%d, offset=%lld, key=%.200R, value=%.200R)",
                                         self->topic, self->partition, self->offset, key, self->value);
   Py_DECREF(key);
   return text;
@@ -224,12 +232,12 @@ bool add_record(PyObject* module) {
       {"offset", T_LONGLONG, offsetof(Record, offset), READONLY, NULL},
       {"value", T_OBJECT_EX, offsetof(Record, value), READONLY, "None for a tombstone."},
       {"timestamp", T_LONGLONG, offsetof(Record, timestamp), READONLY, "Milliseconds since the Unix epoch."},
-      {"is_log_append_time", T_BOOL, offsetof(Record, is_log_append_time), READONLY,
-       "Whether the broker set the timestamp."},
       {0}};
   static PyGetSetDef properties[] = {
       {"key", (getter)record_key, NULL, "None for no key.", NULL},
       {"headers", (getter)record_headers, NULL, "A new list of (str, bytes or None) pairs. Names may repeat.", NULL},
+      {"timestamp_type", (getter)record_timestamp_type, NULL, "Whether the producer or the broker set the timestamp.",
+       NULL},
       {"leader_epoch", (getter)record_epoch, NULL, "None if it is unknown.", NULL},
       {"delivery_count", (getter)record_deliveries, NULL, "In a share group, 1 for the first delivery. Otherwise None.",
        NULL},
@@ -252,9 +260,10 @@ bool add_record(PyObject* module) {
       {Py_tp_getset, properties},
       {Py_tp_methods, methods},
       {0}};
-  static PyType_Spec spec = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
+  static PyType_Spec spec = {"klamm.ConsumerRecord", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_BASETYPE, slots};
   static PyType_Slot tracked_slots[] = {{Py_tp_dealloc, tracked_free}, {Py_tp_traverse, tracked_traverse}, {0}};
-  static PyType_Spec tracked = {"klamm.Record", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC, tracked_slots};
+  static PyType_Spec tracked = {"klamm.ConsumerRecord", sizeof(Record), 0, FINAL_TYPE | Py_TPFLAGS_HAVE_GC,
+                                tracked_slots};
   static PyMethodDef functions[] = {
       {"records_at", records_at, METH_O, NULL}, {"acknowledge", acknowledge, METH_VARARGS, NULL}, {0}};
   return PyModule_AddFunctions(module, functions) == 0 && (record_type = add_type(module, &spec)) != NULL &&

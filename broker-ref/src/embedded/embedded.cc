@@ -335,15 +335,15 @@ Embedded::Embedded(Embedded&&) noexcept = default;
 Embedded& Embedded::operator=(Embedded&&) noexcept = default;
 
 Embedded Embedded::start(EmbeddedOptions options) {
-  constexpr int kMaxBrokers = 9;
+  constexpr int kMaxNodes = 9;
   const bool hasOnePort =
       options.port != 0 || options.config.contains("listeners") || options.config.contains("controller.quorum.voters");
-  if (options.brokers < 1 || options.brokers > kMaxBrokers || (options.brokers > 1 && hasOnePort)) {
-    throwError(Error(ErrorCode::InvalidConfig,
-                     hasOnePort && options.brokers > 1
-                         ? "port, listeners and controller.quorum.voters cannot be set for more than one broker"
-                         : fmt::format("cannot start a cluster of {} brokers: brokers must be 1 to {}", options.brokers,
-                                       kMaxBrokers)));
+  if (options.nodes < 1 || options.nodes > kMaxNodes || (options.nodes > 1 && hasOnePort)) {
+    throwError(Error(
+        ErrorCode::InvalidConfig,
+        hasOnePort && options.nodes > 1
+            ? "port, listeners and controller.quorum.voters cannot be set for more than one node"
+            : fmt::format("cannot start a cluster of {} nodes: nodes must be 1 to {}", options.nodes, kMaxNodes)));
   }
   auto state = std::make_unique<State>();
   state->security = securityOf(options);
@@ -354,7 +354,7 @@ Embedded Embedded::start(EmbeddedOptions options) {
   }
   state->temporary = state->options.dataDirectory.empty();
   state->directory = state->temporary ? temporaryDirectory() : state->options.dataDirectory;
-  state->nodes.resize(static_cast<std::size_t>(state->options.brokers));
+  state->nodes.resize(static_cast<std::size_t>(state->options.nodes));
   for (std::size_t i = 0; i < state->nodes.size(); ++i) {
     state->nodes[i].id = static_cast<int>(i) + 1;
     state->nodes[i].directory =
@@ -384,8 +384,10 @@ std::string Embedded::bootstrapServers() const {
   return servers;
 }
 std::map<std::string, std::string> Embedded::clientProperties(const std::string& user) const {
-  auto settings = state_->security.clientSettings(user);
-  if (!settings) throwError(settings.error());
+  const auto& users = state_->options.users;
+  const std::string defaultUser = users.empty() ? "" : users.contains("admin") ? "admin" : users.begin()->first;
+  auto settings = state_->security.clientSettings(user.empty() ? defaultUser : user);
+  if (!settings) throwError(Error(ErrorCode::IllegalArgument, settings.error().context()));
   settings->emplace("bootstrap.servers", bootstrapServers());
   return *std::move(settings);
 }
@@ -428,11 +430,6 @@ Error Embedded::execute(std::string_view commands, std::string& output) {
   const auto result = state_->injector->run(commands);
   output = result.value_or("");
   return result ? Error() : result.error();
-}
-
-std::string Embedded::kitUser() const {
-  const auto& users = state_->options.users;
-  return users.empty() ? "" : users.contains("admin") ? "admin" : users.begin()->first;
 }
 
 }  // namespace klamm::broker

@@ -17,7 +17,7 @@ namespace {
 
 [[nodiscard]] std::string_view word(std::string_view text) {
   if (text.empty() || text.front() == '#' || text.find_first_of(" \t\r\n") != std::string_view::npos)
-    throwError(Error(ErrorCode::InvalidConfig, fmt::format("'{}' must be a single word", text)));
+    throwError(Error(ErrorCode::IllegalArgument, fmt::format("'{}' must be a single word", text)));
   return text;
 }
 
@@ -68,12 +68,8 @@ void Faults::stop(int node) { runScenario(fmt::format("stop {}", node)); }
 void Faults::pause(int node) { runScenario(fmt::format("pause {}", node)); }
 void Faults::resume(int node) { runScenario(fmt::format("resume {}", node)); }
 
-bool Faults::restart(int node, Millis timeout) {
-  std::string output;
-  Error error = execute(fmt::format("restart {} timeout={}ms", node, timeout.count()), output);
-  if (error.code() == ErrorCode::RequestTimedOut) return false;
-  throwIfError(std::move(error));
-  return true;
+void Faults::restart(int node, Millis timeout) {
+  runScenario(fmt::format("restart {} timeout={}ms", node, timeout.count()));
 }
 
 void Faults::cut(int node, int other) { runScenario("cut " + link(node, other)); }

@@ -73,7 +73,7 @@ class KitCall {
 }  // namespace
 
 void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
-  const KitCall call(clientConfig(kitUser()), options.timeout);
+  const KitCall call(clientConfig(), options.timeout);
   const NewTopic created{topic, options.partitions, options.replicationFactor, options.configs};
   Admin admin(call.config());
   admin.createTopics({created}, {.timeout = call.left(), .validateOnly = true}).all.get();
@@ -84,8 +84,19 @@ void Embedded::createTopic(const std::string& topic, const TopicOptions& options
   (void)call.endOffsets(topic);
 }
 
+void Embedded::createShareGroup(const std::string& group, const std::vector<std::string>& topics,
+                                Millis timeout) const {
+  const KitCall call(clientConfig(), timeout);
+  TopicPartitions partitions;
+  for (const std::string& topic : topics) {
+    for (const auto& end : call.endOffsets(topic)) partitions.push_back(end.first);
+  }
+  const auto starts = call.reader(true).beginningOffsets(partitions, call.left());
+  Admin(call.config()).alterShareGroupOffsets(group, starts, {.timeout = call.left()}).all.get();
+}
+
 void Embedded::produce(const std::string& topic, const Values& values, const ProduceOptions& options) const {
-  const KitCall call(clientConfig(kitUser()), options.timeout);
+  const KitCall call(clientConfig(), options.timeout);
   Config config = call.config().set("linger.ms", "0");
   for (const char* key : {"max.block.ms", "delivery.timeout.ms"}) config.set(key, std::to_string(call.left().count()));
   Producer<std::string, std::string> producer(config);
@@ -103,7 +114,7 @@ void Embedded::produce(const std::string& topic, const Values& values, const Pro
 }
 
 std::vector<StoredRecord> Embedded::records(const std::string& topic, const ReadOptions& options) const {
-  const KitCall call(clientConfig(kitUser()), options.timeout);
+  const KitCall call(clientConfig(), options.timeout);
   auto ends = call.endOffsets(topic);
   TopicPartitions partitions;
   for (const auto& end : ends) partitions.push_back(end.first);
@@ -129,7 +140,7 @@ Values Embedded::values(const std::string& topic, const ReadOptions& options) co
 
 std::int64_t Embedded::awaitCommitted(const std::string& group, const std::string& topic, int partition,
                                       std::int64_t offset, Millis timeout) const {
-  const KitCall call(clientConfig(kitUser()), timeout);
+  const KitCall call(clientConfig(), timeout);
   for (Admin admin(call.config());; std::this_thread::sleep_for(kRetryInterval)) {
     const OffsetMap offsets =
         admin.listConsumerGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
@@ -138,6 +149,22 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
     call.check(fmt::format("group {} has committed {} for {}-{}, not {}", group,
                            found == offsets.end() ? "nothing" : std::to_string(found->second.offset), topic, partition,
                            offset));
+  }
+}
+
+void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Millis timeout) const {
+  const KitCall call(clientConfig(), timeout);
+  auto ends = call.endOffsets(topic);
+  for (Admin admin(call.config());; std::this_thread::sleep_for(kRetryInterval)) {
+    ShareGroupOffsets offsets =
+        admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
+    std::erase_if(ends, [&](const auto& end) { return end.second == 0 || offsets[end.first].lag == 0; });
+    if (ends.empty()) return;
+    const SharePartitionOffsetInfo& at = offsets[ends.begin()->first];
+    throwIfError(at.error);
+    call.check(fmt::format("share group {} has {} in {}", group,
+                           at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset",
+                           ends.begin()->first.toString()));
   }
 }
 

@@ -41,7 +41,7 @@ constexpr std::string_view kServedApis[] = {
 };
 
 [[nodiscard]] tl::unexpected<Error> expected(std::string_view what, std::string_view word) {
-  return fail(ErrorCode::InvalidConfig, fmt::format("expected {}, got '{}'", what, shortened(word)));
+  return fail(ErrorCode::IllegalArgument, fmt::format("expected {}, got '{}'", what, shortened(word)));
 }
 
 /// Splits a line at white space. A word that starts with '#' begins a comment.
@@ -162,7 +162,7 @@ template <class Field, class Value>
 }  // namespace
 
 Result<std::vector<Command>> parseScenario(std::string_view text, const Board& board) {
-  if (text.size() > kMaxScenarioBytes) return fail(ErrorCode::InvalidConfig, "a scenario must not exceed 1 MiB");
+  if (text.size() > kMaxScenarioBytes) return fail(ErrorCode::IllegalArgument, "a scenario must not exceed 1 MiB");
   const bool isOneLine = text.find('\n') == std::string_view::npos;
   std::vector<Command> commands;
   for (std::size_t at = 0, number = 1; at < text.size(); ++number) {
@@ -177,12 +177,12 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const Board& b
     command->text = fmt::to_string(fmt::join(words, " "));
     commands.push_back(*std::move(command));
   }
-  if (commands.empty()) return fail(ErrorCode::InvalidConfig, "the scenario contains no command");
+  if (commands.empty()) return fail(ErrorCode::IllegalArgument, "the scenario contains no command");
   return commands;
 }
 
 Result<std::string> readScenario(const std::string& path) {
-  return readFile(path, ErrorCode::InvalidConfig, kMaxScenarioBytes >> 20U);
+  return readFile(path, ErrorCode::IllegalArgument, kMaxScenarioBytes >> 20U);
 }
 
 std::string describeCommands() {

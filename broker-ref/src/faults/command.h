@@ -32,7 +32,7 @@ struct Command {
   std::string group = {};
 };
 
-/// Parses commands for the cluster of `board`. Fails with InvalidConfig at the first invalid line.
+/// Parses commands for the cluster of `board`. Fails with IllegalArgument at the first invalid line.
 [[nodiscard]] Result<std::vector<Command>> parseScenario(std::string_view text, const Board& board);
 /// Returns the text of a scenario file.
 [[nodiscard]] Result<std::string> readScenario(const std::string& path);

@@ -20,12 +20,12 @@ constexpr int kTooLarge = 413;
 constexpr int kTimedOut = 504;
 
 [[nodiscard]] int statusOf(ErrorCode error) {
-  if (error == ErrorCode::InvalidConfig) return kBadRequest;
+  if (error == ErrorCode::IllegalArgument) return kBadRequest;
   return error == ErrorCode::RequestTimedOut ? kTimedOut : kConflict;
 }
 
 [[nodiscard]] ErrorCode errorOf(int status) {
-  if (status == kBadRequest || status == kTooLarge) return ErrorCode::InvalidConfig;
+  if (status == kBadRequest || status == kTooLarge) return ErrorCode::IllegalArgument;
   return status == kTimedOut ? ErrorCode::RequestTimedOut : ErrorCode::IllegalState;
 }
 
@@ -61,7 +61,7 @@ Result<std::string> post(const std::string& url, std::string_view scenario) {
   char host[256] = {};
   int port = 0;
   if (std::sscanf(url.c_str(), "http://%255[^:/]:%6d", host, &port) != 2 || port < 1 || port > 65535)
-    return fail(ErrorCode::InvalidConfig, fmt::format("expected a URL such as http://127.0.0.1:9000, got '{}'", url));
+    return fail(ErrorCode::IllegalArgument, fmt::format("expected a URL such as http://127.0.0.1:9000, got '{}'", url));
   constexpr std::chrono::hours kTimeout{2};  // longer than any single command may wait
   const auto response = http::post(host, port, std::string(scenario), kTimeout);
   if (!response) return fail(ErrorCode::NetworkException, fmt::format("the fault endpoint {} is not responding", url));

@@ -114,10 +114,10 @@ struct ClusterDescription {
 /// One result of listGroups. Threading: value type.
 struct GroupListing {
   std::string groupId = {};
-  std::string protocolType = {};  ///< "consumer"; empty for a group that only stores offsets
-  std::string state = {};         ///< "Stable", "Empty", ...; empty if the broker is too old to report it
-  std::string type = {};          ///< "Classic", "Consumer", ...; empty if the broker is too old to report it
-  [[nodiscard]] bool isSimpleConsumerGroup() const noexcept { return protocolType.empty(); }
+  std::string protocol = {};  ///< "consumer"; empty for a group that only stores offsets
+  std::string state = {};     ///< "Stable", "Empty", ...; empty if the broker is too old to report it
+  std::string type = {};      ///< "Classic", "Consumer", ...; empty if the broker is too old to report it
+  [[nodiscard]] bool isSimpleConsumerGroup() const noexcept { return protocol.empty(); }
 };
 
 /// A member of a group. Threading: value type.

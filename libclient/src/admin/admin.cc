@@ -309,9 +309,8 @@ std::future<std::vector<GroupListing>> Admin::listGroups(ListGroupsOptions optio
 std::future<std::vector<GroupListing>> Admin::listConsumerGroups(ListGroupsOptions options) {
   return single<std::vector<GroupListing>>(calls_, [&](auto done) {
     backend_->listGroups(options, [done = std::move(done)](Outcome<std::vector<GroupListing>> outcome) {
-      std::erase_if(outcome.value, [](const GroupListing& group) {
-        return !group.protocolType.empty() && group.protocolType != "consumer";
-      });
+      std::erase_if(outcome.value,
+                    [](const GroupListing& group) { return !group.protocol.empty() && group.protocol != "consumer"; });
       done(std::move(outcome));
     });
   });

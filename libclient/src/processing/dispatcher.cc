@@ -139,7 +139,7 @@ bool Dispatcher::report(PendingRecord& pending, const Outcome& outcome, const st
       abortLocked(cause);
     else if (next == Scheduler::Next::GiveUp)
       abortLocked(
-          processingException(pending, failure + "; set a deadLetterTopic to continue past such records", cause));
+          processingException(pending, failure + "; set a dead-letter topic to continue past such records", cause));
     wakeThreads();
     if (next != Scheduler::Next::Retry || isStopping()) return endsRun;
     warns = now >= nextWarning_;

@@ -19,6 +19,7 @@
 namespace klamm::processing {
 namespace {
 
+// The messages name the options in words, because C++, C and Python spell them differently.
 Status require(bool condition, std::string message) {
   if (condition) return {};
   return fail(ErrorCode::InvalidClientConfig, std::move(message));
@@ -37,17 +38,17 @@ Status limitDuration(Millis& time, const char* name) {
 
 Status checkDurations(Options& options) {
   Problems problems;
-  problems.add(limitDuration(options.retry.backoff, "retry.backoff"));
-  problems.add(limitDuration(options.retry.maxBackoff, "retry.maxBackoff"));
-  problems.add(limitDuration(options.delay, "delay"));
-  problems.add(limitDuration(options.drainTimeout, "drainTimeout"));
-  problems.add(require(options.sessionTimeout > Millis(0), "sessionTimeout must be 1 ms or more"));
+  problems.add(limitDuration(options.retry.backoff, "the backoff"));
+  problems.add(limitDuration(options.retry.maxBackoff, "the max backoff"));
+  problems.add(limitDuration(options.delay, "the delay"));
+  problems.add(limitDuration(options.drainTimeout, "the drain timeout"));
+  problems.add(require(options.sessionTimeout > Millis(0), "the session timeout must be 1 ms or more"));
   options.sessionTimeout = withinLimit(options.sessionTimeout);
-  for (Millis& delay : options.retryTopics) problems.add(limitDuration(delay, "a delay in retryTopics"));
-  for (auto& [topic, delay] : options.topicDelays) problems.add(limitDuration(delay, "a delay in topicDelays"));
+  for (Millis& delay : options.retryTopics) problems.add(limitDuration(delay, "the delay of a retry topic"));
+  for (auto& [topic, delay] : options.topicDelays) problems.add(limitDuration(delay, "a topic delay"));
   problems.add(
       require(options.retry.backoff <= options.retry.maxBackoff,
-              fmt::format("retry.backoff exceeds retry.maxBackoff, which is {} ms", options.retry.maxBackoff.count())));
+              fmt::format("the backoff exceeds the max backoff, which is {} ms", options.retry.maxBackoff.count())));
   return problems.status();
 }
 
@@ -56,17 +57,18 @@ Status checkOptions(const Options& options) {
   problems.add(require(options.concurrency > 0, "concurrency must be 1 or more"));
   problems.add(require(options.threads == 0 || (options.threads > 0 && options.threads <= options.concurrency),
                        fmt::format("threads must be between 0 and concurrency, which is {}", options.concurrency)));
-  problems.add(require(options.maxBufferedBytes > 0, "maxBufferedBytes must be 1 or more"));
-  problems.add(require(options.maxUncommittedRecords > 0, "maxUncommittedRecords must be 1 or more"));
-  problems.add(require(options.retry.attempts > 0, "retry.attempts counts the first attempt, so it must be 1 or more"));
+  problems.add(require(options.maxBufferedBytes > 0, "max buffered bytes must be 1 or more"));
+  problems.add(require(options.maxUncommittedRecords > 0, "max uncommitted records must be 1 or more"));
+  problems.add(require(options.retry.attempts > 0, "attempts counts the first attempt, so it must be 1 or more"));
   const std::vector<Millis>& delays = options.retryTopics;
   problems.add(require(delays.empty() || options.ordering == Ordering::None,
-                       "retry topics let later records pass a failed one: set .ordering = klamm::Ordering::None"));
+                       "retry topics let later records pass a failed one: set the ordering to none"));
   problems.add(require(std::set(delays.begin(), delays.end()).size() == delays.size(),
-                       "the delays in retryTopics must differ, because each names a topic"));
+                       "the delays of the retry topics must differ, because each names a topic"));
   problems.add(
-      require(!options.springHeaders || !options.deadLetterTopic.empty(), "springHeaders needs a deadLetterTopic"));
-  if (!options.deadLetterTopic.empty()) problems.add(requireTopicName(options.deadLetterTopic, "deadLetterTopic"));
+      require(!options.springHeaders || !options.deadLetterTopic.empty(), "Spring headers need a dead-letter topic"));
+  if (!options.deadLetterTopic.empty())
+    problems.add(requireTopicName(options.deadLetterTopic, "the dead-letter topic"));
   return problems.status();
 }
 
@@ -111,11 +113,11 @@ Result<Settings> Settings::from(const Config& given, Options options) {
   const bool isClassic = ::strcasecmp(get(config::groupProtocol).c_str(), "classic") == 0;
   settings.sessionTimeout = isClassic ? get(config::sessionTimeoutMs) : settings.options.sessionTimeout;
   settings.fetchMaxBytes = get(config::fetchMaxBytes);
-  checked.add(require(!settings.group.empty(), "a ParallelConsumer needs a group.id"));
+  checked.add(require(!settings.group.empty(), "a parallel consumer needs a group.id"));
   checked.add(require(!get(config::enableAutoCommit),
-                      "enable.auto.commit=true would commit unfinished records: remove it from a ParallelConsumer"));
+                      "enable.auto.commit=true would commit unfinished records: remove it from a parallel consumer"));
   checked.add(
-      require(!valid.has("transactional.id"), "a ParallelConsumer has no transactions: remove transactional.id"));
+      require(!valid.has("transactional.id"), "a parallel consumer has no transactions: remove transactional.id"));
   checked.add(require(!settings.forwards() || valid.get(config::acks, ClientKind::Producer) != Acks::None,
                       "acks=0 could lose retries and dead letters: remove it"));
   if (settings.forwards()) checked.add(producer::producerSettings(settings.producer, {}));
@@ -126,10 +128,11 @@ Result<Settings> Settings::from(const Config& given, Options options) {
 }
 
 Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const {
-  KLAMM_TRY(require(!topics.empty(), "run() needs at least one topic"));
+  KLAMM_TRY(require(!topics.empty(), "the consumer needs at least one topic"));
   const std::set<std::string> sources(topics.begin(), topics.end());
   for (const auto& [topic, delay] : options.topicDelays)
-    KLAMM_TRY(require(sources.contains(topic), "topicDelays names '" + topic + "', which run() does not read"));
+    KLAMM_TRY(
+        require(sources.contains(topic), "a topic delay names '" + topic + "', which the consumer does not read"));
   Stages stages;
   for (const std::string& source : sources) {
     KLAMM_TRY(require(!source.empty(), "a topic's name is empty"));
@@ -138,7 +141,8 @@ Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const 
     for (auto delay = options.retryTopics.rbegin(); delay != options.retryTopics.rend(); ++delay) {
       const std::string name = fmt::format("{}.{}.retry-{}", source, group, delay->count());
       KLAMM_TRY(requireTopicName(name, "the retry topic"));
-      KLAMM_TRY(require(!sources.contains(name), "run() reads the retry topic '" + name + "' by itself: remove it"));
+      KLAMM_TRY(
+          require(!sources.contains(name), "the consumer reads the retry topic '" + name + "' by itself: remove it"));
       next = stages[name] = std::make_shared<const Stage>(Stage{name, source, *delay, next});
     }
     const auto own = options.topicDelays.find(source);
@@ -146,7 +150,7 @@ Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const 
     stages[source] = std::make_shared<const Stage>(Stage{source, source, delay, next});
   }
   KLAMM_TRY(require(!stages.contains(options.deadLetterTopic),
-                    "run() must not read its own deadLetterTopic, '" + options.deadLetterTopic + "'"));
+                    "the consumer must not read its own dead-letter topic, '" + options.deadLetterTopic + "'"));
   return stages;
 }
 

@@ -117,7 +117,7 @@ struct TopicCreation {
     const std::string infix = "." + settings.group + ".retry-";
     for (const auto& [name, listing] : listed.value) {
       if (!stages.contains(name) && stages.contains(name.substr(0, name.rfind(infix))))
-        log.warn("the retry topic '{}' is no longer read: keep its delay in retryTopics, or delete the topic", name);
+        log.warn("the retry topic '{}' is no longer read: keep its delay in the options, or delete the topic", name);
     }
     return {};
   }

@@ -6,10 +6,9 @@ execute_process(COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/header_example.py 
 file(CONFIGURE OUTPUT header_example.c CONTENT "${example}" @ONLY)
 
 set(sources_c_client main.c check.c admin.c arguments.c producing.c consuming.c groups.c parallel.c share.c transactions.c)
-set(sources_c_layout layout.c)
 set(sources_c_starved starved.c)
 set(sources_c_header_example ${CMAKE_CURRENT_BINARY_DIR}/header_example.c)
-foreach(program c_client c_layout c_starved c_header_example)
+foreach(program c_client c_starved c_header_example)
   add_executable(${program} ${sources_${program}})
   set_target_properties(${program} PROPERTIES C_STANDARD 99 C_STANDARD_REQUIRED ON C_EXTENSIONS OFF)
   target_compile_options(${program} PRIVATE -Wall -Wextra -Wpedantic -Werror)
@@ -17,7 +16,8 @@ foreach(program c_client c_layout c_starved c_header_example)
 endforeach()
 
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-klamm_test(bindings.abi TIER full TARGETS c_layout c_header_example COMMAND ${python} ${here}/check_abi.py $<TARGET_FILE:klamm-c> $<TARGET_FILE:c_layout>)
+klamm_test(bindings.abi TIER full TARGETS klamm-c c_header_example COMMAND ${python} ${here}/check_abi.py $<TARGET_FILE:klamm-c>)
+klamm_test(bindings.abi_breaks TIER full COMMAND ${python} ${here}/test_check_abi.py)
 klamm_test(bindings.starved TIER full TARGETS c_starved TIMEOUT 300 COMMAND c_starved)
 # Loads the library at run time. Exports its symbols, because one of them overrides a libc function.
 add_executable(c_unload unload.c)

@@ -66,14 +66,14 @@ static int has_retention(klamm_admin_t* admin, const klamm_config_resource_t* to
 }
 
 void test_admin_configs(void) {
-  klamm_config_change_t change = {sizeof change, "retention.ms", "987654321", KLAMM_ALTER_SET, 0};
+  klamm_alter_config_op_t change = {sizeof change, "retention.ms", "987654321", KLAMM_ALTER_SET, 0};
   klamm_config_resource_t topic = {sizeof topic, new_name("configured"), KLAMM_CONFIG_TOPIC, 0, &change, 1};
   create_topic(topic.name, 1);
   produce_numbers(topic.name, 1, 1); /* waits until the broker knows the topic */
   klamm_admin_t* admin = new_admin();
   OK(klamm_admin_incremental_alter_configs(admin, &topic, 1, NULL, NULL, &error));
   for (int tries = 0; !has_retention(admin, &topic, change.value); poll(NULL, 0, 50)) CHECK(++tries < 1200);
-  change.operation = 256;
+  change.type = 256;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_incremental_alter_configs(admin, &topic, 1, NULL, NULL, &error));
   topic.type = 3;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_describe_configs(admin, &topic, 1, NULL, NULL, &error));

@@ -42,7 +42,7 @@ void test_arguments(void) {
   FAILS(illegal, klamm_config_set(config, NULL, "all", &error));
   FAILS(illegal, klamm_config_set(config, "acks", NULL, &error));
   FAILS(illegal, klamm_config_load(config, NULL, &error));
-  FAILS(illegal, klamm_config_set_log(config, 7, NULL, NULL, &error));
+  FAILS(illegal, klamm_config_set_logger(config, 7, NULL, NULL, &error));
   FAILS(illegal, klamm_partitions_add(list, NULL, 0, 0, &error));
   FAILS(illegal, klamm_partitions_add(list, "t", -1, 0, &error));
   FAILS(illegal, klamm_partitions_add_entry(list, NULL, &error));
@@ -219,12 +219,12 @@ void test_errors(void) {
   klamm_config_free(config);
 }
 
-static void provide_token(klamm_token_t* token, void* user) {
+static void provide_token(klamm_oauth_bearer_token_t* token, void* user) {
   int* calls = user;
-  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_token_set(token, "a.b.", 0, &error));
-  OK(klamm_token_set(token, "a.b.", INT64_MAX, &error));
-  OK(klamm_token_set_extension(token, "pool", "p", &error));
-  if (++*calls == 1) OK(klamm_token_set_failure(token, "the vault is sealed", &error));
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_oauth_bearer_token_set(token, "a.b.", 0, &error));
+  OK(klamm_oauth_bearer_token_set(token, "a.b.", INT64_MAX, &error));
+  OK(klamm_oauth_bearer_token_set_extension(token, "pool", "p", &error));
+  if (++*calls == 1) OK(klamm_oauth_bearer_token_set_failure(token, "the vault is sealed", &error));
 }
 
 /* The cluster has no SASL, so it refuses the login. The client tries that only once it has a token. */
@@ -233,8 +233,8 @@ void test_token_callback(void) {
                                                        uses_tls() ? "SASL_SSL" : "SASL_PLAINTEXT", NULL});
   klamm_admin_t* admin = NULL;
   int calls = 0;
-  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
-  OK(klamm_config_set_token_callback(config, provide_token, &calls, &error));
+  OK(klamm_config_set_logger(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_config_set_oauth_bearer_token_callback(config, provide_token, &calls, &error));
   OK(klamm_admin_new(config, &admin, &error));
   FAILS(KLAMM_ILLEGAL_SASL_STATE, klamm_admin_create_partitions(admin, "t", 1, NULL, &error));
   klamm_admin_free(admin);
@@ -299,7 +299,7 @@ void test_topics(void) {
   for (size_t p = 0; p < 5; p++) {
     const klamm_topic_partition_info_t* info = klamm_topics_partition(topics, 1, p);
     CHECK(info != NULL && info->partition == (int32_t)p && info->leader >= 0);
-    CHECK(info->replica_count >= 1 && info->in_sync_count >= 1 && info->replicas[0] == info->leader);
+    CHECK(info->replica_count >= 1 && info->isr_count >= 1 && info->replicas[0] == info->leader);
   }
   CHECK(klamm_topics_partition(topics, 1, 5) == NULL && klamm_topics_partition(topics, 0, 0) == NULL);
   klamm_topics_free(topics);

@@ -1,86 +1,139 @@
 #!/usr/bin/env python3
-"""Checks the ABI of the C library:  check_abi.py LIBRARY LAYOUT_PROGRAM
+"""Compares the ABI of the C library with bindings/c/abi.txt:  check_abi.py LIBRARY [--record]
 
-- It exports exactly the header's functions, with the symbol versions in abi.txt.
-- Struct fields keep their offsets (layout.txt, printed by layout.c).
-- Every row of errors.def has an error code.
+--record writes additions to that file. It refuses anything that would break a compiled program, unless the soname has
+changed. The file ends with a checksum, so that a break cannot be edited in by hand either.
 
-Removing a line from abi.txt or layout.txt breaks compiled programs and requires a new SOVERSION.
+The types come from the headers, because our builds have no debug information for them. The offsets come from the C
+compiler, and are those of any 64-bit platform.
 """
+import argparse
+import hashlib
 import pathlib
 import re
-import subprocess
 import sys
+import tempfile
 
-HERE = pathlib.Path(__file__).resolve().parent
-ROOT = HERE.parents[2]
+from klammtest.run import ROOT, run
+
+sys.path.append(str(ROOT / "bindings" / "python"))
+from generate import Headers, class_name, statements  # noqa: E402
+
 HEADERS = ROOT / "bindings" / "c" / "include"
+RECORD = ROOT / "bindings" / "c" / "abi.txt"
+NOTICE = "# Written by tests/integration/bindings/check_abi.py --record. Do not edit; see docs/compatibility.md.\n"
+
+
+def output_of(*command):
+    return run(*command).stdout.decode()
+
+
+def facts_in(text):
+    """Reads lines such as "constant KLAMM_OK: 0"."""
+    return dict(line.split(": ", 1) for line in text.splitlines() if not line.startswith("#"))
+
+
+def as_text(facts):
+    body = "".join(f"{name}: {value}\n" for name, value in sorted(facts.items()))
+    return f"{NOTICE}{body}# sha256 {hashlib.sha256(body.encode()).hexdigest()}\n"
+
+
+def layout(folder, structs):
+    """Asks the compiler where the fields are. A later field could hide in padding, so there must be none."""
+    lines = []
+    for struct, fields in structs.items():
+        sizes = [f"sizeof((({struct}*)0)->{name})" for _, name in fields]
+        lines.append(f'if (sizeof({struct}) != {" + ".join(sizes)}) puts("padding {struct}: add a reserved field");')
+        for (kind, name), size in zip(fields, sizes):
+            text = f"field {struct}.{name}: {kind}, offset %zu, size %zu\\n"
+            lines.append(f'printf("{text}", offsetof({struct}, {name}), {size});')
+    with tempfile.TemporaryDirectory() as work:
+        source = pathlib.Path(work, "layout.c")
+        source.write_text("\n".join(["#include <klamm.h>", "#include <stdio.h>", "int main(void) {", *lines, "}"]))
+        run("cc", "-I", folder, source, "-o", source.with_suffix(""))
+        return facts_in(output_of(source.with_suffix("")))
+
+
+def declared(folder):
+    """Returns the facts of the headers. Parameters keep their names, so that swapping two of one type shows."""
+    paths = sorted(folder.glob("*.h"))
+    headers = Headers(paths)  # fails on anything that it does not understand, such as a macro with a value
+    facts = {f"constant KLAMM_{name}": value for name, value in headers.constants.items()}
+    structs = {}
+    for statement in (one for path in paths for one in statements(path.read_text())):
+        statement = re.sub(r"\*(?=\w)", "* ", statement.replace("( ", "("))
+        if match := re.fullmatch(r"KLAMM_API (.*) (\w+)(\(.*\))", statement):
+            facts[f"function {match[2]}"] = f"{match[3]} -> {match[1]}"
+        elif match := re.fullmatch(r"typedef (.*?) ?\(\* (\w+)\)(\(.*\))", statement):
+            facts[f"callback {match[2]}"] = f"{match[3]} -> {match[1]}"
+        elif match := re.fullmatch(r"typedef struct .*\} (\w+)", statement):
+            structs[match[1]] = headers.structs[class_name(match[1])]
+    return facts | layout(folder, structs)
 
 
 def exported(library):
-    """Returns name@@VERSION for every exported symbol except the version node itself."""
-    out = subprocess.run(["nm", "-D", "--defined-only", library], check=True, capture_output=True, text=True).stdout
-    return {words[2] for words in map(str.split, out.splitlines()) if words[1] != "A"}
+    """Returns the soname, and the version of each symbol."""
+    dynamic = output_of("readelf", "-d", library)
+    if "NODELETE" not in dynamic:
+        sys.exit("dlclose() would unload the code of a name lookup that is still running")
+    symbols = re.findall(r"^\w+ [^A] ([^@\n]+)@*(.*)", output_of("nm", "-D", "--defined-only", library), re.M)
+    return {"soname": re.search(r"soname: \[(.*)\]", dynamic)[1]} | {f"symbol {name}": node for name, node in symbols}
 
 
-def header():
-    text = "".join(path.read_text() for path in HEADERS.glob("*.h"))
-    return re.sub(r"/\*.*?\*/", "", text, flags=re.S)
+def named(kind, facts):
+    return {name.split()[1] for name in facts if name.startswith(f"{kind} ")}
 
 
-def declared():
-    return set(re.findall(r"^KLAMM_API [^;()]*?(klamm_\w+)\(", header(), re.M))
+def mistakes(facts):
+    for name in sorted(named("function", facts) ^ named("symbol", facts)):
+        yield f"{name} must be both declared in a header and exported by klamm.map"
+    for name in sorted(named("padding", facts)):
+        yield f"{name} has padding: {facts[f'padding {name}']}"
+    errors = (ROOT / "libclient" / "include" / "klamm" / "errors.def").read_text()
+    for code, name in re.findall(r'^KLAMM_ERROR(?:_AGAIN)?\((-?\d+), \w+, "(\w+)"', errors, re.M):
+        if facts.get(f"constant KLAMM_{'OK' if name == 'NONE' else name}") != code:
+            yield f"klamm_errors.h needs KLAMM_{name} = {code}, as in errors.def"
 
 
-def fields():
-    structs = re.findall(r"typedef struct klamm_\w+ \{(.*?)\} (klamm_\w+_t);", header(), re.S)
-    return {f"{name}.{field}" for body, name in structs for field in re.findall(r"(\w+);", body)}
+def breaks(recorded, facts):
+    for name, value in recorded.items():
+        if facts.get(name) != value:
+            yield f"{name} would break compiled programs\n  was: {value}\n  now: {facts.get(name, 'removed')}"
+    fields = named("field", recorded)
+    for name in sorted(named("field", facts) - fields):
+        struct = name.split(".")[0]
+        if any(old.startswith(f"{struct}.") for old in fields) and f"{struct}.struct_size" not in fields:
+            yield f"{struct} cannot grow, because it has no struct_size"
+    node = "KLAMM_" + re.search(r"project\(klamm VERSION (\d+\.\d+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    for name in sorted(named("symbol", facts) - named("symbol", recorded)):
+        if facts[f"symbol {name}"] != node:
+            yield f"{name} is new, so it belongs in the node {node} of klamm.map"
 
 
-def error_codes():
-    return dict(re.findall(r"^  KLAMM_(\w+) =\s+(-?\d+)", (HEADERS / "klamm_errors.h").read_text(), re.M))
-
-
-def known_errors():
-    rows = re.findall(
-        r'^KLAMM_ERROR(?:_AGAIN)?\((-?\d+), \w+, "(\w+)"',
-        (ROOT / "libclient/include/klamm/errors.def").read_text(),
-        re.M,
-    )
-    return {"OK" if name == "NONE" else name: code for code, name in rows}
-
-
-def difference(what, ours, theirs):
-    return (
-        [f"{what}: only here: {sorted(ours - theirs)}; only there: {sorted(theirs - ours)}"] if ours != theirs else []
-    )
+def compare(facts, record, may_record):
+    """Returns the problems. If there are none, the file `record` has exactly these facts."""
+    recorded = facts_in(record.read_text())
+    if as_text(recorded) != record.read_text():
+        return [f"{record.name} was edited by hand: restore it, and use --record"]
+    starts_over = may_record and recorded["soname"] != facts["soname"]
+    if problems := [*mistakes(facts), *([] if starts_over else breaks(recorded, facts))]:
+        return problems
+    if may_record:
+        record.write_text(as_text(facts))
+        return []
+    return [f"{name} is new: run check_abi.py with --record" for name in sorted(facts.keys() - recorded.keys())]
 
 
 def main():
-    library, layout = sys.argv[1:]
-    listed = set((HERE / "abi.txt").read_text().split())
-    shown = exported(library)
-    problems = difference("exported symbols and abi.txt", shown, listed)
-    problems += difference("exported symbols and klamm.h", {name.split("@")[0] for name in shown}, declared())
-    needed = subprocess.run(["readelf", "-d", library], check=True, capture_output=True, text=True).stdout
-    if "Library soname: [libklamm-c.so.1]" not in needed:
-        problems.append("the soname is not libklamm-c.so.1")
-    if "NODELETE" not in needed:
-        problems.append("dlclose() would unload the code of a name lookup that is still running")
-    printed = subprocess.run([layout], check=True, capture_output=True, text=True).stdout.splitlines()
-    problems += difference(
-        "layout of structs and layout.txt", set(printed), set((HERE / "layout.txt").read_text().splitlines())
-    )
-    problems += difference("fields of klamm.h and layout.c", fields(), {line.split()[0] for line in printed})
-    own = {"OUT_OF_MEMORY": "-1101", "UNEXPECTED": "-1102"}
-    problems += difference(
-        "klamm_errors.h and errors.def", set(error_codes().items()), set((known_errors() | own).items())
-    )
-    print(
-        "\n".join(problems)
-        or f"{len(shown)} functions, {len(printed)} fields, {len(error_codes())} error codes: as they were"
-    )
-    sys.exit(1 if problems else 0)
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("library")
+    parser.add_argument("--record", action="store_true")
+    options = parser.parse_args()
+    facts = declared(HEADERS) | exported(options.library)
+    if problems := compare(facts, RECORD, options.record):
+        sys.exit("\n".join(problems))
+    counts = (f"{len(named(kind, facts))} {kind}s" for kind in ("function", "callback", "field", "constant"))
+    print(f"{facts['soname']} is as recorded: {', '.join(counts)}")
 
 
 if __name__ == "__main__":

@@ -120,14 +120,14 @@ typedef struct {
   int owned;
 } member_t;
 
-static void on_assigned(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user) {
+static void on_partitions_assigned(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user) {
   member_t* member = user;
   member->assigned++;
   member->owned += (int)klamm_partitions_count(partitions);
   klamm_consumer_free(consumer); /* does nothing inside a callback */
 }
 
-static void on_revoked(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user) {
+static void on_partitions_revoked(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, void* user) {
   member_t* member = user;
   member->revoked++;
   member->owned -= (int)klamm_partitions_count(partitions);
@@ -144,8 +144,8 @@ void test_group_of_two(void) {
   const char* topics[] = {topic};
   for (int m = 0; m < 2; m++) {
     klamm_rebalance_listener_t listener = {.struct_size = sizeof listener};
-    listener.on_assigned = on_assigned;
-    listener.on_revoked = on_revoked;
+    listener.on_partitions_assigned = on_partitions_assigned;
+    listener.on_partitions_revoked = on_partitions_revoked;
     listener.user = &members[m];
     consumers[m] = new_consumer(group);
     OK(klamm_consumer_subscribe(consumers[m], topics, 1, &listener, &error));

@@ -57,9 +57,9 @@ static int32_t assign_last(klamm_rebalance_t* rebalance, void* user) {
   klamm_consumer_free(state->consumer); /* does nothing in a callback */
   const klamm_subscription_t* member = klamm_rebalance_member(rebalance, 0);
   CHECK(klamm_rebalance_member_count(rebalance) == 1 && klamm_rebalance_member(rebalance, 1) == NULL);
-  CHECK(member->data_size == 5 && memcmp(member->data, "hello", 5) == 0);
-  CHECK(strcmp(member->rack, "east") == 0 && member->group_instance_id == NULL);
-  state->owned = klamm_partitions_count(member->owned);
+  CHECK(member->user_data_size == 5 && memcmp(member->user_data, "hello", 5) == 0);
+  CHECK(strcmp(member->rack_id, "east") == 0 && member->group_instance_id == NULL);
+  state->owned = klamm_partitions_count(member->owned_partitions);
   const klamm_topics_t* topics = klamm_rebalance_topics(rebalance);
   klamm_partitions_t* list = klamm_partitions_new();
   for (size_t i = 0; i < klamm_topics_count(topics); i++) {
@@ -103,7 +103,7 @@ void test_own_assignor(void) {
   klamm_groups_t* groups = NULL;
   FAILS(KLAMM_GROUP_ID_NOT_FOUND, klamm_admin_describe_classic_groups(admin, names, 2, NULL, &groups, &error));
   const klamm_group_t* group = klamm_groups_at(groups, 0);
-  CHECK(group->error == NULL && strcmp(group->assignor, "last") == 0 && strcmp(group->protocol, "consumer") == 0);
+  CHECK(group->error == NULL && strcmp(group->partition_assignor, "last") == 0 && strcmp(group->protocol, "consumer") == 0);
   CHECK(klamm_partitions_find(klamm_groups_member(groups, 0, 0)->assignment, topics[0], 2) != NULL);
   CHECK(klamm_groups_count(groups) == 2 && klamm_groups_member(groups, 0, 1) == NULL);
   group = klamm_groups_at(groups, 1);
@@ -153,13 +153,13 @@ void test_removing_members(void) {
 
   visit(group, topic, "static", KLAMM_DEFAULT_MEMBERSHIP);
   int32_t codes[] = {1, 1};
-  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_remove_members(admin, group, instances, 0, NULL, NULL, codes, &error));
-  FAILS(KLAMM_UNKNOWN_MEMBER_ID, klamm_admin_remove_members(admin, group, instances, 2, "gone", NULL, codes, &error));
+  FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_admin_remove_members_from_consumer_group(admin, group, instances, 0, NULL, NULL, codes, &error));
+  FAILS(KLAMM_UNKNOWN_MEMBER_ID, klamm_admin_remove_members_from_consumer_group(admin, group, instances, 2, "gone", NULL, codes, &error));
   CHECK(codes[0] == KLAMM_UNKNOWN_MEMBER_ID && codes[1] == KLAMM_OK && member_count(admin, group) == 0);
 
   visit(group, topic, NULL, KLAMM_REMAIN_IN_GROUP);
   CHECK(member_count(admin, group) == 1);
-  OK(klamm_admin_remove_all_members(admin, group, NULL, NULL, &error));
+  OK(klamm_admin_remove_all_members_from_consumer_group(admin, group, NULL, NULL, &error));
   CHECK(member_count(admin, group) == 0);
   klamm_admin_free(admin);
 }

@@ -111,7 +111,7 @@ static void on_tick(uv_timer_t* timer) {
 }
 
 static int revocations;
-static void on_revoked(klamm_consumer_t* member, const klamm_partitions_t* partitions, void* user) {
+static void on_partitions_revoked(klamm_consumer_t* member, const klamm_partitions_t* partitions, void* user) {
   klamm_revocation_t* revocation = NULL;
   OK(klamm_consumer_extend_revocation(member, &revocation, &error));
   CHECK(revocation != NULL && klamm_partitions_count(partitions) == 1 && user == NULL);
@@ -129,7 +129,7 @@ static void start_clients(void) {
   const char* pairs[] = {"transactional.id", topic, "buffer.memory", "65536", NULL};
   klamm_config_t* config = config_with(pairs);
   const klamm_producer_options_t options = {.struct_size = sizeof options, .delivery_queue_limit = RECORDS};
-  const klamm_rebalance_listener_t listener = {.struct_size = sizeof listener, .on_revoked = on_revoked};
+  const klamm_rebalance_listener_t listener = {.struct_size = sizeof listener, .on_partitions_revoked = on_partitions_revoked};
   int32_t descriptor = -1;
   OK(klamm_queue_new(&queue, &error));
   OK(klamm_queue_ready_descriptor(queue, &descriptor, &error));

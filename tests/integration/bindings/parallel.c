@@ -32,11 +32,16 @@ void test_parallel_consumer(void) {
   produce_numbers(topic, 3, 1);
   const char* pairs[] = {"group.id", new_name("group"), "auto.offset.reset", "earliest", NULL};
   klamm_config_t* config = config_with(pairs);
-  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_config_set_logger(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
   klamm_parallel_options_t options = {.struct_size = sizeof options, .ordering = 3, .attempts = 2, .backoff_ms = KLAMM_NO_WAIT};
   klamm_parallel_consumer_t* consumer = NULL;
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_parallel_consumer_new(config, &options, &consumer, &error));
   options.ordering = KLAMM_ORDERING_PARTITION;
+  const klamm_parallel_options_t spring = {.struct_size = sizeof spring, .spring_headers = 1};
+  klamm_error_t* refusal = NULL;
+  CHECK(klamm_parallel_consumer_new(config, &spring, &consumer, &refusal) == KLAMM_INVALID_CLIENT_CONFIG);
+  CHECK(strstr(klamm_error_message(refusal), "need a dead-letter topic") != NULL); /* not its name in C++ */
+  klamm_error_free(refusal);
   klamm_queue_t* queue = NULL;
   int32_t results = -1, code = -1;
   OK(klamm_queue_new(&queue, &error));

@@ -297,7 +297,7 @@ static klamm_producer_t* keeping_producer(const char* key, const char* value, si
   klamm_config_t* config = config_with(pairs);
   klamm_producer_options_t options = {.struct_size = sizeof options, .delivery_queue_limit = limit};
   klamm_producer_t* producer = NULL;
-  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_config_set_logger(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
   OK(klamm_producer_new(config, &options, &producer, &error));
   klamm_config_free(config);
   return producer;

@@ -60,7 +60,7 @@ static void note_confirmed(const klamm_partitions_t* offsets, const klamm_error_
 static void expect_lag(klamm_admin_t* admin, const char* name, int64_t lag) {
   klamm_results_t* results = NULL;
   OK(klamm_admin_list_share_group_offsets(admin, name, NULL, NULL, &results, &error));
-  const klamm_share_offset_t* row = klamm_results_share_offset(results, 0, 0);
+  const klamm_share_partition_offset_info_t* row = klamm_results_share_offset(results, 0, 0);
   CHECK(klamm_results_count(results) == 1 && strcmp(row->topic, name) == 0 && row->lag == lag);
   klamm_results_free(results);
 }
@@ -73,7 +73,7 @@ void test_share_consumer(void) {
   confirmed_t confirmed = {consumer, 0};
   klamm_records_t* records = NULL;
   klamm_results_t* results = NULL;
-  OK(klamm_share_consumer_set_acknowledgement_callback(consumer, note_confirmed, &confirmed, &error));
+  OK(klamm_share_consumer_set_acknowledgement_commit_callback(consumer, note_confirmed, &confirmed, &error));
   klamm_share_consumer_wakeup(consumer);
   FAILS(KLAMM_WAKEUP, klamm_share_consumer_poll(consumer, 60000, &records, &error));
   FAILS(KLAMM_ILLEGAL_ARGUMENT, klamm_consumer_poll((klamm_consumer_t*)consumer, 0, &records, &error));

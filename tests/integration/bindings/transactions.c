@@ -16,7 +16,7 @@
 static klamm_producer_t* producer_with(const char* const* pairs) {
   klamm_config_t* config = config_with(pairs);
   klamm_producer_t* producer = NULL;
-  OK(klamm_config_set_log(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
+  OK(klamm_config_set_logger(config, KLAMM_LOG_ERROR, NULL, NULL, &error));
   OK(klamm_producer_new(config, NULL, &producer, &error));
   klamm_config_free(config);
   return producer;

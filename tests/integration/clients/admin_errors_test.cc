@@ -188,7 +188,7 @@ TEST_F(AdminErrorsList, AGroupWithMembersCanBeDescribedButNotAlteredOrDeleted) {
                UnknownMemberIdException);
   const auto listed = admin().listGroups({.groupStates = {"Stable"}, .groupTypes = {"Classic"}}).get();
   EXPECT_TRUE(std::any_of(listed.begin(), listed.end(), [&](const GroupListing& one) {
-    return one.groupId == group && one.protocolType == "consumer" && one.type == (isBefore("3.8") ? "" : "Classic");
+    return one.groupId == group && one.protocol == "consumer" && one.type == (isBefore("3.8") ? "" : "Classic");
   }));
   const auto empty = admin().listGroups({.groupStates = {"Empty"}}).get();
   EXPECT_FALSE(std::any_of(empty.begin(), empty.end(), [&](const GroupListing& one) { return one.groupId == group; }));

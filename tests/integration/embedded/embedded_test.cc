@@ -94,14 +94,14 @@ TEST_F(EmbeddedTest, SyncsPersistentDirectoriesButNotTemporaryOnes) {
 }
 
 TEST_F(EmbeddedTest, RejectsInvalidClusterOptions) {
-  EXPECT_NE(refusal({.brokers = 10}).find("10 brokers"), std::string::npos);
-  EXPECT_NE(refusal({.brokers = 0}), "started");
-  EXPECT_NE(refusal({.brokers = 3, .port = 9092}), "started");
+  EXPECT_NE(refusal({.nodes = 10}).find("10 nodes"), std::string::npos);
+  EXPECT_NE(refusal({.nodes = 0}), "started");
+  EXPECT_NE(refusal({.nodes = 3, .port = 9092}), "started");
 }
 
 TEST_F(EmbeddedTest, RunsTwoIndependentBrokersInOneProcess) {
-  const Embedded first = Embedded::start({.brokers = 1});
-  const Embedded second = Embedded::start({.brokers = 1});
+  const Embedded first = Embedded::start({.nodes = 1});
+  const Embedded second = Embedded::start({.nodes = 1});
   EXPECT_NE(first.port(), second.port());
   createTopic(first, "here");
   createTopic(second, "there");

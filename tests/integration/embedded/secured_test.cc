@@ -17,7 +17,7 @@ const std::string kOddPassword = "a \"b\";\\\n";
 
 TEST(Secured, AClusterWithEverythingOnReplicatesAndObeysFaults) {
   auto cluster =
-      Embedded::start({.brokers = 3, .users = {{"admin", kOddPassword}, {"bob", "b"}}, .acls = true, .tls = true});
+      Embedded::start({.nodes = 3, .users = {{"admin", kOddPassword}, {"bob", "b"}}, .acls = true, .tls = true});
   Admin(cluster.clientConfig("admin")).createTopics({{"t", 1, 3}}).all.get();
   StringProducer producer(cluster.clientConfig("admin").set("sasl.mechanism", "SCRAM-SHA-512"));
   EXPECT_EQ(producer.send({.topic = "t", .value = "a"}).get().offset, 0);
@@ -40,7 +40,8 @@ TEST(Secured, EachOptionWorksAlone) {
     config.set("sasl.jaas.config", "M required username=alice password=b;");
     EXPECT_THROW(StringProducer(config).send({.topic = "t", .value = "a"}).get(), SaslAuthenticationException);
   }
-  EXPECT_THROW((void)closed.clientConfig(), InvalidConfigurationException);
+  EXPECT_EQ(closed.clientProperties(), closed.clientProperties("alice"));
+  EXPECT_THROW((void)closed.clientConfig("bob"), IllegalArgumentException);
 }
 
 TEST(Secured, OptionsThatWouldLeaveItOpenOrUselessAreRefused) {

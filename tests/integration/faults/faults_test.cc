@@ -293,7 +293,7 @@ TEST_P(EveryWay, DropsOneRequestOrResponseAndRecordsItDespiteAKill) {
   cluster().kill(1);
   std::string journal;
   for (const RecordedRequest& one : cluster().requests({}, 1))
-    journal += fmt::format("{} {} {} {}{};", one.number, one.client, one.topics.at(0), one.fault, one.error);
+    journal += fmt::format("{} {} {} {}{};", one.number, one.clientId, one.topics.at(0), one.fault, one.error);
   EXPECT_EQ(journal,
             "2 test lost drop-request;3 test stored drop-response;4 test lost hold-request;5 test lost ;"
             "6 a \"b\"\n stored TOPIC_ALREADY_EXISTS;");
@@ -357,8 +357,9 @@ TEST_P(EveryWay, ASlowStopDoesNotDelayCommandsForOtherNodes) {
 
 TEST_P(EveryWay, RejectsBadArguments) {
   start(1);
-  using Invalid = InvalidConfigurationException;
+  using Invalid = IllegalArgumentException;
   EXPECT_THROW(INJECT("kill 2", kill(2)), Invalid);
+  EXPECT_THROW(INJECT("start 2", start(2)), Invalid);
   EXPECT_THROW(INJECT("restart 0", restart(0)), Invalid);
   EXPECT_THROW(INJECT("pause clients", pause(kClients)), Invalid);
   EXPECT_THROW(INJECT("cut 1 1", cut(1, 1)), Invalid);
@@ -435,7 +436,7 @@ TEST_F(FaultTest, RequestsToTheControllerCanBeHeld) {
   const int follower = embedded->controller() % 3 + 1;
   cluster().holdRequests("BrokerRegistration", {.count = kAllRequests});
   cluster().kill(follower);
-  EXPECT_FALSE(cluster().restart(follower, 50ms));
+  EXPECT_THROW(cluster().restart(follower, 50ms), TimeoutException);
   EXPECT_NE(cluster().awaitHeld("BrokerRegistration"), follower);
 }
 
@@ -473,7 +474,7 @@ TEST_F(FaultTest, TheEndpointIsOptionalOwnsItsPortAndLeavesSigpipeAlone) {
   EXPECT_EQ(std::signal(SIGPIPE, before), SIG_DFL);
   EXPECT_THROW((void)Embedded::start({.faultPort = portOf(embedded->faultUrl())}), KafkaException);
   for (const char* url : {"", "ftp://host", "http://", "http://host:99999999999"})
-    EXPECT_THROW(RemoteFaults(url).heal(), InvalidConfigurationException) << url;
+    EXPECT_THROW(RemoteFaults(url).heal(), IllegalArgumentException) << url;
 }
 
 }  // namespace

@@ -76,7 +76,7 @@ class ClusterTest : public testing::Test {
       tool_.emplace(klamm::test::BrokerProcessOptions{.program = fmt::format("{}/klamm", bin), .clusterNodes = nodes});
       tool_->start();
     } else {
-      embedded = Embedded::start({.brokers = nodes, .config = embeddedConfig, .faultPort = 0});
+      embedded = Embedded::start({.nodes = nodes, .config = embeddedConfig, .faultPort = 0});
     }
     servers = embedded ? embedded->bootstrapServers() : tool_->printed("bootstrap");
     remote.emplace(embedded ? embedded->faultUrl() : tool_->printed("faults"));

@@ -35,7 +35,7 @@ TEST(Kit, WritesAndReadsASecuredClusterWithoutTouchingTheFaults) {
 }
 
 TEST(Kit, TopicsAreReplicatedByDefault) {
-  auto kafka = Embedded::start({.brokers = 3});
+  auto kafka = Embedded::start({.nodes = 3});
   kafka.createTopic("single", {.replicationFactor = 1});
   EXPECT_THROW(kafka.moveLeader("single", 0, kafka.leader("single", 0) % 3 + 1), IllegalStateException);
   kafka.produce("t", {"a"});

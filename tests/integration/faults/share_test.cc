@@ -11,9 +11,7 @@ namespace {
 
 using Worker = ShareConsumer<std::string, std::string>;
 
-void resetQueue(const Embedded& kafka, const std::string& group = "g") {
-  Admin(kafka.clientConfig()).alterShareGroupOffsets(group, {{{"jobs", 0}, 0}}).values.at({"jobs", 0}).get();
-}
+void resetQueue(const Embedded& kafka, const std::string& group = "g") { kafka.createShareGroup(group, {"jobs"}); }
 
 Worker startWorker(const Embedded& kafka, const std::string& group = "g") {
   Config config = kafka.clientConfig().set("group.id", group).set("client.id", "worker").set("max.poll.records", "1");
@@ -61,6 +59,17 @@ TEST(ShareFaults, AFailedAcknowledgementKeepsTheSessionAndAdvanceEndsItsLock) {
   kafka.failRequests("ShareFetch", ErrorCode::TopicAuthorizationFailed,
                      {.topic = "jobs"});  // only its session names it
   EXPECT_THROW((void)worker.poll(20s), TopicAuthorizationException);
+}
+
+TEST(ShareFaults, TheKitWaitsUntilEveryRecordIsAcknowledged) {
+  const Embedded kafka = startQueue(1);
+  Worker worker = startWorker(kafka);
+  EXPECT_EQ(take(worker), "0#1");
+  EXPECT_THROW(kafka.awaitAcknowledged("g", "jobs", 0s), TimeoutException);
+  EXPECT_THROW(kafka.awaitAcknowledged("absent", "jobs", 0s), TimeoutException);
+  EXPECT_THROW(kafka.createShareGroup("g", {"jobs"}), GroupNotEmptyException);
+  worker.commitAsync();
+  kafka.awaitAcknowledged("g", "jobs");
 }
 
 TEST(ShareFaults, AResetReachesALeaderThatAnExpiredMemberStillUses) {

@@ -111,7 +111,7 @@ TEST_F(InspectorOneNode, FollowsANewClusterAtTheSameAddress) {
 
 TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
   Embedded cluster = Embedded::start(
-      {.brokers = 3, .config = {{"broker.session.timeout.ms", "600000"}, {"offsets.topic.num.partitions", "1"}}});
+      {.nodes = 3, .config = {{"broker.session.timeout.ms", "600000"}, {"offsets.topic.num.partitions", "1"}}});
   cluster.createTopic("t", {.partitions = 3});
   commit(cluster, 0);
   cluster.moveLeader("__consumer_offsets", 0, 1);
@@ -143,7 +143,7 @@ TEST(InspectorFaults, PausedNodesHideOnlyTheirOwnData) {
 }
 
 TEST(InspectorFaults, DoesNotWaitForANodeThatHasAlreadyFailed) {
-  Embedded cluster = Embedded::start({.brokers = 3, .config = {{"broker.session.timeout.ms", "600000"}}});
+  Embedded cluster = Embedded::start({.nodes = 3, .config = {{"broker.session.timeout.ms", "600000"}}});
   cluster.createTopic("t", {.partitions = 3});
   Inspector inspector(cluster.clientConfig(), kForever);
   awaitSnapshot(inspector, [](const Snapshot& one) { return one.topic("t")->records == 0; });
@@ -156,7 +156,7 @@ TEST(InspectorFaults, DoesNotWaitForANodeThatHasAlreadyFailed) {
 
 TEST(InspectorFaults, IgnoresTheMetadataOfACutOffNodeButShowsItsReplica) {
   Embedded cluster = Embedded::start(
-      {.brokers = 3, .config = {{"broker.heartbeat.interval.ms", "200"}, {"broker.session.timeout.ms", "4000"}}});
+      {.nodes = 3, .config = {{"broker.heartbeat.interval.ms", "200"}, {"broker.session.timeout.ms", "4000"}}});
   cluster.createTopic("t", {.configs = {{"min.insync.replicas", "2"}}});
   cluster.moveLeader("t", 0, 2);
   // Starts before the cut, because node 1 cannot hand out a producer id afterwards.

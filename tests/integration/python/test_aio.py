@@ -176,24 +176,26 @@ async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, 
 
 @pytest.mark.parametrize("ending", ["close", "unsubscribe", "rebalance"])
 async def test_coroutines_as_listeners(kafka, member, committed, ending):
-    async def on_assigned(partitions):
+    async def on_partitions_assigned(partitions):
         await asyncio.sleep(0.2)
         if ("t", 0) in partitions:
             consumer.seek(("t", 0), 3)
 
-    async def on_revoked(partitions):
+    async def on_partitions_revoked(partitions):
         await asyncio.sleep(0.2)
         await consumer.commit()
 
     async with aio.Consumer(member | {"enable.auto.commit": False}) as consumer:
-        consumer.subscribe(["t"], on_assigned=on_assigned, on_revoked=on_revoked)
+        consumer.subscribe(
+            ["t"], on_partitions_assigned=on_partitions_assigned, on_partitions_revoked=on_partitions_revoked
+        )
         while not consumer.assignment():
             with contextlib.suppress(TimeoutError):
                 assert not await asyncio.wait_for(consumer.poll(), 0.05)  # must not cancel the listener
         assert (await anext(aiter(consumer))).offset == 3
         if ending == "rebalance":
             kafka.produce("other", [b""])
-            consumer.subscribe(["other"], on_revoked=on_revoked)
+            consumer.subscribe(["other"], on_partitions_revoked=on_partitions_revoked)
             assert (await consumer.poll())[0].topic == "other"
         else:
             await getattr(consumer, ending)()

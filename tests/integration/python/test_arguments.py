@@ -16,7 +16,7 @@ from klamm import _c, errors
 T0 = ("t", 0)
 NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "max.block.ms": 0, "default.api.timeout.ms": 0, "group.id": "g"}
 VALID = {"topic": "t", "topics": ["t"], "value": b"", "partitions": [T0], "offset": 0, "timeout": 0}
-VALID |= {"offsets": {T0: 0}, "timestamps": {T0: 0}, "record": klamm.Record(*T0, 0), "callback": None}
+VALID |= {"offsets": {T0: 0}, "timestamps": {T0: 0}, "record": klamm.ConsumerRecord(*T0, 0), "callback": None}
 ODD = [
     -1,
     2**70,

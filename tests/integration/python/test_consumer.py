@@ -29,7 +29,7 @@ def test_break_commits_only_what_the_loop_has_seen(member, committed):
 @pytest.mark.parametrize("manager", [lambda consumer: consumer, contextlib.closing])
 def test_an_exception_leaves_its_batch_unfinished(member, committed, manager):
     with pytest.raises(KeyError), manager(klamm.Consumer(member | {"max.poll.records": 4})) as consumer:
-        consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit())
+        consumer.subscribe(["t"], on_partitions_revoked=lambda _: consumer.commit())
         finished = consumer.poll()
         consumer.poll()
         raise KeyError
@@ -45,7 +45,7 @@ def test_an_exception_does_not_undo_an_explicit_commit(member, committed):
 
 def test_the_timeout_of_close_bounds_a_listeners_commit(kafka, member):
     consumer = klamm.Consumer(member | {"enable.auto.commit": False})
-    consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit(timeout=3600))
+    consumer.subscribe(["t"], on_partitions_revoked=lambda _: consumer.commit(timeout=3600))
     consumer.poll()
     kafka.pause(1)
     with pytest.raises(TimeoutError):
@@ -87,16 +87,20 @@ def test_lookups_and_explicit_commits(member):
 
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_listeners_seek_commit_and_raise(member, committed, protocol):
-    def on_assigned(partitions):
+    def on_partitions_assigned(partitions):
         for partition in partitions:
             consumer.seek(partition, 3)
             raise KeyError
 
     with klamm.Consumer(member | {"group.protocol": protocol, "enable.auto.commit": False}) as consumer:
-        consumer.subscribe(pattern="t+", on_assigned=on_assigned, on_revoked=lambda _: consumer.commit())
+        consumer.subscribe(
+            pattern="t+",
+            on_partitions_assigned=on_partitions_assigned,
+            on_partitions_revoked=lambda _: consumer.commit(),
+        )
         with pytest.raises(KeyError):
             consumer.poll(30)
-        assert take(consumer, 2) == [3, 4]
+        assert take(consumer, 2) == [3, 4] and consumer.subscription() == ["t"]
         consumer.unsubscribe()
         assert (committed(), consumer.assignment()) == (4, [])
 
@@ -109,7 +113,7 @@ def test_another_thread_may_only_wake_it(member):
 
     with klamm.Consumer(member) as consumer:
         consumer.subscribe(
-            ["empty"], on_assigned=lambda partitions: partitions and threading.Thread(target=intrude).start()
+            ["empty"], on_partitions_assigned=lambda partitions: partitions and threading.Thread(target=intrude).start()
         )
         with pytest.raises(errors.WakeupError):
             consumer.poll(30)

@@ -194,7 +194,7 @@ async def test_commits_cover_only_finished_records(kafka, member, runtime, style
     for name, (calls, expected) in ENDINGS.items():
         with contextlib.suppress(KeyboardInterrupt):
             async with block(consumer_for(runtime, style, member | {"group.id": name})) as consumer:
-                consumer.subscribe(["t"], on_revoked=lambda _: consumer.commit())
+                consumer.subscribe(["t"], on_partitions_revoked=lambda _: consumer.commit())
                 await done(style(consumer, lambda record: record.offset == 4))
                 for call in calls:
                     await done(call(consumer))
@@ -222,7 +222,7 @@ async def test_each_step_commits_when_that_is_due(kafka, member, committed, runt
 async def test_a_lost_partition_returns_no_more_records(kafka, member, runtime, style):
     lost, seen = [], []
     async with block(consumer_for(runtime, style, member | {"max.poll.interval.ms": 300})) as consumer:
-        consumer.subscribe(["t"], on_lost=lost.extend)
+        consumer.subscribe(["t"], on_partitions_lost=lost.extend)
         await done(style(consumer, lambda record: record.offset == 2))
         with klamm.Admin(kafka.client_config()) as admin:
             wait_until(lambda: not admin.describe_consumer_groups(["g"])["g"].members, "the member has left")
@@ -235,7 +235,7 @@ def test_a_slow_loop_stays_in_its_group(kafka, member):
     kafka.produce("t", [b""] * 190)
     lost = []
     with klamm.Consumer(member | {"max.poll.interval.ms": 4000}) as consumer:
-        consumer.subscribe(["t"], on_lost=lost.extend)
+        consumer.subscribe(["t"], on_partitions_lost=lost.extend)
         loop(consumer, lambda record: time.sleep(0.025) or record.offset == 199)
         consumer.commit()
     assert not lost

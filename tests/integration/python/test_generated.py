@@ -4,7 +4,7 @@ import re
 import sys
 
 import pytest
-from klammtest.run import BIN, ROOT, run
+from klammtest.run import ROOT, run
 
 from klamm import _c as c
 
@@ -17,7 +17,8 @@ def test_the_structs_have_the_layout_that_the_compiler_gives_them():
         for field, _ in getattr(struct, "_fields_", ())
         for place in [getattr(struct, field)]
     }
-    assert lines == set(run(BIN / "c_layout").stdout.decode().splitlines())
+    recorded = (ROOT / "bindings" / "c" / "abi.txt").read_text()  # bindings.abi compares it with the compiler
+    assert lines == set(map(" ".join, re.findall(r"field (\S+): .*, offset (\d+), size (\d+)", recorded)))
 
 
 def test_a_wrong_call_never_reaches_the_library():

@@ -61,21 +61,23 @@ class Kerberos(test_kerberos.KerberosTest):
 
 def test_token_provider(caplog):
     def provider(query):
-        return lambda: klamm.Token(idp.token("app", query), time.time() + 600, {"logicalCluster": "shop"})
+        return lambda: klamm.OAuthBearerToken(idp.token("app", query), time.time() + 600, {"logicalCluster": "shop"})
 
     with contextlib.ExitStack() as stack:
         idp = oidc.OidcServer(stack.callback)
         settings = idp.broker_settings() | {"offsets.topic.replication.factor": 1}
         address = stack.enter_context(listener(oidc.LISTENER, properties_text(settings)))
         config = {"bootstrap.servers": address, "security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
-        use_each_client(address, config, "orders", token_provider=provider(""))
+        use_each_client(address, config, "orders", oauth_bearer_token_callback=provider(""))
         member = config | {"group.id": "parallel", "auto.offset.reset": "earliest"}
-        parallel = klamm.ParallelConsumer(member, token_provider=provider(""))
+        parallel = klamm.ParallelConsumer(member, oauth_bearer_token_callback=provider(""))
         parallel.run(["orders"], lambda record: parallel.stop())
-        with klamm.ShareConsumer(config | {"group.id": "jobs"}, ["orders"], token_provider=provider("?aud=x")) as jobs:
+        with klamm.ShareConsumer(
+            config | {"group.id": "jobs"}, ["orders"], oauth_bearer_token_callback=provider("?aud=x")
+        ) as jobs:
             with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
                 jobs.poll(60)
-        with klamm.Admin(config, token_provider=provider("?aud=billing")) as admin:
+        with klamm.Admin(config, oauth_bearer_token_callback=provider("?aud=billing")) as admin:
             with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
                 admin.list_topics()
 
@@ -83,7 +85,7 @@ def test_token_provider(caplog):
             """Fails in each way until the client has logged the cause."""
             if "RuntimeError: the vault is sealed" not in caplog.text:
                 raise RuntimeError("the vault is sealed")
-            return provider("")() if "must be Token" in caplog.text else "a string"
+            return provider("")() if "must be OAuthBearerToken" in caplog.text else "a string"
 
-        with klamm.Admin(config, token_provider=recovering) as admin:
+        with klamm.Admin(config, oauth_bearer_token_callback=recovering) as admin:
             assert admin.list_topics() == ["orders"]

@@ -32,7 +32,7 @@ def await_values(client, condition, topic=None):
 def test_another_thread_reads_during_a_listener_and_a_handler(member, protocol):
     seen = []
     with klamm.Consumer(member | {"group.protocol": protocol}) as consumer:
-        consumer.subscribe(["t"], on_assigned=lambda _: seen.append(values(consumer)["assigned-partitions"]))
+        consumer.subscribe(["t"], on_partitions_assigned=lambda _: seen.append(values(consumer)["assigned-partitions"]))
         for _ in consumer:
             assert (values(consumer, "t"), seen[-1]) == ({"records-lag": 9, "records-lead": 1}, 1)
             break

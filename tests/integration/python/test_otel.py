@@ -38,7 +38,7 @@ def producer(kafka):
 
 
 def received(*headers):
-    return klamm.Record("in", 3, 7, b"key", b"value", headers)
+    return klamm.ConsumerRecord("in", 3, 7, b"key", b"value", headers)
 
 
 def error_types(spans):

@@ -116,9 +116,9 @@ def test_delays_and_retry_topics(kafka, member, delay):
 
 @both
 def test_a_failure_without_a_dead_letter_topic_ends_the_run(kind, member, committed):
-    with pytest.raises(errors.RecordProcessingError, match="set a dead_letter_topic") as raised:
+    with pytest.raises(errors.RecordProcessingError, match="set a dead-letter topic") as raised:
         run(kind(member, ordering="partition", attempts=1), lambda record: 1 / (record.offset - 3))
-    assert (raised.value.partition, raised.value.offset, committed()) == (("t", 0), 3, 3)
+    assert (raised.value.topic_partition, raised.value.offset, committed()) == (("t", 0), 3, 3)
     assert isinstance(raised.value.__cause__, ZeroDivisionError)
 
 
@@ -329,9 +329,9 @@ def test_mistakes_are_reported_with_python_names(member):
             klamm.ParallelConsumer(**{"config": NOWHERE, name: object()})
     with pytest.raises(errors.ConfigError) as raised:
         klamm.ParallelConsumer(NOWHERE, retry_topics=[1, 1], spring_headers=True, max_backoff=0, session_timeout=0)
-    for name in ('ordering="none"', "retry_topics", "spring_headers", "max_backoff", "session_timeout"):
+    for name in ("ordering to none", "the retry topics must", "Spring headers", "max backoff", "session timeout"):
         raised.match(name)
-    with pytest.raises(errors.ConfigError, match="topic_delays names 'u'"):
+    with pytest.raises(errors.ConfigError, match="topic delay names 'u'"):
         klamm.ParallelConsumer(NOWHERE, topic_delays={"u": 1}).run(["t"], print)
     with pytest.raises(TypeError, match="async def"):
         asyncio.run(klamm.aio.ParallelConsumer(member).run(["t"], print))

@@ -281,9 +281,9 @@ def test_a_consumer_skips_bad_records_and_keeps_its_position_in_an_outage(server
             try:
                 seen += [record.value for record in consumer.poll(60)]
             except RecordDeserializationError as error:
-                assert (error.partition, error.offset) == (("u", 0), len(seen))
+                assert (error.topic_partition, error.offset) == (("u", 0), len(seen))
                 seen.append(error.record.value)
-                consumer.seek(error.partition, error.offset + 1)
+                consumer.seek(error.topic_partition, error.offset + 1)
         assert seen == [7, *bad, 8]
 
 

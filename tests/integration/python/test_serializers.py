@@ -40,8 +40,11 @@ def test_functions_serialize_everything_but_none(kafka, member):
     assert {sent, pickle.loads(pickle.dumps(sent))} == {klamm.RecordMetadata("out", 0, 0, 5)}
     with klamm.Consumer(member, ["out"], key_deserializer=int, value_deserializer=json.loads) as consumer:
         first, second = next(iter(consumer)), consumer.poll()[0]
-    assert first == klamm.Record("out", 0, 0, 0, {"tea": 2}, [("a", b"b")], 5, 0) != second
+    assert first == klamm.ConsumerRecord("out", 0, 0, 0, {"tea": 2}, [("a", b"b")], 5, 0) != second
     assert (second.key, second.value, pickle.loads(pickle.dumps(first))) == (None, None, first)
+    assert first.timestamp_type is klamm.TimestampType.CREATE_TIME
+    old = klamm.ConsumerRecord("out", 0, 0, timestamp_type=klamm.TimestampType.NO_TIMESTAMP_TYPE)
+    assert pickle.loads(pickle.dumps(old)).timestamp_type is klamm.TimestampType.NO_TIMESTAMP_TYPE
     first.value["cycle"] = first, Waiting()
     inside = weakref.ref(first.value["cycle"][1])
     del first
@@ -60,7 +63,7 @@ def test_a_bad_record_is_raised_until_it_is_skipped(kafka, member, read):
         error = caught.value
         assert (seen, consumer.position(T0)) == (list(range(10)), 10)
         assert (error.record.value, error.is_key, type(error.__cause__)) == (b"oops", False, ValueError)
-        consumer.seek(error.partition, error.offset + 1)
+        consumer.seek(error.topic_partition, error.offset + 1)
         assert read(consumer)[0].value == 11
 
 

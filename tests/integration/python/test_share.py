@@ -16,6 +16,7 @@ from test_delivery import async_loop, block, cancelled_tasks, done, interrupt, l
 
 import klamm
 from klamm import AcknowledgeType, aio, errors
+from klamm.testing import Cluster
 
 EXPLICIT = {"share.acknowledgement.mode": "explicit"}
 NOWHERE = {"bootstrap.servers": "127.0.0.1:1", "group.id": "g"}
@@ -142,7 +143,7 @@ def test_a_wrong_or_missing_acknowledgement_changes_nothing(jobs):
     with jobs.worker(settings=EXPLICIT) as consumer:
         first = step(consumer)
         with pytest.raises(errors.IllegalStateError, match="offset 1 .* did not return it"):
-            consumer.acknowledge(klamm.Record(jobs.name, 0, 1))
+            consumer.acknowledge(klamm.ConsumerRecord(jobs.name, 0, 1))
         with pytest.raises(errors.IllegalStateError, match="acknowledge the record at offset 0"):
             step(consumer)
         assert consumer.commit() == {}
@@ -300,7 +301,7 @@ async def test_admin_calls_and_the_kit(kafka, jobs, runtime):
     async with block((klamm if runtime == "blocking" else aio).Admin(kafka.client_config())) as admin:
         await done(admin.alter_share_group_offsets(name, {partition: 6}))
         info = (await done(admin.list_share_group_offsets(name, [partition])))[partition]
-        assert (info.start_offset, info.lag) == (6, 4)
+        assert (info.start_offset, info.lag) == (6, 4) and info.error is None
         with jobs.worker(settings={"client.id": "worker"}) as consumer:
             assert offsets(consumer.poll(60)) == [6, 7, 8, 9]
             group = (await done(admin.describe_share_groups([name])))[name]
@@ -319,3 +320,13 @@ async def test_admin_calls_and_the_kit(kafka, jobs, runtime):
         with pytest.raises(errors.KafkaError) as raised:
             await done(admin.describe_share_groups([name]))
         assert raised.value.name == "GROUP_ID_NOT_FOUND"
+
+
+def test_listed_offsets_carry_a_partitions_error():
+    with Cluster(users={"admin": "a", "bob": "b"}, acls=True) as kafka:
+        with klamm.Admin(kafka.client_config()) as admin, klamm.Admin(kafka.client_config("bob")) as bob:
+            admin.create_acls([klamm.AclBinding(klamm.ResourceType.GROUP, "g", "User:bob", klamm.AclOperation.ALL)])
+            kafka.create_topic("secret")  # the broker knows the ACL once it knows this topic
+            (info,) = bob.list_share_group_offsets("g", [("secret", 0)]).values()
+            assert (info.start_offset, info.lag, info.error.name) == (None, None, "TOPIC_AUTHORIZATION_FAILED")
+            pytest.raises(errors.AuthorizationError, bob.list_share_group_offsets, "other")

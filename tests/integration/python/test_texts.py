@@ -21,8 +21,8 @@ CXX_NAME = r"\w*::[a-zA-Z]\w*|\b[a-z]+[A-Z]\w*|\b[A-Z]\w+(?:Options|Pattern|List
 JAAS = r"aws\w+|unsecuredLogin\w*|client(Id|Secret)|serviceName|keyTab|use(KeyTab|TicketCache)|storeKey"
 # Messages that only a program in C or C++ can cause.
 UNREACHABLE = (
-    r"std::exception|an interceptor's|klamm_token_set|a SubscriptionPattern requires|enforceRebalance|nodeId"
-    r"|updateFeatures|upgradeType"
+    r"std::exception|an interceptor's|klamm_oauth_bearer_token_set|a SubscriptionPattern requires"
+    r"|enforceRebalance|nodeId|updateFeatures|upgradeType"
 )
 
 

@@ -113,7 +113,7 @@ TEST_F(RecordSearch, EndsIfRetentionEmptiesThePartitionAfterTheLookup) {
 }
 
 TEST(RecordSearchFaults, APausedNodeBecomesANoteAndItsRecordsComeLater) {
-  Embedded cluster = Embedded::start({.brokers = 3});
+  Embedded cluster = Embedded::start({.nodes = 3});
   cluster.createTopic("t", {.partitions = 3, .replicationFactor = 1});
   RecordSearcher searcher(cluster.clientConfig());
   Search search{.topic = "t", .isBackward = false};

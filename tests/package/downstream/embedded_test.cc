@@ -5,8 +5,13 @@
 #include <klamm/broker/explore.h>
 #include <klamm/consumer.h>
 #include <klamm/producer.h>
+#include <klamm/version.h>
 
 #include <string>
+
+#ifdef PACKAGE_VERSION
+TEST(Version, IsThatOfThePackage) { EXPECT_EQ(klamm::version(), PACKAGE_VERSION); }
+#endif
 
 TEST(Orders, ComeBackFromTheBrokerInside) {
   auto kafka = klamm::broker::Embedded::start();
@@ -41,5 +46,5 @@ TEST(Broker, TakesFaultCommandsDirectlyAndOverHttp) {
   auto kafka = klamm::broker::Embedded::start({.faultPort = 0});
   klamm::broker::RemoteFaults(kafka.faultUrl()).kill(1);
   EXPECT_FALSE(kafka.isRunning());
-  EXPECT_TRUE(kafka.restart(1));
+  kafka.restart(1);
 }

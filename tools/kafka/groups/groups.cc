@@ -48,7 +48,7 @@ int runGroups(const Arguments& arguments) {
   Admin admin(adminConfig(arguments, "klamm-groups"));
   auto groups = (arguments.has("consumer") ? admin.listConsumerGroups() : admin.listGroups()).get();
   std::erase_if(groups, [&](const GroupListing& group) {
-    return (type && lowerCase(group.type) != *type) || (protocol && group.protocolType != *protocol);
+    return (type && lowerCase(group.type) != *type) || (protocol && group.protocol != *protocol);
   });
   print(groupsTable(groups));
   return 0;

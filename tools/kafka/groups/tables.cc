@@ -221,12 +221,12 @@ std::string shareStateTable(const ShareGroupDescription& group, bool verbose) {
 std::string groupsTable(const std::vector<GroupListing>& groups) {
   std::size_t width = 20;
   for (const GroupListing& group : groups)
-    width = std::max({width, group.groupId.size(), group.type.size(), group.protocolType.size()});
+    width = std::max({width, group.groupId.size(), group.type.size(), group.protocol.size()});
   const auto line = [width](std::string_view id, std::string_view type, std::string_view protocol) {
     return fmt::format("{1:<{0}} {2:<{0}} {3:<{0}}", width, id, type, protocol);
   };
   std::string text = line("GROUP", "TYPE", "PROTOCOL") + "\n";
-  for (const GroupListing& group : groups) text += line(group.groupId, group.type, group.protocolType) + " \n";
+  for (const GroupListing& group : groups) text += line(group.groupId, group.type, group.protocol) + " \n";
   return text;
 }
 

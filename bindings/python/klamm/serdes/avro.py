@@ -12,7 +12,7 @@ from ._models import Loader, choices_of
 from ._registry import AnySchema, Call, RegisteredSchema, Schema, SchemaRegistry, as_schema
 
 __all__ = ["AvroDeserializer", "AvroSerializer"]
-T = TypeVar("T")
+_T = TypeVar("_T")
 
 
 def _checked(schema: AnySchema | None) -> Schema | None:
@@ -61,7 +61,7 @@ class AvroSerializer(SchemaSerializer):
         return b"", lambda value: encode(convert(encode_own(value)))
 
 
-class AvroDeserializer(SchemaDeserializer[T]):
+class AvroDeserializer(SchemaDeserializer[_T]):
     """Reads Avro, like Java's KafkaAvroDeserializer.
 
     schema: the reader's schema, to which each value is converted. By default, values have their writer's schema.
@@ -74,7 +74,7 @@ class AvroDeserializer(SchemaDeserializer[T]):
     _type = "AVRO"
 
     @overload
-    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: type[T]):
+    def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, into: type[_T]):
         ...
 
     @overload

@@ -17,7 +17,7 @@ with needs_extra("json"):
     import referencing.jsonschema
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
-T = TypeVar("T")
+_T = TypeVar("_T")
 
 
 def _plain(value: Any) -> Any:
@@ -82,7 +82,7 @@ class JsonSerializer(SchemaSerializer):
         return b"", write
 
 
-class JsonDeserializer(SchemaDeserializer[T]):
+class JsonDeserializer(SchemaDeserializer[_T]):
     """Reads JSON, like Java's KafkaJsonSchemaDeserializer. It does not validate values against their schema.
 
     into: a dataclass, a pydantic model, or a union of those. By default, objects are dicts.
@@ -93,7 +93,7 @@ class JsonDeserializer(SchemaDeserializer[T]):
     _type = "JSON"
 
     @overload
-    def __init__(self, registry: SchemaRegistry, *, into: type[T]):
+    def __init__(self, registry: SchemaRegistry, *, into: type[_T]):
         ...
 
     @overload

@@ -22,7 +22,7 @@ with needs_extra("protobuf"):
     from google.protobuf.message import Message
 
 __all__ = ["ProtobufDeserializer", "ProtobufSerializer"]
-T = TypeVar("T")
+_T = TypeVar("_T")
 _Path: TypeAlias = tuple[int, ...]
 _BUILT_IN = ("google/protobuf/", "google/type/", "confluent/")
 _MAX_NESTING = 100
@@ -202,7 +202,7 @@ class ProtobufSerializer(SchemaSerializer):
         return bytes(value.SerializeToString())
 
 
-class ProtobufDeserializer(SchemaDeserializer[T]):
+class ProtobufDeserializer(SchemaDeserializer[_T]):
     """Reads Protobuf, like Java's KafkaProtobufDeserializer with specific.protobuf.value.type.
 
     message_type: a class from protoc. A record of another message is bad, if its schema also has this one. Otherwise
@@ -215,11 +215,11 @@ class ProtobufDeserializer(SchemaDeserializer[T]):
     _type = "PROTOBUF"
 
     @overload
-    def __init__(self, registry: SchemaRegistry, message_type: type[T]):
+    def __init__(self, registry: SchemaRegistry, message_type: type[_T]):
         ...
 
     @overload
-    def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, into: type[T]):
+    def __init__(self, registry: SchemaRegistry, message_type: type[Message], *, into: type[_T]):
         ...
 
     def __init__(self, registry: SchemaRegistry, message_type: object, *, into: object = None):

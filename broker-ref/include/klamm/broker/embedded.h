@@ -22,7 +22,7 @@ namespace klamm::broker {
 /// Options for Embedded::start(). All fields have defaults.
 struct EmbeddedOptions {
   /// Number of nodes, 1 to 9. Each node is both a broker and a controller. Topics get up to three replicas by default.
-  int brokers = 1;
+  int nodes = 1;
   /// Kafka broker settings, such as {"num.partitions", "3"}. `listeners`, `log.dirs` and `node.id` are set for you.
   /// start() rejects a security setting that does not work yet, such as `principal.builder.class`. Other settings
   /// without effect are named in the log.
@@ -91,16 +91,15 @@ struct ReadOptions {
 
 /// Runs brokers on background threads until they are stopped or destroyed.
 ///
-///     auto cluster = klamm::broker::Embedded::start({.brokers = 3});
+///     auto cluster = klamm::broker::Embedded::start({.nodes = 3});
 ///     klamm::Producer<std::string, std::string> producer({{"bootstrap.servers", cluster.bootstrapServers()}});
 ///     cluster.kill(2);
 ///
 /// Nodes are numbered from 1. Faults lists the faults that you can inject. A process may run any number of clusters:
 /// they share no state and leave the signal handlers as they were.
 ///
-/// createTopic(), produce(), records(), values() and awaitCommitted() use clients that bypass request faults and the
-/// faults of client links. They log in as "admin", or else as the first user. They throw TimeoutException if a wait
-/// expires.
+/// The calls on topics and groups, from createTopic() to awaitAcknowledged(), use clients that bypass request faults
+/// and the faults of client links. They log in as clientConfig() does. They throw TimeoutException if a wait expires.
 ///
 /// Threading: thread-safe. No call may be in progress when the object is moved or destroyed.
 class KLAMM_EXPORT Embedded final : public Faults {
@@ -115,8 +114,8 @@ class KLAMM_EXPORT Embedded final : public Faults {
 
   /// Returns the addresses of all nodes, as a value for `bootstrap.servers`.
   [[nodiscard]] std::string bootstrapServers() const;
-  /// Returns what a client needs to connect: the addresses, the certificate, and the PLAIN login of `user`. Throws
-  /// InvalidConfigurationException unless `user` is in EmbeddedOptions::users, or both are empty.
+  /// Returns what a client needs to connect: the addresses, the certificate, and the PLAIN login of `user`. The
+  /// default user is "admin", or else the first by name. Throws IllegalArgumentException for an unknown user.
   [[nodiscard]] Config clientConfig(const std::string& user = {}) const {
     Config config;
     for (const auto& [key, value] : clientProperties(user)) config.set(key, value);
@@ -135,6 +134,10 @@ class KLAMM_EXPORT Embedded final : public Faults {
 
   /// Creates a topic and waits until its partitions have leaders. Throws TopicExistsException if it exists.
   void createTopic(const std::string& topic, const TopicOptions& options = {}) const;
+  /// Makes a share group start at the first record of these topics, instead of at their end. Waits until the topics
+  /// exist. Throws GroupNotEmptyException if the group has members.
+  void createShareGroup(const std::string& group, const std::vector<std::string>& topics,
+                        std::chrono::milliseconds timeout = kTimeout) const;
   /// Sends one record for each value, and waits until all are stored.
   void produce(const std::string& topic, const Values& values, const ProduceOptions& options = {}) const;
   /// Returns all records of a topic, ordered by partition and offset. Waits until the topic exists and its open
@@ -145,6 +148,9 @@ class KLAMM_EXPORT Embedded final : public Faults {
   /// Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset.
   std::int64_t awaitCommitted(const std::string& group, const std::string& topic, int partition, std::int64_t offset,
                               std::chrono::milliseconds timeout = kTimeout) const;
+  /// Waits until a share group has no lag in a topic: it has accepted, archived or skipped every record.
+  void awaitAcknowledged(const std::string& group, const std::string& topic,
+                         std::chrono::milliseconds timeout = kTimeout) const;
 
   /// Shuts all nodes down cleanly, which writes all acknowledged records to disk.
   void stop();
@@ -155,13 +161,13 @@ class KLAMM_EXPORT Embedded final : public Faults {
   void restart();
   using Faults::kill;
   using Faults::restart;
+  using Faults::start;
   using Faults::stop;
 
  private:
   struct State;
   explicit Embedded(std::unique_ptr<State> state) noexcept;
   Error execute(std::string_view commands, std::string& output) override;
-  [[nodiscard]] std::string kitUser() const;
   std::unique_ptr<State> state_;
 };
 

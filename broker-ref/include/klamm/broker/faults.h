@@ -7,6 +7,7 @@
 #include <klamm/error.h>
 
 #include <chrono>
+#include <concepts>
 #include <cstdint>
 #include <optional>
 #include <string>
@@ -51,8 +52,8 @@ struct RecordedRequest {
   std::int64_t time = 0;    ///< milliseconds since 1970
   int node = 0;
   std::string api = {};
-  std::string client = {};  ///< the `client.id`
-  std::string group = {};   ///< the first one that it names
+  std::string clientId = {};
+  std::string group = {};  ///< the first one that it names
   /// "offset 5/7" (two partitions), "acknowledge 0-9", "commit", "abort", "transactional" or "join".
   std::string detail = {};
   std::string fault = {};                ///< such as "fail-request" or "hold-response"
@@ -65,7 +66,7 @@ struct RecordedRequest {
 /// Link, disk and request faults last until they are healed, even if the node restarts. APIs have Kafka's names, such
 /// as "Produce" and "OffsetCommit". If several faults match a request, the oldest one applies.
 ///
-/// A call throws InvalidConfigurationException for a bad argument, TimeoutException if a wait expires, and another
+/// A call throws IllegalArgumentException for a bad argument, TimeoutException if a wait expires, and another
 /// KafkaException if the state of the cluster does not allow it.
 ///
 /// Threading: any thread.
@@ -80,9 +81,14 @@ class KLAMM_EXPORT Faults {
   void kill(int node);
   /// Moves a node's leaderships away, then shuts it down cleanly. Does nothing if the node is not running.
   void stop(int node);
-  /// Starts a node on its old ports and directory, stopping it first if it is running. Returns true when it serves
-  /// clients. Returns false after `timeout`, for example without a quorum; the node then keeps trying.
-  bool restart(int node, std::chrono::milliseconds timeout = kTimeout);
+  /// Starts a stopped node without waiting for it. Use it when there is no quorum yet.
+  template <std::same_as<int> Id>  // so that Embedded::start({}) means the default options
+  void start(Id node) {
+    runScenario("start " + std::to_string(node));
+  }
+  /// Starts a node on its old ports and directory, stopping it first if it is running, and waits until it serves
+  /// clients. Throws TimeoutException after `timeout`, for example without a quorum; the node then keeps trying.
+  void restart(int node, std::chrono::milliseconds timeout = kTimeout);
   /// Freezes a node, as SIGSTOP does. Its connections stay open. Does nothing if the node is not running.
   void pause(int node);
   /// Lets a paused node continue.
@@ -116,7 +122,7 @@ class KLAMM_EXPORT Faults {
 
   /// Returns the leader of a partition, waiting until it has one that is running. With a zero timeout, makes a single
   /// attempt.
-  [[nodiscard]] int leader(std::string_view topic, int partition, std::chrono::milliseconds timeout = kTimeout);
+  [[nodiscard]] int leader(std::string_view topic, int partition = 0, std::chrono::milliseconds timeout = kTimeout);
   /// Returns the coordinator of a group, waiting until it has one that is running. The group need not exist.
   [[nodiscard]] int coordinator(std::string_view group, std::chrono::milliseconds timeout = kTimeout);
   /// Returns the active controller, waiting until there is one that responds.

@@ -1,6 +1,6 @@
 /* The part of Klamm's C API for writing assignors. klamm.h includes this file, and its rules apply. */
-#ifndef KLAMM_GROUPS_H
-#define KLAMM_GROUPS_H
+#ifndef KLAMM_ASSIGNOR_H
+#define KLAMM_ASSIGNOR_H
 
 #include "klamm.h"
 
@@ -23,21 +23,21 @@ typedef int32_t (*klamm_subscription_fn)(const char* const* topics, size_t count
 /* Assigns partitions by calling klamm_rebalance_assign(). Called only on the leader. `rebalance` is valid until it
  * returns. Assigning a partition twice fails the poll with KLAMM_ILLEGAL_STATE. */
 typedef int32_t (*klamm_assign_fn)(klamm_rebalance_t* rebalance, void* user);
-/* Receives all of this member's partitions and the leader's data for it, before the listener's on_assigned. */
+/* Receives all of this member's partitions and the leader's data for it, before on_partitions_assigned. */
 typedef int32_t (*klamm_assignment_fn)(const klamm_partitions_t* partitions, const void* data, size_t size,
-                                       int32_t generation, void* user);
+                                       int32_t generation_id, void* user);
 
 /* A strategy for assigning the partitions of a classic group. */
 typedef struct klamm_assignor {
   size_t struct_size;
   const char* name; /* the members negotiate their strategy by this name */
   klamm_assign_fn assign;
-  klamm_subscription_fn on_subscription; /* may be NULL */
-  klamm_assignment_fn on_assignment;     /* may be NULL */
+  klamm_subscription_fn subscription_user_data; /* may be NULL */
+  klamm_assignment_fn on_assignment;            /* may be NULL */
   void* user;
   /* 1 lets members keep their partitions during a rebalance. Then `assign` must not give a partition to one member
    * while another still owns it. Leave it out instead: its owner gives it up and starts a second rebalance. */
-  int32_t is_cooperative;
+  int32_t supports_cooperative;
   int32_t reserved; /* must be 0 */
 } klamm_assignor_t;
 
@@ -46,13 +46,13 @@ typedef struct klamm_subscription {
   size_t struct_size;
   const char* member_id;
   const char* group_instance_id; /* NULL unless the member is static */
-  const char* rack;              /* client.rack, or NULL */
+  const char* rack_id;           /* client.rack, or NULL */
   const char* const* topics;
   size_t topic_count;
-  const void* data; /* from the member's on_subscription */
-  size_t data_size;
-  const klamm_partitions_t* owned; /* empty unless the member is cooperative */
-  int32_t generation;              /* -1 if the member has none */
+  const void* user_data; /* from the member's subscription_user_data */
+  size_t user_data_size;
+  const klamm_partitions_t* owned_partitions; /* empty unless the member is cooperative */
+  int32_t generation_id;                      /* -1 if the member has none */
   int32_t reserved;
 } klamm_subscription_t;
 
