@@ -170,6 +170,9 @@ class Exploration:
         before = dict(attributes)
         with pytest.MonkeyPatch.context() as patch:
             patch.setenv("KLAMM_FAULT", fault)
+            plugins = item.config.pluginmanager
+            silent = plugins.subset_hook_caller("pytest_runtest_logreport", plugins.get_plugins())
+            patch.setattr(plugins.hook, silent.name, silent)  # subtests report themselves despite log=False
             runtestprotocol(item, log=False, nextitem=item.parent)  # which keeps the fixtures of wider scopes
         item.user_properties[:] = properties
         attributes.clear()

@@ -192,6 +192,18 @@ def test_an_exploration_renews_only_function_fixtures_and_prints_a_command_that_
     assert leftovers(tmp_path) == []
 
 
+def test_an_exploration_counts_the_subtests_of_only_one_run(start_pytest):
+    source = """
+        import klamm
+
+        @pytest.mark.kafka(explore={"faults": ["lose-response"], "repeat": 1})
+        def test_parts(kafka, subtests):
+            with subtests.test(), klamm.Producer(kafka.client_config()) as producer:
+                producer.send("t", "a")
+        """
+    assert "1 passed, 1 subtests passed" in start_pytest(source).communicate(timeout=200)[0]
+
+
 def test_an_exploration_crashes_each_program_of_a_test_and_spares_the_rest(start_pytest):
     source = """
         import klamm
