@@ -24,7 +24,7 @@ class SharePartitionDriver {
   SharePartitionDriver& operator=(const SharePartitionDriver&) = delete;
   ~SharePartitionDriver();
 
-  /// Returns why it has stopped for good, if it has. Only whenStored() and release() may be called then.
+  /// Returns the error that has stopped the driver, if any. Only whenStored() and release() may be called then.
   [[nodiscard]] const Error& failure();
   /// Delivers nothing more until the coordinator has confirmed that the state was not reset or deleted.
   void verify();
