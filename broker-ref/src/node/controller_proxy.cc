@@ -48,6 +48,20 @@ void setFailure(Response& response, ErrorCode error) {
   }
 }
 
+// Version 0 of ElectLeaders has no error for the whole request, so its handler repeats that for each partition.
+bool isNotController(protocol::ElectLeadersResponse& response) {
+  for (const auto& topic : response.replicaElectionResults)
+    for (const auto& partition : topic.partitionResult)
+      if (partition.errorCode == ErrorCode::NotController) return true;
+  return isNotController<>(response);
+}
+void setFailure(protocol::ElectLeadersResponse& response, ErrorCode error) {
+  if (response.errorCode != ErrorCode::None) response.errorCode = error;
+  for (auto& topic : response.replicaElectionResults)
+    for (auto& partition : topic.partitionResult)
+      if (partition.errorCode == ErrorCode::NotController) partition.errorCode = error;
+}
+
 // These return whether an image reflects a response. Older versions of a response have no topic ids.
 template <class Request>
 bool isSeen(const Request&, const typename Request::Response&, const image::ClusterImage&) {

@@ -125,6 +125,24 @@ TEST_F(ControllerProxyTest, RetriesAnUncommittedRequestOnTheNextController) {
   EXPECT_EQ(result_, ErrorCode::RequestTimedOut);
 }
 
+TEST_F(ControllerProxyTest, RetriesAnElectionWhoseVersionHasErrorsOnlyForPartitions) {
+  using Request = protocol::ElectLeadersRequest;
+  const Origin<Request> origin{
+      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
+      [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response> done) {
+        Request::Response response;
+        response.replicaElectionResults.emplace_back().partitionResult.push_back({0, ErrorCode::NotController});
+        done(std::move(response));
+      }};
+  proxy_->forward(origin, Request{.timeoutMs = 1000}, [this](const Request::Response& response) {
+    EXPECT_TRUE(protocol::encodeToBuffer(response, 0));
+    result_ = response.replicaElectionResults.at(0).partitionResult.at(0).errorCode;
+  });
+  EXPECT_EQ(result_, std::nullopt);
+  loop_.advance(2s);
+  EXPECT_EQ(result_, ErrorCode::RequestTimedOut);
+}
+
 TEST_F(ControllerProxyTest, ForwardsCreateTopicsEvenWithAZeroTimeout) {
   loseLeadership();
   protocol::CreateTopicsRequest request;
