@@ -22,24 +22,19 @@ struct CreateTopics {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const bool everywhere = holdsOnCluster(context, Operation::Create);
-    auto rejected = takeRejected(
-        request.topics,
-        [&](const auto& topic) {
-          return everywhere ? Error() : checkTopicAccess(context, Operation::Create, topic.name);
-        },
-        [](const auto& topic, const Error& error) {
-          Response::CreatableTopicResult result;
-          result.name = topic.name;
-          result.errorCode = error.code();
-          result.errorMessage = "Authorization failed.";
-          return result;
-        });
-    auto respond = [context, reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
+    auto reject = [context, everywhere, denied = DeniedTopics()](const auto& topic, auto& results) mutable {
+      if (everywhere || !checkTopicAccess(context, Operation::Create, topic.name)) return false;
+      denied.add(topic.name, "Authorization failed.", results);
+      return true;
+    };
+    const auto submit = [context](Request accepted, controller::Done<Response> done) {
+      mutateTopics<&controller::ControllerClient::createTopics>(context, std::move(accepted), 6, std::move(done));
+    };
+    auto respond = [context, reply = std::move(reply)](Response response) mutable {
       for (auto& topic : response.topics) hideSettings(context, topic);
-      append(response.topics, std::move(rejected));
       reply(std::move(response));
     };
-    mutateTopics<&controller::ControllerClient::createTopics>(context, std::move(request), 6, std::move(respond));
+    submitAccepted(context, std::move(request), &Request::topics, std::move(reject), submit, std::move(respond));
   }
 
   static void hideSettings(const Context& context, Response::CreatableTopicResult& topic) {

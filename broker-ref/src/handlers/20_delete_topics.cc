@@ -29,15 +29,15 @@ struct DeleteTopics {
       request.topicNames.clear();
     }
     const bool everywhere = holdsOnCluster(context, Operation::Delete);
-    auto rejected = takeRejected(
-        request.topics, [&](const Topic& topic) { return everywhere ? Error() : check(context, topic); },
-        [&](const Topic& topic, const Error& error) { return reject(context, topic, error); });
-    mutateTopics<&controller::ControllerClient::deleteTopics>(
-        context, std::move(request), 5,
-        [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
-          append(response.responses, std::move(rejected));
-          reply(std::move(response));
-        });
+    const auto rejectDenied = [context, everywhere](const Topic& topic, auto& results) {
+      const Error error = everywhere ? Error() : check(context, topic);
+      if (error) results.push_back(reject(context, topic, error));
+      return static_cast<bool>(error);
+    };
+    const auto submit = [context](Request accepted, controller::Done<Response> done) {
+      mutateTopics<&controller::ControllerClient::deleteTopics>(context, std::move(accepted), 5, std::move(done));
+    };
+    submitAccepted(context, std::move(request), &Request::topics, rejectDenied, submit, std::move(reply));
   }
 
  private:

@@ -16,20 +16,15 @@ struct CreatePartitions {
   using Response = protocol::CreatePartitionsResponse;
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto rejected = takeRejected(
-        request.topics, [&](const auto& topic) { return checkTopicAccess(context, Operation::Alter, topic.name); },
-        [](const auto& topic, const Error& error) {
-          Response::CreatePartitionsTopicResult result;
-          result.name = topic.name;
-          result.errorCode = error.code();
-          return result;
-        });
-    mutateTopics<&controller::ControllerClient::createPartitions>(
-        context, std::move(request), 3,
-        [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
-          append(response.results, std::move(rejected));
-          reply(std::move(response));
-        });
+    auto reject = [context, denied = DeniedTopics()](const auto& topic, auto& results) mutable {
+      if (!checkTopicAccess(context, Operation::Alter, topic.name)) return false;
+      denied.add(topic.name, std::nullopt, results);
+      return true;
+    };
+    const auto submit = [context](Request accepted, controller::Done<Response> done) {
+      mutateTopics<&controller::ControllerClient::createPartitions>(context, std::move(accepted), 3, std::move(done));
+    };
+    submitAccepted(context, std::move(request), &Request::topics, std::move(reject), submit, std::move(reply));
   }
 };
 

@@ -7,6 +7,8 @@
 #include <string>
 #include <type_traits>
 
+#include "base/config_providers.h"
+#include "base/peer_text.h"
 #include "config/store_keys.h"
 #include "controller/configs_control.h"
 #include "handlers/authorization.h"
@@ -40,6 +42,16 @@ template <class Request>
   }
   const Status checked = context.broker.certificates->check(changes, !kIsIncremental);
   return checked ? Error() : checked.error();
+}
+
+/// Sends the reason to the log instead of the client if the properties file has values from config providers. Hiding
+/// only those values is not enough: the reason may quote the request, so "[hidden]" would confirm a client's guess.
+[[nodiscard]] inline Error withoutSecrets(const Context& context, const Error& error) {
+  if (!error || !context.broker.config.entries().contains(kExpandedKeys)) return error;
+  context.broker.log.warn("refused a change of the broker's settings: {}", shortened(error.context(), 800));
+  return {error.code(),
+          "Broker " + std::to_string(context.broker.nodeId) +
+              " cannot use these settings. Only its log has the reason, because it uses config providers."};
 }
 
 }  // namespace klamm::broker::handlers

@@ -1,7 +1,10 @@
 #pragma once
 // Helpers for the handlers of requests that brokers forward to the controller.
 
-#include <algorithm>
+#include <iterator>
+#include <map>
+#include <optional>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -12,22 +15,48 @@
 
 namespace klamm::broker::handlers {
 
-/// Removes the entries for which `check` returns an error, and returns the result of `reject` for each.
-template <class Entry, class Check, class Reject>
-[[nodiscard]] auto takeRejected(std::vector<Entry>& entries, Check check, Reject reject) {
-  std::vector<decltype(reject(entries.front(), Error()))> results;
-  std::erase_if(entries, [&](const Entry& entry) {
-    const Error error = check(entry);
-    if (error) results.push_back(reject(entry, error));
-    return static_cast<bool>(error);
+/// Checks the entries of the request's `list` in slices, and passes the accepted ones to `submit(request, done)`. If
+/// `reject(entry, results)` returns true, it has reported the entry in `results`. These are added to the response
+/// for `respond`, which must hold the request's Reply. The callbacks may run after this function has returned.
+template <class Request, class Entry, class Reject, class Submit, class Respond>
+void submitAccepted(const Context& context, Request request, std::vector<Entry> Request::* list, Reject reject,
+                    Submit submit, Respond respond) {
+  using Response = typename Request::Response;
+  std::vector<Entry> entries = std::exchange(request.*list, {});
+  (request.*list).reserve(entries.size());
+  context.broker.slices.run([request = std::move(request), entries = std::move(entries), list,
+                             reject = std::move(reject), submit = std::move(submit), respond = std::move(respond),
+                             rejected = Response(), next = std::size_t{0}]() mutable {
+    auto& results = controller::entriesOf(rejected);
+    if (next < entries.size() && !reject(entries[next], results)) (request.*list).push_back(std::move(entries[next]));
+    if (++next < entries.size()) return true;
+    submit(std::move(request), [done = std::move(respond), more = std::move(results)](Response response) mutable {
+      auto& all = controller::entriesOf(response);
+      all.insert(all.end(), std::make_move_iterator(more.begin()), std::make_move_iterator(more.end()));
+      done(std::move(response));
+    });
+    return false;
   });
-  return results;
 }
 
-template <class Result>
-void append(std::vector<Result>& to, std::vector<Result>&& more) {
-  std::move(more.begin(), more.end(), std::back_inserter(to));
-}
+/// Reports each denied topic once. As in Kafka, a repeated name is invalid whatever the permissions are.
+/// Threading: the loop.
+class DeniedTopics {
+ public:
+  template <class Results>
+  void add(const std::string& name, const std::optional<std::string>& message, Results& results) {
+    const auto [place, isNew] = places_.try_emplace(name, results.size());
+    if (!isNew)
+      return controller::setError(results[place->second], {ErrorCode::InvalidRequest, "Duplicate topic name."});
+    auto& result = results.emplace_back();
+    result.name = name;
+    result.errorCode = ErrorCode::TopicAuthorizationFailed;
+    result.errorMessage = message;
+  }
+
+ private:
+  std::map<std::string, std::size_t> places_;
+};
 
 [[nodiscard]] inline Error checkTopicAccess(const Context& context, Operation operation, std::string_view topic) {
   return context.request.allows(operation, ResourceType::Topic, topic) ? Error()
@@ -43,40 +72,41 @@ struct ConfigAlteration {
   /// A broker accepts changes to its own settings, but not to another broker's.
   static void forward(Context& context, Request request, Reply<Response> reply) {
     const std::string self = std::to_string(context.broker.nodeId);
-    const Error ownError = checkBrokerChange(context, request, self);
-    const Error defaultError = checkBrokerChange(context, request, "");
-    auto done = rejectWhere(request, std::move(reply), [&](std::int8_t type, const std::string& name) {
+    const Error ownError = withoutSecrets(context, checkBrokerChange(context, request, self));
+    const Error defaultError = withoutSecrets(context, checkBrokerChange(context, request, ""));
+    const auto check = [self, ownError, defaultError](std::int8_t type, const std::string& name) {
       if (image::ConfigResourceType{type} != image::ConfigResourceType::Broker) return Error();
       if (name.empty() || name == self) return name.empty() ? defaultError : ownError;
       return Error(ErrorCode::InvalidRequest,
                    "Unexpected broker id, expected " + self + ", but received " + shortened(name));
-    });
-    forwardToController<ConfigAlteration>(context, std::move(request), std::move(done));
+    };
+    const auto submit = [context](Request accepted, controller::Done<Response> done) {
+      forwardToController<ConfigAlteration>(context, std::move(accepted), std::move(done));
+    };
+    submitAccepted(context, std::move(request), &Request::resources, rejectWhere(check), submit, std::move(reply));
   }
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
-    auto done = rejectWhere(request, std::move(reply), [&](std::int8_t type, const std::string& name) {
+    const auto check = [context](std::int8_t type, const std::string& name) {
       return Error(checkConfigAccess(context, Operation::AlterConfigs, type, name));
-    });
-    (context.broker.controller.*kMethod)(std::move(request), std::move(done));
+    };
+    const auto submit = [context](Request accepted, controller::Done<Response> done) {
+      (context.broker.controller.*kMethod)(std::move(accepted), std::move(done));
+    };
+    submitAccepted(context, std::move(request), &Request::resources, rejectWhere(check), submit, std::move(reply));
   }
 
  private:
-  /// Removes the resources that fail `check`. Returns a callback that adds their errors to the response.
   template <class Check>
-  static controller::Done<Response> rejectWhere(Request& request, Reply<Response> reply, Check check) {
-    auto rejected = takeRejected(
-        request.resources, [&](const auto& resource) { return check(resource.resourceType, resource.resourceName); },
-        [](const auto& resource, const Error& error) {
-          typename Response::AlterConfigsResourceResponse result;
-          controller::setError(result, error);
-          result.resourceType = resource.resourceType;
-          result.resourceName = resource.resourceName;
-          return result;
-        });
-    return [reply = std::move(reply), rejected = std::move(rejected)](Response response) mutable {
-      append(response.responses, std::move(rejected));
-      reply(std::move(response));
+  static auto rejectWhere(const Check& check) {
+    return [check](const auto& resource, auto& results) {
+      const Error error = check(resource.resourceType, resource.resourceName);
+      if (!error) return false;
+      auto& result = results.emplace_back();
+      controller::setError(result, error);
+      result.resourceType = resource.resourceType;
+      result.resourceName = resource.resourceName;
+      return true;
     };
   }
 };

@@ -30,6 +30,7 @@
 #include "protocol/75_describe_topic_partitions.h"
 #include "record/batch_builder.h"
 #include "replica/replica_manager.h"
+#include "server/standard_authorizer.h"
 #include "unit/node/request_fixture.h"
 
 namespace klamm::broker {
@@ -209,6 +210,48 @@ TEST_F(LargeRequests, SlicesTopicCreationGrowthAndDeletion) {
   EXPECT_EQ(node_->context().replicas.find(TopicPartition{nameOf(499), 1})->log().config().maxMessageBytes, 5000);
   EXPECT_EQ(expectSlices(remove, 6).responses.at(499).errorCode, ErrorCode::None);
   EXPECT_TRUE(node_->context().image->topics().empty());
+}
+
+class DeniedRequests : public LargeRequests {
+ protected:
+  DeniedRequests() {
+    authorizer_.load(node_->context().image);
+    request_.authorizer = &authorizer_;
+  }
+  server::StandardAuthorizer authorizer_{{}, {}};
+};
+
+TEST_F(DeniedRequests, SlicesThePermissionChecksOfChanges) {
+  protocol::CreateTopicsRequest create;
+  protocol::CreatePartitionsRequest grow;
+  protocol::DeleteTopicsRequest remove;
+  protocol::IncrementalAlterConfigsRequest alter;
+  for (int i = 0; i < kMany; ++i) {
+    create.topics.push_back({.name = nameOf(i)});
+    grow.topics.push_back({.name = nameOf(i)});
+    remove.topics.push_back({.name = nameOf(i)});
+    alter.resources.push_back({.resourceType = 2, .resourceName = nameOf(i)});
+  }
+  EXPECT_EQ(expectSlices(create, 7).topics.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(grow, 3).results.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(remove, 6).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(expectSlices(alter, 1).responses.at(kMany - 1).errorCode, ErrorCode::TopicAuthorizationFailed);
+}
+
+TEST_F(DeniedRequests, ARepeatedTopicIsReportedOnceAsADuplicate) {
+  protocol::CreateTopicsRequest create;
+  protocol::CreatePartitionsRequest grow;
+  for (const char* name : {"once", "twice", "twice"}) {
+    create.topics.push_back({.name = name});
+    grow.topics.push_back({.name = name});
+  }
+  const auto check = [](const auto& results) {
+    ASSERT_EQ(results.size(), 2U);
+    EXPECT_EQ(results[0].errorCode, ErrorCode::TopicAuthorizationFailed);
+    EXPECT_EQ(results[1].errorCode, ErrorCode::InvalidRequest);
+  };
+  check(responseTo(create, 7).topics);
+  check(responseTo(grow, 3).results);
 }
 
 /// The topic is deleted and recreated while the request is being served in slices.

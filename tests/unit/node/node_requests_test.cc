@@ -1,5 +1,6 @@
 // Tests requests whose responses depend on the node's history.
 
+#include "base/config_providers.h"
 #include "protocol/01_fetch.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/20_delete_topics.h"
@@ -41,6 +42,25 @@ TEST_F(NodeRequests, ABrokerRefusesToChangeTheSettingsOfAnotherBroker) {
   EXPECT_EQ(alter(""), ErrorCode::None);
   EXPECT_EQ(alter(std::to_string(node_->context().nodeId)), ErrorCode::None);
   EXPECT_EQ(alter("77"), ErrorCode::InvalidRequest);
+}
+
+TEST_F(NodeRequests, AnErrorDoesNotConfirmAGuessOfAProvidedValue) {
+  node_->close();
+  node_.reset();
+  config_ = config::BrokerConfig::make({{"log.dirs", "/data"},
+                                        {"log.cleaner.max.compaction.lag.ms", "1"},
+                                        {"ssl.key.password", "4711"},
+                                        {std::string(kExpandedKeys), "ssl.key.password,"}})
+                .value();
+  start();
+  const auto errorFor = [this](const char* guess) {
+    const protocol::IncrementalAlterConfigsRequest request{
+        {{4, "", {{"log.cleaner.min.compaction.lag.ms", 0, guess}}}}};
+    const auto result = responseTo(request, 1).responses.at(0);
+    EXPECT_EQ(result.errorCode, ErrorCode::InvalidRequest);
+    return result.errorMessage;
+  };
+  EXPECT_EQ(errorFor("4711"), errorFor("4712"));
 }
 
 TEST_F(NodeRequests, ATopicIsCreatedOnDemandAfterAFailedAttemptAndAfterItsDeletion) {
