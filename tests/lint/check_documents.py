@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks that the links in all Markdown pages work, and that the paths and names on the design pages exist."""
+"""Checks the links in all Markdown pages, the paths and names on the design pages, and the size of two pages."""
 import pathlib
 import re
 import sys
@@ -15,6 +15,9 @@ PATH = re.compile(r"[a-z][\w-]*(/[\w.-]*)+|\w+\.(h|cc|def|py|cmake|toml)")
 NAME = re.compile(r"[A-Za-z]\w*(::\w+)*(\(\))?")
 # Generated files, placeholders, and the examples in the rules of style.
 NOT_IN_TREE = re.compile(r"^build/|field_versions|NN_|SOURCE_|/(NAME|TARGET)\b|Case$|_case$|_$|synchronization/|^db.h")
+MAX_LINES = {"README.md": 130, "docs/STATUS.md": 40}
+MAX_FAULTS = 25
+SCREEN_COLUMNS = 180
 
 
 def prose_of(page):
@@ -26,7 +29,23 @@ def anchors_of(page):
     return {re.sub(r"[^\w -]", "", heading).lower().replace(" ", "-") for heading in headings}
 
 
+def size_problems_of(page):
+    name = page.relative_to(ROOT).as_posix()
+    lines = page.read_text(encoding="utf-8").splitlines()
+    if name in MAX_LINES and len(lines) > MAX_LINES[name]:
+        yield f"it has {len(lines)} lines, and the limit is {MAX_LINES[name]}"
+    if name != "docs/STATUS.md":
+        return
+    faults = [line for line in lines if re.match(r" *(\d+\.|[-*|]) ", line)]
+    if len(faults) > MAX_FAULTS:
+        yield f"it lists more than {MAX_FAULTS} faults: fix one, or move a true limit to the guide of its feature"
+    for number, line in enumerate(lines, 1):
+        if len(re.sub(r"\]\([^)]*\)|[\[`*]", "", line)) > SCREEN_COLUMNS:
+            yield f"line {number} shows more than {SCREEN_COLUMNS} characters"
+
+
 def problems_of(page):
+    yield from size_problems_of(page)
     prose = prose_of(page)
     for link, anchor in re.findall(r"\]\(([^)#:]*)(?:#([^)]*))?\)", re.sub(r"`[^`\n]*`", "", prose)):
         target = page.parent / link if link else page
