@@ -1,13 +1,14 @@
-# Every code block of README.md and docs/guide is compiled and run; pages.py describes the rules.
+# Every code block of README.md, the tutorial and docs/guide is compiled and run; pages.py describes the rules.
 set(pages ${CMAKE_CURRENT_SOURCE_DIR})
 set(sources ${CMAKE_CURRENT_BINARY_DIR}/sources)
-file(GLOB guides CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/*.md)
+file(GLOB guides CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/docs/guide/*.md ${PROJECT_SOURCE_DIR}/docs/tutorial.md)
 set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/README.md ${guides} ${pages}/extract.py ${pages}/pages.py)
 execute_process(COMMAND ${python} ${pages}/extract.py ${sources} COMMAND_ERROR_IS_FATAL ANY)
 execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE listed COMMAND_ERROR_IS_FATAL ANY)
 string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
+set(options_tutorial REQUIRES installed ENVIRONMENT CMAKE_PREFIX_PATH=${CMAKE_BINARY_DIR}/package/prefix CXX=${CMAKE_CXX_COMPILER})
 set(options_guide_tls NEEDS openssl)
 set(options_guide_metrics NEEDS prometheus)
 set(options_guide_registry NEEDS curl)
@@ -69,7 +70,8 @@ klamm_test(docs.config_tables TIER full TARGETS klamm-config-tables COMMAND klam
 klamm_test_program(byte_formats . klamm_consumer klamm_coordinator klamm_log)
 klamm_cases(docs.formats PROGRAM byte_formats TIER full SANITIZED)
 
-klamm_test(docs.api TIER full NEEDS doxygen COMMAND ${python} ${pages}/api_reference.py ${CMAKE_BINARY_DIR}/api)
+klamm_test(docs.site TIER full TARGETS programs klamm-python NEEDS sphinx chromium TIMEOUT 1500 PROPERTIES COST 100
+           COMMAND ${python} ${pages}/test_site.py)
 
 if(KLAMM_BUILD_EXAMPLES)
   klamm_test(examples.embedded-test TIER full TARGETS embedded-test COMMAND embedded-test)

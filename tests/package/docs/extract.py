@@ -39,7 +39,7 @@ def sources():
         for block in pages.blocks_of(page):
             if block.language == "c" and not block.excuse:
                 yield "c", f"{name}_{block.number}", c_program(block)
-            if block.language != "cpp" or block.excuse == "not run":
+            if block.language != "cpp" or block.kind == "source" or block.excuse == "not run":
                 continue
             if block.kind == "fragment":
                 fragments.append(block)

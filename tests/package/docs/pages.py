@@ -9,6 +9,8 @@ A fence is ```LANGUAGE WORDS...:
     sh, console       run by bash; in console a command begins with "$ ", what follows is what it prints
     text              the previous block's output: "..." matches any text; on its own line, any number of lines
     python NAME       written to the file NAME; python3 then has the package and other Kafka clients
+    cpp NAME.cc       written to that file, for the page's own CMake project
+    cmake NAME        appended to the file NAME
     properties NAME   written to the file NAME
     java, go, js NAME written to the file NAME, in a project that has a Kafka client for that language
     any language      with "not run: REASON", or for cpp "compiled only: REASON"
@@ -52,6 +54,8 @@ class Block:
             return "pytest"
         if self.language != "cpp":
             return self.language
+        if len(self.words) == 1 and self.words[0].endswith(".cc"):
+            return "source"
         return (
             "program"
             if re.search(r"\bint main\(", self.code)
@@ -69,6 +73,7 @@ def pages():
     """Returns every page whose blocks are run, README.md first."""
     return [
         "README.md",
+        "docs/tutorial.md",
         *(path.relative_to(ROOT).as_posix() for path in sorted((ROOT / "docs" / "guide").glob("*.md"))),
     ]
 
@@ -111,7 +116,7 @@ def info_of(info):
 def checked(block):
     if block.excuse == "not run" or (block.excuse and block.language == "cpp"):
         return block
-    if block.language in ("properties", "python", "java", "go", "js") and len(block.words) == 1:
+    if block.kind in ("source", "cmake", "properties", "python", "pytest", "java", "go", "js") and len(block.words) == 1:
         return block
     if block.language not in WORDS:
         raise PageError(

@@ -142,6 +142,12 @@ class Page:
         file.parent.mkdir(parents=True, exist_ok=True)
         file.write_text(self.here(block.code))
 
+    run_source = run_properties
+
+    def run_cmake(self, block):
+        with open(self.folder / block.words[0], "a") as file:
+            file.write(block.code)
+
     def run_java(self, block):
         shutil.copy(peers.junit(), self.folder)
         self.run_properties(block)

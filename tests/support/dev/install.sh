@@ -30,7 +30,7 @@ debian_packages() {
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
-    doxygen) echo python3=python3 doxygen=doxygen ;;
+    sphinx) echo "doxygen=doxygen python3-dev $pip" ;;
     headers) echo ca-certificates ;;
     benchmark) echo libbenchmark-dev ;;
     libuv) echo libuv1-dev ;;
@@ -45,7 +45,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
-downloads=' kafka olderkafka streams spring junit parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

@@ -112,6 +112,12 @@ def playwright():
     return next(install("playwright", PLAYWRIGHT).parent.glob("lib/python*/site-packages"))
 
 
+def sphinx():
+    """Returns a Python that can build the documentation site."""
+    pins = re.findall(r"^\S+==\S+", (ROOT / "docs" / "site" / "requirements.txt").read_text(), re.M)
+    return install("sphinx", " ".join(pins)) / "python3"
+
+
 def npm_install(name, package):
     """Installs a package from npm into its own folder, and returns the folder for NODE_PATH."""
 
@@ -410,6 +416,7 @@ FETCHERS = {
     "platformatic": platformatic,
     "oidc": oidc,
     "chromium": playwright,
+    "sphinx": sphinx,
     "otelcpp": otel_cpp,
     "oteljava": otel_java,
     "otelpython": otel_python,

@@ -39,9 +39,30 @@ def rows(table, with_again):
         yield [*fields, field.strip()]
 
 
+def from_c(text):
+    """Marks the comments of a C header as documentation, and its banners as groups. Drops the introduction."""
+    text = re.sub(r"(?<=\S)( +)/\* ", r"\1/**< ", text.split("*/", 1)[1])
+    text = text.replace("enum klamm_error_code ", "enum ")  # Sphinx would confuse it with the function
+    first, *rest = re.split(r"/\* ---- (.*?) -+ \*/\n(?:\n/\*(.*)\*/\n\n)?", text)
+    for title, note, body in zip(rest[::3], rest[1::3], rest[2::3]):
+        first += f"/** @name {title}\n{note or ''} */\n///@{{\n{body}\n///@}}\n"
+    return first.replace("/* ", "/** ")
+
+
+def with_notes(text):
+    """Adds a note on several members of a class to the documentation of the first."""
+
+    def documented(note):
+        lines = re.sub(r".*// ----.*\n", "", note[1]).replace("//   ", "//     ")
+        return "\n\n" + lines.replace("  //", "  ///") + "  ///\n"
+
+    return re.sub(r"\n\n((?:  //(?!/).*\n)+)\n(?=  ///)", documented, text)
+
+
 def main():
     path = pathlib.Path(sys.argv[1])
-    text = path.read_text().replace("KLAMM_EXPORT ", "")
+    text = re.sub(r"(?<!define )KLAMM_(EXPORT|API) |\[\[gnu::.*?\]\] (inline )?", "", path.read_text())
+    text = from_c(text) if text.startswith("/*") else with_notes(text)
     if path.name in FORMS:
 
         def expanded(match):
