@@ -23,6 +23,7 @@ ROOT = pathlib.Path(__file__).resolve().parents[3]
 FENCE = re.compile(r"^```(.*)$")
 EXCUSE = re.compile(r"^(.*?)\b(not run|compiled only): (\S.*)$")
 FIXTURES = ("producer", "consumer", "admin")
+FILES = ("source", "cmake", "properties", "python", "pytest", "java", "go", "js")  # kinds that take a file name
 WORDS = {
     "cpp": {*FIXTURES, "background"},
     "c": set(),
@@ -116,7 +117,7 @@ def info_of(info):
 def checked(block):
     if block.excuse == "not run" or (block.excuse and block.language == "cpp"):
         return block
-    if block.kind in ("source", "cmake", "properties", "python", "pytest", "java", "go", "js") and len(block.words) == 1:
+    if block.kind in FILES and len(block.words) == 1:
         return block
     if block.language not in WORDS:
         raise PageError(
