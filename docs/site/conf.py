@@ -2,6 +2,8 @@
 import pathlib
 import re
 
+from sphinx.search.en import SearchEnglish
+
 PARAMETER = re.compile(r"^([a-z_]+(, [a-z_]+)*): ", re.M)
 
 project = "Klamm"
@@ -39,6 +41,8 @@ html_copy_source = html_show_copyright = html_use_index = html_domain_indices = 
 
 def to_rst(app, kind, name, member, options, lines):
     """Our docstrings indent their examples, and describe a parameter as `name: text`."""
+    if kind == "module":  # Sphinx has removed the indentation if only an example follows the first line
+        lines[:] = member.__doc__.split("\n") + [""]
     text = re.sub(r"^(\S.*\n\n)(?=    )", r"\1.. code-block:: python\n\n", "\n".join(lines), flags=re.M)
     paragraphs = text.split("\n\n")
     for at, paragraph in enumerate(paragraphs):
@@ -47,5 +51,15 @@ def to_rst(app, kind, name, member, options, lines):
     lines[:] = "\n\n".join(paragraphs).split("\n")
 
 
+class SearchWithKeys(SearchEnglish):
+    """Takes a key such as linger.ms for one word. Otherwise it would match every page that has "ms"."""
+
+    js_splitter_code = r"var splitQuery = (query) => query.match(/\w+(\.\w+)*/g) ?? [];"
+
+    def split(self, text):
+        return super().split(text) + re.findall(r"\b\w+(?:\.\w+)+", text)
+
+
 def setup(app):
+    app.add_search_language(SearchWithKeys)
     app.connect("autodoc-process-docstring", to_rst)

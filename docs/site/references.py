@@ -59,7 +59,8 @@ def add_headers(files, work):
                 title, about = name.removeprefix("klamm/"), introduction(path)
                 members = rst(f".. highlight:: cpp\n.. doxygenfile:: {path.name}\n   :sections: {SECTIONS}")
                 files[f"docs/reference/{page}"] = subpage(language, name, f"{about}\n{members}")
-                text += f"| [{title}]({page}) | {' '.join(about.split()).split('. ')[0].rstrip('.')} |\n"
+                summary = re.split(r"\.\s|:\n\n", about)[0].replace("\n", " ")
+                text += f"| [{title}]({page}) | {summary} |\n"
         files[f"docs/reference/{language}.md"] += text
 
 

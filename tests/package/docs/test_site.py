@@ -22,6 +22,7 @@ FIRST_RESULTS = {
     "hold_responses": "python/klamm.testing.html#",
     "tail": "commands/tail.html",
     "klamm-broker": "commands/klamm-broker.html",
+    "queue.buffering.max.ms": "guide/from-librdkafka.html",
     "rd_kafka_produce": "guide/from-librdkafka.html",
 }
 # Comments of each kind, and declarations that come from tables.
@@ -92,6 +93,11 @@ class Site(unittest.TestCase):
             page = reference(f"{'cpp' if header.parent.name == 'klamm' else 'c'}/{header.stem}")
             entries = re.findall(r'descname">(?:<[^>]*>)*(\w+)', page)
             self.assertEqual(set(names) - set(entries), set(), header.name)
+
+    def test_every_exported_python_name_has_an_entry(self):
+        pages = "".join(page.read_text() for page in SITE.glob("docs/reference/python/*.html"))
+        unlinked = re.findall(r'(?<!">)<code class="xref py py-obj[^>]*><span class="pre">(\w+)', pages)
+        self.assertEqual(unlinked, ["Peer"])  # a type alias, which the signatures spell out
 
     def test_nothing_is_loaded_from_another_host(self):
         for page in SITE.rglob("*.html"):
