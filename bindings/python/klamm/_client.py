@@ -1,10 +1,14 @@
 """What all clients share: configuration, and closing by a call, by the garbage collector or at exit."""
+import _thread
 import abc
 import asyncio
 import atexit
+import concurrent.futures
 import ctypes
 import functools
+import inspect
 import os
+import threading
 import time
 import warnings
 from collections.abc import Callable, Coroutine
@@ -47,16 +51,49 @@ def setting(key: str, value: object) -> str:
     raise _arguments.wrong_type(f"config[{key!r}]", "str, a number, bool, a path or a list", value)
 
 
-def _provide_token(provider: TokenCallback, out: int) -> None:
-    try:
-        token = _arguments.instance("the result of oauth_bearer_token_callback", provider(), OAuthBearerToken)
-        for name, value in _arguments.pairs("extensions", token.extensions):
-            c.oauth_bearer_token_set_extension(out, *_arguments.texts("extensions", (name, value)))
-        c.oauth_bearer_token_set(
-            out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at)
-        )
-    except Exception as error:
-        c.oauth_bearer_token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+class _TokenSource:
+    """Runs the application's token callback on a thread of its own.
+
+    The library waits for provide() when it closes, and neither a timeout nor Ctrl-C could end that wait. So provide()
+    fails early during a close. If the client still needs the token, the library asks again and gets the same call's.
+    """
+
+    def __init__(self, function: TokenCallback) -> None:
+        self.is_closing = False
+        self._function = function
+        self._call: concurrent.futures.Future[object] | None = None
+
+    def provide(self, out: int) -> None:
+        try:
+            token = _arguments.instance("the result of oauth_bearer_token_callback", self._wait(), OAuthBearerToken)
+            for name, value in _arguments.pairs("extensions", token.extensions):
+                c.oauth_bearer_token_set_extension(out, *_arguments.texts("extensions", (name, value)))
+            c.oauth_bearer_token_set(
+                out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at)
+            )
+        except Exception as error:
+            c.oauth_bearer_token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+
+    def _wait(self) -> object:
+        if not inspect.isbuiltin(_thread.start_new_thread):  # gevent's thread would end with the library's
+            return self._function()
+        if (call := self._call) is None:
+            call = self._call = concurrent.futures.Future()
+            try:
+                threading.Thread(target=self._run, args=(call,), name="klamm-token", daemon=True).start()
+            except RuntimeError:  # Python 3.12 starts no thread at exit
+                self._run(call)
+        while not concurrent.futures.wait([call], 1).done:
+            if self.is_closing:
+                raise TimeoutError("the callback has not returned yet")
+        self._call = None
+        return call.result()
+
+    def _run(self, call: concurrent.futures.Future[object]) -> None:
+        try:
+            call.set_result(self._function())
+        except BaseException as error:
+            call.set_exception(error)
 
 
 class Backend(abc.ABC):
@@ -77,7 +114,8 @@ class Backend(abc.ABC):
         self._tasks: set[asyncio.Future[Any]] = set()
         self._driver: Driver | None = Driver(blocks)
         self.reports = self._driver.reports
-        token_target: object = token_callback and (functools.partial(_provide_token, token_callback), [])
+        self._tokens = _TokenSource(token_callback) if token_callback else None
+        token_target: object = self._tokens and (self._tokens.provide, [])
         self._handle: Handle | None = Handle(self.kind, keep=(self._driver, token_target))
         getattr(c, f"{self.kind}_new")(self._native_config(token_target), *self.options(), self._handle.out)
         _open.add(self)
@@ -186,6 +224,8 @@ class Backend(abc.ABC):
         if driver is None or handle is None:
             return
         self.is_closing = True
+        if self._tokens:
+            self._tokens.is_closing = True
         driver.wake()
         try:
             await self.finish(timeout)

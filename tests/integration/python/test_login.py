@@ -81,6 +81,16 @@ def test_token_provider(caplog):
             with pytest.raises(klamm.errors.AuthenticationError, match="invalid_token"):
                 admin.list_topics()
 
+        def slow():
+            time.sleep(1.5)  # longer than a closing client waits in one attempt
+            return provider("")()
+
+        with klamm.Consumer(member, oauth_bearer_token_callback=slow) as closing:
+            closing.assign([("orders", 0)])
+            closing.seek(("orders", 0), 7)
+        with klamm.Admin(config, oauth_bearer_token_callback=provider("")) as admin:
+            assert admin.list_consumer_group_offsets("parallel")["orders", 0].offset == 7
+
         def recovering():
             """Fails in each way until the client has logged the cause."""
             if "RuntimeError: the vault is sealed" not in caplog.text:

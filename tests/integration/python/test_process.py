@@ -142,6 +142,19 @@ def test_ctrl_c_interrupts_every_call(kafka, member, caplog):
     interrupt(consumer.close)
 
 
+def test_close_does_not_wait_for_a_stuck_token_callback(member):
+    def provider():
+        started.set()
+        returned.append(closed.wait(30))
+
+    started, closed, returned = threading.Event(), threading.Event(), []
+    login = {"security.protocol": "SASL_PLAINTEXT", "sasl.mechanism": "OAUTHBEARER"}
+    with klamm.Consumer(member | login, ["t"], oauth_bearer_token_callback=provider) as consumer:
+        wait_until(lambda: consumer.poll(0) or started.is_set(), "the client asks for a token")
+    assert not returned
+    closed.set()
+
+
 def test_the_log_variable_shows_each_request_and_reports_a_wrong_value(kafka, monkeypatch):
     program = "with klamm.Producer(config) as p: p.send('t', 'tea')"
     monkeypatch.setenv("KLAMM_LOG", "debug")
