@@ -78,9 +78,11 @@ class ShareBackend(Backend):
     def unsubscribe(self) -> None:
         """Leaves the group without waiting, like Java's unsubscribe(). Accepts nothing.
 
+        Sends the acknowledgements so far, and releases the records that an iterator has not reached.
         You can still acknowledge and commit the last records. Raises ClosedError after close().
         """
         self.reader.release_waiting(self.handle)
+        c.share_consumer_commit_async(self.handle)  # other members would wait for the locks to expire
         c.share_consumer_unsubscribe(self.handle)
 
     def subscription(self) -> list[str]:

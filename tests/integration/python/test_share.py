@@ -87,6 +87,13 @@ async def test_only_finished_records_are_accepted(kafka, runtime, style):
         assert (seen, 10 - jobs.lag()) == ([0, 1, 2, 3, 4], accepted), name
 
 
+def test_unsubscribe_releases_the_waiting_records_at_once(jobs):
+    with jobs.worker() as first, jobs.worker() as second:
+        assert step(first).offset == 0
+        first.unsubscribe()
+        assert step(second).offset == 1  # it would be 0 if the locks had to expire
+
+
 @table("read", [iter, lambda consumer: consumer.poll(60)], ids=["iterator", "list"])
 def test_ctrl_c_at_any_call_loses_no_record(jobs, read):
     def interrupt_later(frame, event, argument):
