@@ -56,6 +56,7 @@ ORDER = record(
 )
 ORDER["fields"].append({"name": "extras", "type": {"type": "map", "values": "Line"}})
 PROTO = """syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto";
+import "google/protobuf/wrappers.proto";
 enum Size { S = 0; L = 1; }  // message Comment {
 message Other { string id = 1 [json_name = "}"]; }
 message Order {
@@ -63,7 +64,8 @@ message Order {
   message Line { Size size = 1; string price = 2; }
   string id = 1; google.protobuf.Timestamp at = 2; repeated Line lines = 3; Line gift = 4;
   optional string note = 5; int64 count = 6;
-}"""
+}
+message Note { google.protobuf.StringValue text = 1; repeated google.protobuf.Int64Value counts = 2; }"""
 LATEST = {"use.latest.version": True}
 
 
@@ -358,6 +360,15 @@ def test_protobuf_checks_the_type_of_the_message(registry, context, register, me
     assert not caplog.text
     ProtobufDeserializer(registry, descriptor_pb2.FileOptions).deserialize(prefix + b"\0", context)
     assert "renamed" in caplog.text
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_protobuf_wrapper_fills_a_plain_field(registry, carry, messages, style):
+    message, value = messages["shop.Note"], {"text": {"value": ""}, "counts": [{"value": 7}]}
+    Note, writer = model(style, "Note", text=str | None, counts=list[int]), ProtobufSerializer(registry, message)
+    for written in value, Note(text="", counts=[7]):
+        assert carry(writer, written, ProtobufDeserializer(registry, message, into=Note)) == Note(text="", counts=[7])
+        assert carry(writer, written, ProtobufDeserializer(registry, message, into=dict)) == value
 
 
 def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry, messages):

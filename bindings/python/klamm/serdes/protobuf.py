@@ -92,14 +92,28 @@ def _decode_path(data: bytes) -> tuple[_Path, int]:
     raise ValueError("the Protobuf message indexes are invalid")
 
 
-def _to_argument(value: Any) -> Any:
+def _is_wrapper(descriptor: Any) -> bool:
+    return descriptor is not None and descriptor.file.name == "google/protobuf/wrappers.proto"
+
+
+def _type_at(descriptor: Any, key: object) -> Any:
+    """Returns the message type of a field or of a map's value, or None."""
+    if descriptor is None:
+        return None
+    field = descriptor.fields_by_name.get("value" if descriptor.GetOptions().map_entry else key)
+    return field and field.message_type
+
+
+def _to_argument(value: Any, descriptor: Any) -> Any:
     """Returns a value in a form that a message's constructor takes."""
-    if isinstance(value, Message):
+    if value is None or isinstance(value, Message):
         return value
     if isinstance(value, Mapping) or is_model(type(value)):
-        return {key: _to_argument(item) for key, item in fields_of(value).items()}
+        return {key: _to_argument(item, _type_at(descriptor, key)) for key, item in fields_of(value).items()}
     if isinstance(value, (list, tuple, set, frozenset)):
-        return [_to_argument(item) for item in value]
+        return [_to_argument(item, descriptor) for item in value]
+    if _is_wrapper(descriptor):
+        return {"value": _to_argument(value, None)}
     if isinstance(value, datetime.datetime):
         if value.tzinfo is None:
             raise ValueError("a Timestamp needs a datetime with a time zone")
@@ -117,6 +131,8 @@ def _from_message(message: Any, choices: Choices) -> Any:
             return message.ToTimedelta()
         case "google.protobuf.Struct":
             return json_format.MessageToDict(message)
+    if _is_wrapper(message.DESCRIPTOR) and any(kind in (bool, int, float, str, bytes) for kind in choices):
+        return message.value
     hints, fields = next((field_choices(kind) for kind in choices if is_model(kind)), {}), {}
     for field in message.DESCRIPTOR.fields:
         allowed = hints.get(field.name, ())
@@ -196,7 +212,7 @@ class ProtobufSerializer(SchemaSerializer):
 
     def _write(self, value: Any) -> bytes:
         if not isinstance(value, Message):
-            value = self._class(**_to_argument(fields_of(value)))
+            value = self._class(**_to_argument(fields_of(value), self._class.DESCRIPTOR))
         elif type(value) is not self._class:
             raise TypeError(f"expected {self._name}, but got {value.DESCRIPTOR.full_name}")
         return bytes(value.SerializeToString())
