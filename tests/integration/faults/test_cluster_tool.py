@@ -39,6 +39,15 @@ class ClusterTool(unittest.TestCase):
         line = next((line for line in self.tool.stdout if line.startswith(word)), None)
         return line.split()[-1] if line else self.fail(f"the tool ended without '{word}': {self.tool.stderr.read()}")
 
+    def keep_ports(self, data):
+        """Keeps other tests from getting a running cluster's ports between its stop and its restart.
+
+        The system gives out no port that has a half-closed connection, but a broker can still listen on it.
+        """
+        files = "".join(file.read_text() for file in pathlib.Path(data).glob("node-*.properties"))
+        for port in set(re.findall(r"://127\.0\.0\.1:(\d+)", files)):
+            self.enterContext(socket.create_connection(("127.0.0.1", int(port))))
+
     def request(self, method, body=None, path="/", **headers):
         return http_request(f"127.0.0.1:{self.port}", method, path, body, headers)[:2]
 
@@ -68,6 +77,7 @@ class ClusterTool(unittest.TestCase):
             self.start("--data", data, *options, scenario="move-leader t 0 2", nodes=("-n", "2"))
             node = self.printed("ready")
             admin, bob, server = self.printed("client"), self.printed("client"), self.printed("bootstrap")
+            self.keep_ports(data)
             topics = [BIN / "klamm", "topics", "--bootstrap-server", server, "--command-config"]
             subprocess.run(
                 [*topics, admin, "--create", "--if-not-exists", "--topic=t", "--replication-factor=2"], check=True
@@ -111,9 +121,11 @@ class ClusterTool(unittest.TestCase):
         options = (f"--data={data}", f"--port={port}", "--advertise=127.0.0.2")
         more = ("--user=a:b", "--override=min.insync.replicas=2", "--", "sh", "-ec", script, BIN / "klamm")
         self.start(*options, *more, nodes=("-n", "2"), verb="run")
+        self.assertEqual(self.tool.stdout.readline(), f"127.0.0.2:{port},127.0.0.2:{port + 1}\n")
+        self.keep_ports(data)
         output, errors = self.tool.communicate("tea\n")
         self.assertEqual(self.tool.returncode, 7, errors)
-        self.assertRegex(output, f"^127.0.0.2:{port},127.0.0.2:{port + 1}\ntea\n")
+        self.assertRegex(output, "^tea\n")
         self.assertRegex(output, "ReplicationFactor: 2.*min.insync.replicas=2")
         self.assertRegex(output, f"2 +127.0.0.2 +{port + 1}")
         self.assertIn(f"holds a cluster at 127.0.0.2:{port}", self.rejection(options[0], "--advertise=other"))
@@ -179,6 +191,7 @@ class ClusterTool(unittest.TestCase):
         file = data / "node-1.properties"
         self.start("--data", data)
         self.printed("bootstrap")
+        self.keep_ports(data)
         self.assertIn(f"a cluster is already running in {data}", self.rejection("--data", data))
         self.assertIn("node 1 is already running", self.rejection("--config", file))
         self.tool.terminate()

@@ -102,6 +102,9 @@ async def test_a_block_ends_the_cancelled_commit_of_the_previous_one(kafka, size
 
 
 async def test_a_block_repeats_a_commit_that_has_timed_out_in_the_background(kafka):
+    kafka.create_topic("t")
+    async with aio.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+        await producer.init_transactions()  # on a busy machine, creating the coordinator's topic takes too long below
     async with aio.Producer(kafka.client_config() | {"transactional.id": "x", "max.block.ms": 3000}) as producer:
         await producer.init_transactions()
         producer.begin_transaction()
@@ -158,7 +161,7 @@ async def test_a_busy_loop_lets_other_tasks_run(member):
     async with aio.Consumer(member, ["t"]) as consumer:
         async for record in consumer:
             assert len(turns) == record.offset
-            asyncio.get_running_loop().call_soon(turns.append, time.sleep(0.01))
+            asyncio.get_running_loop().call_soon(turns.append, time.sleep(0.02))  # a turn and a coarse tick
             if record.offset == 9:
                 break
 
@@ -177,7 +180,7 @@ async def test_close_by_another_task_ends_the_loop_and_omits_its_record(member, 
 @pytest.mark.parametrize("ending", ["close", "unsubscribe", "rebalance"])
 async def test_coroutines_as_listeners(kafka, member, committed, ending):
     async def on_partitions_assigned(partitions):
-        await asyncio.sleep(0.2)
+        await may_seek.wait()
         if ("t", 0) in partitions:
             consumer.seek(("t", 0), 3)
 
@@ -185,6 +188,7 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
         await asyncio.sleep(0.2)
         await consumer.commit()
 
+    may_seek = asyncio.Event()
     async with aio.Consumer(member | {"enable.auto.commit": False}) as consumer:
         consumer.subscribe(
             ["t"], on_partitions_assigned=on_partitions_assigned, on_partitions_revoked=on_partitions_revoked
@@ -192,6 +196,7 @@ async def test_coroutines_as_listeners(kafka, member, committed, ending):
         while not consumer.assignment():
             with contextlib.suppress(TimeoutError):
                 assert not await asyncio.wait_for(consumer.poll(), 0.05)  # must not cancel the listener
+        asyncio.get_running_loop().call_later(0.2, may_seek.set)  # the next step must wait for it
         assert (await anext(aiter(consumer))).offset == 3
         if ending == "rebalance":
             kafka.produce("other", [b""])

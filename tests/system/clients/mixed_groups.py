@@ -299,9 +299,16 @@ class MixedGroup:
         return took
 
     def on_exit(self, client):
-        """A static librdkafka member can fence itself after its session times out (librdkafka#3437). Restarts it."""
+        """Restarts a member of another make that has not survived the end of its session.
+
+        A static librdkafka member can fence itself (librdkafka#3437). Java's KIP-848 consumer throws from poll() if it
+        was about to fetch its committed offsets.
+        """
         log = client.log_text()
-        if not (client.make == "librdkafka" and "|SESSTMOUT|" in log and "Static consumer fenced" in log):
+        is_fenced = client.make == "librdkafka" and "|SESSTMOUT|" in log and "Static consumer fenced" in log
+        is_unknown = client.make == "java" and "UnknownMemberIdException" in log and client.stage.protocol == "consumer"
+        # Our broker has no excuse for forgetting a member that was never frozen.
+        if not (is_fenced or (is_unknown and (client.run.frozen or isinstance(self.broker, SmallKafkaCluster)))):
             raise GroupError(f"{client.name} ended by itself with {client.process.returncode}\n{log[-3000:]}")
         client.finish()
         self.members.remove(client)
