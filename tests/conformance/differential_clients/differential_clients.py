@@ -55,7 +55,6 @@ DEVIATIONS = {
         ("!FencedInstanceIdException", "!TransactionAbortableException"),
     ],
 }
-JAVA_RUNS = 3
 SHRINK_SECONDS = 60
 
 
@@ -73,7 +72,7 @@ def agree(step, java, klamm):
 class Comparison:
     def __init__(self, cluster, java_port, is_verbose):
         self.cluster, self.java_port, self.is_verbose = cluster, java_port, is_verbose
-        self.run_numbers, self.repeats, self.ended_early = itertools.count(1), 0, 0
+        self.run_numbers, self.ended_early = itertools.count(1), 0
 
     @contextlib.contextmanager
     def connect_java(self):
@@ -111,22 +110,16 @@ class Comparison:
             return list(run.results(program))
 
     def difference(self, program):
-        """Returns (step, Java's result, Klamm's result) up to the first difference, or None.
-
-        Java's client has a few races of its own. Klamm's results are right if Java gives them in one of several runs.
-        """
-        klamm, longest = self.results(self.connect_klamm, program), []
-        for attempt in range(JAVA_RUNS):
-            rows = list(zip(program, self.results(self.connect_java, program), klamm))
-            at = next((at for at, row in enumerate(rows) if not agree(*row)), None)
-            if at is None:
-                self.repeats += attempt > 0
-                return None
-            if EXTRA_REBALANCE in rows[at][1]:  # also a deviation, but the rest of the program cannot be compared
-                self.ended_early += 1
-                return None
-            longest = max(longest, rows[: at + 1], key=len)
-        return longest
+        """Returns (step, Java's result, Klamm's result) up to the first difference, or None."""
+        klamm = self.results(self.connect_klamm, program)
+        rows = list(zip(program, self.results(self.connect_java, program), klamm))
+        at = next((at for at, row in enumerate(rows) if not agree(*row)), None)
+        if at is None:
+            return None
+        if EXTRA_REBALANCE in rows[at][1]:  # also a deviation, but the rest of the program cannot be compared
+            self.ended_early += 1
+            return None
+        return rows[: at + 1]
 
     def shrink(self, rows):
         """Removes steps for as long as the same step still differs."""
@@ -192,10 +185,7 @@ def main():
     options = parser.parse_args()
     with start(options) as comparison:
         agreed, differences = search(comparison, options)
-        print(
-            f"{NAME}: {agreed} programs agree; {comparison.repeats} of them needed another run on Java, "
-            f"and {comparison.ended_early} ended early because Java rebalanced twice"
-        )
+        print(f"{NAME}: {agreed} programs agree; {comparison.ended_early} ended early because Java rebalanced twice")
         if differences:
             seed, rows = min(differences.items())
             print(f"DIFFERENCE in seed {seed}:\n{report(rows)}")

@@ -95,10 +95,10 @@ class Run(GroupSteps):
     def wakeup(self, consumer, *words):
         """Calls wakeup(), makes a call, and then finds out whether the wakeup is still pending."""
         is_classic = self._client(consumer).is_classic
-        if not is_classic and words[0] in ("beginningOffsets", "endOffsets", "offsetsForTimes"):
-            raise Skipped  # a deviation: Java does not interrupt these calls
-        if not is_classic and words == ("commitSync",) and not self._positions(consumer, []):
-            raise Skipped  # Java's empty commit may complete before or after it checks for the wakeup
+        # With KIP-848, Java sends a request before it checks for the wakeup, so a quick response wins. Only a poll is
+        # sure to notice it.
+        if not is_classic and (words[0] != "poll" or not self._positions(consumer, [])):
+            raise Skipped
         self._validate_positions(consumer)
         self._try(consumer, "wakeup")
         results = self.call(consumer, *words)

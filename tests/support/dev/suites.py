@@ -20,10 +20,9 @@ from progress import Progress, duration, record_time, start
 
 BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
 PRESET_OF_TIER = {"quick": "debug", "full": "release", "bench": "release", "mutants": "mutants"}
-RESULT = re.compile(r" *(?:(\d+)/(\d+) )?Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")
+RESULT = re.compile(r" *(\d+)/(\d+) Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")
 GOOD = {"Passed": "Passed", "Skipped": "Skipped", "Not Run (Disabled)": "Skipped"}
 NOISE = re.compile(r" *Start +\d+: |Test project |Internal ctest changing|\d+% tests passed|Total Test time|$")
-CRASH = re.compile(r"Sanitizer:|runtime error:|libFuzzer:|\*\*\*Exception")
 
 
 class Suite:
@@ -93,20 +92,17 @@ def ctest_command(preset, selected, selector):
         *("-j", os.environ.get("CTEST_PARALLEL_LEVEL", str(jobs))),
         *("-L", "|".join(f"^{re.escape(suite.name)}$" for suite in selected)),
         *(() if is_tier(selector) else ("-R", selector)),
-        *(("--repeat", "until-pass:2") if os.environ.get("CI") else ()),
     ]
 
 
 class Results:
-    """Follows CTest's output. CI retries a failed test once; a test that then passes is flaky, which is a bug."""
+    """Follows CTest's output."""
 
     def __init__(self):
-        self.outcomes, self.flaky, self.ok = {}, [], True
+        self.outcomes, self.ok = {}, True
 
     def add(self, preset, name, outcome, seconds):
         test = f"{name} ({preset})"
-        if test in self.outcomes and outcome == "Passed":
-            self.flaky.append(test)
         self.outcomes[test] = GOOD.get(outcome, "Failed")
         record_time(test, float(seconds))
 
@@ -117,10 +113,7 @@ class Results:
                 log.write(line)
                 if result := RESULT.match(line):
                     self.add(preset, *result.groups()[2:])
-                    if result[1]:
-                        done, total = result[1], result[2]
-                if preset in ("asan", "tsan") and CRASH.search(line):  # a retry never excuses these
-                    self.ok = False
+                    done, total = result[1], result[2]
                 if result and result[4] in GOOD:
                     progress.show(done, total)
                 elif not NOISE.match(line):
@@ -130,11 +123,9 @@ class Results:
         self.ok &= ctest.returncode == 0
 
     def report(self):
-        for test in self.flaky:
-            print(f"flaky, passed only on the second attempt: {test}")
         count = collections.Counter(self.outcomes.values())
         if not self.ok and not count["Failed"]:
-            print("FAILED: CTest could not run, or a test crashed on its first attempt; see above")
+            print("FAILED: CTest could not run; see above")
         print(f"{count['Passed']} passed, {count['Failed']} failed, {count['Skipped']} skipped")
 
 
