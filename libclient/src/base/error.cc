@@ -1,3 +1,4 @@
+#include <fmt/format.h>
 #include <klamm/error.h>
 
 namespace klamm {
@@ -32,6 +33,23 @@ const Row& rowOf(ErrorCode code) noexcept {
   return kRows[0];
 }
 
+/// A context may quote a peer, which must not control a terminal. Line breaks stay, because a list of problems has
+/// them.
+std::string withControlsEscaped(std::string_view text) {
+  std::string escaped;
+  escaped.reserve(text.size());
+  for (std::size_t at = 0; at < text.size(); ++at) {
+    const auto byte = static_cast<unsigned char>(text[at]);
+    if (byte == 0xC2 && at + 1 < text.size() && (static_cast<unsigned char>(text[at + 1]) & 0xE0) == 0x80)
+      escaped += fmt::format("\\u{:04x}", static_cast<unsigned char>(text[++at]));
+    else if ((byte < 0x20 && byte != '\n' && byte != '\t') || byte == 0x7F)
+      escaped += fmt::format("\\x{:02x}", byte);
+    else
+      escaped += text[at];
+  }
+  return escaped;
+}
+
 }  // namespace
 
 std::string_view errorName(ErrorCode code) noexcept { return rowOf(code).name; }
@@ -43,8 +61,10 @@ ErrorCode errorFromWire(std::int16_t number) noexcept {
 }
 
 std::string Error::message() const {
-  std::string text(context_.empty() ? errorSentence(code_) : std::string_view(context_));
-  return text.append(" (").append(errorName(code_)).append(")");
+  std::string text = withControlsEscaped(context_.empty() ? errorSentence(code_) : std::string_view(context_));
+  const std::string name = fmt::format(" ({})", errorName(code_));
+  if (!text.ends_with(name)) text += name;  // the context may end in the message of a cause with the same code
+  return text;
 }
 
 Error Error::asFatal() const {

@@ -18,6 +18,16 @@ TEST(Error, MessageIncludesContextDescriptionAndName) {
   EXPECT_FALSE(Error());
 }
 
+TEST(Error, MessageEscapesControlCharacters) {
+  EXPECT_EQ(Error(ErrorCode::InvalidRequest, "\x1b[2J\r\x7f\xc2\x9b §\nb").message(),
+            "\\x1b[2J\\x0d\\x7f\\u009b §\nb (INVALID_REQUEST)");
+}
+
+TEST(Error, MessageDoesNotRepeatTheCodeOfItsCause) {
+  const Error cause(ErrorCode::RequestTimedOut, "no response");
+  EXPECT_EQ(Error(cause.code(), "expired: " + cause.message()).message(), "expired: no response (REQUEST_TIMED_OUT)");
+}
+
 TEST(Error, PrintsReadablyInTestFailures) {
   EXPECT_EQ(testing::PrintToString(ErrorCode::LeaderNotAvailable), "LEADER_NOT_AVAILABLE (5)");
   EXPECT_EQ(testing::PrintToString(std::vector{ErrorCode::None}), "{ NONE (0) }");
