@@ -34,7 +34,8 @@ std::string_view adviceFor(ErrorCode code) noexcept {
     case ErrorCode::LeaderNotAvailable:
       return "; start a broker that has an in-sync replica";
     case ErrorCode::CoordinatorNotAvailable:
-      return "; check the brokers, their offsets.topic.replication.factor and transaction.state.log.replication.factor";
+      return "; check the brokers, their offsets.topic.replication.factor, transaction.state.log.replication.factor "
+             "and share.coordinator.state.topic.replication.factor";
     case ErrorCode::UnstableOffsetCommit:
       return "; the transaction ends at the latest after its producer's transaction.timeout.ms";
     default:
