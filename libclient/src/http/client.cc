@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include "base/fork_guard.h"
 #include "base/peer_text.h"
 #include "base/platform/system.h"
 
@@ -226,6 +227,7 @@ class Transfer {
 Status loadCurl() { return loadedCurl() ? Status() : fail(loadedCurl().error()); }
 
 static Result<HttpResponse> sendWithCurl(const HttpRequest& request, const std::atomic<bool>& cancelled) {
+  const ForkGuard noFork;
   KLAMM_TRY(loadCurl());
   const WithoutSigpipe withoutSigpipe;
   return Transfer(*loadedCurl(), request).run(cancelled);

@@ -8,6 +8,8 @@
 #include <cstring>
 #include <memory>
 
+#include "base/fork_guard.h"
+
 namespace klamm::net {
 namespace {
 
@@ -15,6 +17,7 @@ using AddressList = std::unique_ptr<addrinfo, decltype([](addrinfo* list) { ::fr
 
 /// Fills `found` and returns 0, or returns getaddrinfo's error code.
 int lookUp(const std::string& host, std::uint16_t port, int flags, std::vector<SocketAddress>& found) {
+  const ForkGuard noFork;
   addrinfo hints = {};
   hints.ai_socktype = SOCK_STREAM;
   hints.ai_flags = flags | AI_NUMERICSERV;

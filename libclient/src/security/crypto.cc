@@ -8,6 +8,8 @@
 
 #include <new>
 
+#include "base/fork_guard.h"
+
 namespace klamm::security {
 namespace {
 
@@ -28,6 +30,7 @@ void requireSuccess(bool succeeded) {
 }  // namespace
 
 std::string digest(Hash hash, std::string_view data) {
+  const ForkGuard noFork;
   std::string result = emptyDigest(hash);
   requireSuccess(EVP_Digest(input(data), data.size(), output(result), nullptr, algorithmOf(hash), nullptr) == 1);
   return result;
@@ -47,6 +50,7 @@ std::string md5(std::string_view data) {
 }
 
 std::string hmac(Hash hash, std::string_view key, std::string_view data) {
+  const ForkGuard noFork;
   std::string result = emptyDigest(hash);
   requireSuccess(
       HMAC(algorithmOf(hash), input(key), lengthOf(key), input(data), data.size(), output(result), nullptr) != nullptr);
@@ -54,6 +58,7 @@ std::string hmac(Hash hash, std::string_view key, std::string_view data) {
 }
 
 std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, std::int32_t iterations) {
+  const ForkGuard noFork;
   std::string key = emptyDigest(hash);
   requireSuccess(PKCS5_PBKDF2_HMAC(reinterpret_cast<const char*>(input(password)), lengthOf(password), input(salt),
                                    lengthOf(salt), iterations, algorithmOf(hash), lengthOf(key), output(key)) == 1);
@@ -61,6 +66,7 @@ std::string pbkdf2(Hash hash, std::string_view password, std::string_view salt, 
 }
 
 std::string randomBytes(std::size_t count) {
+  const ForkGuard noFork;
   std::string bytes(count, '\0');
   requireSuccess(RAND_bytes(output(bytes), lengthOf(bytes)) == 1);
   return bytes;

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/clock.h"
+#include "base/fork_guard.h"
 #include "base/text.h"
 #include "base/time_limit.h"
 #include "security/kerberos.h"
@@ -149,6 +150,7 @@ class Tickets final : public Credential {
   }
 
   Result<std::unique_ptr<SaslClient>> begin(std::string_view host) const override {
+    const ForkGuard noFork;
     auto client = start(host);
     if (client) return client;
     return explained(fmt::format("cannot get a Kerberos ticket for {}/{}", service_, host), client.error());
@@ -234,6 +236,7 @@ class TicketSource final : public CredentialSource {
 
   /// As in Java, a valid ticket in the cache goes before the keytab.
   Result<std::shared_ptr<const Credential>> obtain(const std::atomic<bool>&) const override {
+    const ForkGuard noFork;
     if (options_.ticketCache) {
       auto cached = ticketsFrom(&Tickets::open);
       if (cached) return cached;

@@ -10,6 +10,7 @@
 #include <cstring>
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
@@ -218,10 +219,14 @@ TlsContext::TlsContext(SSL_CTX* context, TlsRole role, const TlsSettings& settin
                                                  : "TLSv1.3"),
       source_(std::move(source)) {}
 
-TlsContext::~TlsContext() { SSL_CTX_free(context_); }
+TlsContext::~TlsContext() {
+  const ForkGuard noFork;
+  SSL_CTX_free(context_);
+}
 
 Result<std::shared_ptr<const TlsContext>> TlsContext::make(const TlsSettings& settings, TlsRole role, ErrorCode code,
                                                            TlsSource source) {
+  const ForkGuard noFork;
   ERR_clear_error();
   ContextOwner context(SSL_CTX_new(role == TlsRole::Server ? TLS_server_method() : TLS_client_method()));
   if (!context) return fail(code, "OpenSSL cannot be used: " + opensslMessage());

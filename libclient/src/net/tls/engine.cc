@@ -5,8 +5,10 @@
 
 #include <algorithm>
 #include <ctime>
+#include <optional>
 #include <utility>
 
+#include "base/fork_guard.h"
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
@@ -42,10 +44,14 @@ struct TlsEngine::Session {
 TlsEngine::TlsEngine(std::shared_ptr<const TlsContext> context, std::unique_ptr<Session> session, std::string peer)
     : context_(std::move(context)), session_(std::move(session)), peer_(std::move(peer)) {}
 
-TlsEngine::~TlsEngine() = default;
+TlsEngine::~TlsEngine() {
+  const ForkGuard noFork;
+  session_->ssl.reset();
+}
 
 Result<std::unique_ptr<TlsEngine>> TlsEngine::make(std::shared_ptr<const TlsContext> context, const std::string& host,
                                                    std::string peer) {
+  const ForkGuard noFork;
   ERR_clear_error();
   context = TlsContext::current(context);
   auto session = std::make_unique<Session>();
@@ -116,6 +122,7 @@ Status TlsEngine::received(BytesView bytes) {
 
 Status TlsEngine::handshake() {
   if (established_) return {};
+  const ForkGuard noFork;
   ERR_clear_error();
   const int done = SSL_do_handshake(session_->ssl.get());
   if (done == 1) {
@@ -132,6 +139,8 @@ Status TlsEngine::handshake() {
 }
 
 Result<std::size_t> TlsEngine::read(std::span<std::byte> room) {
+  std::optional<ForkGuard> noFork;
+  if (!flowing_) noFork.emplace();  // session tickets come first; decrypting data takes no lock
   ERR_clear_error();
   std::size_t count = 0;
   const int done = SSL_read_ex(session_->ssl.get(), room.data(), room.size(), &count);
@@ -198,6 +207,7 @@ void TlsEngine::sendCloseNotify() {
 }
 
 Error TlsEngine::failure() const {
+  const ForkGuard noFork;
   FailureText description = describeFailure({session_->ssl.get(), context_.get(), peer_});
   return Error(flowing_ || description.isRetriableFailure ? ErrorCode::NetworkException : ErrorCode::TlsFailed,
                std::move(description.text));

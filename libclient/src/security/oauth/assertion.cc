@@ -10,6 +10,7 @@
 #include <string_view>
 
 #include "base/encoding.h"
+#include "base/fork_guard.h"
 #include "base/read_file.h"
 #include "base/text.h"
 #include "net/tls/openssl.h"
@@ -102,6 +103,7 @@ AssertionSettings AssertionSettings::from(const LookUp& lookUp) {
 
 /// As in Kafka, the template overrides the configured claims, and the times and the algorithm override the template.
 Result<std::string> makeAssertion(const AssertionSettings& settings, std::int64_t now, ErrorCode code) {
+  const ForkGuard noFork;
   if (!settings.file.empty()) {
     KLAMM_TRY_ASSIGN(const std::string text, readFile(settings.file, code));
     return std::string(trimmed(text));

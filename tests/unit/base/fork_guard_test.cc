@@ -1,0 +1,43 @@
+#include "base/fork_guard.h"
+
+#include <gtest/gtest.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <atomic>
+#include <thread>
+
+namespace klamm {
+namespace {
+
+/// Returns whether a forked child finds the flag set.
+bool isSetInChild(const std::atomic<bool>& flag) {
+  const pid_t child = ::fork();
+  if (child == 0) ::_exit(flag ? 1 : 0);
+  int status = 0;
+  EXPECT_EQ(::waitpid(child, &status, 0), child);
+  return WEXITSTATUS(status) == 1;
+}
+
+TEST(ForkGuard, KeepsAChildFromInheritingAHeldLock) {
+  std::atomic<bool> isLocked = false;
+  std::atomic<bool> hasStarted = false;
+  std::thread holder([&] {
+    const ForkGuard noFork;
+    isLocked = true;
+    hasStarted = true;
+    for (int i = 0; i < 200'000; ++i) const ForkGuard nested;  // takes longer than a fork needs to start
+    isLocked = false;
+  });
+  while (!hasStarted) std::this_thread::yield();
+  EXPECT_FALSE(isSetInChild(isLocked));
+  holder.join();
+}
+
+TEST(ForkGuard, DoesNotDelayAForkForever) {
+  const ForkGuard stuck;
+  EXPECT_TRUE(isSetInChild(true));
+}
+
+}  // namespace
+}  // namespace klamm
