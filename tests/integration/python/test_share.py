@@ -260,12 +260,14 @@ def test_a_commit_continues_after_a_wakeup(kafka, jobs):
         kafka.await_acknowledged(jobs.name, jobs.name)
 
 
-async def test_close_ends_another_tasks_loop_and_a_cancelled_commit_continues(jobs):
+async def test_close_ends_another_tasks_loop_and_a_cancelled_commit_continues(kafka, jobs):
     consumer = jobs.worker("asyncio")
     await consumer.poll(60)
+    kafka.pause(1)  # or else the commit may finish in its first step
     commit = asyncio.create_task(consumer.commit())
     await asyncio.sleep(0)
     assert commit.cancel()
+    kafka.resume(1)
     wait_until(lambda: jobs.lag() == 0, "the commit has arrived")
     reading = asyncio.create_task(async_loop(consumer, pytest.fail))
     await asyncio.sleep(0)
