@@ -89,7 +89,7 @@ TEST_P(EveryWay, KillsStopsRestartsAndPausesANode) {
   EXPECT_EQ(produce(), 0);
   INJECT("kill 1", kill(1));
   EXPECT_TRUE(ping(1).isDisconnected());
-  EXPECT_TRUE(INJECT("restart 1", restart(1)));
+  INJECT("restart 1", restart(1));
   EXPECT_EQ(produce(), 1);
 
   INJECT("pause 1", pause(1));
@@ -161,7 +161,7 @@ TEST_P(EveryWay, SlowsFillsAndFailsADisk) {
     ASSERT_LT(systemClock().now(), end) << "the node should have shut down";
   EXPECT_THROW(INJECT("restart 1", restart(1)), KafkaException);
   INJECT("heal-disk 1", healDisk(1));
-  EXPECT_TRUE(INJECT("restart 1", restart(1)));
+  INJECT("restart 1", restart(1));
   EXPECT_EQ(produce(), 3);
 }
 
