@@ -18,6 +18,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 RELEASE = runpy.run_path(str(HERE.parent / "release.py"))
 VERSION = f"{RELEASE['VERSION']}-1"
+SERIES = RELEASE["VERSION"].rpartition(".")[0]  # the C++ libraries keep their ABI only within a minor version
 MAINTAINER = "Klamm maintainers <maintainers@klamm.invalid>"
 CHANGELOG = f"""klamm ({VERSION}) unstable; urgency=medium
 
@@ -28,16 +29,24 @@ CHANGELOG = f"""klamm ({VERSION}) unstable; urgency=medium
 
 # libklamm-dev depends on the libraries that the static libraries require.
 PACKAGES = {
-    "libklamm1": {
+    f"libklamm{SERIES}": {
         "Section": "libs",
         "Recommends": "libcurl4, libcjose0, libgssapi-krb5-2",  # loaded at run time, for logins and schemas
         "Multi-Arch": "same",
         "Description": "native C++20 client for Apache Kafka\n"
         " Producer, consumer and admin client with the names and the semantics of Kafka's\n"
         " Java clients, written in C++ throughout, and a Kafka-compatible broker that\n"
-        " runs inside a process, for tests.\n .\n This package contains the shared libraries.",
+        " runs inside a process, for tests.\n .\n This package contains the shared libraries for C++.",
     },
-    "libklamm-registry1": {  # separate, so that clients need no libprotobuf
+    "libklamm-c1": {
+        "Section": "libs",
+        "Recommends": "libcurl4, libgssapi-krb5-2",
+        "Multi-Arch": "same",
+        "Description": "native client for Apache Kafka - C library\n"
+        " Klamm's producer, consumers and admin client with a stable C interface, for\n"
+        " programs in C and for bindings to other languages.",
+    },
+    f"libklamm-registry{SERIES}": {  # separate, so that clients need no libprotobuf
         "Section": "libs",
         "Multi-Arch": "same",
         "Description": "schema registry for Apache Kafka inside a process\n"
@@ -49,9 +58,9 @@ PACKAGES = {
         "Multi-Arch": "same",
         "Recommends": "pkgconf | pkg-config",
         "Depends": (
-            f"libklamm1 (= {VERSION}), libklamm-registry1 (= {VERSION}), libfmt-dev, libssl-dev, libzstd-dev, "
-            "liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, zlib1g-dev, libprotobuf-dev, "
-            "nlohmann-json3-dev"
+            f"libklamm{SERIES} (= {VERSION}), libklamm-c1 (= {VERSION}), libklamm-registry{SERIES} (= {VERSION}), "
+            "libfmt-dev, libssl-dev, libzstd-dev, liblz4-dev, libsnappy-dev, libdeflate-dev, libre2-dev, zlib1g-dev, "
+            "libprotobuf-dev, nlohmann-json3-dev"
         ),
         "Description": "native C++20 client for Apache Kafka - development files\n"
         " Headers, static libraries, and what CMake's find_package(klamm) and pkg-config\n"
@@ -189,10 +198,10 @@ def make(name, build, output, work):
     control.mkdir(0o755)
     if name == "klamm-broker":
         add_service(stage, control, folder)
-    if libraries := sorted(path.name.removesuffix(".so.1") for path in stage.rglob("*.so.1")):
+    if sonames := sorted(path.name for path in stage.rglob("*.so.*") if path.is_symlink()):
         (control / "triggers").write_text("activate-noawait ldconfig\n")
         (control / "shlibs").write_text(
-            "".join(f"{library} 1 {name} (>= {VERSION.split('-')[0]})\n" for library in libraries)
+            "".join(f"{soname.replace('.so.', ' ')} {name} (>= {RELEASE['VERSION']})\n" for soname in sonames)
         )
     size = sum(path.lstat().st_size for path in stage.rglob("*") if not path.is_dir()) // 1024
     if depends:

@@ -74,7 +74,7 @@ REMOVE = r"""
 set -eu
 apt-get remove -y -qq klamm-broker >/dev/null
 test -e /etc/klamm/server.properties; test ! -e /usr/bin/klamm-broker
-apt-get purge -y -qq libklamm1 libklamm-registry1 libklamm-dev klamm-tools klamm-broker >/dev/null
+apt-get purge -y -qq '^libklamm' klamm-tools klamm-broker >/dev/null
 dpkg -l | grep klamm && exit 1
 find / -xdev -path /debs -prune -o -path /proc -prune -o -path /sys -prune -o -iname '*klamm*' -print
 """
