@@ -4,14 +4,16 @@ import abc
 import asyncio
 import atexit
 import concurrent.futures
+import contextlib
 import ctypes
 import functools
 import inspect
+import math
 import os
 import threading
 import time
 import warnings
-from collections.abc import Callable, Coroutine
+from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
 
 from . import _arguments, _library, _native, errors
@@ -55,11 +57,12 @@ class _TokenSource:
     """Runs the application's token callback on a thread of its own.
 
     The library waits for provide() when it closes, and neither a timeout nor Ctrl-C could end that wait. So provide()
-    fails early during a close. If the client still needs the token, the library asks again and gets the same call's.
+    fails once a step of closing has blocked for a second. If a listener was only slow, the library asks again and gets
+    the same call's token.
     """
 
     def __init__(self, function: TokenCallback) -> None:
-        self.is_closing = False
+        self.deadline = math.inf
         self._function = function
         self._call: concurrent.futures.Future[object] | None = None
 
@@ -83,8 +86,8 @@ class _TokenSource:
                 threading.Thread(target=self._run, args=(call,), name="klamm-token", daemon=True).start()
             except RuntimeError:  # Python 3.12 starts no thread at exit
                 self._run(call)
-        while not concurrent.futures.wait([call], 1).done:
-            if self.is_closing:
+        while not concurrent.futures.wait([call], 0.2).done:
+            if time.monotonic() > self.deadline:
                 raise TimeoutError("the callback has not returned yet")
         self._call = None
         return call.result()
@@ -131,6 +134,17 @@ class Backend(abc.ABC):
     def stop(self, handle: Handle) -> None:
         """Closes the client without waiting for a broker."""
         getattr(c, f"{self.kind}_close")(handle, 0)
+
+    @contextlib.contextmanager
+    def closing_step(self) -> Iterator[None]:
+        """Surrounds a call that may complete the close, and then waits for a running token callback."""
+        if self._tokens:
+            self._tokens.deadline = time.monotonic() + 1
+        try:
+            yield
+        finally:
+            if self._tokens:
+                self._tokens.deadline = math.inf
 
     def is_inherited(self) -> bool:
         driver = self._driver
@@ -224,8 +238,6 @@ class Backend(abc.ABC):
         if driver is None or handle is None:
             return
         self.is_closing = True
-        if self._tokens:
-            self._tokens.is_closing = True
         driver.wake()
         try:
             await self.finish(timeout)
@@ -238,6 +250,8 @@ class Backend(abc.ABC):
         self._release(driver, handle)
 
     def _release(self, driver: Driver, handle: Handle) -> None:
+        if self._tokens:
+            self._tokens.deadline = 0
         self.stop(handle)
         driver.run_callbacks()
         self._driver = self._handle = None

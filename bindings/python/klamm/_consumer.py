@@ -398,12 +398,13 @@ class ConsumerBackend(Backend):
         self._drop_records()
         closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
         while not closed.is_done() and time.monotonic() < deadline:
-            with contextlib.suppress(errors.ClosedError):
+            with self.closing_step(), contextlib.suppress(errors.ClosedError):
                 self.reader.run_events(handle)
             listeners.raise_interruption()
             await driver.until(closed.is_done, 0.05, self.reader.descriptor)  # in slices: a poll may take it over
         await driver.until(listeners.is_idle, deadline - time.monotonic())
-        self.stop(handle)
+        with self.closing_step():
+            self.stop(handle)
         self.reader.run_commit_callbacks()
         listeners.raise_exception()
 

@@ -185,10 +185,11 @@ class ShareBackend(Backend):
         deadline = time.monotonic() + seconds("timeout", timeout, 30)
         closed = driver.start(c.share_consumer_close_async, handle, millis("timeout", timeout))
         while not closed.is_done() and time.monotonic() < deadline:
-            with contextlib.suppress(errors.ClosedError):
+            with self.closing_step(), contextlib.suppress(errors.ClosedError):
                 _library.create("records", c.share_consumer_poll, handle, 0)
             await driver.until(closed.is_done, 0.05, self.reader.descriptor)  # in slices: a poll may take it over
-        self.stop(handle)
+        with self.closing_step():
+            self.stop(handle)
         self.reader.callbacks.run()
 
     def stop(self, handle: Handle) -> None:

@@ -82,12 +82,13 @@ def test_token_provider(caplog):
                 admin.list_topics()
 
         def slow():
-            time.sleep(1.5)  # longer than a closing client waits in one attempt
+            time.sleep(1.5)  # longer than one step of closing may wait
             return provider("")()
 
         with klamm.Consumer(member, oauth_bearer_token_callback=slow) as closing:
             closing.assign([("orders", 0)])
             closing.seek(("orders", 0), 7)
+        assert "has not returned" not in caplog.text  # each such failure would add a back-off
         with klamm.Admin(config, oauth_bearer_token_callback=provider("")) as admin:
             assert admin.list_consumer_group_offsets("parallel")["orders", 0].offset == 7
 
