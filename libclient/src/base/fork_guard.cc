@@ -9,37 +9,53 @@
 namespace klamm {
 namespace {
 
-constexpr unsigned kForking = 1;
-constexpr unsigned kOneGuard = 2;
-/// A read-write lock would not do: a child cannot reset it, and macOS has no timed form.
-constinit std::atomic<unsigned> forkState = 0;
+// A read-write lock would not do: a child cannot reset it, and macOS has no timed form.
+constinit std::atomic<int> pendingForks = 0;
+constinit std::atomic<int> guardedThreads = 0;
+constinit thread_local int forkGuardDepth = 0;
 
-/// Gives up in the end, because a lookup may hang, or another fork handler may need a lock of the waiting thread.
+/// Returns false if it gives up. A lookup may hang, or another fork handler may need a lock of the waiting thread.
 template <class Condition>
-void waitAroundFork(Condition isOver) noexcept {
+bool waitAroundFork(Condition isOver) noexcept {
   constexpr int kMaxMillis = 2000;
-  for (int i = 0; i < kMaxMillis && !isOver(); ++i) std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  for (int i = 0; i < kMaxMillis; ++i) {
+    if (isOver()) return true;
+    std::this_thread::sleep_for(std::chrono::milliseconds(1));
+  }
+  return false;
 }
 
 void awaitForkGuards() {
-  waitAroundFork([] {
-    unsigned idle = 0;
-    return forkState.compare_exchange_strong(idle, kForking);
-  });
+  ++pendingForks;  // first, so that overlapping guards cannot starve the fork
+  waitAroundFork([] { return guardedThreads == 0; });
+}
+
+void resetForkGuards() {
+  pendingForks = 0;
+  guardedThreads = forkGuardDepth > 0 ? 1 : 0;
 }
 
 /// Runs at load time, because the first guard could come too late for a fork that has already begun.
 [[gnu::constructor(101)]] void registerForkGuards() {
-  static_cast<void>(::pthread_atfork(awaitForkGuards, [] { forkState &= ~kForking; }, [] { forkState = 0; }));
+  static_cast<void>(::pthread_atfork(awaitForkGuards, [] { --pendingForks; }, resetForkGuards));
+}
+
+bool tryGuardThread() noexcept {
+  if (pendingForks > 0) return false;
+  ++guardedThreads;
+  if (pendingForks == 0) return true;
+  --guardedThreads;
+  return false;
 }
 
 }  // namespace
 
 ForkGuard::ForkGuard() noexcept {
-  forkState += kOneGuard;
-  waitAroundFork([] { return (forkState & kForking) == 0; });
+  if (forkGuardDepth++ == 0 && !waitAroundFork(tryGuardThread)) ++guardedThreads;
 }
 
-ForkGuard::~ForkGuard() { forkState -= kOneGuard; }
+ForkGuard::~ForkGuard() {
+  if (--forkGuardDepth == 0) --guardedThreads;
+}
 
 }  // namespace klamm

@@ -5,13 +5,14 @@
 #include <unistd.h>
 
 #include <atomic>
+#include <chrono>
 #include <thread>
 
 namespace klamm {
 namespace {
 
 /// Returns whether a forked child finds the flag set.
-bool isSetInChild(const std::atomic<bool>& flag) {
+bool isSetInChild(const auto& flag) {
   const pid_t child = ::fork();
   if (child == 0) ::_exit(flag ? 1 : 0);
   int status = 0;
@@ -32,6 +33,29 @@ TEST(ForkGuard, KeepsAChildFromInheritingAHeldLock) {
   while (!hasStarted) std::this_thread::yield();
   EXPECT_FALSE(isSetInChild(isLocked));
   holder.join();
+}
+
+TEST(ForkGuard, OverlappingGuardsDoNotStarveAFork) {
+  std::atomic<int> entries = 0;
+  std::atomic<int> locks = 0;
+  std::atomic<bool> isOver = false;
+  const auto holdUntilRelieved = [&] {
+    while (!isOver) {
+      const ForkGuard noFork;
+      ++locks;
+      const int entry = ++entries;
+      const auto limit = std::chrono::steady_clock::now() + std::chrono::milliseconds(100);
+      while (entries == entry && std::chrono::steady_clock::now() < limit) std::this_thread::yield();
+      --locks;
+    }
+  };
+  std::thread first(holdUntilRelieved);
+  std::thread second(holdUntilRelieved);
+  while (entries < 2) std::this_thread::yield();
+  EXPECT_FALSE(isSetInChild(locks));
+  isOver = true;
+  first.join();
+  second.join();
 }
 
 TEST(ForkGuard, DoesNotDelayAForkForever) {
