@@ -40,6 +40,8 @@ PACKAGES = {
     },
     "libklamm-c1": {
         "Section": "libs",
+        "Breaks": "libklamm1",  # had this library before version 0.2
+        "Replaces": "libklamm1",
         "Recommends": "libcurl4, libgssapi-krb5-2",
         "Multi-Arch": "same",
         "Description": "native client for Apache Kafka - C library\n"
