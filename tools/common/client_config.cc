@@ -17,6 +17,7 @@
 #include "client/librdkafka_keys.h"
 #include "client/routing.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "net/address.h"
 
@@ -186,7 +187,7 @@ Config adminConfig(const Arguments& arguments, PropertyMap properties, std::stri
 }
 
 std::string reasonOf(const KafkaException& error) {
-  return error.error().context().empty() ? error.what() : std::string(error.error().context());
+  return printable(error.error().context().empty() ? error.what() : std::string(error.error().context()));
 }
 
 void mergeOption(PropertyMap& properties, const Arguments& arguments, std::string_view option, std::string_view key,

@@ -100,11 +100,6 @@ std::size_t writeOutput(int descriptor, std::string_view text) noexcept {
 
 void sayRaw(std::string_view text) noexcept { static_cast<void>(writeAll(2, text)); }
 
-/// Messages quote names and errors that come from the cluster.
-std::string safeLine(std::string_view line) {
-  return (isTerminal(2) ? printableLines(line) : std::string(line)) + "\n";
-}
-
 }  // namespace
 
 void secureDescriptors() noexcept {
@@ -140,10 +135,11 @@ std::size_t terminalWidth() noexcept {
   return 100;
 }
 
-void say(std::string_view line) noexcept { sayRaw(safeLine(line)); }
+// Messages quote names and errors that come from the cluster. A log file may reach a terminal later.
+void say(std::string_view line) noexcept { sayRaw(printableLines(line) + "\n"); }
 
 void reportError(std::string_view line) noexcept {
-  sayRaw(styled("error:", usesColor(2) ? Style::Red : Style::Plain) + " " + safeLine(line));
+  sayRaw(styled("error:", usesColor(2) ? Style::Red : Style::Plain) + " " + printable(line) + "\n");
 }
 
 Progress::Progress(std::string_view verb, bool usesOutput)

@@ -8,6 +8,7 @@
 #include "client/stderr_log.h"
 #include "common/client_log.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "inspect/topic_reader.h"
 
@@ -19,11 +20,12 @@ void sayWarning(LogLevel level, std::string_view line) {
   static std::mutex mutex;
   static client::RepeatFilter filter;
   const std::lock_guard lock(mutex);
-  if (const std::string text = filter.pass(line, systemClock().now()); !text.empty()) say("warning: " + text);
+  if (const std::string text = filter.pass(line, systemClock().now()); !text.empty())
+    say("warning: " + printable(text));
 }
 
-/// A consumer that wakes up when all of its addresses have refused a connection. A client retries until its timeout,
-/// and only its log tells a refusal from a slow cluster. Threading: one thread.
+/// A consumer that wakes up when all of its addresses have refused a connection or seem to need a login. A client
+/// retries until its timeout, and only its log tells a refusal from a slow cluster. Threading: one thread.
 class RefusalProbe {
  public:
   explicit RefusalProbe(const Config& config)
@@ -34,20 +36,30 @@ class RefusalProbe {
     isClosing_ = true;
   }
 
+  /// Returns the client's advice to log in, or an empty string.
+  [[nodiscard]] std::string loginAdvice() {
+    const std::lock_guard lock(mutex_);
+    return loginAdvice_;
+  }
+
  private:
   void log(LogLevel level, std::string_view line) {
     const auto has = [text = lowerCase(line)](std::string_view part) { return text.find(part) != std::string::npos; };
     // Starting a broker does not help if the refusal comes from another address than the one that the user gave.
     const bool isElsewhere = has(" advertises ") || has(": proxy ") || has(": mapped to ");
-    if (!line.starts_with("cannot reach") || !has("connection refused") || isElsewhere) return sayWarning(level, line);
+    const bool isRefused = has("connection refused") && !isElsewhere;
+    const bool needsLogin = has("if the broker requires a login");
+    if (!line.starts_with("cannot reach") || !(isRefused || needsLogin)) return sayWarning(level, line);
     const std::lock_guard lock(mutex_);
-    refusals_.emplace(line);
+    if (needsLogin) loginAdvice_ = line;
+    refusals_.emplace(line.substr(0, line.find(": ")));
     if (refusals_.size() == addresses_ && !isClosing_) consumer.wakeup();
   }
 
   const std::size_t addresses_;
   std::mutex mutex_;
   std::set<std::string> refusals_;
+  std::string loginAdvice_;
   bool isClosing_ = false;
 
  public:
@@ -64,19 +76,28 @@ std::vector<std::string> topicAndWords(const Arguments& arguments) {
 
 TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout) {
   const Config config = configWithTimeout(properties, ClientKind::Consumer, timeout);
-  RefusalProbe probe(inspect::readerConfig(config, false));
-  try {
-    if (const std::size_t count = probe.consumer.partitionsFor(topic, timeout).size(); count > 0)
-      return {static_cast<std::int32_t>(count)};
-    const std::vector<std::string> topics = keyList(probe.consumer.listTopics(timeout));
-    return {0, didYouMean(topic, std::vector<std::string_view>(topics.begin(), topics.end()))};
-  } catch (const WakeupException&) {
-    throw std::runtime_error(
-        fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
-                    properties.at("bootstrap.servers")));
-  } catch (const TimeoutException&) {  // the warnings have given the cause
-    throw std::runtime_error(fmt::format("no response from {} within {:g} s", properties.at("bootstrap.servers"),
-                                         std::chrono::duration<double>(timeout).count()));
+  // A SASL listener only closes the connection, as a broker that is stopping does too. So once is not enough.
+  constexpr int kLoginAttempts = 3;
+  for (int attempt = 1;; ++attempt) {
+    RefusalProbe probe(inspect::readerConfig(config, false));
+    try {
+      if (const std::size_t count = probe.consumer.partitionsFor(topic, timeout).size(); count > 0)
+        return {static_cast<std::int32_t>(count)};
+      const std::vector<std::string> topics = keyList(probe.consumer.listTopics(timeout));
+      return {0, didYouMean(topic, std::vector<std::string_view>(topics.begin(), topics.end()))};
+    } catch (const WakeupException&) {
+      if (const std::string advice = probe.loginAdvice(); !advice.empty()) {
+        if (attempt < kLoginAttempts) continue;
+        throw std::runtime_error(advice);
+      }
+      throw std::runtime_error(
+          fmt::format("cannot reach {}: connection refused. Start a broker there, or name one with -b",
+                      properties.at("bootstrap.servers")));
+    } catch (const TimeoutException&) {  // the warnings have given the cause
+      if (const std::string advice = probe.loginAdvice(); !advice.empty()) throw std::runtime_error(advice);
+      throw std::runtime_error(fmt::format("no response from {} within {:g} s", properties.at("bootstrap.servers"),
+                                           std::chrono::duration<double>(timeout).count()));
+    }
   }
 }
 

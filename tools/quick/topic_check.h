@@ -16,8 +16,8 @@ struct TopicCheck {
   std::string suggestion = {};  ///< ". Did you mean orders?", or empty
 };
 
-/// Never creates the topic. Throws at once if every bootstrap address refuses connections, and otherwise waits for up
-/// to `timeout`.
+/// Never creates the topic. Throws at once if every bootstrap address refuses connections or needs a login, and
+/// otherwise waits for up to `timeout`.
 [[nodiscard]] TopicCheck checkTopic(const PropertyMap& properties, const std::string& topic, Millis timeout);
 
 /// Like clientConfig(), but a request to a silent node fails early enough to try others within `timeout`. The client's

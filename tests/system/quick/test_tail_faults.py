@@ -43,10 +43,12 @@ class TailFaultsTest(RecordCommandTest):
     def test_a_slow_cluster_with_a_login_and_one_dead_address(self):
         self.start_cluster("-n", "1", "--user", "admin:secret", "--tls")
         addresses = f"127.0.0.1:{reserve_ports(1)[0]},{self.cluster['bootstrap']}"
-        self.connection = ["-b", addresses, "-F", self.cluster["clients"][0], "--timeout", "60"]
+        self.connection = ["-b", addresses, "-F", self.cluster["clients"][0], "--timeout", "1h"]
         self.send("orders", "tea")
         wrong = 'org.apache.kafka.common.security.scram.ScramLoginModule required username="admin" password="x";'
         self.assert_fails("error: .*cannot log in", "tail", "orders", "-X", f"sasl.jaas.config={wrong}")
+        for name in ("tail", "send"):
+            self.assert_fails("error: .*requires a login", name, "orders", "-X", "security.protocol=SSL")
         self.fault("delay clients 1 150ms")
         self.assertEqual(self.tail("orders"), b"tea\n")
 

@@ -8,6 +8,7 @@
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/acls/selection.h"
@@ -158,7 +159,7 @@ int runAcls(const Arguments& arguments) {
   try {
     runAclAction(admin, arguments);
   } catch (const KafkaException& error) {
-    throw ToolError(fmt::format("Error while executing ACL command: {}", error.what()));
+    throw ToolError(fmt::format("Error while executing ACL command: {}", printable(error.what())));
   }
   return 0;
 }

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 #include <klamm/share_consumer.h>
 
+#include "common/styled_text.h"
 #include "kafka/console/console_reading.h"
 
 namespace klamm::tools {
@@ -38,7 +39,7 @@ void warnIfUnacknowledged(const AcknowledgedOffsets& offsets, const Error& error
   if (!error) return;
   for (const auto& [partition, list] : offsets)
     say(fmt::format("Warning: {} records of {} may be delivered again: {}", list.size(), partition.toString(),
-                    error.message()));
+                    printable(error.message())));
 }
 
 int runConsoleShareConsumer(const Arguments& arguments) {

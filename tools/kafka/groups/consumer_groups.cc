@@ -7,6 +7,7 @@
 #include <set>
 
 #include "common/name_pattern.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "kafka/groups/group_tool.h"
 #include "kafka/groups/partitions.h"
@@ -163,7 +164,7 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
           admin.describeTopics({topic}, {.timeout = timeoutOption(arguments)}).values.at(topic).get();
       for (const auto& partition : described.partitions) partitions.push_back({topic, partition.partition});
     } catch (const KafkaException& error) {
-      table.add({topic, "-", fmt::format("Error: {}", error.what())});
+      table.add({topic, "-", fmt::format("Error: {}", printable(error.what()))});
       fine = false;
     }
   }
@@ -174,7 +175,7 @@ bool deleteOffsets(Admin& admin, const Arguments& arguments) {
       try {
         result.get();
       } catch (const KafkaException& error) {
-        status = fmt::format("Error: {}", error.what());
+        status = fmt::format("Error: {}", printable(error.what()));
         fine = false;
       }
       table.add({partition.topic, std::to_string(partition.partition), status});
@@ -213,7 +214,7 @@ int runConsumerGroups(const Arguments& arguments) {
     else
       fine = resetOffsets(admin, arguments);
   } catch (const KafkaException& error) {
-    say(fmt::format("\nError: Executing consumer group command failed due to {}", error.what()));
+    say(fmt::format("\nError: Executing consumer group command failed due to {}", printable(error.what())));
     return 1;
   }
   return fine ? 0 : 1;

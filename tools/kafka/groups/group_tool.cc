@@ -7,6 +7,7 @@
 
 #include "base/text.h"
 #include "common/client_config.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {
@@ -91,7 +92,7 @@ bool reportDeletions(std::string_view kind, const AdminResult<std::string, void>
       result.get();
       deleted.push_back("'" + name + "'");
     } catch (const KafkaException& error) {
-      failures[name] = error.what();
+      failures[name] = printable(error.what());
     }
   }
   if (failures.empty()) {

@@ -5,6 +5,7 @@
 #include <algorithm>
 
 #include "common/client_config.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "kafka/groups/group_tool.h"
 #include "kafka/groups/reset.h"
@@ -88,7 +89,7 @@ class ShareGroupsTool {
                           : "\n" + shareOffsetsTable(group, offsets, arguments_.has("verbose")));
     bool fine = true;
     for (const auto& [partition, info] : offsets) {
-      if (info.error) say("Error: " + info.error.message());
+      if (info.error) say("Error: " + printable(info.error.message()));
       fine &= !info.error;
     }
     return fine;
@@ -140,7 +141,7 @@ int runShareGroups(const Arguments& arguments) {
   try {
     return tool.run() ? 0 : 1;
   } catch (const KafkaException& error) {
-    say(fmt::format("\nError: Executing share group command failed due to {}", error.what()));
+    say(fmt::format("\nError: Executing share group command failed due to {}", printable(error.what())));
     return 1;
   }
 }

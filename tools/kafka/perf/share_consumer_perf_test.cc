@@ -7,6 +7,7 @@
 #include <future>
 
 #include "common/close_consumer.h"
+#include "common/styled_text.h"
 #include "kafka/perf/print_metrics.h"
 #include "kafka/perf/reading.h"
 
@@ -102,7 +103,8 @@ class SharePerfTest {
   void finish(Member& member) {
     for (const auto& [partition, error] : member.consumer.commitSync(kTimeoutAfterSignal))
       if (error)
-        say(fmt::format("Warning: cannot accept the last records of {}: {}", partition.toString(), error.message()));
+        say(fmt::format("Warning: cannot accept the last records of {}: {}", partition.toString(),
+                        printable(error.message())));
     if (!closeConsumer(member.consumer, stop_)) hasFailed_ = true;
   }
 

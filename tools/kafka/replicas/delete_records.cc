@@ -5,6 +5,7 @@
 
 #include "common/client_config.h"
 #include "common/java_text.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/replicas/json.h"
@@ -34,7 +35,7 @@ int runDeleteRecords(const Arguments& arguments) {
     } catch (const KafkaException& error) {
       ++failures;
       print(fmt::format("partition: {}\terror: {}: {}\n", partition.toString(), javaClassOf(error.error().code()),
-                        error.what()));
+                        printable(error.what())));
     }
   }
   if (failures > 0) throw ToolError(fmt::format("The records of {} partition(s) could not be deleted", failures));

@@ -9,6 +9,7 @@
 #include "common/client_config.h"
 #include "common/java_text.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/replicas/json.h"
@@ -65,7 +66,7 @@ void report(ElectionType type, const std::map<TopicPartition, Error>& results) {
       unchanged.push_back(partition);
     else
       failures.push_back(fmt::format("{}: {}: {}", partition.toString(), javaClassOf(error.code()),
-                                     error.context().empty() ? error.message() : error.context()));
+                                     printable(error.context().empty() ? error.message() : error.context())));
   }
   if (!elected.empty())
     print(fmt::format("Successfully completed leader election ({}) for partitions {}\n", electionName(type),

@@ -8,6 +8,7 @@
 
 #include "common/client_config.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/replicas/json.h"
@@ -126,7 +127,7 @@ std::vector<std::string> tryLogDirMoves(Admin& admin, ReplicaLogDirs& pending) {
     } catch (const ReplicaNotAvailableException&) {
       waiting.push_back(replicaName(replica));
     } catch (const KafkaException& error) {
-      throw ToolError(fmt::format("Failed to alter dir for {}: {}", replicaName(replica), error.what()));
+      throw ToolError(fmt::format("Failed to alter dir for {}: {}", replicaName(replica), printable(error.what())));
     }
   }
   return waiting;

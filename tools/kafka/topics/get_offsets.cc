@@ -9,6 +9,7 @@
 #include "common/client_config.h"
 #include "common/lists.h"
 #include "common/name_pattern.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 
@@ -127,7 +128,7 @@ int runGetOffsets(const Arguments& arguments) {
         lines[partition.toString()] = fmt::format("{}:{}:{}\n", partition.topic, partition.partition, offset);
     } catch (const KafkaException& error) {
       say(fmt::format("Skip getting offsets for topic-partition {} due to error: {}", partition.toString(),
-                      error.what()));
+                      printable(error.what())));
       exitCode = 1;
     }
   }

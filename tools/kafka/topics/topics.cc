@@ -9,6 +9,7 @@
 #include "base/text.h"
 #include "common/client_config.h"
 #include "common/name_pattern.h"
+#include "common/styled_text.h"
 #include "common/terminal.h"
 #include "common/tools.h"
 #include "kafka/topics/describe.h"
@@ -213,7 +214,7 @@ int runTopics(const Arguments& arguments) {
     else
       describeTopics(admin, arguments, matchingTopics(admin, arguments));
   } catch (const KafkaException& error) {
-    throw topicError(error.what());
+    throw topicError(printable(error.what()));
   }
   return 0;
 }

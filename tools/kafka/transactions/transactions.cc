@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "common/client_config.h"
 #include "common/lists.h"
+#include "common/styled_text.h"
 #include "common/table.h"
 #include "common/terminal.h"
 #include "common/tools.h"
@@ -65,7 +66,7 @@ auto attempt(const std::string& action, Function call) {
   try {
     return call();
   } catch (const KafkaException& error) {
-    throw ToolError(fmt::format("Failed to {}: {}", action, error.what()));
+    throw ToolError(fmt::format("Failed to {}: {}", action, printable(error.what())));
   }
 }
 
