@@ -7,6 +7,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/config_spec.h"
 #include "base/text.h"
 
 namespace klamm::tools {
@@ -49,6 +50,8 @@ std::vector<std::string>::iterator spellOutOptions(const Command& command, std::
   auto word = words.begin();
   for (; word != words.end() && *word != "--"; ++word) {
     if (word->size() < 2 || !word->starts_with('-')) continue;
+    if (!command.countOption.empty() && word->find_first_not_of("0123456789", 1) == std::string::npos)
+      *word = fmt::format("--{}={}", command.countOption, word->substr(1));
     if (std::ranges::count(command.options, (*word)[1], &Option::letter) > 0 &&
         parseDecimal<std::uint64_t>(word->substr(2)))
       word->insert(2, 1, '=');
@@ -231,12 +234,8 @@ std::string helpText(const Command& command, std::string_view calledAs, std::siz
   return text;
 }
 
-std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates) {
-  return nearestWord(word, candidates, std::max<std::size_t>(2, word.size() / 3));
-}
-
 std::string didYouMean(std::string_view word, std::span<const std::string_view> candidates, std::string_view prefix) {
-  const std::string_view guess = nearest(word, candidates);
+  const std::string_view guess = nearestKey(word, candidates);
   return guess.empty() ? "" : fmt::format(". Did you mean {}{}?", prefix, guess);
 }
 

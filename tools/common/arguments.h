@@ -71,9 +71,10 @@ struct Command {
   std::string_view examples = {};  ///< lines, each ending in \n
   std::span<const Option> options = {};
   std::span<const RetiredOption> retired = {};
-  bool takesWords = false;           ///< accepts positional arguments
-  std::span<const Verb> verbs = {};  ///< the first word is one of these
-  bool helpsIfEmpty = false;         ///< prints the help if there are no arguments
+  bool takesWords = false;            ///< accepts positional arguments
+  std::span<const Verb> verbs = {};   ///< the first word is one of these
+  bool helpsIfEmpty = false;          ///< prints the help if there are no arguments
+  std::string_view countOption = {};  ///< the option that "-5" sets to 5
   /// Returns the exit code. Throws UsageError for a bad command line, and another exception for a failure.
   int (*run)(const Arguments& arguments) = nullptr;
   /// Replaces `run` in a command that passes its words on to another command or program.
@@ -133,8 +134,6 @@ void checkVerb(const Command& command, const Arguments& arguments);
 /// Returns the --help text, wrapped at `width` columns.
 [[nodiscard]] std::string helpText(const Command& command, std::string_view calledAs, std::size_t width);
 
-/// Returns the candidate that the user most likely meant by `word`, or an empty string if none is close.
-[[nodiscard]] std::string_view nearest(std::string_view word, std::span<const std::string_view> candidates);
 /// Returns ". Did you mean NEAREST?", with `prefix` before that word, or an empty string if no candidate is close.
 [[nodiscard]] std::string didYouMean(std::string_view word, std::span<const std::string_view> candidates,
                                      std::string_view prefix = "");

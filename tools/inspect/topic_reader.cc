@@ -81,7 +81,7 @@ class OffsetLookup {
 /// The lookups for the partitions of one leader.
 struct LeaderLookups {
   TopicPartitions partitions;
-  OffsetLookup begin, highWatermark, lastStable, since;
+  OffsetLookup begin, highWatermark, lastStable, since, until;
 
   /// Starts the next lookups, waits briefly, and returns true when all have succeeded. The order matters while
   /// producers write: a later high watermark would suggest an open transaction, and a later end would skip records
@@ -93,11 +93,11 @@ struct LeaderLookups {
       reader.consumer(false).endOffsetsAsync(partitions, highWatermark.callback(), timeout);
       return false;
     }
-    for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since}) {
+    for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) {
       if (!lookup->wait(Millis(5))) return false;
       if (!lookup->error()) continue;
       if (!lookup->error().retriable()) throwError(lookup->error());
-      begin = highWatermark = lastStable = since = {};
+      begin = highWatermark = lastStable = since = until = {};
       return false;
     }
     if (search.isReadCommitted && !lastStable.isStarted()) {
@@ -105,11 +105,15 @@ struct LeaderLookups {
       return false;
     }
     const auto hasCursor = [&](const TopicPartition& one) { return search.from.contains(one.partition); };
-    if (!search.since || since.isStarted() || std::all_of(partitions.begin(), partitions.end(), hasCursor)) return true;
-    ViewConsumer::Offsets times;
-    for (const TopicPartition& one : partitions) times[one] = std::max<std::int64_t>(*search.since, 0);
-    consumer.offsetsForTimesAsync(times, since.callback(), timeout);
-    return false;
+    const auto starts = [&](OffsetLookup& lookup, std::optional<std::int64_t> time) {
+      if (!time || lookup.isStarted()) return false;
+      ViewConsumer::Offsets times;
+      for (const TopicPartition& one : partitions) times[one] = std::max<std::int64_t>(*time, 0);
+      consumer.offsetsForTimesAsync(times, lookup.callback(), timeout);
+      return true;
+    };
+    if (starts(until, search.until)) return false;
+    return std::all_of(partitions.begin(), partitions.end(), hasCursor) || !starts(since, search.since);
   }
 
   void addTo(ReadPlan& plan, const Search& search) const {
@@ -117,13 +121,14 @@ struct LeaderLookups {
       const std::int32_t partition = partitions[i].partition;
       const std::int64_t first = std::max<std::int64_t>(begin.offsetOr(i, 0), 0);
       const std::int64_t watermark = highWatermark.offsetOr(i, 0);
-      const std::int64_t end = std::max(first, lastStable.offsetOr(i, watermark));
+      const std::int64_t stable = std::max(first, lastStable.offsetOr(i, watermark));
+      const std::int64_t end = std::clamp(until.offsetOr(i, stable), first, stable);
       const auto cursor = search.from.find(partition);
       const std::int64_t start =
           std::clamp(cursor != search.from.end() ? cursor->second : since.offsetOr(i, search.isBackward ? end : first),
                      first, end);
       plan.ranges[partition] = search.isBackward ? OffsetRange{first, start} : OffsetRange{start, end};
-      if (end < watermark) plan.unstable[partition] = {end, watermark};
+      if (end == stable && end < watermark) plan.unstable[partition] = {end, watermark};
     }
   }
 };

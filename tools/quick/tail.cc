@@ -25,6 +25,8 @@ namespace klamm::tools {
 namespace {
 
 constexpr std::chrono::seconds kTailTimeout{20};
+/// How long -f waits after --until for records that are still on their way.
+constexpr std::int64_t kLateMillis = 1000;
 
 constexpr Option kTailOptions[] = {
     kQuickBootstrap,
@@ -33,13 +35,16 @@ constexpr Option kTailOptions[] = {
     kTopicOption,
     {"records", Takes::Value, "N",
      "Print the last N records of the whole topic (default 10). With --from-beginning, --since or --offset, stop after "
-     "N records.",
+     "N records. -5 is short for -n 5.",
      'n'},
     {"follow", Takes::Nothing, "", "Keep printing new records until Ctrl-C.", 'f'},
     {"from-beginning", Takes::Nothing, "", "Start at the first record."},
     {"since", Takes::Value, "TIME",
      "Start this long ago (30s, 10m, 2h, 7d), at a date or time (2026-03-01, 2026-03-01T12:00:00+01:00; UTC by "
      "default), or at milliseconds since 1970."},
+    {"until", Takes::Value, "TIME",
+     "End each partition before its first record with this time or later. Takes the same forms as --since. With -f, "
+     "exit when that time has passed."},
     {"offset", Takes::Value, "OFFSET", "Start at this offset of each partition.", 'o'},
     {"partition", Takes::Value, "NUMBER", "Read only this partition.", 'p'},
     {"key", Takes::Value, "KEY", "Print only records with exactly this key.", 'k'},
@@ -58,17 +63,20 @@ constexpr Option kTailOptions[] = {
     {"timeout", Takes::Value, "DURATION", "Give up on a node or registry that is silent for this long (default 20s)."},
 };
 
-std::int64_t parseSince(const std::string& text) {
+std::optional<std::int64_t> timeOption(const Arguments& arguments, std::string_view option) {
+  if (!arguments.has(option)) return std::nullopt;
+  const std::string text = arguments.required(option);
   if (const auto age = parseShortDuration(text)) return systemClock().wallMillis() - age->count();
   if (const auto millis = parseDecimal<std::int64_t>(text); millis && *millis >= 0) {
     constexpr std::int64_t kYear1973 = 100'000'000'000;
-    if (*millis == 0 || *millis >= kYear1973) return *millis;
-    throw UsageError("--since: give an age a unit, as in 10m, and give a Unix time in milliseconds");
+    if (*millis == 0 || *millis >= kYear1973) return millis;
+    throw UsageError(fmt::format("--{}: give an age a unit, as in 10m, and give a Unix time in milliseconds", option));
   }
   std::string time = text.size() == 10 ? text + "T00:00:00" : text.size() == 16 ? text + ":00" : text;
   std::ranges::replace(time, ' ', 'T');
-  if (const auto millis = parseDateTime(time)) return *millis;
-  throw UsageError("--since: '" + text + "' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z");
+  if (const auto millis = parseDateTime(time)) return millis;
+  throw UsageError(
+      fmt::format("--{}: '{}' is not an age such as 10m, or a time such as 2026-03-01T12:00:00Z", option, text));
 }
 
 inspect::Search tailSearch(const Arguments& arguments, const Config& config, schemas::Decoder* decoder) {
@@ -81,10 +89,15 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
   for (const char* option : {"records", "offset"})
     if (arguments.int64(option).value_or(0) < 0)
       throw UsageError(fmt::format("--{} must be 0 or more; for the last N records, use -n N", option));
+  const auto since = timeOption(arguments, "since");
+  const auto until = timeOption(arguments, "until");
+  if (until && since > until)
+    throw UsageError("--until is before --since. An age counts back from now, as in --since 2h --until 1h");
   return {.topic = words.front(),
           .partition = arguments.int32("partition"),
           .isBackward = starts == 0,
-          .since = arguments.has("since") ? std::optional(parseSince(arguments.required("since"))) : std::nullopt,
+          .since = since,
+          .until = until,
           .isReadCommitted = config.get(klamm::config::isolationLevel, ClientKind::Consumer) == "read_committed",
           .key = arguments.text("key"),
           .text = arguments.textOr("grep", ""),
@@ -166,7 +179,7 @@ class TopicTail {
       if (start.contains(partition) && start[partition] > offset)
         say(fmt::format("Partition {} starts at offset {}; earlier records were deleted.", partition,
                         start[partition]));
-    const bool follows = arguments.has("follow");
+    const bool follows = arguments.has("follow") && !isOver(startedAt);
     // Printing the last records can block for any time, and `start` means nothing in a recreated topic.
     std::optional<Admin> admin;
     if (follows && search_.isBackward) admin.emplace(configWithTimeout(properties, ClientKind::Admin, search_.timeout));
@@ -177,15 +190,13 @@ class TopicTail {
       stream(plan);
     flush();
     if (output_.failed()) return 0;
-    for (const std::string& note : plan.failureNotes()) reportError(note);
-    for (const std::string& note : plan.transactionNotes()) say(note);
-    if (!plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
+    reportGaps(plan);
     if (!id.empty() && topicId(*admin) != id)
       for (auto& [partition, offset] : start) offset = 0;
     admin.reset();
-    if (follows) follow(Follower(streamConfig_, search_, start, topic.partitions, startedAt));
+    if (follows) follow(start, topic.partitions, startedAt);
     if (!follows && !hasPrinted_ && plan.failures.empty() && isTerminal(1)) say("No records found.");
-    return plan.failures.empty() && !hasGap_ ? 0 : 1;
+    return hasGap_ ? 1 : 0;
   }
 
   void flush() {
@@ -201,6 +212,7 @@ class TopicTail {
   static constexpr std::size_t kFlushRecords = 4096;  ///< so that a rare match does not wait for the end of the topic
 
   [[nodiscard]] bool wantsMore() const { return remaining_ > 0 && !output_.failed(); }
+  [[nodiscard]] bool isOver(std::int64_t now) const { return search_.until && now - kLateMillis >= *search_.until; }
 
   template <class Record>
   void add(const Record& record) {
@@ -258,11 +270,38 @@ class TopicTail {
     }
   }
 
-  void follow(Follower follower) {
-    for (; wantsMore() && !isOutputClosed(); flush()) {
-      if (decoder_) decoder_->expectNewRecords();
-      follower.poll([this](const auto& one) { return take(one); });
+  void reportGaps(const inspect::ReadPlan& plan) {
+    if (!plan.failures.empty()) hasGap_ = true;
+    for (const std::string& note : plan.failureNotes()) reportError(note);
+    for (const std::string& note : plan.transactionNotes()) say(note);
+    if (!plan.unstable.empty()) say("To read past it, add --isolation-level read_uncommitted.");
+  }
+
+  void follow(const inspect::Cursor& start, std::int32_t partitions, std::int64_t startedAt) {
+    inspect::Search rest = search_;
+    if (std::exchange(rest.isBackward, false)) {
+      rest.from = start;
+      rest.since = startedAt;
     }
+    std::set<std::int32_t> ended;
+    const auto takeUntil = [&](const inspect::RecordView& record) {
+      if (!search_.until) return take(record);
+      if (record.timestamp >= *search_.until) ended.insert(record.partition);
+      rest.from[record.partition] = record.offset + 1;
+      return ended.contains(record.partition) || take(record);
+    };
+    for (Follower follower(streamConfig_, search_, start, partitions, startedAt); !isOver(systemClock().wallMillis());
+         flush()) {
+      if (!wantsMore() || isOutputClosed()) return;
+      if (decoder_) decoder_->expectNewRecords();
+      follower.poll(takeUntil);
+    }
+    // The follower may still lag when the time has passed.
+    inspect::ReadPlan plan = streams_.plan(rest, {search_.timeout});
+    if (decoder_) decoder_->expectNewRecords();
+    stream(plan);
+    flush();
+    reportGaps(plan);
   }
 
   /// If the records do not fit on one page, the pages only find where they begin.
@@ -330,15 +369,17 @@ int runTail(const Arguments& arguments) {
 
 extern const Command kTailCommand = {
     .summary = "Prints the last records of a topic. Joins no group and creates no topic.",
-    .usage = "TOPIC [-n N] [-f] [options]",
+    .usage = "TOPIC [-N | -n N] [-f] [options]",
     .examples =
-        "  klamm tail orders -n 20 -f\n"
+        "  klamm tail orders -20 -f\n"
+        "  klamm tail orders --since 2h --until 1h\n"
         "  klamm tail orders --since 10m --key k1 --json | jq .value\n"
         "  klamm tail orders -p 2 --offset 4711 -n 1 --format '%p:%o %k %s\\n'\n"
         "  klamm tail orders --registry http://localhost:8081 --grep tea\n"
         "  klamm tail orders --from-beginning --raw --json | klamm send copy --json\n",
     .options = kTailOptions,
     .takesWords = true,
+    .countOption = "records",
     .run = runTail};
 
 }  // namespace klamm::tools

@@ -162,7 +162,18 @@ std::string_view configTypeName(ConfigType type) noexcept {
 }
 
 std::string_view nearestKey(std::string_view key, std::span<const std::string_view> known) {
-  return nearestWord(key, known, std::max<std::size_t>(2, key.size() / 4));
+  // The case, the kind of separator and a forgotten unit do not count as typos.
+  const auto plainOf = [](std::string_view name) {
+    std::string plain = lowerCase(name);
+    std::replace_if(plain.begin(), plain.end(), [](char c) { return c == '_' || c == '-'; }, '.');
+    if (plain.ends_with(".ms")) plain.resize(plain.size() - 3);
+    return plain;
+  };
+  const std::string word = plainOf(key);
+  for (const std::string_view name : known)
+    if (plainOf(name) == word) return name;
+  // More edits reach other words: "offers" is 2 from "orders", and "orders.created" is 3 from "orders.updated".
+  return nearestWord(key, known, key.size() < 3 ? 0 : key.size() < 8 ? 1 : 2);
 }
 
 }  // namespace klamm

@@ -1,5 +1,6 @@
 // Passes the input's lines to every tool as arguments, and to the console producer as records.
 
+#include "base/config_spec.h"
 #include "base/time_text.h"
 #include "catalogue.h"
 #include "common/line_reader.h"
@@ -46,7 +47,7 @@ void checkWord(const std::string& word) {
   static_cast<void>(parseDateTime(word, AfterPoint::Milliseconds));
   mayRefuse([&] { static_cast<void>(parseTopicPartitions(word)); });
   const std::string_view names[] = {"topics", "console-producer", "consumer-groups"};
-  const std::string_view guess = nearest(word, names);
+  const std::string_view guess = nearestKey(word, names);
   fuzz::demand(guess.empty() || std::find(std::begin(names), std::end(names), guess) != std::end(names),
                "the suggestion is not one of the candidates");
 }

@@ -83,6 +83,8 @@ class TailTest(RecordCommandTest):
             (["--since", "1h"], ["-o", "beginning"]),
             (["--since", "0s"], ["-o", "end"]),
             ([], ["-o", -10]),
+            (["-25"], ["-o", -25]),
+            (["--from-beginning", "--until", in_berlin], ["-o", "beginning", "-o", f"e@{since}"]),
             (["--offset", 17, "-n3"], ["-o", 17, "-c", 3]),
             (["--since", since], ["-o", f"s@{since}"]),
             (["--since", in_berlin], ["-o", f"s@{since}"]),
@@ -90,6 +92,32 @@ class TailTest(RecordCommandTest):
             with self.subTest(ours):
                 expected = self.kcat(topic, "-p", 1, "-f", "%t " + FIELDS, *theirs)
                 self.assert_same_lines(expected, self.tail(topic, "-p", 1, "--format", "%t " + FIELDS, *ours))
+
+    def test_until_ends_each_partition_where_since_starts(self):
+        base = int(time.time() * 1000) - 60_000
+        topic = self.topic(2, [{"partition": 0, "timestamp": base + n, "value": str(n)} for n in (1, 3, 2, 5, 4, 6)])
+        for options, expected in (
+            (["--until", base + 5], b"132"),
+            (["--since", base + 5], b"546"),
+            (["--until", base + 5, "-2", "-f"], b"32"),
+            (["--since", base + 3, "--until", base + 6], b"3254"),
+            (["--until", "1h"], b""),
+            (["--until", "2999-01-01", "-2"], b"46"),
+        ):
+            self.assertEqual(self.tail(topic, "--format", "%s", *options), expected, options)
+        self.assert_fails("--until is before --since", "tail", topic, "--since", "1h", "--until", "2h")
+
+    def test_following_catches_up_and_ends_after_until(self):
+        lines = b"".join(b"%0100d\n" % number for number in range(5000))
+        topic = self.topic()
+        self.send(topic, data=lines)
+        until = int(time.time() * 1000) + 500
+        self.send(topic, "--json", data=json_lines({"timestamp": at, "value": "late"} for at in (until, until - 1)))
+        options = [topic, "--from-beginning", "-f", "--until", until]
+        blocked = self.start_tail(*options, stdout=subprocess.PIPE)  # until the other one has ended
+        self.assert_same_lines(lines, self.tail(*options))
+        self.assertGreater(time.time() * 1000, until)
+        self.assert_same_lines(lines, blocked.communicate(timeout=60)[0])
 
     def test_the_last_records_are_the_newest_of_the_whole_topic_and_jq_reads_them(self):
         records = list(varied_records(500))
@@ -145,6 +173,9 @@ class TailTest(RecordCommandTest):
             self.assertRegex(self.on_terminal(*args, NO_COLOR="1"), r"\A[ -~é\n]+\Z")
         self.assertEqual(self.jq(".value", self.on_terminal(topic, "--json").encode()), ["tea", None, HOSTILE])
         self.assertEqual(self.tail(topic, "-n", 1), HOSTILE.encode() + b"\n")
+        # The broker quotes the name in its error.
+        create = ["topics", "--create", "--topic", "t", "--config", f"a{HOSTILE}=1"]
+        self.assert_fails(r"\A[ -~]+title[ -~]+\n\Z", *create)
         text, colours = re.subn("\x1b\\[\\d+m", "", self.on_terminal(topic, "--grep", "tea|longer"))
         self.assertGreater(colours, 0)
         self.assertRegex(text, r"\A\S+Z  0:0  é       tea\n\S+Z  0:1  longer  \(null\)\n\Z")

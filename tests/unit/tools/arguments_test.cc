@@ -110,11 +110,13 @@ TEST(Arguments, HelpShowsEveryOptionWithinTheWidth) {
   EXPECT_NE(text.find("Examples:\n  test --topic x\n"), std::string::npos);
 }
 
-TEST(Nearest, FindsSmallTyposOnly) {
-  const std::string_view names[] = {"topics", "console-producer", "console-consumer"};
-  EXPECT_EQ(nearest("topcs", names), "topics");
-  EXPECT_EQ(nearest("console-consumr", names), "console-consumer");
-  EXPECT_EQ(nearest("xyz", names), "");
+TEST(DidYouMean, SuggestsOnlySimilarNames) {
+  const std::string_view names[] = {"ab", "lag", "orders", "payments-created", "max.poll.interval.ms"};
+  for (const char* typo : {"order", "odrers", "ORDERS"}) EXPECT_EQ(didYouMean(typo, names), ". Did you mean orders?");
+  for (const char* typo : {"max.pol.intervall.ms", "max_poll_interval_ms", "max.poll.interval"})
+    EXPECT_EQ(didYouMean(typo, names), ". Did you mean max.poll.interval.ms?");
+  for (const char* other : {"", "a", "xy", "ls", "offers", "payments-updated", "max.idle.interval.ms"})
+    EXPECT_EQ(didYouMean(other, names), "") << other;
 }
 
 TEST(ParsePairs, SplitsAtTheFirstEqualsSign) {
