@@ -18,7 +18,10 @@ constexpr Millis kLongestGap{10'000};
 std::string spanText(Duration span) {
   const auto seconds = std::chrono::duration_cast<std::chrono::seconds>(span).count();
   if (seconds < 1) return "less than 1 s";
-  return seconds < 120 ? fmt::format("{} s", seconds) : fmt::format("{} min", seconds / 60);
+  if (seconds < 120) return fmt::format("{} s", seconds);
+  const auto minutes = seconds / 60, hours = minutes / 60;
+  if (minutes < 120) return fmt::format("{} min", minutes);
+  return hours < 48 ? fmt::format("{} h", hours) : fmt::format("{} days", hours / 24);
 }
 
 std::string firstFew(TopicPartitions partitions) {
@@ -36,9 +39,8 @@ void addOffsets(MaybeOffset& sum, MaybeOffset part) {
   if (!sum || !part || __builtin_add_overflow(*sum, *part, &*sum)) sum.reset();
 }
 
-void addRate(std::optional<double>& rate, MaybeOffset records, Duration elapsed) {
-  if (records && elapsed > Duration())
-    rate = rate.value_or(0) + static_cast<double>(*records) / std::chrono::duration<double>(elapsed).count();
+void addKnown(std::optional<double>& sum, MaybeOffset records) {
+  if (records) sum = sum.value_or(0) + static_cast<double>(*records);
 }
 
 Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> minIsr,
@@ -54,18 +56,20 @@ Health healthOf(const PartitionStatus& partition, std::optional<std::int32_t> mi
 
 bool isSameTopic(const TopicStatus* a, const TopicStatus* b) { return a != nullptr && b != nullptr && a->id == b->id; }
 
-void completeTopic(TopicStatus& topic, const TopicStatus* before, Duration elapsed,
-                   const std::vector<NodeStatus>& nodes) {
+/// Returns the number of new records.
+std::optional<double> completeTopic(TopicStatus& topic, const TopicStatus* before,
+                                    const std::vector<NodeStatus>& nodes) {
   const std::size_t comparable = isSameTopic(&topic, before) ? before->partitions.size() : 0;
+  std::optional<double> added;
   topic.records = 0;
   for (std::size_t i = 0; i < topic.partitions.size(); ++i) {
     PartitionStatus& partition = topic.partitions[i];
     partition.health = healthOf(partition, topic.minIsr, nodes);
     topic.health = std::max(topic.health, partition.health);
     addOffsets(topic.records, advance(partition.logStartOffset, partition.highWatermark));
-    if (i < comparable)
-      addRate(topic.rate, advance(before->partitions[i].highWatermark, partition.highWatermark), elapsed);
+    if (i < comparable) addKnown(added, advance(before->partitions[i].highWatermark, partition.highWatermark));
   }
+  return added;
 }
 
 void completeLag(GroupStatus& group, const Snapshot& snapshot) {
@@ -173,10 +177,22 @@ void explainPartitions(GroupStatus& group, const Snapshot& snapshot, const Snaps
 
 }  // namespace
 
+/// Starts over if `records` is unknown, as after an outage or for a recreated topic.
+std::optional<double> Analysis::rateOf(std::optional<RateMeter>& meter, std::optional<double> records,
+                                       Duration shortestFirstStep, TimePoint now) const {
+  if (!records || now <= previousAt_) {
+    meter.reset();
+    return std::nullopt;
+  }
+  if (!meter) meter.emplace(previousAt_, shortestFirstStep);
+  return meter->add(*records, now);
+}
+
 /// Sets a group's rate, and returns since when its conditions have held.
 Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now) {
   Since& known = since_[group.id];
-  Since since;
+  Since since{.meter = std::move(known.meter)};
+  std::optional<double> finished;
   if (group.isRebalancing())
     since.rebalancing = now - previousAt_ > kLongestGap ? now : known.rebalancing.value_or(now);
   const GroupStatus* before = previous_.group(group.id);
@@ -184,17 +200,21 @@ Analysis::Since Analysis::follow(GroupStatus& group, const Snapshot& snapshot, T
     MaybeOffset committed;
     if (before != nullptr && isSameTopic(snapshot.topic(one.partition.topic), previous_.topic(one.partition.topic)))
       committed = committedIn(*before, one.partition);
-    addRate(group.rate, advance(committed, one.committed), now - previousAt_);
+    addKnown(finished, advance(committed, one.committed));
     if (one.isAssigned() && one.lag > 0 && !since.rebalancing)
       since.stalled[one.partition] =
           committed == one.committed ? known.stalled.try_emplace(one.partition, now).first->second : now;
   }
+  group.rate = rateOf(since.meter, finished, group.isShareGroup() ? Millis(0) : RateMeter::kUsualPause, now);
   return since;
 }
 
 void Analysis::complete(Snapshot& snapshot, TimePoint now) {
-  for (TopicStatus& topic : snapshot.topics)
-    completeTopic(topic, previous_.topic(topic.name), now - previousAt_, snapshot.nodes);
+  std::erase_if(topicMeters_, [&](const auto& entry) { return snapshot.topic(entry.first) == nullptr; });
+  for (TopicStatus& topic : snapshot.topics) {
+    const auto added = completeTopic(topic, previous_.topic(topic.name), snapshot.nodes);
+    topic.rate = rateOf(topicMeters_[topic.name], added, Millis(0), now);
+  }
   std::map<std::string, Since> conditions;
   for (GroupStatus& group : snapshot.groups) {
     completeLag(group, snapshot);

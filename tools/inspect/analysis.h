@@ -6,6 +6,7 @@
 #include <string>
 
 #include "base/clock.h"
+#include "inspect/rate_meter.h"
 #include "inspect/snapshot.h"
 
 namespace klamm::tools::inspect {
@@ -17,17 +18,21 @@ class Analysis {
   void complete(Snapshot& snapshot, TimePoint now);
 
  private:
-  /// Since when every snapshot has shown a group in some condition.
+  /// Since when every snapshot has shown a group in some condition, and its rate.
   struct Since {
     std::optional<TimePoint> rebalancing = {};
     std::map<TopicPartition, TimePoint> stalled = {};
+    std::optional<RateMeter> meter = {};
   };
 
   Since follow(GroupStatus& group, const Snapshot& snapshot, TimePoint now);
+  std::optional<double> rateOf(std::optional<RateMeter>& meter, std::optional<double> records,
+                               Duration shortestFirstStep, TimePoint now) const;
 
   Snapshot previous_;
   TimePoint previousAt_ = {};
   std::map<std::string, Since> since_;
+  std::map<std::string, std::optional<RateMeter>> topicMeters_;
 };
 
 }  // namespace klamm::tools::inspect

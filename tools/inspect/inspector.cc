@@ -65,6 +65,8 @@ bool hasReplicaOutOfSync(const TopicStatus& topic) {
 }
 
 void setPartitions(GroupStatus& group, std::map<TopicPartition, GroupPartition> partitions) {
+  for (std::size_t i = 0; i < group.members.size(); ++i)
+    for (const TopicPartition& name : group.members[i].assignment) partitions[name].members.push_back(i);
   for (auto& [name, partition] : partitions) {
     partition.partition = name;
     group.partitions.push_back(std::move(partition));
@@ -86,8 +88,6 @@ void fillGroup(GroupStatus& group, const ConsumerGroupDescription& description, 
   }
   std::map<TopicPartition, GroupPartition> partitions;
   for (const auto& [name, committed] : offsets) partitions[name].committed = committed.offset;
-  for (std::size_t i = 0; i < group.members.size(); ++i)
-    for (const TopicPartition& name : group.members[i].assignment) partitions[name].member = i;
   setPartitions(group, std::move(partitions));
 }
 
@@ -100,8 +100,6 @@ void fillGroup(GroupStatus& group, const ShareGroupDescription& description, con
     partitions[name] = {.committed = info.startOffset,
                         .lag = info.lag,
                         .error = std::string(info.error ? errorName(info.error.code()) : "")};
-  for (const MemberDescription& member : group.members)
-    for (const TopicPartition& name : member.assignment) ++partitions[name].sharedBy;
   setPartitions(group, std::move(partitions));
 }
 

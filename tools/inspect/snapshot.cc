@@ -1,5 +1,7 @@
 #include "inspect/snapshot.h"
 
+#include <fmt/format.h>
+
 #include <algorithm>
 #include <utility>
 
@@ -23,6 +25,18 @@ std::string_view toString(Health health) noexcept {
   constexpr std::string_view kNames[] = {"healthy", "under-replicated", "under-min-isr", "leader-unreachable",
                                          "offline"};
   return kNames[static_cast<std::size_t>(health)];
+}
+
+std::string TopicStatus::schemaText() const {
+  const auto& schema = valueSchema ? valueSchema : keySchema;
+  if (!schema) return {};
+  const std::string text = schema->version ? fmt::format("{} v{}", schema->format, *schema->version) : "registered";
+  return valueSchema ? text : fmt::format("key: {}", text);
+}
+
+std::string memberName(const MemberDescription& member) {
+  const std::string client = member.groupInstanceId.value_or(member.clientId);
+  return member.memberId.starts_with(client) ? member.memberId : fmt::format("{}/{}", client, member.memberId);
 }
 
 bool GroupStatus::isRebalancing() const noexcept {

@@ -63,6 +63,12 @@ struct PartitionStatus {
   std::optional<OpenTransaction> transaction = {};  ///< only with lastStableOffset, and if the user may see it
 };
 
+/// The latest version of the subject TOPIC-key or TOPIC-value.
+struct TopicSchema {
+  std::string format = {};  ///< "Avro", "Protobuf" or "JSON"; empty if the registry has only listed the subject
+  std::optional<std::int32_t> version = {};
+};
+
 struct TopicStatus {
   std::string name = {};
   std::string id = {};
@@ -70,9 +76,17 @@ struct TopicStatus {
   std::vector<PartitionStatus> partitions = {};  ///< ordered by number
   Health health = Health::Healthy;               ///< of the worst partition
   MaybeOffset records = {};                      ///< the sum of high watermark minus log start offset
-  std::optional<double> rate = {};               ///< records per second since the previous snapshot
+  std::optional<double> rate = {};               ///< records per second; see RateMeter
   std::vector<ConfigEntry> configs = {};         ///< only for the topics in Scope::replicasOf
   std::optional<std::int32_t> minIsr = {};       ///< only for those, and where a replica is out of sync
+  // TopicDetails adds these.
+  std::optional<std::uint64_t> size = {};  ///< bytes in the segments of all replicas
+  bool isSizePartial = false;              ///< some replicas were not reported
+  std::optional<TopicSchema> keySchema = {};
+  std::optional<TopicSchema> valueSchema = {};
+
+  /// Returns "Avro v3", "key: Avro v1" if only the keys have a schema, or an empty string.
+  [[nodiscard]] std::string schemaText() const;
 };
 
 /// A partition that a group has committed or is assigned.
@@ -80,15 +94,18 @@ struct GroupPartition {
   TopicPartition partition = {};
   MaybeOffset committed = {};  ///< in a share group: the start offset
   MaybeOffset highWatermark = {};
-  MaybeOffset lag = {};  ///< in a share group, it excludes the finished records after the start offset
-  std::optional<std::size_t> member = {};  ///< index into GroupStatus::members; not set in a share group
-  std::int32_t sharedBy = 0;               ///< in a share group: the members that are assigned it
-  std::string error = {};                  ///< why a share group's state could not be read
+  MaybeOffset lag = {};                   ///< in a share group, it excludes the finished records after the start offset
+  std::vector<std::size_t> members = {};  ///< indexes into GroupStatus::members; several in a share group
+  std::string error = {};                 ///< why a share group's state could not be read
 
-  [[nodiscard]] bool isAssigned() const noexcept { return member || sharedBy > 0; }
+  [[nodiscard]] bool isAssigned() const noexcept { return !members.empty(); }
   /// Returns true if a sum of lags must include this one, even if it is unknown.
   [[nodiscard]] bool countsForLag() const noexcept { return committed || !error.empty(); }
 };
+
+/// Returns the member id, after the instance id or the client id unless it starts with that. Client ids alone are often
+/// equal, and a member id alone may be only a UUID.
+[[nodiscard]] std::string memberName(const MemberDescription& member);
 
 /// One reason why a group makes no progress.
 struct Finding {
@@ -105,7 +122,7 @@ struct GroupStatus {
   std::vector<MemberDescription> members = {};
   std::vector<GroupPartition> partitions = {};  ///< ordered
   MaybeOffset lag = {};                         ///< the sum; absent if a committed partition's end is unknown
-  std::optional<double> rate = {};              ///< records committed per second since the previous snapshot
+  std::optional<double> rate = {};              ///< records committed per second
   std::vector<Finding> findings = {};
 
   [[nodiscard]] bool isShareGroup() const noexcept { return type == "Share"; }

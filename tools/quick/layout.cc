@@ -20,14 +20,21 @@ std::size_t displayWidth(std::string_view text) {
   return 2 * text.size() - fmt::formatted_size("{:<{}}", text, text.size());
 }
 
-/// Cuts valid UTF-8 to `width`, which must not be 0.
+/// Returns the longest start, or end, of valid UTF-8 that fits `width`.
+std::string_view edgeOf(std::string_view text, std::size_t width, bool isEnd) {
+  for (std::size_t size = std::min(text.size() - 1, 4 * width); size > 0; --size) {
+    const std::size_t cut = isEnd ? text.size() - size : size;
+    const std::string_view edge = isEnd ? text.substr(cut) : text.substr(0, cut);
+    if ((text[cut] & 0xC0) != 0x80 && displayWidth(edge) <= width) return edge;
+  }
+  return {};
+}
+
+/// Cuts valid UTF-8 to `width`, which must not be 0. Drops the middle, because long names often differ only at the end.
 std::string cutToWidth(std::string text, std::size_t width) {
   if (displayWidth(text) <= width) return text;
-  for (std::size_t end = std::min(text.size() - 1, 4 * width);; --end) {
-    if ((text[end] & 0xC0) == 0x80) continue;
-    text.resize(end);
-    if (displayWidth(text) < width) return text + "…";
-  }
+  const std::string_view start = edgeOf(text, (width - 1) / 2, false);
+  return fmt::format("{}…{}", start, edgeOf(text, width - 1 - displayWidth(start), true));
 }
 
 std::string painted(const std::string& text, Style style, const Canvas& canvas) {

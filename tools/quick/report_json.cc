@@ -17,6 +17,10 @@ ReportJson orNull(const std::optional<T>& value) {
 
 ReportJson orNull(const std::string& text) { return text.empty() ? ReportJson() : ReportJson(text); }
 
+ReportJson orNull(const std::optional<inspect::TopicSchema>& schema) {
+  return schema ? ReportJson{{"format", orNull(schema->format)}, {"version", orNull(schema->version)}} : ReportJson();
+}
+
 std::string asciiOf(const ReportJson& value) { return value.dump(-1, ' ', true, ReportJson::error_handler_t::replace); }
 
 /// Writes an object piece by piece, because a tree of all partitions would take several times the snapshot's memory.
@@ -76,6 +80,9 @@ void writeTopic(Output& out, const inspect::TopicStatus& topic) {
                           {"internal", topic.isInternal},
                           {"health", toString(topic.health)},
                           {"records", orNull(topic.records)},
+                          {"size", topic.isSizePartial ? ReportJson() : orNull(topic.size)},
+                          {"keySchema", orNull(topic.keySchema)},
+                          {"valueSchema", orNull(topic.valueSchema)},
                           {"rate", orNull(topic.rate)}});
   object.addList("partitions", topic.partitions, writePartition);
 }
@@ -98,13 +105,16 @@ void writeGroup(Output& out, const inspect::GroupStatus& group) {
                       {"host", member.host}}));
   });
   object.addList("partitions", group.partitions, [&](Output& to, const inspect::GroupPartition& one) {
+    std::vector<std::string> members;
+    members.reserve(one.members.size());
+    for (const std::size_t index : one.members) members.push_back(group.members[index].memberId);
     ReportJson row{{"topic", one.partition.topic},
                    {"partition", one.partition.partition},
                    {"committed", orNull(one.committed)},
                    {"end", orNull(one.highWatermark)},
                    {"lag", orNull(one.lag)},
-                   {"member", orNull(one.member ? group.members[*one.member].memberId : "")}};
-    if (group.isShareGroup()) row["sharedBy"] = one.sharedBy;
+                   {"member", orNull(members.empty() || group.isShareGroup() ? "" : members.back())}};
+    if (group.isShareGroup()) row["members"] = members;
     to.write(asciiOf(row));
   });
 }

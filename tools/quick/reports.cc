@@ -37,6 +37,17 @@ Cell rateCell(std::optional<double> rate, const ReportOptions& options) {
   return {*rate < 10 ? fmt::format("{:.1f}", *rate) : withCommas(fmt::format("{:.0f}", *rate), options), Style::Cyan};
 }
 
+Cell sizeCell(const TopicStatus& topic) {
+  if (!topic.size) return textCell("");
+  constexpr const char* kUnits[] = {"B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"};
+  auto size = static_cast<double>(*topic.size);
+  std::size_t unit = 0;
+  for (; size >= 1024; ++unit) size /= 1024;
+  // No space before the unit, so that awk sees one field.
+  return {
+      fmt::format("{:.{}f}{}{}", size, unit > 0 && size < 10 ? 1 : 0, kUnits[unit], topic.isSizePartial ? "+" : "")};
+}
+
 Cell healthCell(Health health) {
   constexpr Style kStyles[] = {Style::Green, Style::Yellow, Style::Red, Style::Red, Style::Red};
   return textCell(toString(health), kStyles[static_cast<std::size_t>(health)]);
@@ -126,17 +137,20 @@ Block nodeTable(const Snapshot& snapshot, const ReportOptions& options) {
 }
 
 Block topicTable(const Snapshot& snapshot, const ReportOptions& options) {
-  Block table = tableOf(options.hasRates ? "lrrrrl" : "lrrr-l", "TOPIC,PARTITIONS,REPLICAS,RECORDS,RECORDS/S,HEALTH");
+  Block table = tableOf(options.hasRates ? "lrrrrrl-" : "lrrrr-l-",
+                        "TOPIC,PARTITIONS,REPLICAS,RECORDS,SIZE,RECORDS/S,HEALTH,SCHEMA");
   const auto rank = [](const TopicStatus& one) {
     return std::tuple(one.health, !one.isInternal, one.rate.value_or(0));
   };
   for (const TopicStatus* topic : ranked(snapshot.topics, rank)) {
     if (topic->isInternal && !options.hasInternalTopics && topic->health == Health::Healthy) continue;
     const auto& partitions = topic->partitions;
+    const std::string schema = topic->schemaText();
+    if (!schema.empty()) table.columns.back() = 'l';
     table.rows.push_back({textCell(topic->name), numberCell(std::ssize(partitions), options),
                           numberCell(partitions.empty() ? 0 : std::ssize(partitions.front().replicas)),
-                          numberCell(topic->records, options), rateCell(topic->rate, options),
-                          healthCell(topic->health)});
+                          numberCell(topic->records, options), sizeCell(*topic), rateCell(topic->rate, options),
+                          healthCell(topic->health), textCell(schema)});
   }
   return table;
 }
@@ -195,16 +209,19 @@ Block groupSummary(const GroupStatus& group, const ReportOptions& options) {
 }
 
 Block lagTable(const GroupStatus& group, const ReportOptions& options) {
-  Block table = tableOf(group.members.empty() ? "lrrrr--" : "lrrrrll", "TOPIC,PARTITION,COMMITTED,END,LAG,CLIENT,HOST");
-  if (group.isShareGroup()) table = tableOf("lrrrrr-", "TOPIC,PARTITION,START,END,LAG,MEMBERS,HOST");
-  const MemberDescription nobody;
+  Block table =
+      tableOf(group.members.empty() ? "lrrrr--" : "lrrrrll",
+              fmt::format("TOPIC,PARTITION,{},END,LAG,MEMBER,HOST", group.isShareGroup() ? "START" : "COMMITTED"));
   for (const GroupPartition* one : ranked(group.partitions, [](const GroupPartition& read) { return read.lag != 0; })) {
-    const MemberDescription& member = one->member ? group.members[*one->member] : nobody;
     table.rows.push_back({textCell(one->partition.topic), numberCell(one->partition.partition),
                           numberCell(one->committed, options), numberCell(one->highWatermark, options),
-                          numberCell(one->lag, options, Style::Yellow),
-                          group.isShareGroup() ? numberCell(one->sharedBy) : textCell(member.clientId),
-                          textCell(member.host.substr(member.host.starts_with('/') ? 1 : 0))});
+                          numberCell(one->lag, options, Style::Yellow), textCell(""), textCell("")});
+    for (std::size_t i = 0; i < one->members.size(); ++i) {
+      const MemberDescription& member = group.members[one->members[i]];
+      Row& row = i == 0 ? table.rows.back() : table.rows.emplace_back(table.columns.size());
+      row[row.size() - 2] = textCell(inspect::memberName(member));
+      row.back() = textCell(member.host.substr(member.host.starts_with('/') ? 1 : 0));
+    }
   }
   return table;
 }

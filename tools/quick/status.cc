@@ -12,6 +12,8 @@
 #include "common/duration_option.h"
 #include "common/terminal.h"
 #include "inspect/inspector.h"
+#include "inspect/node_monitor.h"
+#include "inspect/topic_details.h"
 #include "quick/full_screen.h"
 #include "quick/reports.h"
 
@@ -33,12 +35,20 @@ constexpr Option kStatusOptions[] = {
     kQuickProperty,
     kNodeTimeout,
     kSnapshotJson,
+    schemas::kRegistryOption,
     {"all", Takes::Nothing, "", "Include internal topics, and do not cut the output to one screen.", 'a'},
 };
 
 constexpr Option kTopOptions[] = {
-    kQuickBootstrap, kQuickConfig, kQuickProperty, kNodeTimeout,
-    kSnapshotJson,   kInterval,    kSnapshotCount, {"all", Takes::Nothing, "", "Include internal topics.", 'a'},
+    kQuickBootstrap,
+    kQuickConfig,
+    kQuickProperty,
+    kNodeTimeout,
+    kSnapshotJson,
+    kInterval,
+    kSnapshotCount,
+    schemas::kRegistryOption,
+    {"all", Takes::Nothing, "", "Include internal topics.", 'a'},
 };
 
 constexpr Option kLagOptions[] = {
@@ -76,9 +86,15 @@ class Viewer {
   Viewer(std::string_view command, const Arguments& arguments)
       : arguments_(arguments),
         isLag_(command == "lag"),
-        inspector_(clientConfig(quickProperties(arguments, fmt::format("klamm-{}", command)), ClientKind::Admin),
-                   durationOption(arguments, "timeout", Millis(2000))) {
-    if (isLag_) scope_.offsetsOf.emplace();
+        properties_(quickProperties(arguments, fmt::format("klamm-{}", command))),
+        timeout_(durationOption(arguments, "timeout", Millis(2000))),
+        inspector_(clientConfig(properties_, ClientKind::Admin), timeout_) {
+    if (isLag_) {
+      scope_.offsetsOf.emplace();
+    } else {
+      schemas::mergeRegistry(properties_, arguments);
+      details_.emplace(properties_, timeout_);
+    }
     if (!arguments.words().empty()) scope_.groups = inspect::Scope::Names{arguments.words().front()};
   }
 
@@ -89,6 +105,7 @@ class Viewer {
       snapshot = take();
     }
     if (const std::string problem = problemOf(snapshot); !problem.empty()) throw std::runtime_error(problem);
+    if (details_) details_->addTo(snapshot, 2 * inspect::longTimeout(timeout_));  // the reads time out before that
     Canvas canvas = outputCanvas();
     canvas.height =
         isLag_ ? Canvas::kUnlimited : std::max<std::size_t>(canvas.height, 24) - 1;  // a line for the prompt
@@ -106,9 +123,10 @@ class Viewer {
     const auto goesOn = [&] { return stop.stopped() == 0 && (!screen || screen->handleEvents()); };
     TimePoint due = systemClock().now();
     for (std::int64_t n = 0; n != count; ++n) {
-      const auto snapshot = takeAt(due, goesOn);
+      auto snapshot = takeAt(due, goesOn);
       if (!snapshot) break;
       if (n == 0 && !snapshot->error.empty()) throw std::runtime_error(snapshot->error);
+      if (details_) details_->addTo(*snapshot, inspect::TopicDetails::kBriefWait);
       // The first snapshot includes connecting, and a rate over a very short time would be noise.
       due = std::max(due + interval, systemClock().now() + interval / 2);
       if (arguments_.has("json")) {
@@ -170,7 +188,10 @@ class Viewer {
 
   const Arguments& arguments_;
   const bool isLag_;
+  PropertyMap properties_;
+  const Millis timeout_;
   inspect::Inspector inspector_;
+  std::optional<inspect::TopicDetails> details_;
   inspect::Scope scope_;
 };
 

@@ -13,18 +13,11 @@ constexpr Millis kRefreshInterval{1000};
 constexpr Millis kShortestRest{250};
 constexpr Millis kScrapeTimeout{9000};
 
-inspect::Snapshot takeOrFail(inspect::Inspector& inspector, const inspect::Scope& scope) {
-  try {
-    return inspector.take(scope);
-  } catch (const std::exception& error) {
-    return {.takenAt = std::chrono::system_clock::now(), .error = error.what()};
-  }
-}
-
 }  // namespace
 
-Collector::Collector(const Config& config, Millis timeout, Timeline& timeline, bool alwaysRuns)
-    : inspector_(config, timeout),
+Collector::Collector(const PropertyMap& client, Millis timeout, Timeline& timeline, bool alwaysRuns)
+    : inspector_(clientConfig(client, ClientKind::Admin), timeout),
+      details_(client, timeout),
       timeline_(timeline),
       alwaysRuns_(alwaysRuns),
       thread_(startThread([this] { run(); })) {}
@@ -86,10 +79,26 @@ std::optional<inspect::Scope> Collector::awaitTurn() {
   return startedScope_;
 }
 
+bool Collector::showsTopics() {
+  const MutexLock lock(mutex_);
+  const auto shown = demand_.scope(systemClock().now());
+  return shown && (!shown->offsetsOf || !shown->replicasOf.empty());
+}
+
+inspect::Snapshot Collector::takeOrFail(const inspect::Scope& scope) {
+  try {
+    inspect::Snapshot snapshot = inspector_.take(scope);
+    if (showsTopics()) details_.addTo(snapshot, inspect::TopicDetails::kBriefWait);
+    return snapshot;
+  } catch (const std::exception& error) {
+    return {.takenAt = std::chrono::system_clock::now(), .error = error.what()};
+  }
+}
+
 void Collector::run() {
   std::shared_ptr<const inspect::Snapshot> last;
   while (const auto scope = awaitTurn()) {
-    const auto snapshot = std::make_shared<const inspect::Snapshot>(takeOrFail(inspector_, *scope));
+    const auto snapshot = std::make_shared<const inspect::Snapshot>(takeOrFail(*scope));
     record(last.get(), *snapshot);
     const MutexLock lock(mutex_);
     if (snapshot->error.empty()) view_ = {last = snapshot, *scope};
@@ -101,7 +110,7 @@ void Collector::run() {
 }
 
 void Collector::record(const inspect::Snapshot* before, const inspect::Snapshot& now) {
-  // A rate over a few milliseconds would be a spike or zero.
+  // Snapshots that a page has asked for would crowd the charts.
   const bool isEarly = before != nullptr && std::chrono::abs(now.takenAt - before->takenAt) < kRefreshInterval / 2;
   if (!isEarly) history_.add(millisOf(now.takenAt), measure(now));
   if (before == nullptr || !now.error.empty()) return;

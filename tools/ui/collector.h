@@ -7,6 +7,7 @@
 #include "base/mutex.h"
 #include "base/thread.h"
 #include "inspect/inspector.h"
+#include "inspect/topic_details.h"
 #include "ui/demand.h"
 #include "ui/history.h"
 #include "ui/timeline.h"
@@ -24,7 +25,7 @@ struct View {
 class Collector {
  public:
   /// With `alwaysRuns`, it reads all offsets and groups even if no page is in view.
-  Collector(const Config& config, Millis timeout, Timeline& timeline, bool alwaysRuns);
+  Collector(const PropertyMap& client, Millis timeout, Timeline& timeline, bool alwaysRuns);
   ~Collector();
 
   /// Returns at once, and notes that a page is in view.
@@ -41,9 +42,12 @@ class Collector {
  private:
   void run();
   [[nodiscard]] std::optional<inspect::Scope> awaitTurn();
+  [[nodiscard]] bool showsTopics();
+  [[nodiscard]] inspect::Snapshot takeOrFail(const inspect::Scope& scope);
   void record(const inspect::Snapshot* before, const inspect::Snapshot& now);
 
   inspect::Inspector inspector_;
+  inspect::TopicDetails details_;
   Timeline& timeline_;
   const bool alwaysRuns_;
   History history_;

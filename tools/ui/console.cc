@@ -73,7 +73,7 @@ class Console::Routes {
   Routes(ConsoleOptions given, Timeline& timeline)
       : options(std::move(given)),
         timeline_(timeline),
-        collector_(clientConfig(options.client, ClientKind::Admin), options.timeout, timeline, options.own.has_value()),
+        collector_(options.client, options.timeout, timeline, options.own.has_value()),
         actions_(options) {
     auto opened = http::Server::open(serverOptions(options), [this](const auto& request) { return respond(request); });
     if (!opened) throw std::runtime_error(opened.error().context());
@@ -115,7 +115,7 @@ class Console::Routes {
   }
 
   http::Response act(const std::string& name, const std::string& body) {
-    const bool writes = name != "search" && name != "schema";
+    const bool writes = name != "search" && name != "schema" && name != "latest-schemas";
     if (writes && !options.allowsWrites)
       return {kForbidden, "this console is read-only: start it with --allow-writes\n"};
     try {

@@ -19,6 +19,7 @@ constexpr std::size_t kPartitionsPerPage = 12;
 constexpr std::size_t kTrendPoints = 40;
 constexpr std::size_t kShownEvents = 100;
 constexpr std::size_t kNamesPerEvent = 3;
+constexpr std::size_t kMembersPerPartition = 20;
 
 Json nodeJson(const inspect::NodeStatus& node) {
   return {{"id", node.id},           {"address", node.address},       {"rack", orNull(node.rack)},
@@ -187,13 +188,16 @@ class PageWriter {
   Json group(const GroupStatus& found) const {
     const auto all = [](const auto&) { return true; };
     const auto partitionRow = [&found](const inspect::GroupPartition& one) -> Json {
+      Json members = Json::array();
+      for (std::size_t i = 0; i < std::min(one.members.size(), kMembersPerPartition); ++i)
+        members.push_back(inspect::memberName(found.members.at(one.members[i])));
       return {{"topic", one.partition.topic},
               {"partition", one.partition.partition},
               {"committed", exact(one.committed)},
               {"highWatermark", exact(one.highWatermark)},
               {"lag", exact(one.lag)},
-              {"sharedBy", one.sharedBy},
-              {"clientId", one.member ? Json(found.members.at(*one.member).clientId) : Json()}};
+              {"memberCount", one.members.size()},
+              {"members", std::move(members)}};
     };
     const auto memberRow = [](const MemberDescription& one) -> Json {
       return {{"id", one.memberId},
@@ -225,6 +229,9 @@ class PageWriter {
             {"partitionCount", one.partitions.size()},
             {"replicaCount", one.partitions.empty() ? 0 : one.partitions.front().replicas.size()},
             {"records", exact(one.records)},
+            {"size", orNull(one.size)},
+            {"isSizePartial", one.isSizePartial},
+            {"schema", one.schemaText()},
             {"rate", orNull(one.rate)},
             {"trend", chart({Kind::TopicRate, subjectOf(one)}, kTrendPoints)}};
   }

@@ -48,14 +48,13 @@ class ShareToolsTest(ComparedTools):
     def test_a_group_with_members_is_described_but_not_changed(self):
         name = self.queue("busy")
         members = [self.spawn(*self.console(name), stdout=subprocess.PIPE, stderr=subprocess.PIPE) for _ in range(2)]
-        row = dict(topic=name, partition=0, committed=mock.ANY, end=4, lag=0, member=None, sharedBy=2)
+        row = dict(topic=name, partition=0, committed=mock.ANY, end=4, lag=0, member=None, members=2 * [mock.ANY])
         wait_for_value(lambda: self.status(name)["partitions"], [row])
         verbose = ("share-groups", *self.server, "--describe", "--group", name, "--members", "--verbose")
         wait_until(lambda: len(set(re.findall(r"(\d+) +\S+:0", our_tools(*verbose)[1]))) == 1, "the epochs agree")
         self.assertRegex(self.described(name), r"Stable +2\n")
-        self.assertRegex(
-            self.lag(name), rf"(?s)Share group {name}: Stable, 2 members.*START.*MEMBERS\n\S+ +0 +\d +4 +0 +2\n"
-        )
+        owners = "".join(rf" +console-share-consumer/{one['id']} +\S+\n" for one in self.status(name)["members"])
+        self.assertRegex(self.lag(name), rf"(?s)Share group {name}: Stable, 2 members.*START.* 0 +\d +4 +0{owners}")
         self.assertRegex(self.lag("-n", 1), rf"{name} +Share +Stable +2 +0 ")
         for tool, *words in (["share-groups"], ["share-groups", "--state", "stable"], ["groups", "--share"]):
             theirs, ours = (tools(tool, *self.server, "--list", *words)[1] for tools in (self.java, our_tools))

@@ -62,9 +62,10 @@ class StatusTest(harness.SystemTest):
                 ["kafka-get-offsets", *server, "--topic", topic],
                 describe,
                 [*describe, "--state"],
+                ["kafka-log-dirs", *server, "--describe", "--topic-list", topic],
             ]
         )
-        quorum, nodes, partitions, starts, ends, lags, states = (out for _, out, _ in results)
+        quorum, nodes, partitions, starts, ends, lags, states, sizes = (out for _, out, _ in results)
 
         def compare(pattern, text, program, command="status"):
             theirs = [" ".join(match.groups()) for match in re.finditer(pattern, text)]
@@ -75,6 +76,8 @@ class StatusTest(harness.SystemTest):
         compare(r"(\S+) \(id: (\d+)", nodes, '.nodes[] | select(.state == "up") | [.address, .id]')
         ours = f'.topics[] | select(.name == "{topic}") | '
         compare(r"TopicId: (\S+)", partitions, ours + "[.id]")
+        size = sum(map(int, re.findall(r'"size":(\d+)', sizes)))
+        self.assertEqual(self.query(ours + ".size", "status"), [str(size)])
         ours += ".partitions[] | "
         partitions = re.sub(r"(?<=Isr: )\S+", lambda isr: ",".join(sorted(isr[0].split(","))), partitions)
         placement = '[.partition, .leader, (.replicas, (.isr | sort) | join(","))]'
@@ -90,8 +93,11 @@ class StatusTest(harness.SystemTest):
             states,
             ours + "[.id, .coordinator, .state, (.members | length)]",
         )
+        for group in groups[:2]:
+            member = re.search(group + r"(?: +(\S+)){6}", lags)[1]
+            self.assertEqual(self.text("lag", group, "--timeout", "30s").count(member), 3)
         plain = self.text("status", "--timeout", "30s")
-        self.assertRegex(plain, r"\nstatus-compared +3 +\d +96  healthy\n")
+        self.assertRegex(plain, r"\nstatus-compared +3 +\d +96 +[\d.]+KiB  healthy\n")
         # The type is shown if another test has left a share group.
         self.assertRegex(plain, r"\nstatus-empty +(Classic +)?Empty +0 +79  no-members\n")
 

@@ -100,7 +100,7 @@ class ConnectionTest(harness.SystemTest):
         self.assert_fails("'g' does not exist", "lag", "g", *admin)
         self.assert_fails("group 'g': .*(authoriz|permi|allow)", "lag", "g", *alice)
         limited = klamm("status", *alice, "--timeout", "30s").stdout.decode()
-        self.assertRegex(limited, "(?s)1 of 1 broker up.*warning: cannot identify the controller")
+        self.assertRegex(limited, "(?s)1 of 1 broker up.*warning: cannot identify the controller.*sizes of topics")
         # Each request now fits in the timeout, but connecting does not.
         read_url(ready["faults"], "delay clients 1 300ms")
         distant = klamm("status", *admin, "--timeout", "2500ms")

@@ -59,7 +59,7 @@ class Pages(BrowserTest):
         self.page.get_by_role("link", name="html").click()
         self.page.get_by_role("link", name=html("group")).click()
         self.see(html("client"), within="Members")
-        self.see(html("client"), within="Partitions")
+        self.see(html("client"), self.part("Members").locator("code").text_content(), within="Partitions")
         self.go("records", topic="html", text="<img")
         self.see(html("key"), html("value") + r"\u001b[2J\u202e")
         self.page.locator(".records tbody tr").first.click()
@@ -82,6 +82,18 @@ class Pages(BrowserTest):
         self.page.locator("select[name=to]").select_option("latest")
         self.press("Reset")
         self.see("0 records behind")
+
+    def test_a_long_name_keeps_its_end_and_a_topic_has_readable_figures(self):
+        name = "long." * 30 + "v2"
+        self.console.create_topic(name)
+        self.console.send(name, b"x" * 20_480)
+        self.open(self.console)
+        shown = self.page.get_by_title(name)
+        expect(shown).to_have_attribute("data-end", re.compile(r"^.{13,60}\.v2$"))
+        self.page.set_viewport_size({"width": 390, "height": 800})
+        expect(shown).to_have_attribute("data-end", re.compile(r"^.{1,12}\.v2$"))
+        shown.click()
+        self.see(name, "20 KiB on disk", "7 days", "unlimited")
 
     def test_paging_searching_and_following_miss_no_record(self):
         def send(start, end, partition=0):
@@ -207,6 +219,10 @@ class Schemas(BrowserTest):
             cls.console.create_topic(kind)
             cls.console.send(kind, schema.encode(), "--schema=/dev/stdin", "--schema-type", kind, *options, value)
 
+    @classmethod
+    def status(cls, registry):
+        return klamm("status", "-b", cls.console.bootstrap, "--registry", registry, "--timeout", "30s").stdout.decode()
+
     def test_a_read_only_console_decodes_searches_and_keeps_html_as_text(self):
         viewer = Console("ui", "-b", self.console.bootstrap, "--registry", self.console.ready["registry"])
         self.open(self.enterContext(viewer), bypass_csp=True)
@@ -216,6 +232,11 @@ class Schemas(BrowserTest):
         self.see(f'"id": {ABOVE_DOUBLE}', html("text"), html("doc"), within="Value")
         self.press("Hex")
         self.see("00 00 00 00 01 82 80", within="Value")
+        self.go("topic", topic="avro")
+        self.part("Schema").locator("summary").click()
+        self.see("Avro v1", html("doc"))
+        status = self.status(Schemas.console.ready["registry"])
+        self.assertRegex(status, r"(?s)\navro [^\n]* Avro v1\n.*protobuf [^\n]* Protobuf v1\n")
 
     def test_the_form_encodes_with_the_latest_schema(self):
         self.open(self.console, bypass_csp=True)
@@ -260,7 +281,9 @@ class Schemas(BrowserTest):
         self.press("Send a record")
         self.see("Cannot look up the topic's schemas")
         expect(self.page.locator("form:invalid")).to_have_count(1)
-        self.assertNotIn("secret", self.page.content())
+        status = self.status(url)
+        self.assertRegex(status, r"(?s)warning: cannot read the schemas.*\navro .*\dB  healthy")
+        self.assertNotIn("secret", self.page.content() + status)
 
 
 class Failures(BrowserTest):
@@ -288,6 +311,7 @@ class Failures(BrowserTest):
         self.press("C++")
         self.see(f"cluster.kill({leader});", within="Nodes")
         self.see(f"kill {leader}", re.compile(r"(as|became) leader"), within="Timeline")
+        self.see("B+ on disk")
         self.press(f"Start node {leader}")
         self.see(f"Node {leader} joined the ISR", within="Timeline")
 

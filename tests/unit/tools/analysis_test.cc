@@ -24,7 +24,7 @@ class SnapshotAnalysis : public testing::Test {
   PartitionStatus partition{
       .leader = 1, .replicas = {{1, true}, {2, true}, {3, true}}, .logStartOffset = 10, .highWatermark = 100};
   GroupStatus group{.id = "g", .state = "Stable", .members = {MemberDescription()}};
-  GroupPartition read{.partition = {"t", 0}, .committed = 40, .member = 0};
+  GroupPartition read{.partition = {"t", 0}, .committed = 40, .members = {0}};
   Snapshot result;
   Analysis analysis;
   TimePoint now;
@@ -34,16 +34,48 @@ TEST_F(SnapshotAnalysis, RatesBelongToATopicId) {
   after(0);
   partition.highWatermark = 120;
   read.committed = 50;
-  after(2);
-  EXPECT_EQ(result.topics[0].rate, 10.0);
-  EXPECT_EQ(result.groups[0].rate, 5.0);
+  after(5);
+  EXPECT_EQ(result.topics[0].rate, 4.0);
+  EXPECT_EQ(result.groups[0].rate, 2.0);
   read.committed = 20;
-  after(1);
+  after(10);
   EXPECT_EQ(result.groups[0].rate, 0.0);
   topicId = "second";
   after(1);
   EXPECT_EQ(result.topics[0].rate, std::nullopt);
   EXPECT_EQ(result.groups[0].rate, std::nullopt);
+}
+
+TEST_F(SnapshotAnalysis, AFlowInStepsHasASteadyRateUntilItStops) {
+  after(0);
+  for (const int pause : {1, 3, 5, 7, 30, 60}) {
+    SCOPED_TRACE(pause);
+    for (int second = 0; second <= 20 * pause; ++second) {
+      const int records = second % pause == 0 ? 20 * pause : 0;
+      *partition.highWatermark += records;
+      *read.committed += records;
+      after(1);
+      if (second < pause && pause != 5) continue;  // only the usual pause is known from the first step
+      ASSERT_EQ(result.topics[0].rate, 20.0) << second;
+      ASSERT_EQ(result.groups[0].rate, 20.0) << second;
+    }
+    after(pause + pause / 4 + 3);
+    EXPECT_EQ(result.topics[0].rate, 0.0);
+    EXPECT_EQ(result.groups[0].rate, 0.0);
+    after(100);
+  }
+}
+
+TEST(RateMeter, FollowsMembersThatCommitOutOfStepWithTheSnapshots) {
+  RateMeter meter({}, RateMeter::kUsualPause);
+  const auto commitsAt = [](int millis) { return millis / 5100 + (millis + 1300) / 5100 + (millis + 1900) / 5100; };
+  for (int millis = 1000; millis < 600'000; millis += 1000) {
+    const double expected = millis < 300'000 ? 20 : 200;
+    const double records = (commitsAt(millis) - commitsAt(millis - 1000)) * expected * 5.1 / 3;
+    const double rate = meter.add(records, TimePoint(Millis(millis)));
+    if (millis % 300'000 < 20'000) continue;
+    ASSERT_NEAR(rate, expected, expected / 4) << millis;
+  }
 }
 
 TEST_F(SnapshotAnalysis, FollowsAPartitionAsItLosesReplicas) {
@@ -62,7 +94,7 @@ TEST_F(SnapshotAnalysis, FollowsAPartitionAsItLosesReplicas) {
 
 TEST_F(SnapshotAnalysis, AShareGroupHasTheBrokersLagOrNone) {
   group.type = "Share";
-  read = {.partition = {"t", 0}, .committed = 4, .lag = 7, .sharedBy = 2};  // it has finished what was deleted
+  read = {.partition = {"t", 0}, .committed = 4, .lag = 7, .members = {0, 1}};  // it has finished what was deleted
   EXPECT_EQ(after(1), "");
   EXPECT_EQ(result.groups[0].lag, 7);
   EXPECT_THAT(after(10), HasSubstr("may still hold the lock"));
@@ -77,6 +109,8 @@ TEST_F(SnapshotAnalysis, CountsOnlyTheTimeThatItObserved) {
   EXPECT_EQ(after(100), "");
   EXPECT_EQ(after(9), "");
   EXPECT_THAT(after(3), HasSubstr("not moved for at least 12 s"));
+  EXPECT_THAT(after(3 * 3600), HasSubstr("at least 3 h"));
+  EXPECT_THAT(after(7 * 86'400), HasSubstr("at least 7 days"));
   read.committed = 41;
   EXPECT_EQ(after(1), "");
   group.state = "Reconciling";
@@ -94,7 +128,7 @@ TEST_F(SnapshotAnalysis, BlamesATransactionOnlyIfItCanHoldTheGroupBack) {
 }
 
 TEST_F(SnapshotAnalysis, NoticesOffsetsOutOfRangeAndUnassignedPartitions) {
-  read.member.reset();
+  read.members.clear();
   EXPECT_THAT(after(1), StartsWith("unassigned"));
   read.committed = 9;
   EXPECT_THAT(after(1), StartsWith("out-of-range: Records were deleted"));

@@ -18,8 +18,13 @@ TEST(QuickLayout, AlignsWideAndEscapedText) {
 }
 
 TEST(QuickLayout, ShortensNamesButNeverNumbers) {
-  EXPECT_EQ(layOut({sampleTable()}, {.width = 17}).at(1), "注文注文…       7");
+  EXPECT_EQ(layOut({sampleTable()}, {.width = 17}).at(1), "注文…注文       7");
   EXPECT_EQ(layOut({sampleTable()}, {.width = 16}).at(2), "a\\x1b");
+}
+
+TEST(QuickLayout, ALongNameLosesItsMiddle) {
+  const Block names{"l", {Row{Cell{"payments.settled.v1"}}, Row{Cell{"ééééééééééééé.v2"}}}};
+  EXPECT_THAT(layOut({names}, {.width = 12}), ElementsAre("payme…led.v1", "ééééé…ééé.v2"));
 }
 
 TEST(QuickLayout, WrapsTextAndCutsTheTallestBlock) {

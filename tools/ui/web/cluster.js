@@ -1,9 +1,9 @@
 // The cluster page, and the list of topics.
 import { html, link, notify, request } from "./core.js";
 import { RateAndLag, Trend } from "./charts.js";
-import { compact, count, integer, UNKNOWN, visible } from "./format.js";
+import { compact, count, diskSize, integer, UNKNOWN, visible } from "./format.js";
 import { Nodes, Timeline } from "./nodes.js";
-import { Action, Banner, Card, Empty, Heading, Health, List, Loading, Search, Toggle } from "./parts.js";
+import { Action, Banner, Card, Empty, Heading, Health, List, Loading, Name, Search, Toggle } from "./parts.js";
 
 const CreateTopic = () => html`
   <${Action} label="Create topic" verb="Create" icon="plus"
@@ -17,13 +17,15 @@ function Topics({ data, query, target, title }) {
   const columns = [
     [
       "Name",
-      (topic) => html`<a class="open" href=${link(target, { topic: topic.name })}>${visible(topic.name)}</a>`,
+      (topic) => html`<a class="open" href=${link(target, { topic: topic.name })}><${Name} of=${topic.name} /></a>`,
       "wide",
     ],
     ["Health", (topic) => html`<${Health} of=${topic.health} />`],
-    ["Partitions", (topic) => integer(topic.partitionCount), "number"],
-    ["Replicas", (topic) => topic.replicaCount, "number"],
+    ...(data.hasRegistry ? [["Schema", (topic) => topic.schema || UNKNOWN, "minor"]] : []),
+    ["Partitions", (topic) => integer(topic.partitionCount), "number minor"],
+    ["Replicas", (topic) => topic.replicaCount, "number minor"],
     ["Records", (topic) => integer(topic.records), "number"],
+    ["Size", diskSize, "number"],
     [
       "Records/s",
       (topic) => html`<${Trend} points=${topic.trend} /><span class="figure">${compact(topic.rate)}</span>`,

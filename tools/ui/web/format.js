@@ -12,9 +12,38 @@ export const sentence = (text) =>
   visible(text.replace(/^[a-z](?=[a-z]* )/, (c) => c.toUpperCase())).replace(/[^.?]$/, "$&.");
 export const clock = (ms) => new Date(ms).toTimeString().slice(0, 8);
 
-export function duration(ms) {
-  const seconds = Math.max(0, Math.round(ms / 1000));
-  return seconds < 120 ? `${seconds} s` : `${Math.round(seconds / 60)} min`;
+const TIME_UNITS = Object.entries({ day: 86400000, h: 3600000, min: 60000, s: 1000, ms: 1 });
+const SIZE_UNITS = ["B", "KiB", "MiB", "GiB", "TiB", "PiB", "EiB"];
+
+/** Returns the largest unit and the next one, as in "1 h 30 min". */
+function span(ms) {
+  const first = TIME_UNITS.findIndex(([, size]) => ms >= size);
+  if (first < 0) return "0 s";
+  const parts = TIME_UNITS.slice(first, first + 2).map(([unit, size]) => {
+    const number = Math.floor(ms / size);
+    ms %= size;
+    return number > 0 && (unit === "day" ? count(number, unit) : `${number} ${unit}`);
+  });
+  return parts.filter(Boolean).join(" ");
+}
+
+export const duration = (ms) => span(1000 * Math.round(ms / 1000));
+
+function byteSize(bytes) {
+  let unit = 0;
+  for (; bytes >= 1024; unit++) bytes /= 1024;
+  return `${Number(bytes.toFixed(bytes < 10 ? 1 : 0))} ${SIZE_UNITS[unit]}`;
+}
+
+export const diskSize = ({ size, isSizePartial }) =>
+  size == null ? UNKNOWN : byteSize(size) + (isSizePartial ? "+" : "");
+
+/** Returns a topic's setting in words if it is a duration or a size, and otherwise null. */
+export function settingText(name, value) {
+  if (!/\.(ms|bytes)$/.test(name)) return null;
+  if (value === "9223372036854775807" || (value === "-1" && name.includes("retention"))) return "unlimited";
+  if (!/^\d{1,19}$/.test(value)) return null;
+  return name.endsWith(".ms") ? span(Number(value)) : byteSize(Number(value));
 }
 
 /** Shows a record's timestamp in local time. One that is not a date stays a number. */

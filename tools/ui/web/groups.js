@@ -2,7 +2,7 @@
 import { html, link, notify, request } from "./core.js";
 import { RateAndLag, Trend } from "./charts.js";
 import { count, integer, sentence, UNKNOWN, visible } from "./format.js";
-import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Search } from "./parts.js";
+import { Action, Badge, Banner, Card, Empty, Heading, List, Loading, Name, Search } from "./parts.js";
 
 const State = ({ of }) =>
   html`<${Badge} tone=${of === "Stable" ? "good" : of === "Empty" ? "" : "warn"}>${visible(of) || "Unknown"}<//>`;
@@ -15,7 +15,7 @@ export function GroupList({ data, list, hasTrends, children }) {
   if (!data.hasGroups || (data.lacksGroups && list.total === 0))
     return html`<${Empty} icon="warning" title="The groups could not be listed" />`;
   const name = (group) => html`
-    <a class="open" href=${link("groups", { group: group.id })}>${nameOf(group)}</a>
+    <a class="open" href=${link("groups", { group: group.id })}><${Name} of=${nameOf(group)} /></a>
     ${group.findings.slice(0, 2).map((text) => html`<small class="warn">${sentence(text)}</small>`)}`;
   const lag = (group) =>
     html`${hasTrends && html`<${Trend} points=${group.trend} color=${1} />`}<span class="figure">${integer(group.lag)}</span>`;
@@ -51,21 +51,24 @@ const unread = ({ topic, partition, committed: offset }) =>
     ? UNKNOWN
     : html`<a class="open" title="Show the records from here" href=${link("records", { topic, partition, offset, start: "offset" })}>${integer(offset)}</a>`;
 
+const owners = ({ members, memberCount }) => html`
+  ${members.map((member) => html`<${Name} of=${member} />`)}
+  ${memberCount === 0 && html`<em>unassigned</em>`}
+  ${memberCount > members.length && html`<small>and ${integer(memberCount - members.length)} more</small>`}`;
+
 const partitionColumns = (group) => [
-  ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}>${visible(topic)}</a>`],
+  ["Topic", ({ topic }) => html`<a href=${link("topic", { topic })}><${Name} of=${topic} /></a>`, "assigned"],
   ["Partition", (row) => row.partition, "number"],
-  isShare(group)
-    ? ["Shared by", (row) => (row.sharedBy ? count(row.sharedBy, "member") : html`<em>unassigned</em>`), "wide minor"]
-    : ["Client", (row) => (row.clientId == null ? html`<em>unassigned</em>` : visible(row.clientId)), "wide minor"],
+  [isShare(group) ? "Shared by" : "Member", owners, "wide"],
+  ["Lag", (row) => integer(row.lag), "number"],
   [isShare(group) ? "Start offset" : "Committed", unread, "number"],
   ["High watermark", (row) => integer(row.highWatermark), "number minor"],
-  ["Lag", (row) => integer(row.lag), "number"],
 ];
 const memberColumns = (group) => [
-  ["Client", (member) => visible(member.clientId)],
-  ["Member id", (member) => html`<code>${visible(member.id)}</code>`, "wide"],
-  ...(isShare(group) ? [] : [["Instance id", (member) => visible(member.instanceId ?? UNKNOWN)]]),
-  ["Host", (member) => visible(member.host.replace(/^\//, ""))],
+  ["Client", (member) => html`<${Name} of=${member.clientId} />`],
+  ["Member id", (member) => html`<code><${Name} of=${member.id} /></code>`, "wide"],
+  ...(isShare(group) ? [] : [["Instance id", (member) => html`<${Name} of=${member.instanceId ?? UNKNOWN} />`]]),
+  ["Host", (member) => html`<${Name} of=${member.host.replace(/^\//, "")} />`],
   ["Partitions", (member) => integer(member.partitionCount), "number"],
 ];
 

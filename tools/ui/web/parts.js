@@ -1,6 +1,6 @@
 // The building blocks of all pages.
 import { html, refresh, setQuery, useEffect, useLayoutEffect, useRef, useState } from "./core.js";
-import { integer, sentence } from "./format.js";
+import { integer, sentence, visible } from "./format.js";
 
 const ICONS = {
   cluster: "M2.5 2.5h11v4.5h-11zM2.5 9h11v4.5h-11zM5 4.75h.01M5 11.25h.01",
@@ -42,6 +42,29 @@ export const IconButton = ({ name, label, ...rest }) =>
 
 export const Badge = ({ tone = "", children }) => html`<span class="badge ${tone}">${children}</span>`;
 export const Health = ({ of }) => html`<${Badge} tone=${HEALTH[of][0]}>${HEALTH[of][1]}<//>`;
+
+const LONGEST_END = 400;
+
+/** CSS can cut only the end of a text. So the end is repeated after the ellipsis, and the text itself stays whole. */
+function keepEnd(box) {
+  delete box.dataset.end;
+  const { scrollWidth, clientWidth, textContent } = box.firstChild;
+  if (scrollWidth <= clientWidth) return;
+  const letters = Array.from(new Intl.Segmenter().segment(textContent.slice(-LONGEST_END)), (one) => one.segment);
+  const fitting = ((textContent.length > LONGEST_END ? textContent : letters).length * clientWidth) / scrollWidth;
+  box.dataset.end = letters.slice(-Math.max(1, Math.floor(fitting / 2) - 1)).join("");
+}
+
+/** A name in a table. If it is too long, it loses its middle. */
+export function Name({ of }) {
+  const box = useRef();
+  useLayoutEffect(() => {
+    const observer = new ResizeObserver(([{ target }]) => keepEnd(target));
+    observer.observe(box.current);
+    return () => observer.disconnect();
+  }, [of]);
+  return html`<span class="fitted" ref=${box} title=${visible(of)}><span>${visible(of)}</span></span>`;
+}
 
 export const Heading = ({ parent, title, badge, facts = [], children }) => html`
   <div class="heading">

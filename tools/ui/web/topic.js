@@ -1,11 +1,12 @@
 // The topic page: where each replica stands.
-import { html, link, notify, request, useRef } from "./core.js";
+import { html, link, notify, request, useEffect, useRef, useState } from "./core.js";
 import { Chart, RateAndLag, roundUp } from "./charts.js";
 import { TopicChooser } from "./cluster.js";
-import { count, integer, UNKNOWN, visible } from "./format.js";
+import { count, diskSize, integer, sentence, settingText, UNKNOWN, visible } from "./format.js";
 import { GroupList } from "./groups.js";
 import { Nodes, Timeline } from "./nodes.js";
-import { Action, Card, Empty, Heading, Health, Icon, Pager, Table, Toggle } from "./parts.js";
+import { Action, Card, Empty, Heading, Health, Icon, Name, Pager, Table, Toggle } from "./parts.js";
+import { SchemaView } from "./record.js";
 
 const SHORTEST_AXIS = 1000;
 const big = (text) => (text == null ? null : BigInt(text));
@@ -93,11 +94,37 @@ function Replicas({ data, query }) {
 
 const MAIN_SETTINGS = ["cleanup.policy", "min.insync.replicas", "retention.bytes", "retention.ms"];
 
+function settingValue({ name, value }) {
+  const text = settingText(name, value);
+  return text
+    ? html`<span title=${value}>${text}</span><code class="stored minor">${value}</code>`
+    : html`<code><${Name} of=${value ?? UNKNOWN} /></code>`;
+}
+
+function Schemas({ topic }) {
+  const [{ key, value, error }, setSchemas] = useState({});
+  useEffect(
+    () => void request("latest-schemas", { topic: topic.name }).then(setSchemas, (error) => setSchemas({ error })),
+    [topic.schema],
+  );
+  const field = (title, schema) =>
+    schema &&
+    html`
+    <div class="field">
+      <h3>${title}<small>version ${schema.version}</small></h3>
+      <${SchemaView} key=${schema.id} schema=${schema} />
+    </div>`;
+  return html`
+    <${Card} title="Schema">
+      ${field("Key", key)}${field("Value", value)}${error && html`<p class="field">${sentence(error.message)}</p>`}
+    <//>`;
+}
+
 function Settings({ settings, query }) {
   const rows = settings.filter(({ name, isOwn }) => query.all || isOwn || MAIN_SETTINGS.includes(name));
   const columns = [
-    ["Name", ({ name }) => visible(name)],
-    ["Value", ({ value }) => html`<code>${visible(value ?? UNKNOWN)}</code>`, "wide"],
+    ["Name", ({ name }) => html`<${Name} of=${name} />`],
+    ["Value", settingValue, "wide"],
     ["Set by", ({ isOwn }) => (isOwn ? "Topic" : "Broker")],
   ];
   return html`
@@ -128,6 +155,8 @@ export function TopicPage({ data, query }) {
     count(topic.partitionCount, "partition"),
     count(topic.replicaCount, "replica"),
     topic.records && count(topic.records, "record"),
+    topic.size != null && `${diskSize(topic)} on disk`,
+    topic.schema,
     topic.id && `id ${topic.id}`,
   ];
   const lines = replicaLags.map(({ node, points }, color) => ({ name: `Node ${node}`, points, color }));
@@ -147,6 +176,7 @@ export function TopicPage({ data, query }) {
         <${Card} title="Groups">
           <${GroupList} data=${data} list=${groups}><${Empty} icon="groups" title="No group reads this topic" /><//>
         <//>
+        ${topic.schema && html`<${Schemas} topic=${topic} />`}
         ${settings.length > 0 && html`<${Settings} settings=${settings} query=${query} />`}
       </div>
       <${Timeline} events=${data.events} />
