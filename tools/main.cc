@@ -47,6 +47,11 @@ int guarded(const Tool& tool, const Call& call) {
     say("See " + call.name + " --help");
   } catch (const ToolError& error) {
     say(error.what());
+  } catch (const ConfigException& error) {  // it has a line for each bad setting
+    const std::string_view lines = error.what();
+    const std::size_t end = lines.find('\n');
+    reportError(lines.substr(0, end));
+    if (end != std::string_view::npos) say(lines.substr(end + 1));
   } catch (const std::exception& error) {
     reportError(error.what());
   }

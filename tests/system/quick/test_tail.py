@@ -234,6 +234,7 @@ class TailTest(RecordCommandTest):
         self.assertEqual(self.tail(topic, "--from-beginning", "-f", "-n", 1, *settings), b"tea\n")
         self.assertNotIn(topic.encode(), run(*self.command("groups", "--list")).stdout)
         self.assertNotIn(topic + "s", self.wire.metadata()[1])
+        self.assert_fails("invalid.*\n.*invalid", "tail", topic, "-X", "fetch.min.bytes=a", "-X", "max.poll.records=b")
         self.assert_fails("has no partition 1", "tail", topic, "-p", 1)
         self.assert_fails("'%v' is not one of", "tail", topic, "--format", "%v")
 
