@@ -52,6 +52,8 @@ def add_headers(files, work):
     settings = f'@INCLUDE = docs/site/Doxyfile\nINPUT = {inputs}\nOUTPUT_DIRECTORY = "{work}"\n'
     settings += f'INPUT_FILTER = "{os.path.relpath(sys.executable, ROOT)} -BS docs/site/doxygen_filter.py"\n'
     output_of("doxygen", "-", input=settings, cwd=ROOT)
+    for xml in pathlib.Path(work).glob("xml/*.xml"):  # Breathe needs function pointers as Doxygen 1.9 writes them
+        xml.write_text(re.sub(r"\(\*\)(</type>\s*<definition>typedef .*\s*<argsstring>)", r"(*\1)", xml.read_text()))
     for language in ("cpp", "c"):
         text = "\n## Headers\n\n| header | contents |\n|---|---|\n"
         for path, name in HEADERS.items():
