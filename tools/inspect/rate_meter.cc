@@ -18,8 +18,22 @@ double recordsPerSecond(double records, Duration span) { return records / std::c
 
 }  // namespace
 
+Duration RateMeter::longestPause() const {
+  Duration longest = {};
+  for (std::size_t i = 1; i < steps_.size(); ++i) longest = std::max(longest, steps_[i].at - steps_[i - 1].at);
+  return longest;
+}
+
+/// The first few steps do not show the flow's rhythm yet.
+bool RateMeter::hasEnded(TimePoint now) const {
+  if (steps_.empty()) return false;
+  if (now - steps_.back().at > kLongestPause) return true;
+  return steps_.size() >= kFewestSteps &&
+         isOverdue(sampledAt_ - steps_.back().at, std::max<Duration>(longestPause(), kRateWindow));
+}
+
 double RateMeter::add(double records, TimePoint now) {
-  if (!steps_.empty() && now - steps_.back().at > kLongestPause) {
+  if (hasEnded(now)) {
     steps_.clear();
     firstStep_ = kUsualPause;
   }
@@ -34,13 +48,13 @@ double RateMeter::add(double records, TimePoint now) {
   const Duration silence = now - steps_.back().at;
   if (steps_.size() == 1)
     return isOverdue(silence, kUsualPause) ? 0 : recordsPerSecond(steps_[0].records, std::max(firstStep_, silence));
+  if (isOverdue(silence, longestPause())) return 0;
   double sum = 0;
-  Duration longestPause = {};
-  for (std::size_t i = 1; i < steps_.size(); ++i) {
-    sum += steps_[i].records;
-    longestPause = std::max(longestPause, steps_[i].at - steps_[i - 1].at);
-  }
-  return isOverdue(silence, longestPause) ? 0 : recordsPerSecond(sum, steps_.back().at - steps_.front().at);
+  for (std::size_t i = 1; i < steps_.size(); ++i) sum += steps_[i].records;
+  const Duration span = steps_.back().at - steps_.front().at;
+  const double rate = recordsPerSecond(sum, span);
+  // The later steps may only be the end of the first burst.
+  return span < kUsualPause ? std::max(rate, recordsPerSecond(steps_[0].records + sum, firstStep_ + span)) : rate;
 }
 
 }  // namespace klamm::tools::inspect

@@ -27,6 +27,9 @@ class RateMeter {
     double records;
   };
 
+  [[nodiscard]] Duration longestPause() const;
+  [[nodiscard]] bool hasEnded(TimePoint now) const;
+
   TimePoint sampledAt_;
   TimePoint startedAt_ = sampledAt_;
   Duration firstStep_;
