@@ -74,8 +74,23 @@ def _marked_options(item: pytest.Item) -> dict[str, Any]:
     options: dict[str, Any] = {}
     for marker in item.iter_markers("kafka"):  # the closest comes first
         keywords = {name: value for name, value in marker.kwargs.items() if name != "explore"}
-        options = inspect.signature(Cluster).bind(*marker.args, **keywords).arguments | options
+        signature = inspect.signature(Cluster)
+        try:
+            options = signature.bind(*marker.args, **keywords).arguments | options
+        except TypeError as error:
+            names = ", ".join(signature.parameters)
+            raise TypeError(f"pytest.mark.kafka: {error}. It takes {names} and explore") from None
     return options
+
+
+def _warn_of_unused_marker(item: pytest.Item) -> None:
+    """A suite may have its own marker of this name, so only a test with one of our clusters gets the warning."""
+    if _CLUSTER in item.stash or not any(marker.args or marker.kwargs for marker in item.iter_markers("kafka")):
+        return
+    for name, value in getattr(item, "funcargs", {}).items():
+        if isinstance(value, Cluster):
+            advice = "Pass its arguments to Cluster(), unless that fixture reads them itself."
+            item.warn(pytest.PytestWarning(f"pytest.mark.kafka does not affect the fixture {name}. {advice}"))
 
 
 def _marked_explore(item: pytest.Item) -> object:
@@ -120,6 +135,7 @@ def pytest_runtest_protocol(item: pytest.Item) -> Generator[None, Any, None]:
 
 @pytest.hookimpl(hookwrapper=True, trylast=True)
 def pytest_runtest_call(item: pytest.Item) -> Generator[None, Any, None]:
+    _warn_of_unused_marker(item)
     run = item.stash[_EXPLORATION].run if _EXPLORATION in item.stash and _CLUSTER in item.stash else None
     with run.body(item.stash[_CLUSTER]) if run else contextlib.nullcontext():
         yield
@@ -130,7 +146,7 @@ def pytest_runtest_call_after_exploring(item: pytest.Item) -> None:
     if not (exploration := item.stash.get(_EXPLORATION, None)):
         return
     if _CLUSTER not in item.stash:
-        pytest.fail("kafka(explore=...) needs Klamm's fixture kafka as an argument", pytrace=False)
+        pytest.fail("kafka(explore=...) needs Klamm's fixture kafka as an argument, not one of your own", pytrace=False)
     if not exploration.passed:
         del item.stash[_CLUSTER]  # its log has nothing to do with the findings
         pytest.fail(exploration.text, pytrace=False)

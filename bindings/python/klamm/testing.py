@@ -4,6 +4,8 @@
         kafka.produce("orders", [b"tea"])
         kafka.kill(kafka.leader("orders", 0))
         assert kafka.values("orders") == [b"tea"]
+
+A `Cluster` has all methods of `Kit` and `Faults`. A `Peer` is a node's id, or "clients" for all clients.
 """
 import contextlib
 import http.client
@@ -94,9 +96,14 @@ class Kit(Faults):
     the methods of Faults need. A wait that expires raises KafkaTimeoutError. Any thread may call the methods.
     """
 
+    bootstrap_servers: str
+    """The value for a client's bootstrap.servers, such as "127.0.0.1:41237"."""
+    fault_url: str | None
+    """The HTTP endpoint for fault commands."""
+
     def __init__(self, config: Config, fault_url: str | None = None) -> None:
         self._config = dict(_arguments.pairs("config", config))
-        self.bootstrap_servers: str = setting("bootstrap.servers", self._config.get("bootstrap.servers"))
+        self.bootstrap_servers = setting("bootstrap.servers", self._config.get("bootstrap.servers"))
         self.fault_url = fault_url
 
     def client_config(self) -> dict[str, Any]:
@@ -153,6 +160,8 @@ class Kit(Faults):
 
         Raises the error of the first record that fails, such as KafkaTimeoutError or RecordTooLargeError.
         """
+        if isinstance(values, Mapping):  # iterating would send its keys
+            raise _arguments.wrong_type("values", "a list", values)
         call = self._call(timeout)
         limits = dict.fromkeys(("max.block.ms", "delivery.timeout.ms"), int(call.left() * 1000))
         with Producer({**call.config, **limits, "linger.ms": 0}) as producer:
@@ -296,8 +305,8 @@ class Cluster(Kit):
     """Starts 1 to 9 nodes as processes, on free ports and in a temporary directory, and waits until they are ready.
 
     `config` has broker settings. Topics get up to three replicas by default. With `users`, a mapping of names to
-    passwords, clients must log in with PLAIN or SCRAM. `acls` allows only what an ACL allows, except to the user
-    "admin". `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`. `registry` adds a schema
+    passwords, clients must log in with PLAIN or SCRAM. `acls` enforces ACLs, and needs a user "admin", who may do
+    anything. `tls` turns on TLS, with the certificate in `directory / "certificate.pem"`. `registry` adds a schema
     registry at `registry_url`.
 
     The nodes and their data are removed by close(), by the garbage collector, or when this process dies.
@@ -305,6 +314,13 @@ class Cluster(Kit):
     Raises KafkaError with the nodes' log if they cannot start, or KafkaTimeoutError after 60 seconds. In Java, Spring's
     EmbeddedKafkaBroker and Testcontainers' KafkaContainer serve this purpose.
     """
+
+    bootstrap_servers: str
+    """The value for a client's bootstrap.servers: the addresses of all nodes, separated by commas."""
+    nodes: list[int]
+    """The ids of the nodes, from 1."""
+    directory: pathlib.Path
+    """The temporary directory with the nodes' data, and the clients' certificate and settings."""
 
     def __init__(
         self,
@@ -341,7 +357,7 @@ class Cluster(Kit):
             if any(key in warning for key in config or ()):  # such as a misspelt key
                 warnings.warn(warning, stacklevel=2)
         ready = self._tool.description
-        self.nodes: list[int] = [node["id"] for node in ready["nodes"]]
+        self.nodes = [node["id"] for node in ready["nodes"]]
         self.directory = pathlib.Path(ready["directory"])
         super().__init__({"bootstrap.servers": ready["bootstrap"]}, ready["faults"])
         if users:

@@ -160,6 +160,7 @@ def test_reading_works_while_nodes_are_paused(kafka):
 def test_mistakes_raise_errors_that_name_them(kafka):
     pytest.raises(TypeError, kafka.kill, "1").match("node must be int")
     pytest.raises(TypeError, kafka.produce, "t", "tea").match("values must be a list")
+    pytest.raises(TypeError, kafka.produce, "t", {"id": 1}).match("values must be a list")
     pytest.raises(TypeError, kafka.hold_requests, "Fetch", topics="t").match("'topics': use count, ")
     pytest.raises(ValueError, kafka.release, "Fetch\nkill 1").match("api must be a single word")
     pytest.raises(ValueError, kafka.kill, 2).match(r"expected a node \(1\)")

@@ -122,6 +122,25 @@ def test_a_suite_keeps_its_own_option_marker_and_fixture(start_pytest, tmp_path,
     assert "1 passed" in start_pytest(source, *options, "--kafka-bootstrap=mine").communicate(timeout=120)[0]
 
 
+def test_a_marker_that_has_no_effect_is_reported(start_pytest):
+    source = """
+        import klamm.testing
+
+        @pytest.fixture
+        def shared():
+            with klamm.testing.Cluster() as cluster:
+                yield cluster
+
+        @pytest.mark.kafka(nodes=3)
+        def test_shared(shared): pass
+
+        @pytest.mark.kafka(node=3)
+        def test_misspelt(kafka): pass
+        """
+    output = start_pytest(source).communicate(timeout=120)[0]
+    assert "does not affect the fixture shared" in output and "'node'. It takes nodes, config," in output, output
+
+
 @pytest.mark.parametrize("kill", [os.kill, os.killpg])
 def test_a_killed_pytest_leaves_nothing_even_if_it_has_forked(start_pytest, tmp_path, kill):
     source = """
