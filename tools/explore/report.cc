@@ -46,7 +46,7 @@ constexpr Wording kWordings[] = {
     {"Node {2} {1} the program's {0} but died before it responded", "applied, but gets no response", kResendHint,
      kUnknownHint},
     {"The program's {0} was rejected with {3}", "rejected",
-     "flush() can succeed although a send has failed. Check every result, and never commit past a failed record.",
+     "Check the result of every send before you commit its input. flush() can succeed although a send has failed.",
      "A failed commit or an abort does not move the consumer. Seek back to the committed offsets, or exit."},
     {"The program was removed from its group just before its {0} arrived", "arrives after the removal", kEvictHint,
      kEvictHint},

@@ -86,6 +86,7 @@ inspect::Search tailSearch(const Arguments& arguments, const Config& config, sch
   if (words.size() != 1) throw UsageError("Name one topic, as in: klamm tail orders");
   const int starts = arguments.has("from-beginning") + arguments.has("since") + arguments.has("offset");
   if (starts > 1) throw UsageError("Use only one of --from-beginning, --since and --offset");
+  if (arguments.text("offset") == "beginning") throw UsageError("--offset takes a number; use --from-beginning");
   for (const char* option : {"records", "offset"})
     if (arguments.int64(option).value_or(0) < 0)
       throw UsageError(fmt::format("--{} must be 0 or more; for the last N records, use -n N", option));

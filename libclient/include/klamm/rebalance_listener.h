@@ -37,9 +37,11 @@ class KLAMM_EXPORT RebalanceListener {
 
 /// A RebalanceListener made of lambdas. Set the ones that you need, in this order:
 ///
-///     consumer.subscribe({"orders"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(processed); }});
+///     consumer.subscribe({"orders"}, {.onPartitionsRevoked = [&](const auto&) { consumer.commitSync(processed); },
+///                                     .onPartitionsLost = [&](const auto&) { processed.clear(); }});
 ///
-/// Without onPartitionsLost, lost partitions are passed to onPartitionsRevoked. Threading: as RebalanceListener.
+/// Without onPartitionsLost, lost partitions are passed to onPartitionsRevoked, where a commit then throws.
+/// Threading: as RebalanceListener.
 struct RebalanceCallbacks {
   std::function<void(const TopicPartitions&)> onPartitionsRevoked = {};
   std::function<void(const TopicPartitions&)> onPartitionsAssigned = {};

@@ -84,7 +84,7 @@ constexpr ForeignKey kForeignKeys[] = {
     {"offset.store.method", "", "offsets are stored on the broker; call seek() to use others", kConsumer, "broker"},
     {"offset.store.*", "", "offsets are stored on the broker"},
     {"group.protocol.type", "", "the protocol type is always consumer", kConsumer, "consumer"},
-    {"enable.partition.eof", "", "compare position() with endOffsets() instead"},
+    {"enable.partition.eof", "", "check whether currentLag() is 0 instead"},
     {"fetch.message.max.bytes", "max.partition.fetch.bytes"},
     {"fetch.wait.max.ms", "fetch.max.wait.ms"},
     {"fetch.error.backoff.ms", "retry.backoff.ms"},

@@ -98,7 +98,10 @@ Status resolveDeliveryTimeout(const Config& config, ProducerSettings& settings, 
   const Duration minimum = std::min<Duration>(settings.linger + settings.requestTimeout, limit);
   if (settings.deliveryTimeout >= minimum) return {};
   if (config.has(key::deliveryTimeoutMs.name)) {
-    return fail(ErrorCode::InvalidClientConfig, "delivery.timeout.ms must be at least linger.ms + request.timeout.ms");
+    return fail(ErrorCode::InvalidClientConfig,
+                "delivery.timeout.ms must be at least linger.ms + request.timeout.ms, which is " +
+                    std::to_string(std::chrono::duration_cast<Millis>(minimum).count()) +
+                    "; raise it, or lower request.timeout.ms");
   }
   settings.deliveryTimeout = minimum;
   log.warn("delivery.timeout.ms is raised to linger.ms + request.timeout.ms");
