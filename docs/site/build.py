@@ -93,7 +93,7 @@ def main(tree, output):
     sys.path.insert(0, str(tree / "python"))
     with tempfile.TemporaryDirectory() as work:
         files = gather(ROOT)
-        files["docs/bench/README.md"] += toctree(["*"], ":glob:")
+        files["docs/bench/README.md"] += toctree(sorted(path.stem for path in ROOT.glob("docs/bench/[a-z]*.md")))
         references.add_headers(files, work)
         references.add_python(files, tree)
         references.add_commands(files, tree)

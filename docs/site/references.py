@@ -1,10 +1,12 @@
 """Generates the reference pages from the headers, the Python package, the programs' help and docs/config."""
+import itertools
 import os
 import pathlib
 import re
 import subprocess
 import sys
 import textwrap
+from xml.etree import ElementTree
 
 ROOT = pathlib.Path(__file__).resolve().parents[2]
 HEADERS = {
@@ -47,6 +49,16 @@ def header_page(header):
     return name.replace("klamm/", "cpp/") if "/" in name else f"c/{name}"
 
 
+def describe_overloads(xml):
+    """A comment in a header also covers the overloads below it. On a page, they would seem to share the next one."""
+    tree = ElementTree.parse(xml)
+    for above, member in itertools.pairwise(tree.iterfind(".//memberdef[@kind='function']")):
+        is_overload = above.findtext("name") == member.findtext("name") and "&&)" not in member.findtext("argsstring")
+        if is_overload and member.find("*/para") is None:
+            ElementTree.SubElement(member.find("briefdescription"), "para").text = "See the overload above."
+    tree.write(xml)
+
+
 def add_headers(files, work):
     inputs = " ".join(str(path.relative_to(ROOT)) for path in HEADERS)
     settings = f'@INCLUDE = docs/site/Doxyfile\nINPUT = {inputs}\nOUTPUT_DIRECTORY = "{work}"\n'
@@ -54,6 +66,7 @@ def add_headers(files, work):
     output_of("doxygen", "-", input=settings, cwd=ROOT)
     for xml in pathlib.Path(work).glob("xml/*.xml"):  # Breathe needs function pointers as Doxygen 1.9 writes them
         xml.write_text(re.sub(r"\(\*\)(</type>\s*<definition>typedef .*\s*<argsstring>)", r"(*\1)", xml.read_text()))
+        describe_overloads(xml)
     for language in ("cpp", "c"):
         text = "\n## Headers\n\n| header | contents |\n|---|---|\n"
         for path, name in HEADERS.items():
@@ -61,7 +74,7 @@ def add_headers(files, work):
                 title, about = name.removeprefix("klamm/"), introduction(path)
                 members = rst(f".. highlight:: cpp\n.. doxygenfile:: {path.name}\n   :sections: {SECTIONS}")
                 files[f"docs/reference/{page}"] = subpage(language, name, f"{about}\n{members}")
-                summary = re.split(r"\.\s|:\n\n", about)[0].replace("\n", " ")
+                summary = re.split(r"(?<!e\.g)\.\s|:\n\n", about)[0].replace("\n", " ")
                 text += f"| [{title}]({page}) | {summary} |\n"
         files[f"docs/reference/{language}.md"] += text
 

@@ -23,11 +23,14 @@ FIRST_RESULTS = {
     "tail": "commands/tail.html",
     "klamm-broker": "commands/klamm-broker.html",
     "queue.buffering.max.ms": "guide/from-librdkafka.html",
+    "manual commit": "guide/consumer.html",
+    "testcontainers": "guide/pytest.html",
     "rd_kafka_produce": "guide/from-librdkafka.html",
 }
 # Comments of each kind, and declarations that come from tables.
 TEXTS = {
     "cpp/producer": ["Queues a record", "These calls need transactional.id"],
+    "cpp/consumer": ["See the overload above"],
     "cpp/admin": ["createTopics"],
     "cpp/broker/embedded": ["bootstrapServers"],
     "cpp/error": ["TopicAlreadyExists", "the topic already exists"],
@@ -38,6 +41,7 @@ TEXTS = {
     "c/klamm": ["OWNERSHIP", "Queues a record"],
     "c/klamm_errors": ["the topic already exists"],
     "python/klamm": ["Queues a record"],
+    "python/klamm.testing": ["Cluster.bootstrap_servers"],
     "python/klamm.pytest_plugin": ["--klamm-replay", "nodes=1"],
 }
 
