@@ -11,7 +11,7 @@ namespace {
 using Texts = std::vector<std::string>;
 
 RecordedRequest produce(const std::string& client, const std::string& topic = "t") {
-  return {.api = "Produce", .client = client, .topics = {topic}};
+  return {.api = "Produce", .clientId = client, .topics = {topic}};
 }
 
 Requests numbered(Requests requests) {
