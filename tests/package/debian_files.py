@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Checks the files in packaging: the conditions of a release, the licences, the dependencies, and a locked-down service."""
+"""Checks the conditions of a release, and the licences, dependencies and locked-down service of its packages."""
 import fnmatch
 import pathlib
 import re

@@ -268,7 +268,7 @@ for _kind in _CLASSES.values():
 # The C++ names in the library's messages. They are listed, because a topic or a JAAS option can look the same.
 _IN_SNAKE_CASE = """
     abortTransaction beginTransaction commitTransaction initTransactions sendOffsetsToTransaction partitionsFor
-    commitAsync endOffsets
+    commitAsync currentLag
     describeCluster createTopics listTopics describeTopics deleteTopics createPartitions describeConfigs
     incrementalAlterConfigs listGroups describeConsumerGroups describeClassicGroups deleteConsumerGroups
     removeMembersFromConsumerGroup removeAllMembersFromConsumerGroup listConsumerGroupOffsets alterConsumerGroupOffsets
