@@ -17,7 +17,7 @@ NAME = re.compile(r"[A-Za-z]\w*(::\w+)*(\(\))?")
 NOT_IN_TREE = re.compile(r"^build/|field_versions|NN_|SOURCE_|/(NAME|TARGET)\b|Case$|_case$|_$|synchronization/|^db.h")
 MAX_LINES = {"README.md": 130, "docs/STATUS.md": 40}
 MAX_FAULTS = 25
-SCREEN_COLUMNS = 180
+SCREEN_COLUMNS = 105
 
 
 def prose_of(page):
