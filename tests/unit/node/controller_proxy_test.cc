@@ -176,8 +176,10 @@ TEST_F(ControllerProxyTest, ANewLeaderAuthorizesNothingBeforeItKnowsTheLatestAcl
   server::StandardAuthorizer authorizer({}, {});
   authorizer.load(controller_->image());
   client_.authorizer = &authorizer;
+  auto& context = *reinterpret_cast<BrokerContext*>(unusedContext_);
+  context.controllerContext = &context;  // the proxy passes this one to the handler
   const Origin<Request> origin{
-      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
+      context, client_,
       [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response>) {
         ADD_FAILURE() << "nothing has committed yet";
       }};
