@@ -127,8 +127,10 @@ TEST_F(ControllerProxyTest, RetriesAnUncommittedRequestOnTheNextController) {
 
 TEST_F(ControllerProxyTest, RetriesAnElectionWhoseVersionHasErrorsOnlyForPartitions) {
   using Request = protocol::ElectLeadersRequest;
+  auto& context = *reinterpret_cast<BrokerContext*>(unusedContext_);
+  context.controllerContext = &context;  // the proxy passes this one to the handler
   const Origin<Request> origin{
-      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
+      context, client_,
       [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response> done) {
         Request::Response response;
         response.replicaElectionResults.emplace_back().partitionResult.push_back({0, ErrorCode::NotController});
@@ -176,10 +178,8 @@ TEST_F(ControllerProxyTest, ANewLeaderAuthorizesNothingBeforeItKnowsTheLatestAcl
   server::StandardAuthorizer authorizer({}, {});
   authorizer.load(controller_->image());
   client_.authorizer = &authorizer;
-  auto& context = *reinterpret_cast<BrokerContext*>(unusedContext_);
-  context.controllerContext = &context;  // the proxy passes this one to the handler
   const Origin<Request> origin{
-      context, client_,
+      *reinterpret_cast<BrokerContext*>(unusedContext_), client_,
       [](BrokerContext&, const server::RequestContext&, Request, controller::Done<Request::Response>) {
         ADD_FAILURE() << "nothing has committed yet";
       }};
