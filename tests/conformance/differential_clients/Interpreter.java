@@ -286,11 +286,30 @@ public final class Interpreter {
         final List<String> events = new ArrayList<>();
         final Map<String, ConsumerRecord<String, String>> delivered = new HashMap<>();
         final KafkaShareConsumer<String, String> consumer;
+        int hiddenFailures;  // of the deserializer, which no poll has thrown
 
         ShareCalls(Map<String, Object> config) {
-            consumer = new KafkaShareConsumer<>(config, deserializer(true, accepted), deserializer(true, accepted));
+            consumer = new KafkaShareConsumer<>(config, this::deserialize, this::deserialize);
             consumer.setAcknowledgementCommitCallback((offsets, error) -> offsets.forEach((partition, numbers) ->
                 numbers.forEach(offset -> events.add(show(partition) + "=" + offset + "," + outcome(error)))));
+        }
+
+        String deserialize(String topic, byte[] bytes) {
+            try {
+                return deserializer(true, accepted).deserialize(topic, bytes);
+            } catch (RuntimeException error) {
+                hiddenFailures++;
+                throw error;
+            }
+        }
+
+        ConsumerRecords<String, String> poll(long timeoutMs) {
+            try {
+                return consumer.poll(Duration.ofMillis(timeoutMs));
+            } catch (RecordDeserializationException error) {
+                hiddenFailures--;
+                throw error;
+            }
         }
 
         static String outcome(Exception error) { return error == null ? "ok" : show(error); }
@@ -301,7 +320,8 @@ public final class Interpreter {
                 case "events" -> words.add(drain(events));
                 case "subscription" -> words.addAll(consumer.subscription());
                 case "acquisitionLockTimeoutMs" -> words.add(show(consumer.acquisitionLockTimeoutMs()));
-                case "poll" -> consumer.poll(Duration.ofMillis(Long.parseLong(args.get(0)))).forEach(record -> {
+                case "hiddenFailures" -> words.add(show(hiddenFailures));
+                case "poll" -> poll(Long.parseLong(args.get(0))).forEach(record -> {
                     delivered.put(nameOf(record), record);
                     words.add(show(record) + ",#" + show(record.deliveryCount()));
                 });

@@ -14,7 +14,7 @@ from generator import Generator
 from group import EXTRA_REBALANCE
 from klammtest import KlammCluster, kafka, stress
 from klammtest.run import BIN
-from share import ShareRun
+from share import HIDDEN_BAD_RECORD, ShareRun
 from share_generator import ShareGenerator, is_share_seed
 
 NAME = "differential-clients"
@@ -55,6 +55,8 @@ DEVIATIONS = {
         ("!FencedInstanceIdException", "!TransactionAbortableException"),
     ],
 }
+# Also deviations, but the rest of the program cannot be compared.
+JAVA_RACES = [EXTRA_REBALANCE, HIDDEN_BAD_RECORD]
 SHRINK_SECONDS = 60
 
 
@@ -116,7 +118,7 @@ class Comparison:
         at = next((at for at, row in enumerate(rows) if not agree(*row)), None)
         if at is None:
             return None
-        if EXTRA_REBALANCE in rows[at][1]:  # also a deviation, but the rest of the program cannot be compared
+        if any(race in rows[at][1] for race in JAVA_RACES):
             self.ended_early += 1
             return None
         return rows[: at + 1]
@@ -185,7 +187,7 @@ def main():
     options = parser.parse_args()
     with start(options) as comparison:
         agreed, differences = search(comparison, options)
-        print(f"{NAME}: {agreed} programs agree; {comparison.ended_early} ended early because Java rebalanced twice")
+        print(f"{NAME}: {agreed} programs agree; {comparison.ended_early} ended early at a race in Java")
         if differences:
             seed, rows = min(differences.items())
             print(f"DIFFERENCE in seed {seed}:\n{report(rows)}")

@@ -1,6 +1,7 @@
 """The steps of share consumers. The group has one member at a time.
 
 A member may acquire records at any time after a poll. So every step that would give them back first reads to the end.
+Java's member may even acquire more while it holds records, if those arrived just as a poll began.
 """
 import collections
 import random
@@ -8,7 +9,16 @@ import random
 from calls import Skipped, Stuck, attempts, pairs, threw, wait_for
 from execution import Run
 from generator import GROUP, PARTITIONS
+from klammtest.kafka import KafkaCluster
 from share_generator import TYPES
+
+HIDDEN_BAD_RECORD = "a poll released a bad record without throwing"
+
+
+def without_committed_releases(actions):
+    """Drops the commits that follow a release, so that no record becomes available again."""
+    first = next((at for at, action in enumerate(actions) if action.endswith("=RELEASE")), len(actions))
+    return [action for at, action in enumerate(actions) if at < first or not action.startswith("commit")]
 
 
 class ShareRun(Run):
@@ -39,6 +49,12 @@ class ShareRun(Run):
 
     def _is_explicit(self):
         return self.clients[self.member].settings["share.acknowledgement.mode"] == "explicit"
+
+    def _one_fetch(self, values):
+        """Shortens a batch so that one fetch acquires all of it. Java then has nothing to read ahead."""
+        settings = self.clients[self.member].settings
+        is_limited = settings["share.acquire.mode"] == "record_limit"
+        return values[: int(settings["max.poll.records"])] if is_limited else values
 
     def share_subscribe(self, *topics):
         client = self._client(self.member)
@@ -115,6 +131,8 @@ class ShareRun(Run):
             raise Skipped
         results, self.expects_bad_records = self.share_read(), True
         results += self._send_batch("p0", partition, values) + self.share_read()
+        if self.is_java and self._member("hiddenFailures") != ["0"]:
+            raise Stuck(HIDDEN_BAD_RECORD)
         self.expects_bad_records = False
         self.bad_texts += values
         return results + self._member("accept", *values)
@@ -159,8 +177,9 @@ class ShareRun(Run):
         [description] = self._call("admin", "describeShareGroups", GROUP)
         if description.split("/")[1:] != partitions:
             return False
-        lags = self._lags(GROUP)
-        return all(lags.get(name) == "0" or ends[name] == 0 for name in partitions)
+        # An empty partition gets its lag with the first fetch. On Kafka's brokers, it gets none.
+        lags, is_kafka = self._lags(GROUP), isinstance(self.cluster, KafkaCluster)
+        return all(lags.get(name) == "0" or (is_kafka and ends[name] == 0) for name in partitions)
 
     def _history(self):
         """Omits the results for markers, because no step waits for them."""
@@ -175,7 +194,10 @@ class ShareRun(Run):
         """Polls one new batch, and makes the calls in `actions`. `2=REJECT` acknowledges its third record."""
         if partition not in self._subscribed():
             raise Skipped
-        results = self.share_read() + self._send_batch("p0", partition, range(count))
+        values = range(count)
+        if ending in ("close", "move_leader"):  # these would show whether Java has read ahead
+            values, actions = self._one_fetch(values), without_committed_releases(actions)
+        results = self.share_read() + self._send_batch("p0", partition, values)
         records = list(next(polled for _ in attempts("the batch arrives") if (polled := self._share_poll())))
         undecided = set(records) if self._is_explicit() else set()
         for action in actions:
