@@ -48,7 +48,8 @@ class GroupSteps(Calls):
             raise Skipped  # Apache Kafka resolves a group's patterns only once in 10 seconds
         if client.subscription and method != client.subscription[0]:
             listener = client.listener  # a deviation: both clients refuse, but Java installs the listener first
-        self._call(consumer, method, listener, *(topics if method == "subscribe" else [f"({'|'.join(topics)})"]))
+        pattern = f"({'|'.join(sorted(topics))})"  # to the broker, another order would be another subscription
+        self._call(consumer, method, listener, *(topics if method == "subscribe" else [pattern]))
         client.subscription, client.listener = subscription, listener
         client.has_new_pattern = method == "subscribePattern"
         return self._rebalance() if is_change else []
