@@ -51,6 +51,7 @@ class Client:
     subscription: tuple = ()  # the method, followed by the topics
     listener: str = ""
     has_new_pattern: bool = False  # since the last rebalance
+    awaits_first_poll: bool = False  # since the last subscribe()
     has_joined: bool = False
     assigned_after_joining: bool = False
     in_transaction: bool = False

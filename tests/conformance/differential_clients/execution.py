@@ -68,8 +68,10 @@ class Run(GroupSteps):
         self._create(name, [*CONSUMER_SETTINGS, *settings], deserializer)
 
     def assign(self, consumer, *partitions):
+        client = self._client(consumer)
+        if client.awaits_first_poll and not client.subscription and not client.is_classic:
+            raise Skipped  # a deviation: Java's next poll would join the group
         self._call(consumer, "assign", *partitions)
-        client = self.clients[consumer]
         client.assigned_after_joining = client.has_joined and client.is_classic
 
     def positions(self, consumer):

@@ -52,6 +52,7 @@ class GroupSteps(Calls):
         self._call(consumer, method, listener, *(topics if method == "subscribe" else [pattern]))
         client.subscription, client.listener = subscription, listener
         client.has_new_pattern = method == "subscribePattern"
+        client.awaits_first_poll = True
         return self._rebalance() if is_change else []
 
     def enforce_rebalance(self, consumer):
@@ -193,8 +194,10 @@ class GroupSteps(Calls):
 
     def _resume(self, member, events):
         client, notes = self.clients[member], []
-        client.has_new_pattern = False
+        client.has_new_pattern = client.awaits_first_poll = False
         positions = self._positions(member, notes)
+        if notes and self.is_java and not client.is_classic:
+            self._try(member, "poll", 0)  # a deviation: it may still throw for a position that has since been set
         self._call(member, "resume", *positions)
         if not is_eager(client) and client.settings["enable.auto.commit"] == "true":
             # A later round commits a new partition only if its position is known by then.
