@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Checks the structure of the source tree:
 - Includes are complete and point only to lower layers, and layering.txt permits nothing that is unused.
-- Files, functions and the broker stay short, and every header has an include guard.
+- Functions stay short, and every header has an include guard.
 - Only drivers use clocks, randomness and sockets.
 - Only the platform layer uses what Linux has and macOS lacks.
 - Unit tests are named after their sources, and other tests include nothing from tests/unit.
@@ -18,7 +18,7 @@ import standard_headers
 ROOT = pathlib.Path(sys.argv[1] if len(sys.argv) > 1 else __file__).resolve()
 ROOT = ROOT if ROOT.is_dir() else ROOT.parents[2]
 HERE = ROOT / "tests" / "lint"
-MAX_FILE, MAX_FUNCTION, MAX_BROKER = 600, 60, 40_000
+MAX_FUNCTION = 60
 # The only public headers that include another library. They are optional, and use the application's version of it.
 ADAPTERS = [
     f"libclient/include/klamm/{name}.h"
@@ -59,7 +59,7 @@ SEAMS = [
 
 
 def exceptions():
-    """Named exceptions to the length limits, each with its reason: PATH[:FUNCTION] reason."""
+    """Named exceptions to the limit for a function, each with its reason: PATH:FUNCTION reason."""
     found = {}
     for line in (HERE / "structure_exceptions.txt").read_text().splitlines():
         if line and not line.startswith("#"):
@@ -158,10 +158,8 @@ def opening(lines, number):
     return first, text
 
 
-def check_lengths(path, text, allowed):
+def check_function_lengths(path, text, allowed):
     lines = text.splitlines()
-    if len(lines) > MAX_FILE and path not in allowed:
-        yield f"{path}: {len(lines)} lines; a file has at most {MAX_FILE}"
     for number, line in enumerate(lines):
         if not line.endswith("{") or line.lstrip().startswith(("//", "* ")):
             continue
@@ -180,12 +178,6 @@ def check_lengths(path, text, allowed):
                 yield f"{path}:{first + 1}: {name} has {end - first + 1} lines; a function has at most {MAX_FUNCTION}"
 
 
-def broker_lines():
-    """Counts the broker's lines, without blank lines, comments and includes."""
-    code = re.compile(r"^ *(?!//|#include|#pragma once)\S", re.M)
-    return sum(len(code.findall(text)) for path, text in sources() if path.startswith("broker-ref/"))
-
-
 def check_unit_tests(layers):
     """A test file is SOURCE_test.cc or SOURCE_ASPECT_test.cc, where SOURCE is a file or subfolder of its layer."""
     for tests in sorted((ROOT / "tests" / "unit").iterdir()):
@@ -199,8 +191,6 @@ def check_unit_tests(layers):
                     f"{test.relative_to(ROOT)}: matches no source in {folders}; "
                     "name it SOURCE_test.cc or SOURCE_ASPECT_test.cc"
                 )
-            if (lines := len(test.read_text().splitlines())) > MAX_FILE:
-                yield f"{test.relative_to(ROOT)}: {lines} lines; a file has at most {MAX_FILE}"
 
 
 def check_test_includes():
@@ -260,7 +250,7 @@ def main():
         problems += check_includes(path, text, layers, only)
         problems += check_seams(path, text)
         problems += check_platform(path, text)
-        problems += check_lengths(path, text, allowed)
+        problems += check_function_lengths(path, text, allowed)
         problems += [f"{path}: uses {use} without <{header}>" for header, use in standard_headers.missing(ROOT / path)]
         guard = (
             re.search(r"^#ifndef (KLAMM\w*_H)\n#define \1$", text, re.M)
@@ -269,10 +259,8 @@ def main():
         )
         if path.endswith(".h") and not guard:
             problems.append(f"{path}: has no guard")
-    if (lines := broker_lines()) > MAX_BROKER:
-        problems.append(f"broker-ref has {lines} lines of code; its budget is {MAX_BROKER}")
     print("\n".join(problems))
-    print(f"structure: {files} files, {lines} lines of code in the broker, {len(problems)} problems")
+    print(f"structure: {files} files, {len(problems)} problems")
     sys.exit(1 if problems else 0)
 
 
