@@ -255,9 +255,9 @@ void demo(const Input& input) {
   requireDiskSpace(cluster.dataDirectory(), input);
   produce(cluster, cluster.bootstrapServers(), input);
   verify(cluster.bootstrapServers(), input);
-  std::printf("\nNext, watch a failover in your browser, start a broker on localhost:9092, or run the tests:\n\n");
+  std::printf("\nNext, watch a failover in your browser, write your own program, or run the tests:\n\n");
   report(Cyan, "Console", "./dev demo --ui");
-  report(Cyan, "Broker", "./dev build klamm-broker && build/release/bin/klamm-broker");
+  report(Cyan, "Install", "./dev install ~/klamm-sdk  (then follow docs/tutorial.md)");
   report(Cyan, "Tests", "./dev test");
   if (!kIsOptimized) report(Cyan, "Speed", "./dev demo --preset release  (this build is not optimized)");
 }

@@ -15,7 +15,7 @@ PATH = re.compile(r"[a-z][\w-]*(/[\w.-]*)+|\w+\.(h|cc|def|py|cmake|toml)")
 NAME = re.compile(r"[A-Za-z]\w*(::\w+)*(\(\))?")
 # Generated files, placeholders, and the examples in the rules of style.
 NOT_IN_TREE = re.compile(r"^build/|field_versions|NN_|SOURCE_|/(NAME|TARGET)\b|Case$|_case$|_$|synchronization/|^db.h")
-MAX_LINES = {"README.md": 130, "docs/STATUS.md": 40}
+MAX_LINES = {"README.md": 135, "docs/STATUS.md": 40}
 MAX_FAULTS = 25
 SCREEN_COLUMNS = 105
 

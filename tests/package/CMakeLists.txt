@@ -1,4 +1,10 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
+# The compiler of a user's programs. On Linux that is usually GCC, even if ./dev has built Klamm with Clang.
+set(user_compiler ${CMAKE_CXX_COMPILER})
+if(LINUX AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CXX_FLAGS MATCHES "-stdlib=libc")
+  set(user_compiler g++)
+endif()
+
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
 klamm_test(package.dependencies TIER full TIMEOUT 300 COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
@@ -41,8 +47,11 @@ target_link_libraries(package_downstream PRIVATE klamm::broker klamm::registry k
 set(prefix ${CMAKE_BINARY_DIR}/package/prefix)
 klamm_test(package.remove_old TIER full PROVIDES empty_prefix COMMAND ${CMAKE_COMMAND} -E rm -rf ${prefix})
 klamm_test(package.install TIER full TARGETS installed REQUIRES empty_prefix PROVIDES installed
-           COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix})
-set(common --prefix ${prefix} --tree ${CMAKE_BINARY_DIR} --cxx ${CMAKE_CXX_COMPILER} --define "CMAKE_EXE_LINKER_FLAGS=${CMAKE_EXE_LINKER_FLAGS}")
+           COMMAND ${CMAKE_COMMAND} --install ${CMAKE_BINARY_DIR} --prefix ${prefix} --strip)
+set(common --prefix ${prefix} --tree ${CMAKE_BINARY_DIR} --cxx ${user_compiler})
+if(user_compiler STREQUAL CMAKE_CXX_COMPILER)
+  list(APPEND common --define "CMAKE_EXE_LINKER_FLAGS=${CMAKE_EXE_LINKER_FLAGS}")
+endif()
 if(CMAKE_CXX_COMPILER_LAUNCHER)
   list(APPEND common --define CMAKE_CXX_COMPILER_LAUNCHER=${CMAKE_CXX_COMPILER_LAUNCHER})
 endif()
@@ -56,7 +65,7 @@ foreach(check find_package find_package_static pkg_config)
 endforeach()
 set(options_fetch_content NEEDS clang headers PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
-              fetch_content)
+              fetch_content size)
   klamm_test(package.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}
              NEEDS debugger PROPERTIES COST 50 ${options_${check}})
 endforeach()

@@ -357,6 +357,13 @@ def check_quiet(installed, work):
     print(f"{count} objects, none refers to standard output, abort, exit and the like")
 
 
+def check_size(installed, work):
+    """An optimized installation takes at most 150 MB."""
+    megabytes = sum(path.lstat().st_size for path in installed.prefix.rglob("*")) / 1e6
+    print(f"the installation takes {megabytes:.0f} MB")
+    expect(installed.debug or megabytes <= 150, "the limit is 150 MB")
+
+
 def check_examples(installed, work):
     """Builds each example separately against the installed package."""
 

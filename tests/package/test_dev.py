@@ -1,4 +1,4 @@
-"""How ./dev gets a compiler and libraries, on systems that scripts imitate. KLAMM_TEST_BASH names another Bash."""
+"""How ./dev gets its tools and installs Klamm, on systems that scripts imitate. KLAMM_TEST_BASH names another Bash."""
 import os
 import pathlib
 import pty
@@ -68,11 +68,12 @@ class DevTest(unittest.TestCase):
         os.write(keyboard, typed.encode())
         return terminal
 
-    def build(self, typed=None, **environment):
-        """Returns whether Ninja was reached. With `typed`, ./dev has a terminal."""
+    def dev(self, *arguments, typed=None, **environment):
+        """Returns whether ./dev succeeded. With `typed`, it has a terminal."""
         (self.home / "calls").write_text("")
         done = subprocess.run(
-            [self.clone / "dev", "build", "--preset", "debug"],
+            [self.clone / "dev", *arguments],
+            cwd=self.home,
             env={"PATH": str(self.bin), "HOME": str(self.home), **environment},
             stdin=self.terminal(typed) if typed else subprocess.DEVNULL,
             capture_output=True,
@@ -80,7 +81,12 @@ class DevTest(unittest.TestCase):
             timeout=60,
         )
         self.said, self.calls = done.stderr, (self.home / "calls").read_text()
-        return done.returncode == 0 and "ninja -C build/debug -k 1 programs" in self.calls
+        return done.returncode == 0
+
+    def build(self, typed=None, **environment):
+        """Returns whether Ninja was reached."""
+        succeeded = self.dev("build", "--preset", "debug", typed=typed, **environment)
+        return succeeded and "ninja -C build/debug -k 1 programs" in self.calls
 
     def test_builds_without_a_package_manager_if_cmake_misses_nothing(self):
         self.lack(None)
@@ -170,6 +176,21 @@ class DevTest(unittest.TestCase):
         self.imitate("uname", script="echo Darwin")
         self.assertTrue(self.build(), self.said)
         self.assertRegex(self.calls, "brew install .* re2 ")
+
+    def test_install_continues_the_build_of_the_demo_unless_release_is_chosen(self):
+        self.lack(None)
+        for tree, options in ("debug", []), ("release", ["--preset", "release"]):
+            self.assertTrue(self.dev("install", "my sdk", *options), self.said)
+            self.assertIn(f"ninja -C build/{tree} -k 1 installed", self.calls)
+            self.assertIn(f"cmake --install build/{tree} --prefix {self.home.resolve()}/my sdk --strip", self.calls)
+            self.assertEqual("unoptimized" in self.said, tree == "debug")
+
+    def test_install_refuses_bad_arguments_before_it_builds(self):
+        self.lack(None)
+        for arguments in [], [""], ["a", "b"], ["sdk", "--preset", "asan"], ["/dev/null/sdk"]:
+            self.assertFalse(self.dev("install", *arguments))
+            self.assertRegex(self.said, "install takes|cannot write")
+            self.assertNotIn("cmake", self.calls)
 
     def test_scripts_avoid_what_macos_lacks(self):
         for name in SCRIPTS:

@@ -8,7 +8,7 @@ execute_process(COMMAND ${python} ${pages}/extract.py --list OUTPUT_VARIABLE lis
 string(REGEX MATCHALL "[^\n]+" listed "${listed}")
 
 # What a page's commands use besides its own blocks, klamm and klamm-broker.
-set(options_tutorial REQUIRES installed ENVIRONMENT CMAKE_PREFIX_PATH=${CMAKE_BINARY_DIR}/package/prefix CXX=${CMAKE_CXX_COMPILER})
+set(options_tutorial REQUIRES installed ENVIRONMENT CMAKE_PREFIX_PATH=${CMAKE_BINARY_DIR}/package/prefix CXX=${user_compiler})
 set(options_guide_tls NEEDS openssl)
 set(options_guide_metrics NEEDS prometheus)
 set(options_guide_registry NEEDS curl)
