@@ -1,9 +1,10 @@
 # How tests are declared. Every CTest entry belongs to a suite, and every suite to a tier:
 #   quick    ./dev test. It needs only the compiler and Python, and runs unoptimized.
-#   full     CI and ./dev test all. It runs on the optimized programs.
+#   full     ./dev test all. It runs on the optimized programs.
 #   bench    ./dev test all: a short form of the benchmark.
 #   mutants  ./dev test all: the simulations must find each mutant. These programs have a build tree of their own.
 # ./dev reads the list of suites (support/dev/suites.py), so that it builds and fetches only what the selected tests need.
+# .ci/run or a part of .ci/full must select each suite, which lint.tiers checks.
 include(GoogleTest)
 
 set(klamm_suites ${PROJECT_BINARY_DIR}/suites.txt)

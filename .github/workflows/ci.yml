@@ -28,11 +28,6 @@ jobs:
       - name: Install Git
         run: apt-get update && apt-get install -y --no-install-recommends git ca-certificates
       - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0  # clang-tidy checks the sources that differ from main
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          init-shell: none
       - uses: actions/cache@v4
         with:
           path: /ccache

@@ -51,4 +51,4 @@ klamm_test(differential.clients TIER full TARGETS klamm-interpreter klamm-broker
 klamm_test_program(conformance api klamm_test_cluster klamm_test_support)
 target_sources(conformance PRIVATE api/conformance.cc api/controller.cc api/topics.cc api/transactions.cc)
 klamm_cases(conformance.klamm PROGRAM conformance TIER quick)
-klamm_on_kafka(conformance kafka TARGETS conformance COMMAND conformance)
+klamm_on_kafka(conformance kafka SANITIZED TARGETS conformance COMMAND conformance)

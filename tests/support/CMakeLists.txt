@@ -48,11 +48,14 @@ target_compile_definitions(klamm_test_cluster PRIVATE KLAMM_SOURCE_DIR="${PROJEC
 
 # Apache Kafka starts once for all entries that need it, and is killed after the last one. Clusters and their entries run one at
 # a time, to suit small machines. This long chain starts first, and other tests run in parallel with it.
-set(previous_cluster "")
+set(earlier_stops "")
 foreach(kind kafka kafka-2.8.2 kafka-3.9.1 kafka3)
   set(options 1)
   set(needs kafka)
-  if(kind STREQUAL kafka3)
+  set(sanitized "")
+  if(kind STREQUAL kafka)
+    set(sanitized SANITIZED)
+  elseif(kind STREQUAL kafka3)
     set(options 3)
   elseif(kind MATCHES "-(.+)")
     set(options 1 --version ${CMAKE_MATCH_1})
@@ -60,10 +63,14 @@ foreach(kind kafka kafka-2.8.2 kafka-3.9.1 kafka3)
   endif()
   set(home ${CMAKE_BINARY_DIR}/peers/${kind})
   set(script ${python} -m klammtest.kafka)
-  klamm_test(peers.${kind}.up TIER full NEEDS ${needs} PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${options} --home ${home}
-             PROPERTIES RESOURCE_LOCK kafka ${previous_cluster})
-  klamm_test(peers.${kind}.down TIER full COMMAND ${script} down --home ${home} PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
-  set(previous_cluster DEPENDS peers.${kind}.down)
+  klamm_test(peers.${kind}.up TIER full ${sanitized} NEEDS ${needs} PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${options} --home ${home}
+             PROPERTIES RESOURCE_LOCK kafka)
+  klamm_test(peers.${kind}.down TIER full ${sanitized} COMMAND ${script} down --home ${home}
+             PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
+  if(TEST peers.${kind}.up)
+    set_property(TEST peers.${kind}.up PROPERTY DEPENDS ${earlier_stops})  # all of them, because a run may select only some
+  endif()
+  list(APPEND earlier_stops peers.${kind}.down)
 endforeach()
 
 # klamm_on_kafka(NAME KIND options...): adds the suite NAME.KIND, which runs against that kind of Apache Kafka cluster.

@@ -3,7 +3,7 @@
 
 usage: suites.py plan TREE SELECTOR [PRESET]  print what the selected suites need, then each preset with its targets
        suites.py run TREE SELECTOR [PRESET]   run them; they must have been built
-       suites.py check TREE                   fail if a CTest entry belongs to no tier
+       suites.py check TREE                   fail if a CTest entry belongs to no tier, or if CI leaves out a suite
 
 TREE is a configured build tree. SELECTOR is a tier, "all", or a regular expression for the names of tests. With PRESET,
 every suite but the mutants runs in that preset's tree instead of its tier's.
@@ -13,12 +13,14 @@ import json
 import os
 import pathlib
 import re
+import shlex
 import subprocess
 import sys
 
 from progress import Progress, duration, record_time, start
 
-BUILD = pathlib.Path(__file__).resolve().parents[3] / "build"
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+BUILD = ROOT / "build"
 PRESET_OF_TIER = {"quick": "debug", "full": "release", "bench": "release", "mutants": "mutants"}
 RESULT = re.compile(r" *(\d+)/(\d+) Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")
 GOOD = {"Passed": "Passed", "Skipped": "Skipped", "Not Run (Disabled)": "Skipped"}
@@ -48,6 +50,12 @@ class Suite:
             return selector in ("all", self.tier)
         # The name of a parameterized test ends with its parameter, which the sources do not show.
         return any(re.search(selector, name) or selector.startswith(f"{name}/") for name in self.test_names())
+
+    def is_covered_by(self, selector):
+        """Returns whether the selector selects all of its tests."""
+        if is_tier(selector):
+            return self.matches(selector)
+        return self.matches(selector) and all(re.search(selector, name) for name in self.test_names())
 
 
 def is_tier(selector):
@@ -137,20 +145,41 @@ def run(groups, selector):
     return 0 if results.ok else 1
 
 
-def check(tree, suites):
+def entries_without_suite(tree, suites):
     """./dev selects CTest entries by their suite's label, so it would never run an entry without one."""
     command = ["ctest", "--test-dir", tree, "--show-only=json-v1"]
     tests = json.loads(subprocess.run(command, check=True, stdout=subprocess.PIPE).stdout)["tests"]
     known = {suite.name for suite in suites} | {f"{target}_NOT_BUILT" for suite in suites for target in suite.targets}
-    strays = []
     for test in tests:
         properties = {entry["name"]: entry["value"] for entry in test.get("properties", [])}
         if known.isdisjoint([test["name"], *properties.get("LABELS", [])]):
-            strays.append(test["name"])
+            yield test["name"]
+
+
+def selectors_of_ci():
+    """Yields the selector of each ./dev test in CI. Sanitized trees lack many suites, so only `quick` counts there."""
+    for script in "run", "full":
+        for arguments in re.findall(r"^ *step \./dev test\b(.*)", (ROOT / ".ci" / script).read_text(), re.M):
+            words = shlex.split(re.sub(r"--preset[ =]\w+", "", arguments), comments=True)
+            if not words:
+                yield "quick"
+            elif not re.search(r"--preset[ =](asan|tsan)", arguments):
+                yield words[0]
+
+
+def suites_outside_ci(suites):
+    selectors = list(selectors_of_ci())
+    return [suite.name for suite in suites if not any(map(suite.is_covered_by, selectors))]
+
+
+def check(tree, suites):
+    strays, omitted = list(entries_without_suite(tree, suites)), suites_outside_ci(suites)
     for name in strays:
         print(f"{name} belongs to no tier; declare it with klamm_test or klamm_cases (tests/suites.cmake)")
-    print(f"tiers: {len(tests)} entries in {len(suites)} suites, {len(strays)} without a tier")
-    return 1 if strays else 0
+    for name in omitted:
+        print(f"neither .ci/run nor .ci/full runs {name} in its tier's tree; add it to a part of .ci/full")
+    print(f"tiers: {len(suites)} suites, {len(omitted)} outside CI, {len(strays)} entries without a tier")
+    return 1 if strays or omitted else 0
 
 
 def main(verb=None, tree=None, selector=None, preset=None):
