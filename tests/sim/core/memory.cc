@@ -49,10 +49,14 @@ class SmallBlocks {
 
 SmallBlocks smallBlocks;  // zeroed before any constructor runs
 
-void* allocate(std::size_t bytes) {
-  if (klamm::sim::Memory::fails()) throw std::bad_alloc();
+void* tryAllocate(std::size_t bytes) noexcept {
+  if (klamm::sim::Memory::fails()) return nullptr;
   void* memory = kIsSanitized ? nullptr : smallBlocks.take(bytes);
-  if (memory == nullptr) memory = std::malloc(bytes == 0 ? 1 : bytes);
+  return memory != nullptr ? memory : std::malloc(bytes == 0 ? 1 : bytes);
+}
+
+void* allocate(std::size_t bytes) {
+  void* memory = tryAllocate(bytes);
   if (memory == nullptr) throw std::bad_alloc();
   return memory;
 }
@@ -63,8 +67,18 @@ void release(void* memory) noexcept {
 
 }  // namespace
 
+// Not inline, so that its callers link this file even if a sanitizer already defines operator new.
+void klamm::sim::Memory::failAfter(std::uint32_t others) noexcept {
+  others_ = others;
+  isArmed_ = true;
+}
+
 void* operator new(std::size_t bytes) { return allocate(bytes); }
 void* operator new[](std::size_t bytes) { return allocate(bytes); }
+void* operator new(std::size_t bytes, const std::nothrow_t&) noexcept { return tryAllocate(bytes); }
+void* operator new[](std::size_t bytes, const std::nothrow_t&) noexcept { return tryAllocate(bytes); }
+void operator delete(void* memory, const std::nothrow_t&) noexcept { release(memory); }
+void operator delete[](void* memory, const std::nothrow_t&) noexcept { release(memory); }
 void operator delete(void* memory) noexcept { release(memory); }
 void operator delete[](void* memory) noexcept { release(memory); }
 void operator delete(void* memory, std::size_t) noexcept { release(memory); }

@@ -9,10 +9,7 @@ namespace klamm::sim {
 class Memory {
  public:
   /// Lets `others` allocations succeed, then makes the next one throw std::bad_alloc.
-  static void failAfter(std::uint32_t others) noexcept {
-    others_ = others;
-    isArmed_ = true;
-  }
+  static void failAfter(std::uint32_t others) noexcept;
   static void calm() noexcept { isArmed_ = false; }
   [[nodiscard]] static bool isArmed() noexcept { return isArmed_; }
   /// Returns true once, for the allocation that should fail.
