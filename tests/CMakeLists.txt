@@ -18,6 +18,22 @@ if(NOT CMAKE_EXE_LINKER_FLAGS MATCHES "-fuse-ld=")
 endif()
 add_link_options($<$<AND:${gcc_release},$<BOOL:${KLAMM_HAS_GOLD}>>:-fuse-ld=gold>)
 
+# The asan preset optimizes only the code where the tests spend their time. It cannot use headers precompiled without -O1.
+if(KLAMM_PRECOMPILE AND CMAKE_CXX_FLAGS_${build_type} MATCHES "-O0 .*-fsanitize=address")
+  klamm_add_precompiled(klamm_precompiled_optimised)
+  target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
+  foreach(layer base compress record log config)
+    if(TARGET klamm_${layer})
+      target_compile_options(klamm_${layer} PRIVATE -O1)
+      klamm_use_precompiled(klamm_${layer} klamm_precompiled_optimised)
+    endif()
+  endforeach()
+  foreach(source decode encode print frame stored_record)
+    set_source_files_properties(${PROJECT_SOURCE_DIR}/libclient/src/protocol/${source}.cc TARGET_DIRECTORY klamm_protocol
+                                PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
+  endforeach()
+endif()
+
 # Settings for simulators, fuzzers and other optimized test code. They reuse the libraries' precompiled headers.
 function(klamm_harness_settings target)
   klamm_compile_settings(${target})

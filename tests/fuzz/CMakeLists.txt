@@ -19,7 +19,7 @@ if(KLAMM_THREADS_ONLY)
   return()
 endif()
 
-# Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (the asan and fuzz presets), ./dev fuzz
+# Each fuzz target replays its seeds and committed corpus as a test. With KLAMM_LIBFUZZER (in build/fuzz), ./dev fuzz
 # runs them under libFuzzer.
 set(seeds ${CMAKE_CURRENT_BINARY_DIR}/seeds)
 
@@ -28,31 +28,6 @@ add_custom_target(fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 klamm_harness(fuzz_make_seeds OPTIMIZED SOURCES targets/make_seeds.cc LINK klamm_protocol klamm_record)
 add_dependencies(fuzz_targets fuzz_seeds)
 klamm_test(fuzz.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
-
-if(KLAMM_LIBFUZZER)
-  # Only the code that the targets reach reports its coverage, because that slows all other tests. Unlike
-  # -fsanitize=fuzzer-no-link, this option leaves the precompiled headers valid.
-  set(coverage -fsanitize-coverage=inline-8bit-counters,pc-table,indirect-calls,trace-cmp)
-  add_compile_options(${coverage})
-  foreach(layer base json compress record protocol net http security avro client producer consumer serdes log config authentication registry formats tools)
-    if(TARGET klamm_${layer})
-      target_compile_options(klamm_${layer} PRIVATE ${coverage})
-    endif()
-  endforeach()
-  # Optimize only the code where the targets spend their time. It cannot use headers precompiled without -O1.
-  klamm_add_precompiled(klamm_precompiled_optimised)
-  target_compile_options(klamm_precompiled_optimised PRIVATE -O1)
-  foreach(layer base compress record log config)
-    if(TARGET klamm_${layer})
-      target_compile_options(klamm_${layer} PRIVATE -O1)
-      set_target_properties(klamm_${layer} PROPERTIES PRECOMPILE_HEADERS_REUSE_FROM klamm_precompiled_optimised)
-    endif()
-  endforeach()
-  foreach(source decode encode print frame stored_record)
-    set_source_files_properties(${PROJECT_SOURCE_DIR}/libclient/src/protocol/${source}.cc TARGET_DIRECTORY klamm_protocol
-                                PROPERTIES COMPILE_OPTIONS -O1 SKIP_PRECOMPILE_HEADERS ON)
-  endforeach()
-endif()
 
 # klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from targets/NAME_fuzz.cc and adds the test fuzz.NAME.
 function(klamm_fuzz_target name)
@@ -63,7 +38,7 @@ function(klamm_fuzz_target name)
   endif()
   add_dependencies(fuzz_targets fuzz_${name})
   set(seed_makers fuzz_seeds)
-  if(name MATCHES "^(request|response|stored|batch)$" AND NOT KLAMM_LIBFUZZER)  # a sanitized tree reads the release tree's seeds
+  if(name MATCHES "^(request|response|stored|batch)$" AND sanitizers EQUAL -1)  # a sanitized tree reads the release tree's seeds
     list(APPEND seed_makers golden_seeds)
   endif()
   klamm_test(fuzz.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300

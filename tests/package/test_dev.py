@@ -185,6 +185,11 @@ class DevTest(unittest.TestCase):
             self.assertIn(f"cmake --install build/{tree} --prefix {self.home.resolve()}/my sdk --strip", self.calls)
             self.assertEqual("unoptimized" in self.said, tree == "debug")
 
+    def test_install_names_the_compiler_of_conda_forge_if_it_used_that(self):
+        self.imitate("micromamba")
+        self.assertTrue(self.dev("install", "sdk"), self.said)
+        self.assertRegex(self.said, r"export PATH=\S*/sdk/bin:\S*/build/env/dev/bin:\$PATH .* CXX=g\+\+")
+
     def test_install_refuses_bad_arguments_before_it_builds(self):
         self.lack(None)
         for arguments in [], [""], ["a", "b"], ["sdk", "--preset", "asan"], ["/dev/null/sdk"]:

@@ -1,5 +1,5 @@
 #pragma once
-// Helpers for fuzz targets. A target is one function over bytes. libFuzzer drives it in the sanitizer build; other
+// Helpers for fuzz targets. A target is one function over bytes. libFuzzer drives it in build/fuzz; other
 // builds only replay files.
 
 #include <algorithm>

@@ -11,7 +11,7 @@ debian_packages() {
         libexpected-dev libfmt-dev libzstd-dev liblz4-dev libsnappy-dev zlib1g-dev libdeflate-dev libre2-dev libcli11-dev libgtest-dev \
         libgmock-dev nlohmann-json3-dev libboost-dev prometheus-cpp-dev libxxhash-dev \
         libcurl4-openssl-dev libkrb5-dev libcjose-dev libprotobuf-dev libprotoc-dev protoc=protobuf-compiler \
-        libsqlite3-dev python3-dev ;;
+        libsqlite3-dev python3-dev make=make ;;  # the user's own CMake project needs make
     gcc) echo g++=g++ ;;
     clang) echo clang++=clang ld.lld=lld g++=g++ ;;  # otherwise c++ is Clang, until something else installs g++
     tidy) echo clang-tidy=clang-tidy ;;
@@ -168,12 +168,12 @@ uses_clang() {
 # build/PRESET/missing.txt. Other errors end ./dev.
 run_cmake() {
   local name=$1 tree=build/$1 compiler=${CXX:-c++} options=() tool
-  local long_fuzzing='-O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=vptr,function -fno-sanitize-recover=undefined -fno-omit-frame-pointer'
+  local fuzzing='-O1 -g1 -fsanitize=address,undefined,fuzzer-no-link -fno-sanitize=vptr,function -fno-sanitize-recover=undefined -fno-omit-frame-pointer'
   case $1 in  # some trees are a preset with further options
     debug) if uses_clang; then compiler=clang++ options=(-DCMAKE_C_COMPILER=clang -DCMAKE_CXX_COMPILER=clang++ -DCMAKE_{EXE,SHARED}_LINKER_FLAGS=-fuse-ld=lld); fi ;;
     newest) name=debug options=(-DKLAMM_WERROR=ON -DKLAMM_UNITY_EDITS=OFF) ;;
-    mutants) name=release options=(-DKLAMM_MUTANTS=ON) ;;
-    fuzz) name=asan compiler=clang++ options=("-DCMAKE_CXX_FLAGS_DEBUG=$long_fuzzing") ;;
+    mutants) name=release options=(-DKLAMM_MUTANTS=ON -DKLAMM_WERROR=OFF) ;;  # GCC 12 has a false -Warray-bounds there
+    fuzz) name=asan compiler=clang++ options=(-DKLAMM_LIBFUZZER=ON "-DCMAKE_CXX_FLAGS_DEBUG=$fuzzing") ;;
     asan | tsan | macos) compiler=clang++ ;;
   esac
   mkdir -p "$tree"
