@@ -17,6 +17,14 @@ step() {
   printf '%6d s  %s\n' $((SECONDS - began)) "$*" >>build/times.txt
 }
 
+# CMake lists the optional libraries that it has not found. Their tests would be skipped.
+all_features_are_on() {
+  local tree
+  for tree in debug release asan tsan; do
+    if grep -sH . "build/$tree/missing.txt"; then return 1; fi
+  done
+}
+
 # report: prints the slowest steps and the failed ones. Fails if a step has failed.
 report() {
   local number

@@ -56,6 +56,7 @@ jobs:
           cp -R . /home/user/klamm
           chown -R user /home/user/klamm
       - run: runuser --login user --command 'klamm/dev demo'
+      - run: runuser --login user --command 'klamm/dev install sdk && sdk/bin/klamm --version'
       - run: runuser --login user --command 'klamm/dev test'
 
   arm64:

@@ -24,6 +24,7 @@ BUILD = ROOT / "build"
 PRESET_OF_TIER = {"quick": "debug", "full": "release", "bench": "release", "mutants": "mutants"}
 RESULT = re.compile(r" *(\d+)/(\d+) Test +#\d+: (.+?) \.*(?: +|\*\*\*)(\w.*?) +([\d.]+) sec$")
 GOOD = {"Passed": "Passed", "Skipped": "Skipped", "Not Run (Disabled)": "Skipped"}
+NOT_IN_CTEST = re.compile(r"\\\w|\{\d|\(\?")  # syntax that only Python's regular expressions have
 NOISE = re.compile(r" *Start +\d+: |Test project |Internal ctest changing|\d+% tests passed|Total Test time|$")
 
 
@@ -68,6 +69,8 @@ def read_suites(tree):
 
 def select(suites, selector, preset):
     """Returns {preset: the selected suites that run in its tree}."""
+    if unsupported := NOT_IN_CTEST.search(selector):
+        sys.exit(f"dev: CTest does not understand '{unsupported[0]}', so '{selector}' would leave out tests")
     groups = collections.defaultdict(list)
     for tier, default in PRESET_OF_TIER.items():
         for suite in suites:
@@ -163,7 +166,7 @@ def selectors_of_ci():
             words = shlex.split(re.sub(r"--preset[ =]\w+", "", arguments), comments=True)
             if not words:
                 yield "quick"
-            elif not re.search(r"--preset[ =](asan|tsan)", arguments):
+            elif not re.search(r"--preset[ =](asan|tsan|fuzz)", arguments):
                 yield words[0]
 
 
@@ -177,7 +180,7 @@ def check(tree, suites):
     for name in strays:
         print(f"{name} belongs to no tier; declare it with klamm_test or klamm_cases (tests/suites.cmake)")
     for name in omitted:
-        print(f"neither .ci/run nor .ci/full runs {name} in its tier's tree; add it to a part of .ci/full")
+        print(f"neither .ci/run nor .ci/full runs all of {name} without sanitizers; add it to a part of .ci/full")
     print(f"tiers: {len(suites)} suites, {len(omitted)} outside CI, {len(strays)} entries without a tier")
     return 1 if strays or omitted else 0
 
