@@ -391,5 +391,15 @@ TEST_F(OnAsio, AShareConsumerPollsRenewsCommitsAndCloses) {
   EXPECT_THROW(worker.commitAsync(), IllegalStateException);
 }
 
+TEST_F(OnAsio, AHandlerNeedsNoExecutor) {
+  asyncSend(producer, recordOf("a"), asio::detached);
+  std::promise<std::size_t> count;
+  std::future<std::size_t> polled = count.get_future();
+  asyncPoll(*consumer, [count = std::move(count)](const std::exception_ptr&, const Records& records) mutable {
+    count.set_value(records.count());
+  });
+  EXPECT_EQ(polled.get(), 1U);
+}
+
 }  // namespace
 }  // namespace klamm

@@ -148,8 +148,7 @@ class PendingHandler final : public HandlerService::Entry,
                              public std::enable_shared_from_this<PendingHandler<Handler, Results...>> {
  public:
   explicit PendingHandler(Handler handler)
-      : service_(HandlerService::of(io::get_associated_executor(handler))),
-        held_(Held{Work(io::get_associated_executor(handler)), std::move(handler)}) {}
+      : service_(HandlerService::of(executorOf(handler))), held_(Held{Work(executorOf(handler)), std::move(handler)}) {}
 
   /// Call it first. Returns false if the context is being destroyed, so the operation must not start.
   [[nodiscard]] bool enter() {
@@ -177,7 +176,13 @@ class PendingHandler final : public HandlerService::Entry,
   void abandon() override { static_cast<void>(take()); }
 
  private:
-  using Work = io::executor_work_guard<io::associated_executor_t<Handler>>;
+  /// Names the default, because that of newer Asio versions would run the handler on the client's I/O thread.
+  using Executor = io::associated_executor_t<Handler, io::system_executor>;
+  using Work = io::executor_work_guard<Executor>;
+  static Executor executorOf(const Handler& handler) {
+    return io::get_associated_executor(handler, io::system_executor());
+  }
+
   struct Held {
     Work work;
     Handler handler;
