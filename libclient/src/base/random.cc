@@ -3,17 +3,23 @@
 #include <random>
 
 #include "base/never_destroyed.h"
+#include "base/process.h"
 #include "base/simulation.h"
 
 namespace klamm {
 namespace {
 
+struct ProcessEngine {
+  HomeProcess home;
+  std::mt19937_64 engine{(static_cast<std::uint64_t>(std::random_device{}()) << 32) ^ std::random_device{}()};
+};
+
 class SystemRandom final : public Random {
  public:
   std::uint64_t next() noexcept override {
-    thread_local std::mt19937_64 engine{(static_cast<std::uint64_t>(std::random_device{}()) << 32) ^
-                                        std::random_device{}()};
-    return engine();
+    thread_local ProcessEngine own;
+    if (!own.home.isHere()) own = ProcessEngine();  // a forked child would repeat the ids of its siblings
+    return own.engine();
   }
 };
 
