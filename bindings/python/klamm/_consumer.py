@@ -226,7 +226,8 @@ class ConsumerBackend(Backend):
     def current_lag(self, partition: Partition) -> int | None:
         """Returns the number of offsets from a partition's position to its last known end, like Java's currentLag().
 
-        Returns None if either is unknown. Raises IllegalStateError if the partition is not assigned.
+        Returns None if either is unknown, or if the position is past that end. The end is then looked up for a later
+        call. Raises IllegalStateError if the partition is not assigned.
         """
         topic, index = _arguments.partition("partition", partition)
         lag = _library.number(c.consumer_current_lag, self.handle, topic.encode(), index)

@@ -201,8 +201,8 @@ void ControllerProxy::sendEnvelope(std::int32_t leader, std::shared_ptr<Call<Req
     // An authorization error concerns this broker, not its client.
     giveUp(call, isUnsupported ? ErrorCode::UnsupportedVersion : ErrorCode::UnknownServerError);
   };
-  channel_.send(leader, client::Channel::General, *std::move(envelope), {.timeout = call->until - loop_.now()},
-                lifetime_.guard(onResponse));
+  channel_.send(leader, client::Channel::General, *std::move(envelope),
+                {.timeout = call->until - loop_.now(), .deadline = call->until}, lifetime_.guard(onResponse));
 }
 
 template <class Request>

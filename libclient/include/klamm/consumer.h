@@ -189,6 +189,8 @@ class Consumer {
   [[nodiscard]] TopicPartitions paused() const;
 
   /// Returns how far the position is behind the last known end offset, or std::nullopt if that is not known yet.
+  /// The end comes from the last fetch or endOffsets(). If there is none, or the position is past it, this starts a
+  /// lookup for a later call. Never blocks.
   [[nodiscard]] std::optional<std::int64_t> currentLag(const TopicPartition& partition) const;
 
   /// Returns this consumer's group id, generation and member id, for Producer::sendOffsetsToTransaction().

@@ -146,7 +146,8 @@ class Producer {
 
   /// Closes the producer and stops its I/O thread. Rejects new records and waits up to `timeout` for pending ones. The
   /// rest fail with Closed, and their callbacks run. Does not block inside a callback. It is safe to close twice.
-  /// Aborts an open transaction if time remains.
+  /// Aborts an open transaction if time remains. With acks=0, also waits until the brokers have read the last records,
+  /// for up to request.timeout.ms.
   void close(Millis timeout = Millis::max());
 
   // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its

@@ -21,6 +21,7 @@ class SystemClock final : public Clock {
  public:
   TimePoint now() const noexcept override { return std::chrono::steady_clock::now(); }
   TimePoint coarseNow() const noexcept override { return coarse_ ? TimePoint(read(coarse_->steady)) : now(); }
+  BootTime bootTime() const noexcept override { return BootTime(read(platform::bootClock())); }
   std::int64_t wallMillis() const noexcept override {
     return std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch()).count();
   }

@@ -82,15 +82,11 @@ void BrokerConnection::submit(Submission submission) {
     if (closed_) {
       endings.push_back({std::move(submission.call), *closed_});
     } else if (waiting_.empty() && canSendLocked(now)) {
-      wakeByLocked(submission.expiresAt());
       sendLocked(std::move(submission), endings);
     } else if (waiting_.size() >= kMaxWaiting) {
       endings.push_back({std::move(submission.call),
                          Error(ErrorCode::NetworkException, "too many requests are waiting for one broker")});
     } else {
-      // Without the pending login, the call would be in flight, and its timeout would restart after a held request.
-      if (now >= logInAgainAt_)
-        submission.timeoutAt = std::max(now, inFlight_.heldUntil()) + submission.call->options().timeout;
       waiting_.push_back(std::move(submission));
       try {
         wakeByLocked(nextWakeLocked());
@@ -139,36 +135,54 @@ bool BrokerConnection::failing() const {
 
 bool BrokerConnection::canSendLocked(TimePoint now) const {
   return state_.isReady() && inFlight_.size() < owner_.settings().maxInFlight && throttledUntil_ <= now &&
-         now < logInAgainAt_;
+         !inFlight_.awaitsWrite() && !isSessionEndingLocked();
 }
 
 /// Runs under the lock so that the in-flight order matches the wire order.
 void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   Call& call = *submission.call;
+  const TimePoint now = owner_.loop().now();
+  const TimePoint stalledAt = now + call.options().timeout;
+  wakeByLocked(std::min(stalledAt, call.options().deadline));
   const auto version = versions_->choose(call.key(), call.minVersion(), call.maxVersion());
   if (!version) return endings.push_back({std::move(submission.call), version.error()});
   const std::int32_t id = nextCorrelationId_;
   auto frame = encode(call, *version, id, owner_.settings().clientId);
   if (!frame) return endings.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
-  const bool expectsResponse = call.options().expectsResponse;
-  auto kept = std::move(submission.call);
+  if (!call.options().expectsResponse) discardsResponses_ = true;
   logRequest(call.key(), *version, id, *frame);
-  if (expectsResponse) {
-    inFlight_.push({id, *version, submission.timeoutAt, std::move(kept), submission.anyNode, owner_.loop().now()});
-    watchLocked();
-  }
+  inFlight_.push({id, *version, stalledAt, std::move(submission.call), submission.anyNode, now});
+  watchLocked();
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
-  auto sent = writeLocked(*std::move(frame));
-  if (!expectsResponse) endings.push_back({std::move(kept), sent ? Error() : sent.error()});
+  if (writeLocked(*std::move(frame))) completeWrittenLocked();
+}
+
+/// Posts under the lock, so that the calls complete in their order. A closed socket has discarded its queue.
+void BrokerConnection::completeWrittenLocked() {
+  if (!inFlight_.awaitsWrite() || socket_->queuedBytes() != 0 || socket_->isClosed()) return;
+  owner_.loop().post([call = inFlight_.takeWritten()] { call->complete(); });
+}
+
+void BrokerConnection::onDrained(net::Connection& connection) {
+  const TimePoint now = owner_.loop().now();
+  Endings endings;
+  {
+    MutexLock lock(mutex_);
+    if (socket_.get() != &connection || !inFlight_.awaitsWrite()) return;
+    completeWrittenLocked();
+    flushLocked(now, endings);
+    if (!waiting_.empty()) wakeByLocked(nextWakeLocked());
+  }
+  if (ConnectionLog& stalls = owner_.connectionLog(); stalls.awaitsResponse())
+    stalls.responded(address(), protocol::ApiKey::Produce, Millis(0), now);
+  finish(std::move(endings));
 }
 
 void BrokerConnection::flushLocked(TimePoint now, Endings& endings) {
   while (!waiting_.empty() && canSendLocked(now)) {
     Submission first = std::move(waiting_.front());
     waiting_.pop_front();
-    first.timeoutAt = std::min(first.timeoutAt, now + first.call->options().timeout);  // submit() may have extended it
-    wakeByLocked(first.timeoutAt);
     sendLocked(std::move(first), endings);
   }
 }
@@ -221,7 +235,7 @@ void BrokerConnection::drive() {
     if (!late) {
       flushLocked(now, endings);
       connectNow = (wanted_ || !waiting_.empty()) && state_.mayConnect(now);
-      logInNow = mustLogInAgainLocked(now) && throttledUntil_ <= now;
+      logInNow = mustLogInAgainLocked() && throttledUntil_ <= now;
     }
   }
   if (late) lost(noResponse());
@@ -234,9 +248,15 @@ void BrokerConnection::drive() {
   finish(std::move(endings));
 }
 
+/// On a ready connection, a call keeps its place in the line, unless another broker can serve it.
+TimePoint BrokerConnection::expiryLocked(const Submission& waiting) const {
+  const TimePoint deadline = waiting.call->options().deadline;
+  return state_.isReady() && !waiting.anyNode ? deadline : std::min(deadline, waiting.waitsUntil);
+}
+
 void BrokerConnection::expireWaitingLocked(TimePoint now, Endings& endings) {
   for (auto at = waiting_.begin(); at != waiting_.end();) {
-    if (at->expiresAt() > now) {
+    if (expiryLocked(*at) > now) {
       ++at;
       continue;
     }
@@ -260,7 +280,7 @@ bool BrokerConnection::closeIdleLocked(TimePoint now) {
 
 TimePoint BrokerConnection::earliestWaitingLocked() const {
   TimePoint earliest = TimePoint::max();
-  for (const Submission& one : waiting_) earliest = std::min(earliest, one.expiresAt());
+  for (const Submission& one : waiting_) earliest = std::min(earliest, expiryLocked(one));
   return earliest;
 }
 
@@ -270,7 +290,7 @@ TimePoint BrokerConnection::nextWakeLocked() const {
   const Duration idle = owner_.settings().connectionsMaxIdle;
   if (isLoggingIn_ || awaitsCertificates_) return when;
   if (state_.isReady()) {
-    const std::size_t limit = owner_.loop().now() < logInAgainAt_ ? owner_.settings().maxInFlight : 1;
+    const std::size_t limit = isSessionEndingLocked() || inFlight_.awaitsWrite() ? 1 : owner_.settings().maxInFlight;
     if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
     if (idle > Duration::zero())
       when = std::min(when, std::max(socket_->lastActive() + idle, owner_.loop().now() + Millis(1)));
@@ -290,9 +310,10 @@ void BrokerConnection::startConnecting(Endings& endings) {
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
   wanted_ = false;
+  discardsResponses_ = false;
   host_ = endpoint->host;
   net::ConnectionOptions options;
-  options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion};
+  options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion, settings.maxUnsent};
   options.maxFrame = kMaxFrameBeforeReady;
   options.tls = settings.tls;
   options.route = settings.route;
@@ -378,7 +399,7 @@ void BrokerConnection::onVersions(const Buffer& frame) {
     const TimePoint now = owner_.loop().now();
     versions_ = std::move(versions);
     if (response->throttleTimeMs > 0) throttledUntil_ = now + Millis(response->throttleTimeMs);
-    logInAgainAt_ = TimePoint::max();
+    logInAgainAt_ = BootTime::max();
     if (owner_.logins() == nullptr) becomeReadyLocked(now, endings);
   }
   if (owner_.logins() != nullptr) logIn();
@@ -404,6 +425,7 @@ void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
     if (socket_.get() != &connection) return;
     if (state_.isReady() || isLoggingIn_) {
       const auto id = protocol::correlationIdOf(frame);
+      if (id && discardsResponses_ && !inFlight_.contains(*id)) return;
       request = id ? inFlight_.takeMatching(*id) : Result<InFlightRequests::Request>(fail(id.error()));
       if (!request) return socket_->close(request.error());
     }
@@ -444,7 +466,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
       socket_->close(outcome.broken);
     else
       flushLocked(now, endings);
-    if ((!waiting_.empty() && throttledUntil_ > now) || mustLogInAgainLocked(now)) wakeByLocked(throttledUntil_);
+    if ((!waiting_.empty() && throttledUntil_ > now) || mustLogInAgainLocked()) wakeByLocked(throttledUntil_);
   }
   request.call->complete();
   finish(std::move(endings));
@@ -510,7 +532,7 @@ void BrokerConnection::lostLocked(const Error& reason, TimePoint now, Endings& e
   socket_.reset();
   state_.disconnected(now, owner_.random());
   if (std::exchange(isLoggingIn_, false)) state_.loginFailed(now);
-  logInAgainAt_ = TimePoint::max();
+  logInAgainAt_ = BootTime::max();
   negotiationDeadline_ = TimePoint::max();
   throttledUntil_ = {};
   const bool keepsReason = reason.fatal() || reason.code() == ErrorCode::NetworkException;

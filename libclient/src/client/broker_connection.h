@@ -33,12 +33,9 @@ class TlsReloader;
 /// A call that has not been sent yet.
 struct Submission {
   std::unique_ptr<Call> call = {};
-  TimePoint timeoutAt = {};  ///< the end of CallOptions::timeout
-  bool anyNode = false;      ///< any broker can serve it
-  Error lastFailure = {};    ///< why the previously tried brokers were unreachable
-
-  /// Returns when the call fails if it has no response.
-  [[nodiscard]] TimePoint expiresAt() const noexcept { return std::min(timeoutAt, call->options().deadline); }
+  bool anyNode = false;       ///< any broker can serve it
+  TimePoint waitsUntil = {};  ///< for a connection; see CallOptions::timeout
+  Error lastFailure = {};     ///< why the previously tried brokers were unreachable
 };
 
 /// See NetworkStats. Threading: any thread.
@@ -86,6 +83,8 @@ class ConnectionOwner {
 ///     submit --ready and free--> in flight --> response --> decode, call back
 ///        \-----else--> waiting --drive()--/
 ///
+/// A request that expects no response is in flight until the kernel has all of it. Later calls wait meanwhile.
+///
 /// When a session is about to end, new calls wait until those in flight have their responses and the login is renewed.
 ///
 /// drive() handles all timing. It runs on the loop whenever a deadline, backoff or throttle expires.
@@ -110,6 +109,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void onOpen(net::Connection& connection) override;
   void onFrame(net::Connection& connection, Buffer frame) override;
   void onFrameBegun(net::Connection& connection, BytesView front) override;
+  void onDrained(net::Connection& connection) override;
   void onClosed(net::Connection& connection, const Error& reason) override;
 
  private:
@@ -127,11 +127,14 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
     owner_.counters().outgoingBytes += frame.size();
     return socket_->send(std::move(frame));
   }
+  /// Completes a request that expects no response, if the kernel has all of it.
+  void completeWrittenLocked() KLAMM_REQUIRES(mutex_);
   void flushLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
   void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
   void arm();
   void drive();
   void startConnecting(Endings& endings);
+  [[nodiscard]] TimePoint expiryLocked(const Submission& waiting) const KLAMM_REQUIRES(mutex_);
   void expireWaitingLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] bool closeIdleLocked(TimePoint now) KLAMM_REQUIRES(mutex_);
   [[nodiscard]] TimePoint earliestWaitingLocked() const KLAMM_REQUIRES(mutex_);
@@ -150,7 +153,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
   void becomeReadyLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
-  [[nodiscard]] bool mustLogInAgainLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool isSessionEndingLocked() const KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool mustLogInAgainLocked() const KLAMM_REQUIRES(mutex_);
   void logIn() KLAMM_EXCLUDES(mutex_);
   void authenticate(const std::weak_ptr<net::Connection>& socket, std::unique_ptr<security::SaslClient> client);
   void sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call);
@@ -188,7 +192,8 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
   bool awaitsCertificates_ KLAMM_GUARDED_BY(mutex_) = false;
   bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
-  TimePoint logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
+  BootTime logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = BootTime::max();
+  bool discardsResponses_ KLAMM_GUARDED_BY(mutex_) = false;  ///< some vendors' brokers respond despite acks=0
   bool isWatched_ KLAMM_GUARDED_BY(mutex_) = false;
   bool wanted_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
   Error lastFailure_ KLAMM_GUARDED_BY(mutex_);

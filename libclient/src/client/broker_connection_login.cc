@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 
+#include <algorithm>
 #include <utility>
 
 #include "client/broker_connection.h"
@@ -11,10 +12,22 @@
 #include "security/login_manager.h"
 
 namespace klamm::client {
+namespace {
+
+/// A login takes several requests. Java counts it as a part of the connection's setup.
+Duration loginTimeout(const ClientSettings& settings) {
+  return std::max<Duration>(settings.requestTimeout, settings.connectionSetupTimeout);
+}
+
+}  // namespace
+
+bool BrokerConnection::isSessionEndingLocked() const {
+  return logInAgainAt_ != BootTime::max() && owner_.loop().clock().bootTime() >= logInAgainAt_;
+}
 
 /// An idle connection waits for its next request: brokers accept a handshake even after the session has ended.
-bool BrokerConnection::mustLogInAgainLocked(TimePoint now) const {
-  return state_.isReady() && !isLoggingIn_ && now >= logInAgainAt_ && !waiting_.empty() && inFlight_.size() == 0;
+bool BrokerConnection::mustLogInAgainLocked() const {
+  return state_.isReady() && !isLoggingIn_ && isSessionEndingLocked() && !waiting_.empty() && inFlight_.size() == 0;
 }
 
 void BrokerConnection::logIn() {
@@ -24,7 +37,7 @@ void BrokerConnection::logIn() {
     if (!socket_) return;
     socket = socket_;
     isLoggingIn_ = true;
-    negotiationDeadline_ = owner_.loop().now() + owner_.settings().requestTimeout;
+    negotiationDeadline_ = owner_.loop().now() + loginTimeout(owner_.settings());
     wakeByLocked(negotiationDeadline_);
   }
   auto begun = [weak = weak_from_this(), socket](Result<std::unique_ptr<security::SaslClient>> client) {
@@ -46,8 +59,8 @@ void BrokerConnection::authenticate(const std::weak_ptr<net::Connection>& socket
     if (const auto self = weak.lock()) self->onLoggedIn(socket.lock(), lifetime);
   };
   std::make_shared<SaslClientAuthenticator>(
-      SaslClientAuthenticator::Options{owner_.logins()->mechanism(), std::move(client),
-                                       owner_.settings().requestTimeout, std::move(send), std::move(done)})
+      SaslClientAuthenticator::Options{owner_.logins()->mechanism(), std::move(client), loginTimeout(owner_.settings()),
+                                       std::move(send), std::move(done)})
       ->start();
 }
 
@@ -56,7 +69,7 @@ void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& 
   {
     MutexLock lock(mutex_);
     if (!socket || socket != socket_) return;
-    sendLocked({std::move(call), negotiationDeadline_}, endings);
+    sendLocked({std::move(call)}, endings);
   }
   finish(std::move(endings));
 }
@@ -69,12 +82,13 @@ void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket
     if (!socket || socket != socket_) return;
     isRenewal = state_.isReady();
     if (lifetime) {
-      // As in Java, the next login is due after 85 to 95% of the session.
-      const TimePoint now = owner_.loop().now();
-      const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
-      logInAgainAt_ = *lifetime > Millis(0) ? now + Duration(*lifetime) / 1000 * perMille : TimePoint::max();
       isLoggingIn_ = false;
-      becomeReadyLocked(now, endings);
+      logInAgainAt_ = BootTime::max();  // even the shortest session carries the waiting calls
+      becomeReadyLocked(owner_.loop().now(), endings);
+      // As in Java, the next login is due after 85 to 95% of the session.
+      const BootTime now = owner_.loop().clock().bootTime();
+      const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
+      if (*lifetime > Millis(0)) logInAgainAt_ = now + Duration(*lifetime) / 1000 * perMille;
     }
   }
   if (lifetime) return finish(std::move(endings));

@@ -46,6 +46,7 @@ struct ClientSettings {
   Duration apiTimeout = std::chrono::minutes(1);                  ///< default.api.timeout.ms of consumer and admin
   std::int32_t retries = 2147483647;                              ///< retries of the admin client
   bool allowAutoTopicCreation = true;                             ///< allow.auto.create.topics, in Metadata requests
+  int maxUnsent = -1;                                             ///< see net::SocketOptions
   int sendBuffer = -1;     ///< send.buffer.bytes, if set; Linux autotuning outperforms Kafka's fixed 128 KiB default
   int receiveBuffer = -1;  ///< receive.buffer.bytes, if set
   std::size_t maxResponse = std::size_t{1} << 30;           ///< largest response accepted

@@ -11,7 +11,10 @@ namespace {
 class AbandonedCall final : public Call {
  public:
   explicit AbandonedCall(const Call& call)
-      : Call(call.key(), {}, {.timeout = call.options().timeout, .mayBeHeld = call.options().mayBeHeld}) {}
+      : Call(call.key(), {},
+             {.timeout = call.options().timeout,
+              .expectsResponse = call.options().expectsResponse,
+              .mayBeHeld = call.options().mayBeHeld}) {}
   [[nodiscard]] Result<Parts> encode(std::int16_t, std::int32_t, const ClientId&) override {
     return klamm::fail(ErrorCode::Cancelled);
   }
@@ -44,6 +47,16 @@ const InFlightRequests::Request* InFlightRequests::awaiting(std::int32_t correla
   return requests_.empty() || requests_.front().correlationId != correlationId ? nullptr : &requests_.front();
 }
 
+bool InFlightRequests::contains(std::int32_t correlationId) const noexcept {
+  return std::ranges::find(requests_, correlationId, &Request::correlationId) != requests_.end();
+}
+
+std::unique_ptr<Call> InFlightRequests::takeWritten() noexcept {
+  std::unique_ptr<Call> call = std::move(requests_.back().call);
+  requests_.pop_back();
+  return call;
+}
+
 std::unique_ptr<Call> InFlightRequests::takeOldest() noexcept {
   if (requests_.empty()) return nullptr;
   std::unique_ptr<Call> call = std::move(requests_.front().call);
@@ -59,13 +72,6 @@ TimePoint InFlightRequests::nextExpiry() const noexcept {
   TimePoint next = TimePoint::max();
   for (const Request& one : requests_) next = std::min({next, one.stalledAt, one.call->options().deadline});
   return next;
-}
-
-TimePoint InFlightRequests::heldUntil() const noexcept {
-  TimePoint until = {};
-  for (const Request& one : requests_)
-    if (one.call->options().mayBeHeld) until = std::max(until, one.stalledAt);
-  return until;
 }
 
 std::vector<std::unique_ptr<Call>> InFlightRequests::abandonExpired(TimePoint now) {

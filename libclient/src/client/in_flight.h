@@ -1,5 +1,5 @@
 #pragma once
-// Requests that have been sent and are waiting for a response.
+// Requests that are being written, or are waiting for a response.
 
 #include <cstdint>
 #include <deque>
@@ -30,6 +30,13 @@ class InFlightRequests {
   /// Returns the request that a response with this id would answer, or null.
   [[nodiscard]] const Request* awaiting(std::int32_t correlationId) const noexcept;
   [[nodiscard]] const Request* oldest() const noexcept { return requests_.empty() ? nullptr : &requests_.front(); }
+  [[nodiscard]] bool contains(std::int32_t correlationId) const noexcept;
+  /// Returns true if the newest request expects no response. Such a request stays only until it is written.
+  [[nodiscard]] bool awaitsWrite() const noexcept {
+    return !requests_.empty() && !requests_.back().call->options().expectsResponse;
+  }
+  /// Removes and returns that request's call. Requires awaitsWrite().
+  [[nodiscard]] std::unique_ptr<Call> takeWritten() noexcept;
   [[nodiscard]] std::size_t size() const noexcept { return requests_.size(); }
   [[nodiscard]] bool isStalled(TimePoint now) const noexcept;
   /// Returns the next time at which the connection stalls or a call's deadline passes, or TimePoint::max().
@@ -38,8 +45,6 @@ class InFlightRequests {
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonExpired(TimePoint now);
   /// Like abandonExpired(), for the calls that any broker can serve.
   [[nodiscard]] std::vector<std::unique_ptr<Call>> abandonAnyNodeCalls();
-  /// Returns the time until which the broker may hold a request (CallOptions::mayBeHeld). It may be in the past.
-  [[nodiscard]] TimePoint heldUntil() const noexcept;
   /// Adds a throttle time, during which the broker does not read, to the timeout of every request.
   void extendTimeouts(Duration time) noexcept;
   /// Gives every request its full timeout again.

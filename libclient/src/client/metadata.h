@@ -38,7 +38,7 @@ struct TopicMetadata {
   bool isInternal = false;
   ErrorCode error = ErrorCode::None;  ///< UnknownTopicOrPartition, TopicAuthorizationFailed, InvalidTopicException, ...
   std::vector<PartitionMetadata> partitions = {};  ///< partitions[i].partition == i
-  friend bool operator==(const TopicMetadata&, const TopicMetadata&) = default;
+  TimePoint receivedAt = {};
 };
 
 /// One state of the cluster. Threading: immutable; share it by shared_ptr.

@@ -32,6 +32,12 @@ bool isRetriableFailure(const TopicMetadata& topic) {
                                             [&](const auto& one) { return passes(one.error); });
 }
 
+/// Does nothing if the snapshot already has a topic of that name.
+void addTo(ClusterSnapshot& snapshot, const std::shared_ptr<const TopicMetadata>& topic) {
+  const bool isAdded = snapshot.topics.emplace(topic->name, topic).second;
+  if (isAdded && !topic->id.isZero()) snapshot.namesById.emplace(topic->id, topic->name);
+}
+
 /// Gives a name that we cannot send the error that a broker would give it.
 void refuseIfTooLong(const std::string& name, ClusterSnapshot& snapshot) {
   if (!isTooLong(name)) return;
@@ -56,21 +62,24 @@ bool MetadataCore::touch(std::string_view topic, TimePoint now) {
     at->second = now + maxIdle_;
     return false;
   }
+  const bool isNew = !topics_.contains(topic) && !allTopics_;
+  if (isNew) newTopics_.emplace(topic);  // first, so that a lack of memory leaves the topic new
   touched_.emplace(topic, now + maxIdle_);
-  if (topics_.contains(topic) || allTopics_) return false;
-  wantAtOnce();
+  if (!isNew) return false;
+  skipBackoff();
   return true;
 }
 
 void MetadataCore::setTopics(std::vector<std::string> topics) {
   std::set<std::string, std::less<>> wanted(std::make_move_iterator(topics.begin()),
                                             std::make_move_iterator(topics.end()));
-  const bool hasNewTopic = std::any_of(wanted.begin(), wanted.end(), [this](const std::string& topic) {
-    return !topics_.contains(topic) && !touched_.contains(topic);
+  const bool needsUpdate = std::any_of(wanted.begin(), wanted.end(), [this](const std::string& name) {
+    if (isInUse(name)) return false;
+    const TopicMetadata* known = snapshot_->topic(name);
+    return !allTopics_ || known == nullptr || isRetriableFailure(*known);
   });
   topics_ = std::move(wanted);
-  if (!hasNewTopic || allTopics_) return;
-  wantAtOnce();
+  if (needsUpdate) wantAtOnce();
 }
 
 void MetadataCore::setTopicIds(std::vector<Uuid> ids) {
@@ -87,23 +96,27 @@ void MetadataCore::setAllTopics(bool all) {
 
 void MetadataCore::wantAtOnce() {
   ++wants_;
+  skipBackoff();
+}
+
+void MetadataCore::skipBackoff() {
   notBefore_ = {};
   hasNewInterest_ = true;
 }
 
 // ---- Requests -------------------------------------------------------------------------------------------------------
 
-bool MetadataCore::shouldSend(TimePoint now) {
-  std::erase_if(touched_, [now](const auto& one) { return one.second <= now; });
-  return !inFlight_ && isWanted(now) && now >= notBefore_;
-}
+bool MetadataCore::shouldSend(TimePoint now) const { return now >= nextAttempt(); }
 
 TimePoint MetadataCore::nextAttempt() const {
   if (inFlight_) return TimePoint::max();
-  return wants_ > servedWants_ ? notBefore_ : std::max(staleAt_, notBefore_);
+  return wants_ > servedWants_ || !newTopics_.empty() ? notBefore_ : std::max(staleAt_, notBefore_);
 }
 
-protocol::MetadataRequest MetadataCore::request() {
+protocol::MetadataRequest MetadataCore::request(TimePoint now) {
+  const auto newTopics = std::exchange(newTopics_, {});
+  std::erase_if(touched_, [now](const auto& one) { return one.second <= now; });
+  isPartial_ = snapshot_->version != 0 && !wantsFullUpdate(now);
   inFlight_ = true;
   sentWants_ = wants_;
   hasNewInterest_ = false;
@@ -112,8 +125,13 @@ protocol::MetadataRequest MetadataCore::request() {
   request.allowAutoTopicCreation = allowAutoTopicCreation_;
   request.topics.reset();
   if (allTopics_) return request;
-  std::set<std::string_view> names(topics_.begin(), topics_.end());
-  for (const auto& [name, until] : touched_) names.insert(name);
+  std::set<std::string_view> names;
+  if (isPartial_) {
+    names.insert(newTopics.begin(), newTopics.end());
+  } else {
+    names.insert(topics_.begin(), topics_.end());
+    for (const auto& [name, until] : touched_) names.insert(name);
+  }
   std::erase_if(names, isTooLong);
   auto& requested = request.topics.emplace();
   for (const std::string_view name : names) requested.emplace_back().name = std::string(name);
@@ -141,7 +159,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   if (response.errorCode != ErrorCode::None || response.brokers.empty()) return onFailure(now, random);
   auto next = std::make_shared<ClusterSnapshot>();
   next->version = snapshot_->version + 1;
-  next->updatedAt = now;
+  next->updatedAt = isPartial_ ? snapshot_->updatedAt : now;
   next->clusterId = response.clusterId.value_or("");
   next->controllerId = response.controllerId;
   next->hasAllTopics = sentAllTopics_;
@@ -152,19 +170,19 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   Duration maxAge = maxAge_;
   for (const auto& from : response.topics) {
     if (!from.name) continue;
-    auto topic = merged(from);
-    again = again || isRetriableFailure(*topic);
+    auto topic = merged(from, now);
+    if (isRetriableFailure(*topic) && (!sentAllTopics_ || isInUse(topic->name))) again = true;
     if (topic->error == ErrorCode::TopicAuthorizationFailed && topics_.contains(topic->name))
       maxAge = std::min(maxAge, kDeniedMaxAge);
-    if (!topic->id.isZero()) next->namesById.emplace(topic->id, topic->name);
-    next->topics.emplace(*from.name, std::move(topic));
+    addTo(*next, topic);
   }
+  keepUnrequested(*next);
   for (const std::string& name : topics_) refuseIfTooLong(name, *next);
   for (const auto& [name, until] : touched_) refuseIfTooLong(name, *next);
   snapshot_ = std::move(next);
   inFlight_ = false;
   servedWants_ = sentWants_;
-  staleAt_ = now + maxAge;
+  if (!isPartial_) staleAt_ = now + maxAge;
   failingSince_.reset();
   failures_ = again ? failures_ + 1 : 0;
   if (again && wants_ == servedWants_) ++wants_;
@@ -172,8 +190,16 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   return Outcome::Updated;
 }
 
-std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::MetadataResponseTopic& from) const {
+void MetadataCore::keepUnrequested(ClusterSnapshot& next) const {
+  for (const auto& [name, topic] : snapshot_->topics) {
+    if (isPartial_ ? isInUse(name) : newTopics_.contains(name)) addTo(next, topic);
+  }
+}
+
+std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::MetadataResponseTopic& from,
+                                                          TimePoint now) const {
   auto topic = std::make_shared<TopicMetadata>();
+  topic->receivedAt = now;
   topic->name = *from.name;
   topic->id = from.topicId;
   topic->isInternal = from.isInternal;
@@ -198,6 +224,7 @@ std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::Metada
 
 bool MetadataCore::applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes) {
   std::shared_ptr<ClusterSnapshot> next;
+  std::map<std::string_view, std::shared_ptr<TopicMetadata>> copies;  // one for each topic, however many hints it has
   for (const LeaderHint& hint : hints) {
     const auto& from = next ? *next : *snapshot_;
     const PartitionMetadata* known = from.partition(hint.topic, hint.partition);
@@ -209,12 +236,15 @@ bool MetadataCore::applyHints(const std::vector<LeaderHint>& hints, const std::v
         std::any_of(nodes.begin(), nodes.end(), [&](const Node& node) { return node.id == hint.leader; });
     if (!reachable) continue;
     if (!next) next = std::make_shared<ClusterSnapshot>(*snapshot_);
-    auto topic = std::make_shared<TopicMetadata>(*next->topics.find(hint.topic)->second);
+    std::shared_ptr<TopicMetadata>& topic = copies[hint.topic];
+    if (!topic) {
+      topic = std::make_shared<TopicMetadata>(*next->topic(hint.topic));
+      next->topics[hint.topic] = topic;
+    }
     auto& partition = topic->partitions[static_cast<std::size_t>(hint.partition)];
     partition.leader = hint.leader;
     partition.leaderEpoch = hint.leaderEpoch;
     partition.error = ErrorCode::None;
-    next->topics.find(hint.topic)->second = std::move(topic);
   }
   if (!next) return false;
   for (const Node& node : nodes) next->nodes[node.id] = node;

@@ -25,7 +25,8 @@ namespace klamm::client {
 ///     metadata.max.age.ms since the last response         --> wanted; sooner if a topic of setTopics() was denied
 ///     wanted and nothing in flight --poll--> request() --> onResponse() | onFailure()
 ///
-/// Each request covers all topics in use, so each response replaces the snapshot. Leaders with an older epoch are
+/// A request covers all topics in use, and its response replaces the snapshot. If only touch() has asked for it, it is
+/// partial: it names just the new topics, and does not postpone the next full one. Leaders with an older epoch are
 /// ignored, because they come from a lagging broker.
 ///
 /// Threading: one thread at a time.
@@ -42,13 +43,12 @@ class MetadataCore {
   /// Returns true if the snapshot was replaced.
   bool applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes);
 
-  /// Returns true if a request is due. Also drops idle topics.
-  [[nodiscard]] bool shouldSend(TimePoint now);
-  /// Returns true while a request is in flight.
+  /// Returns true if a request is due.
+  [[nodiscard]] bool shouldSend(TimePoint now) const;
   /// Returns when shouldSend() may next become true without an event.
   [[nodiscard]] TimePoint nextAttempt() const;
-  /// Marks a request as in flight.
-  [[nodiscard]] protocol::MetadataRequest request();
+  /// Marks a request as in flight. Drops the idle topics.
+  [[nodiscard]] protocol::MetadataRequest request(TimePoint now);
 
   /// The effect of a response.
   enum class Outcome { Updated, Failed, Rebootstrap };
@@ -60,9 +60,15 @@ class MetadataCore {
  private:
   /// Requests an update without a back-off, for a topic that no request has named yet.
   void wantAtOnce();
-  [[nodiscard]] bool isWanted(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
+  void skipBackoff();
+  [[nodiscard]] bool wantsFullUpdate(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
+  [[nodiscard]] bool isInUse(std::string_view topic) const {
+    return topics_.contains(topic) || touched_.contains(topic);
+  }
   [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
-      const protocol::MetadataResponse::MetadataResponseTopic& topic) const;
+      const protocol::MetadataResponse::MetadataResponseTopic& topic, TimePoint now) const;
+  /// Copies the topics that are in use, but that the request did not name.
+  void keepUnrequested(ClusterSnapshot& next) const;
 
   Duration maxAge_;
   Duration maxIdle_;
@@ -72,17 +78,19 @@ class MetadataCore {
   bool rebootstrap_;
 
   std::map<std::string, TimePoint, std::less<>> touched_;  ///< topics in use, with their expiry times
+  std::set<std::string, std::less<>> newTopics_;           ///< those of them that no request has named yet
   std::set<std::string, std::less<>> topics_;
   std::vector<Uuid> topicIds_;
   bool allTopics_ = false;
 
-  std::uint64_t wants_ = 0;        ///< incremented each time an update is needed
+  std::uint64_t wants_ = 0;        ///< incremented each time a full update is needed
   std::uint64_t servedWants_ = 0;  ///< value of wants_ when the last successful request was sent
   std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
   bool sentAllTopics_ = false;     ///< value of allTopics_ when the request in flight was sent
+  bool isPartial_ = false;         ///< of the request in flight
   bool inFlight_ = false;
   TimePoint notBefore_ = {};     ///< back-off
-  bool hasNewInterest_ = false;  ///< wantAtOnce() was called after the last request
+  bool hasNewInterest_ = false;  ///< skipBackoff() was called after the last request
   TimePoint staleAt_ = TimePoint::max();
   std::uint32_t failures_ = 0;
   std::optional<TimePoint> failingSince_;

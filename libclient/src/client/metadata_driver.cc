@@ -119,7 +119,7 @@ void MetadataDriver::run() {
     MutexLock lock(mutex_);
     kicked_ = false;
     if (closed_) return;
-    if (core_.shouldSend(now)) request = core_.request();
+    if (core_.shouldSend(now)) request = core_.request(now);
     wake = core_.nextAttempt();
     for (const Waiting& one : waiters_) wake = std::min(wake, one.deadline);
   }

@@ -72,6 +72,7 @@ class NetworkClient {
   /// Records node addresses from Metadata or FindCoordinator. A changed address closes the node's connections.
   virtual void learn(const std::vector<Node>& nodes) = 0;
   /// Forgets all other nodes, including bootstrap nodes, and closes their idle connections. Ignores an empty list.
+  /// A node that no list has had, such as a coordinator behind a proxy, stays until one of its connections fails.
   virtual void retain(const std::vector<Node>& nodes) = 0;
   /// Sets the cluster id that nodes from learn() must confirm on new connections.
   virtual void setClusterId(std::string clusterId) = 0;

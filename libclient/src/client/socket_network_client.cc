@@ -31,7 +31,7 @@ enum class Standing : std::uint8_t {
   Refusing,     ///< ready, but it has refused a request; the oldest refusal first
   Connecting,   ///< the fewest requests first
   Unconnected,  ///< in random order
-  Failing,      ///< it has timed out or cannot be reached; these nodes take turns
+  Failing,      ///< it has timed out, throttles us or cannot be reached; these nodes take turns
 };
 
 void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
@@ -56,6 +56,7 @@ struct SocketNetworkClient::Candidate {
     const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
     if (counts(health.timedOutAt))
       return {Standing::Failing, std::max(*health.timedOutAt, status.retryAt).time_since_epoch().count()};
+    if (status.throttledUntil > now) return {Standing::Failing, status.throttledUntil.time_since_epoch().count()};
     if (status.ready && counts(health.refusedAt))
       return {Standing::Refusing, health.refusedAt->time_since_epoch().count()};
     if (status.ready) return {Standing::Ready, load};
@@ -119,11 +120,15 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
   {
     MutexLock lock(mutex_);
     for (auto at = brokers_.begin(); at != brokers_.end();) {
-      const bool stays = isDirect(at->first) || std::any_of(nodes.begin(), nodes.end(),
-                                                            [&](const Node& node) { return node.id == at->first; });
-      at->second.isAddressSuspect = false;
+      const NodeId id = at->first;
+      Broker& broker = at->second;
+      broker.isOmitted = std::ranges::find(nodes, id, &Node::id) == nodes.end();
+      const bool stays =
+          !broker.isOmitted || isDirect(id) || (id >= 0 && !broker.mustBeListed && !broker.isAddressSuspect);
+      if (!broker.isOmitted) broker.mustBeListed = true;
+      broker.isAddressSuspect = false;
       if (!stays) {
-        for (auto& connection : at->second.connections) {
+        for (auto& connection : broker.connections) {
           if (connection) gone.push_back(std::move(connection));
         }
       }
@@ -231,7 +236,7 @@ void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
   if (isDirect(node)) return;
   if (reason.code() == ErrorCode::RequestTimedOut) onTimeout(node);
   if (node >= 0) {
-    if (onLost_ && reason.code() != ErrorCode::Cancelled) onLost_(node);
+    if (reason.code() != ErrorCode::Cancelled) onBrokerLost(node);
     return;
   }
   MutexLock lock(mutex_);
@@ -239,6 +244,14 @@ void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
     names_.unresolved(node, loop().now(), reason);
   else
     names_.resolved();
+}
+
+void SocketNetworkClient::onBrokerLost(NodeId node) {
+  {
+    MutexLock lock(mutex_);
+    if (const auto at = brokers_.find(node); at != brokers_.end()) at->second.mustBeListed = true;
+  }
+  if (onLost_) onLost_(node);
 }
 
 /// The node's other connections still look ready, and each would take another timeout to fail.
@@ -320,7 +333,7 @@ std::shared_ptr<BrokerConnection> SocketNetworkClient::existing(NodeId node, Cha
 
 void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<Call> call) {
   Submission submission;
-  submission.timeoutAt = transport_.loop().now() + call->options().timeout;
+  submission.waitsUntil = loop().now() + call->options().timeout;
   submission.call = std::move(call);
   submission.anyNode = node == kAnyNode;
   if (submission.anyNode) return submitElsewhere(std::move(submission));
@@ -373,7 +386,7 @@ std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() co
   std::vector<Candidate> found;
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
-    if (!broker.isAddressSuspect && !isDirect(id))
+    if (!broker.isAddressSuspect && !broker.isOmitted && !isDirect(id))
       found.push_back({id, broker.connections[static_cast<std::size_t>(Channel::General)], broker.health});
   }
   return found;

@@ -78,6 +78,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
     Health health = {};
     bool isAddressSuspect = false;  ///< set by rebootstrap(): the address may now belong to another broker
+    bool isOmitted = false;         ///< the last retain() did not list it
+    bool mustBeListed = false;      ///< it was listed before, or has failed, so retain() may forget it
     bool hasResponded = false;      ///< at this address
     Error unreached = {};           ///< why it has not, with advice
   };
@@ -86,6 +88,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] std::shared_ptr<BrokerConnection> existing(NodeId node, Channel channel) const;
   struct Candidate;
   [[nodiscard]] std::vector<Candidate> candidates() const;
+  void onBrokerLost(NodeId node);
   void onTimeout(NodeId node);
   void checkAddressMap(const std::vector<Node>& nodes);
   [[nodiscard]] NodeId leastLoaded();

@@ -108,8 +108,8 @@ Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineP
       membership_(makeMembership(settings, parts_.random)),
       commits_(makeCommits(settings, shared, parts_, coordinator_, membership_.get(), [this] { run(); })),
       queries_(querySettings(settings), parts_.network, parts_.metadata, parts_.clock, parts_.log, [this] { run(); }),
-      positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, commits_.get(), parts_.clock,
-                 parts_.log, [this] { run(); }),
+      positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, coordinator_, queries_,
+                 commits_.get(), parts_.clock, parts_.log, [this] { run(); }),
       fetcher_{settings.fetch},
       catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
@@ -293,25 +293,58 @@ void Engine::commit(OffsetCommits::Commit commit) {
 }
 
 void Engine::lookUpCommitted(OffsetCommits::Lookup lookup) {
+  lookup.done = [this, done = std::move(lookup.done)](Result<OffsetMap> offsets) {
+    if (offsets) positions_.noteEpochs(*offsets);
+    done(std::move(offsets));
+  };
   if (commits_) commits_->lookUp(std::move(lookup));
   run();
 }
 
-void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done) {
-  queries_.start(std::move(targets), deadline, std::move(done));
+void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done, TimePoint notBefore) {
+  auto onFound = [this, before = knownEnds(targets), done = std::move(done)](Result<FoundOffsets> found) {
+    if (found) storeEnds(before, *found);
+    done(std::move(found));
+  };
+  queries_.start(std::move(targets), deadline, std::move(onFound), notBefore);
   run();
 }
 
-void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
-  const auto onFound = [this, partition](Result<FoundOffsets> found) {
-    const MutexLock lock(shared_.mutex);
-    PartitionState* state = shared_.subscriptions.partitions().edit(*partition);
-    if (state == nullptr) return;
-    state->endLookUp.end();
+std::map<TopicPartition, std::int64_t> Engine::knownEnds(const OffsetTargets& targets) const {
+  std::map<TopicPartition, std::int64_t> ends;
+  const MutexLock lock(shared_.mutex);
+  for (const auto& [partition, timestamp] : targets) {
+    const PartitionState* state = shared_.subscriptions.partitions().find(partition);
+    if (state != nullptr && timestamp == protocol::kLatestTimestamp)
+      ends.emplace(partition, state->end(settings_.fetch.readCommitted));
+  }
+  return ends;
+}
+
+void Engine::storeEnds(const std::map<TopicPartition, std::int64_t>& before, const FoundOffsets& found) {
+  const MutexLock lock(shared_.mutex);
+  for (const auto& [partition, oldEnd] : before) {
+    PartitionState* state = shared_.subscriptions.partitions().edit(partition);
+    if (state == nullptr) continue;
     std::int64_t& end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
-    if (found && end < 0) end = found->at(*partition).offset;
+    const std::int64_t offset = found.at(partition).offset;
+    end = end == oldEnd ? offset : std::max(end, offset);  // a fetch may have overtaken the lookup
+    state->endLookedUpAt = parts_.clock.now();
+  }
+}
+
+void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
+  const auto onFound = [this, partition](const Result<FoundOffsets>&) {
+    const MutexLock lock(shared_.mutex);
+    if (PartitionState* state = shared_.subscriptions.partitions().edit(*partition)) state->endLookUp.end();
   };
-  listOffsets({{*partition, protocol::kLatestTimestamp}}, parts_.clock.now() + settings_.group.requestTimeout, onFound);
+  TimePoint start = parts_.clock.now();
+  {  // a position can stay past the last stable offset, and each currentLag() then asks again
+    const MutexLock lock(shared_.mutex);
+    if (const PartitionState* state = shared_.subscriptions.partitions().find(*partition))
+      start = std::max(start, state->endLookedUpAt + settings_.group.retryBackoff);
+  }
+  listOffsets({{*partition, protocol::kLatestTimestamp}}, start + settings_.group.requestTimeout, onFound, start);
 }
 
 void Engine::runFetcher(TimePoint now) {
@@ -372,6 +405,7 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
     if (lost && needsReport(error)) shared_.raise(error);
   }
   Fetcher::Digest digest = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
+  digest.sentAt = sentAt;
   log_.fetched(digest, node, now);
   const std::vector<client::LeaderHint> hints = std::move(digest.hints);
   const std::vector<Node> nodes = std::move(digest.nodes);

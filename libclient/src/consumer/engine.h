@@ -88,7 +88,8 @@ class Engine {
   void leave(const std::string& reason, std::uint64_t departures);
   void commit(OffsetCommits::Commit commit);
   void lookUpCommitted(OffsetCommits::Lookup lookup);
-  void listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done);
+  /// Also stores the end offsets of assigned partitions, for currentLag().
+  void listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done, TimePoint notBefore = {});
   /// Looks up an assigned partition's end offset, for currentLag(). Holds `partition` until the lookup finishes.
   void learnEnd(const std::shared_ptr<const TopicPartition>& partition);
   /// Asks once for one topic, or for all. An unknown topic is left out. As in Java, a topic that the metadata already
@@ -137,6 +138,9 @@ class Engine {
     --pendingAtClose_;
     finishClose();
   }
+  /// Returns the known end, or -1, of each assigned partition whose end is among the targets.
+  [[nodiscard]] std::map<TopicPartition, std::int64_t> knownEnds(const OffsetTargets& targets) const;
+  void storeEnds(const std::map<TopicPartition, std::int64_t>& before, const FoundOffsets& found);
   void closeSessions();
   void finishClose();
 
@@ -161,7 +165,7 @@ class Engine {
   bool patternResolved_ = false;
   std::uint64_t departures_ = 0;
   bool coordinatorWasKnown_ = false;
-  TimePoint sessionRenewedAt_ = TimePoint::min();
+  BootTime sessionRenewedAt_ = BootTime::min();
   std::optional<LeaveRequest> leave_;  ///< it waits for the coordinator, and counts in pendingAtClose_
   TimePoint leaveBy_ = TimePoint::max();
   std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests

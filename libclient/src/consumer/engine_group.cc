@@ -159,8 +159,8 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
     options.minVersion = kFirstStableHeartbeat;
   options.mayBeHeld = parks;
   if (parks) ++parked_;
-  const TimePoint sentAt = parts_.clock.now();
-  measureGroupRequest<Request>(shared_, sentAt);
+  const BootTime sentAt = parts_.clock.bootTime();
+  measureGroupRequest<Request>(shared_, parts_.clock.now());
   parts_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this, ticket = std::move(ticket), sentAt, node](Result<typename Request::Response> response) {

@@ -55,7 +55,7 @@ struct ConsumerShared : SharedSignals {
   bool memberAwaitsPoll KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::awaitsPoll()
   bool autoCommitFailed KLAMM_GUARDED_BY(mutex) = false;  ///< set after a transient failure
   /// When the last request was sent that the coordinator accepted as a sign of life.
-  TimePoint sessionRenewedAt KLAMM_GUARDED_BY(mutex) = TimePoint::min();
+  BootTime sessionRenewedAt KLAMM_GUARDED_BY(mutex) = BootTime::min();
   bool holdsForTransactions KLAMM_GUARDED_BY(mutex) = false;  ///< see ConsumerBackend::holdForTransactions()
   std::size_t commitsInFlight KLAMM_GUARDED_BY(mutex) = 0;
   std::uint64_t departures KLAMM_GUARDED_BY(mutex) = 0;  ///< number of subscriptions that the application has ended

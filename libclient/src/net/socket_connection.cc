@@ -48,6 +48,7 @@ void applyOptions(int socket, const SocketOptions& options, const SocketAddress&
   set(SOL_SOCKET, SO_KEEPALIVE, 1);
   if (options.sendBuffer >= 0) set(SOL_SOCKET, SO_SNDBUF, options.sendBuffer);
   if (options.receiveBuffer >= 0) set(SOL_SOCKET, SO_RCVBUF, options.receiveBuffer);
+  if (options.maxUnsent >= 0) set(IPPROTO_TCP, TCP_NOTSENT_LOWAT, options.maxUnsent);
   const std::string& congestion = options.loopbackCongestion;
   if (!congestion.empty() && peer.isLoopback()) platform::setCongestionControl(socket, congestion);
 }
@@ -320,7 +321,8 @@ SocketConnection::Read SocketConnection::readTls() {
         closeLocked(written.error());
         return Read::Ended;
       }
-      handOver = waitingToWrite_ = unsentLocked();
+      // The read may have released a backlog, whose end only writeSome() reports.
+      handOver = waitingToWrite_ = before || unsentLocked();
     }
   }
   if (handOver) startWriting();
@@ -507,7 +509,7 @@ void SocketConnection::abandon() {
 
 std::size_t SocketConnection::queuedBytes() const {
   MutexLock lock(mutex_);
-  return static_cast<std::size_t>(output_.bytes()) + (tls_ ? tls_->waitingBytes() : 0);
+  return static_cast<std::size_t>(output_.bytes()) + (tls_ ? tls_->unsentBytes() : 0);
 }
 
 bool SocketConnection::unsentLocked() const { return tls_ ? tls_->unsent(output_) : !output_.empty(); }

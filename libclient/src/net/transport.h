@@ -35,6 +35,7 @@ struct SocketOptions {
   int receiveBuffer = -1;  ///< SO_RCVBUF; -1 leaves it to the system
   /// TCP congestion control for peers on the loopback interface; empty leaves it to the system.
   std::string loopbackCongestion = {};
+  int maxUnsent = -1;  ///< TCP_NOTSENT_LOWAT: the bytes that may wait in the kernel, apart from those on their way
 };
 
 struct ConnectionOptions {

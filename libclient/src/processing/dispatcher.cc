@@ -14,9 +14,6 @@ namespace {
 
 /// One retry in this time is logged as a warning. An outage fails every record.
 constexpr Duration kWarningInterval = std::chrono::seconds(10);
-/// How far Clock::coarseNow() may lag.
-constexpr Duration kCoarseLag = Millis(10);
-
 /// Returns a text like "orders-3 at offset 7 failed in attempt 5: no such account".
 std::string describeFailure(const PendingRecord& pending, const Outcome& outcome) {
   const std::string how = outcome.verdict == detail::Verdict::Rejected
@@ -55,9 +52,7 @@ void Dispatcher::wakePoller() noexcept {
   if (!isClosed_ && !std::exchange(isPollerWoken_, true)) wakePoller_();
 }
 
-bool Dispatcher::allowsStarts() const noexcept {
-  return !isStopping() && clock_.coarseNow() + kCoarseLag < startLimit_;
-}
+bool Dispatcher::allowsStarts() const noexcept { return !isStopping() && clock_.bootTime() < startLimit_; }
 
 bool Dispatcher::mayStart() const noexcept { return scheduler_.canStart() && allowsStarts(); }
 
@@ -79,7 +74,7 @@ void Dispatcher::rearm() {
   isPollerWoken_ = false;
 }
 
-void Dispatcher::startUntil(TimePoint limit) {
+void Dispatcher::startUntil(BootTime limit) {
   const MutexLock lock(mutex_);
   startLimit_ = limit;
   wakeThreads();

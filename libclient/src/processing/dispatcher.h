@@ -30,7 +30,7 @@ class Dispatcher {
   /// The polling thread is woken only once, until it calls this and looks at the scheduler again.
   void rearm() KLAMM_EXCLUDES(mutex_);
   /// Lets handlers start until this time. The workers check it, because the whole process may have been suspended.
-  void startUntil(TimePoint limit) KLAMM_EXCLUDES(mutex_);
+  void startUntil(BootTime limit) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] Counts counts() const KLAMM_EXCLUDES(mutex_);
 
   /// Reports that `succeeded` has finished, unless it is null, and waits for the next record. Returns null on close().
@@ -76,7 +76,7 @@ class Dispatcher {
   CondVar hasWork_;
   CondVar hasForward_;
   Scheduler scheduler_ KLAMM_GUARDED_BY(mutex_);
-  TimePoint startLimit_ KLAMM_GUARDED_BY(mutex_) = TimePoint::min();
+  BootTime startLimit_ KLAMM_GUARDED_BY(mutex_) = BootTime::min();
   int idleWorkers_ KLAMM_GUARDED_BY(mutex_) = 0;
   bool isWakingWorker_ KLAMM_GUARDED_BY(mutex_) = false;  ///< one at a time, and that one wakes the next
   std::optional<ReadySignal> ready_ KLAMM_GUARDED_BY(mutex_);

@@ -136,13 +136,14 @@ Error Processor::step() {
 }
 
 TimePoint Processor::followSession(TimePoint now) {
+  const BootTime bootTime = clock_.bootTime();
   // The member also leaves its group if this thread stands still for max.poll.interval.ms.
-  const TimePoint end =
-      std::min(consumer_->sessionRenewedAt() + settings_.sessionTimeout, now + settings_.maxPollInterval);
+  const BootTime end =
+      std::min(consumer_->sessionRenewedAt() + settings_.sessionTimeout, bootTime + settings_.maxPollInterval);
   dispatcher_->startUntil(end);
-  if (std::exchange(hasSession_, now < end) && !hasSession_ && !assigned().empty())
+  if (std::exchange(hasSession_, bootTime < end) && !hasSession_ && !assigned().empty())
     log_.warn("no handler starts until the group's coordinator confirms that the session has not expired");
-  return now + (hasSession_ ? std::max((end - now) / 2, kCheckInterval) : kCheckInterval);
+  return now + (hasSession_ ? std::max((end - bootTime) / 2, kCheckInterval) : kCheckInterval);
 }
 
 TimePoint Processor::grantFetch(TimePoint now) {

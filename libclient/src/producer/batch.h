@@ -112,9 +112,9 @@ struct Batch {
   std::int32_t losses = 0;  ///< attempts of this grown batch that were written and got no response
   ScopedCount awaitsCompression = {};
   std::int32_t attempts = 0;
-  std::int32_t markerWaits = 0;    ///< attempts that only waited for the previous transaction; not limited by `retries`
-  std::int32_t refusedLogins = 0;  ///< attempts that were never sent; not limited by `retries` either
-  Error lastFailure = {};          ///< the reason for the last retry
+  std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
+  std::int32_t unsentAttempts = 0;  ///< attempts that were never sent; not limited by `retries` either
+  Error lastFailure = {};           ///< the reason for the last retry
   TimePoint drainedAt = {};
   TimePoint retryAt = {};
   std::int32_t attemptedLeader = -1;

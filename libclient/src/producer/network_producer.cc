@@ -23,6 +23,8 @@ namespace {
 /// How often to mark a topic as in use. metadata.max.idle.ms is at least 5 s.
 constexpr std::int64_t kTouchMillis = 1000;
 
+constexpr int kJavaSendBuffer = 128 * 1024;
+
 /// Enough buffered data to keep a nearby broker busy while mostly staying in the CPU caches.
 constexpr std::int64_t kBackpressureBytes = std::int64_t{4} * 1024 * 1024;
 
@@ -135,7 +137,7 @@ RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRec
   if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
-  const PartitionTable* table = topic != nullptr ? topic->table.load(std::memory_order_acquire) : nullptr;
+  const PartitionTable* table = topic != nullptr ? topic->currentTable.load(std::memory_order_acquire) : nullptr;
   if (table == nullptr) return {};
   std::int32_t partition = -1;
   if (record.partition) {
@@ -188,17 +190,25 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
   return {};
 }
 
+/// Only the I/O thread empties the queues and receives metadata. So a send() in a callback can wait neither for its
+/// turn, nor for a topic that the producer has forgotten since the application looked it up.
+bool NetworkProducer::queuesInCallback(const detail::BytesRecord& record, const Error& refusal) {
+  const Topic* topic = accumulator_.topics().find(record.topic);
+  if (topic == nullptr || !client_->loop().runsHere()) return false;
+  if (refusal.code() == ErrorCode::BufferExhausted) return topic->isHeld(topic->partitionCount());
+  return refusal.code() == ErrorCode::RequestTimedOut &&
+         std::cmp_less(record.partition.value_or(0), topic->partitionCount());
+}
+
 Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                                SendMode mode, const Error& refusal) {
-  const ErrorCode noRoom = mode == SendMode::Block ? ErrorCode::BufferExhausted : ErrorCode::WouldBlock;
-  if (refusal.code() != noRoom) return refusal;
+  if (mode == SendMode::Block ? !queuesInCallback(record, refusal) : refusal.code() != ErrorCode::WouldBlock)
+    return refusal;
   if (mode == SendMode::Refuse) {
     const Error denial = takeDenial(record.topic);
     return denial ? denial : refusal;
   }
   Topic& topic = accumulator_.topics().findOrAdd(record.topic);
-  // Only the I/O thread empties the queues, so a send() in a callback cannot wait for its turn.
-  if (mode == SendMode::Block && !(client_->loop().runsHere() && topic.isHeld(topic.partitionCount()))) return refusal;
   Status queued = checkSize(record);
   if (queued) queued = accumulator_.enqueue(topic, record, callback, pauses, mode == SendMode::WaitForRoom);
   if (queued) return {};
@@ -237,7 +247,7 @@ Result<RecordAccumulator::Appended> NetworkProducer::append(const detail::BytesR
 Result<Topic*> NetworkProducer::usableTopic(const detail::BytesRecord& record, TimePoint& deadline) {
   Topic* topic = accumulator_.topics().find(record.topic);
   if (topic != nullptr) [[likely]] {
-    const PartitionTable* table = topic->table.load(std::memory_order_acquire);
+    const PartitionTable* table = topic->currentTable.load(std::memory_order_acquire);
     if (table != nullptr && (!record.partition || static_cast<std::size_t>(*record.partition) < table->queues.size()))
       return topic;
   }
@@ -250,13 +260,13 @@ Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t pa
   Topic& topic = accumulator_.topics().findOrAdd(name);
   client_->metadata().touch(name);  // after every update, since max.block.ms may exceed metadata.max.idle.ms
   sender_.applyTopic(topic, snapshot);
-  const PartitionTable* table = topic.table.load(std::memory_order_acquire);
+  const PartitionTable* table = topic.currentTable.load(std::memory_order_acquire);
   if (table != nullptr && partition < static_cast<std::int32_t>(table->queues.size())) return &topic;
   const client::TopicMetadata* known = snapshot.topic(name);
   const ErrorCode error = known != nullptr ? known->error : ErrorCode::None;
   if (error == ErrorCode::TopicAuthorizationFailed) {
     client_->metadata().requestUpdate("a record's topic was denied");
-    if (snapshot.updatedAt <= since) return nullptr;  // the permission may have come since then
+    if (known->receivedAt <= since) return nullptr;  // the permission may have come since then
   }
   if (error != ErrorCode::None && !isRetriable(error))
     return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
@@ -287,7 +297,7 @@ Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t p
 }
 
 std::string NetworkProducer::describeMissingTopic(std::string_view name, std::int32_t partition, const Error& wait) {
-  const PartitionTable* table = accumulator_.topics().findOrAdd(name).table.load(std::memory_order_acquire);
+  const PartitionTable* table = accumulator_.topics().findOrAdd(name).currentTable.load(std::memory_order_acquire);
   const auto waited = std::chrono::duration_cast<Millis>(settings_.maxBlock).count();
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const client::TopicMetadata* known = snapshot->topic(name);
@@ -457,7 +467,10 @@ Error NetworkProducer::close(Millis timeout) {
   driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
   accumulator_.outstanding().waitForOlderThan(next, deadline);
-  if (transactions_ != nullptr) transactions_->close(std::min(deadline, clock_.now() + settings_.requestTimeout));
+  const TimePoint lastDeadline = std::min(deadline, clock_.now() + settings_.requestTimeout);
+  if (transactions_ != nullptr) transactions_->close(lastDeadline);
+  sender_.sendLastRequests(lastDeadline);
+  sender_.lastRequests().waitForOlderThan(sender_.lastRequests().cut(), lastDeadline);
   const MutexLock lock(closeMutex_);
   if (!std::exchange(closed_, true)) end();
   return {};
@@ -502,7 +515,7 @@ Error NetworkProducer::partitionsFor(std::string_view topic, std::vector<Partiti
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   const Result<Topic*> usable = awaitTopic(topic, -1, deadline);
   if (!usable) return usable.error();
-  // A topic that was idle for metadata.max.idle.ms keeps its queues, but is dropped from the metadata.
+  // A newer snapshot may have dropped the topic meanwhile.
   client::Snapshot snapshot = client_->metadata().snapshot();
   while (snapshot->topic(topic) == nullptr) {
     if (client_->loop().runsHere()) return cannotWaitFor(topic);
@@ -540,6 +553,9 @@ Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> par
   if (const Status valid = checked.status(); !valid) return valid.error();
   // The sender limits Produce requests. Leave spare slots so that they do not block metadata requests.
   common->maxInFlight = settings->maxInFlight + 2;
+  // Without responses, only the kernel slows the producer down. Its megabytes could outlast a timeout or a SASL
+  // session.
+  if (settings->acks == Acks::None) common->maxUnsent = producer::kJavaSendBuffer;
   if (partitioner == nullptr && settings->roundRobin) partitioner = std::make_shared<RoundRobinPartitioner>();
   auto client = client::Client::start(*std::move(common), log);
   if (!client) return client.error();

@@ -84,6 +84,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// Queues a record that append() has refused with `refusal`, if the mode allows that. Otherwise returns why not.
   [[nodiscard]] Error enqueue(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses, SendMode mode,
                               const Error& refusal);
+  [[nodiscard]] bool queuesInCallback(const detail::BytesRecord& record, const Error& refusal);
   void reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error);
   /// Returns null if the snapshot lacks the topic or partition, and requests an update.
   /// A denial in the snapshot is an error only if it arrived after `since`.

@@ -61,8 +61,7 @@ Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& co
   TimePoint deadline = RecordAccumulator::kNeverWait;
   const Result<Topic*> topic = usableTopic({.topic = name}, deadline);
   if (!topic && topic.error().code() != ErrorCode::WouldBlock) return topic.error();
-  // A topic that was idle for metadata.max.idle.ms keeps its queues, but their number may be out of date.
-  if (topic && client_->metadata().snapshot()->topic(name) != nullptr) {
+  if (topic) {
     touch(**topic);
     count = static_cast<std::int32_t>((*topic)->partitionCount());
     return {};
@@ -100,7 +99,7 @@ Error NetworkProducer::takeDenial(std::string_view topic) {
   if (known == nullptr || known->error != ErrorCode::TopicAuthorizationFailed) return {};
   const MutexLock lock(refusedMutex_);
   const auto last = refused_.find(std::this_thread::get_id());
-  if (last == refused_.end() || last->second.topic != topic || snapshot->updatedAt <= last->second.refusedAt) return {};
+  if (last == refused_.end() || last->second.topic != topic || known->receivedAt <= last->second.refusedAt) return {};
   refused_.erase(last);  // the next record asks again
   return client::errorAbout(known->error, fmt::format("topic '{}'", topic));
 }
@@ -110,7 +109,7 @@ void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const 
   const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
   if (!topic) return then(topic.error());
   if (*topic != nullptr && need.bytes > 0) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
-  if (*topic != nullptr && snapshot->topic(need.topic) != nullptr) return then({});
+  if (*topic != nullptr) return then({});
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
     if (next) return whenSatisfied(need, deadline, then);
     if (next.error().code() != ErrorCode::RequestTimedOut) return then(next.error());
@@ -174,7 +173,7 @@ bool NetworkProducer::appendQueued(Topic& topic) {
     dropQueued(topic, dropped);
     return true;
   }
-  const std::size_t partitions = topic.partitionCount();
+  const std::size_t partitions = topic.currentPartitionCount();
   if (topic.awaitsMetadata && !topic.isHeld(partitions)) return true;
   const QueuedRecord* lacksMetadata = nullptr;
   bool hasMemory = true;
@@ -236,7 +235,7 @@ void NetworkProducer::failLookup(Topic& topic, const Error& error, TimePoint now
   const std::uint64_t removed = accumulator_.queued().removed();
   accumulator_.queued().visit(topic, [&](QueuedRecord& queued) {
     if (timedOut && queued.deadline > now) return Step::Stop;
-    if (queued.partitionsNeeded() <= topic.partitionCount()) return Step::Skip;
+    if (queued.partitionsNeeded() <= topic.currentPartitionCount()) return Step::Skip;
     const std::int32_t partition = queued.record.partition.value_or(-1);
     failQueued(queued, timedOut ? Error(error.code(), describeMissingTopic(topic.name, partition, error)) : error);
     return Step::Remove;
@@ -311,10 +310,13 @@ void NetworkProducer::closeAfterRecords(TimePoint deadline) {
     abortRecords();
     afterRecords(TimePoint::max(), [this](bool) { callbacks_.failAll(ErrorCode::Closed); });
   };
+  deadline = std::min(deadline, clock_.now() + settings_.requestTimeout);
+  sender_.sendLastRequests(deadline);
+  if (!sender_.lastRequests().empty())
+    return waits_.add({[this] { return sender_.lastRequests().empty(); }, deadline, finish});
   if (transactions_ == nullptr || clock_.now() >= deadline) return finish(false);
   transactions_->beginClose();
-  waits_.add({[this] { return !transactions_->inTransaction(); },
-              std::min(deadline, clock_.now() + settings_.requestTimeout), finish});
+  waits_.add({[this] { return !transactions_->inTransaction(); }, deadline, finish});
   sender_.drive();
 }
 

@@ -79,17 +79,31 @@ struct OpenBatches {
 struct AcknowledgedEnd {
   std::int64_t offset = -1;  ///< the offset after it; -1 if unknown
   client::NodeId leader = -1;
-  std::int32_t leaderEpoch = -1;
+  std::int32_t leaderEpoch = -1;  ///< a lower bound: a Produce response does not say that its leader has a new epoch
+  std::int64_t firstOffset = -1;  ///< the first value of `offset` with this epoch
+
+  void moveTo(std::int64_t end, client::NodeId node, std::int32_t epoch) noexcept {
+    if (epoch != leaderEpoch || firstOffset < 0) firstOffset = end;
+    offset = end;
+    leader = node;
+    leaderEpoch = epoch;
+  }
 };
 
 /// A wait until the leader has replicated its log up to `end`. Threading: value type.
 struct ReplicationWait {
+  enum class Step : std::uint8_t {
+    Epoch,     ///< after an election: does the leader still have the last acknowledged record?
+    Sequence,  ///< if that record is not in the epoch that we knew: what is the leader's last sequence?
+    Offsets,   ///< the log end offset, and then the high watermark
+  };
   std::uint64_t order = 0;  ///< of the batch that waits
   client::NodeId leader = -1;
   std::int32_t leaderEpoch = -1;
-  bool checksHistory = false;  ///< first ask whether the leader still has the last acknowledged record
-  std::int64_t end = -1;       ///< the leader's log end offset; -1 until known
-  TimePoint lookUpAt = {};     ///< max() while a lookup is in flight
+  Step step = Step::Offsets;
+  bool hasOlderRecord = false;  ///< the leader has kept one of the producer's records, so it has checked each sequence
+  std::int64_t end = -1;        ///< the leader's log end offset; -1 until known
+  TimePoint lookUpAt = {};      ///< max() while a lookup is in flight
 };
 
 /// A partition's leader and its in-flight batches. Threading: guarded by the sender's lock.

@@ -27,6 +27,7 @@
 #include "protocol/02_list_offsets.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/23_offset_for_leader_epoch.h"
+#include "protocol/61_describe_producers.h"
 
 namespace klamm::producer {
 
@@ -84,8 +85,9 @@ class Sender {
     TimePoint sentAt = {};
     std::size_t waiters = 0;  ///< the sum of Batch::waiters
     std::size_t smallInFlight =
-        0;                ///< small requests in flight when this was sent, including itself; 0 if it is not small
-    bool unsent = false;  ///< there was no memory to send it; tick() retries its batches
+        0;  ///< small requests in flight when this was sent, including itself; 0 if it is not small
+    bool opensConnection = false;
+    bool unsent = false;                  ///< there was no memory to send it; tick() retries its batches
     std::atomic<bool> isWritten = false;  ///< a connection has taken its bytes; the driver sets this without the lock
 
     [[nodiscard]] std::size_t bytes() const noexcept {
@@ -98,7 +100,9 @@ class Sender {
   struct Lookup {
     OpenBatches* queue = nullptr;
     client::NodeId leader = -1;
-    std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest> request = {};
+    std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest,
+                 protocol::DescribeProducersRequest>
+        request = {};
   };
   using Completions = std::vector<Completion>;
   /// Work for the driver. Events add to it.
@@ -124,13 +128,15 @@ class Sender {
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
   void onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
   void onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result, Actions& actions);
+  void onLookup(OpenBatches& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures);
   /// Records that there was no memory to send the request. Any response to it is ignored.
   void onUnsent(Request& request) noexcept { request.unsent = true; }
   /// Updates the partitions and leaders of every topic in use.
-  void onMetadata(const client::ClusterSnapshot& snapshot);
-  void applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
+  void onMetadata(const client::ClusterSnapshot& snapshot, Actions& actions);
+  /// Returns true if the topic has got new metadata.
+  bool applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
   /// Fails all current and future batches, whether in flight or not.
   void abort(const Error& error, Actions& actions);
   /// Stops the sender after the client has failed, and returns the result of one more batch. Unlike abort(), it
@@ -139,6 +145,8 @@ class Sender {
   [[nodiscard]] std::optional<Completion> takeRemaining(const Error& error);
 
   [[nodiscard]] std::size_t brokerCount() const noexcept { return nodes_.size(); }
+  /// Returns the connected brokers that were sent records within request.timeout.ms.
+  [[nodiscard]] std::set<client::NodeId> recentBrokers() const;
   [[nodiscard]] SendReport metrics() const;
 
  private:
@@ -182,7 +190,8 @@ class Sender {
   /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
   [[nodiscard]] bool mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const;
   [[nodiscard]] bool isMuted(const OpenBatches& queue) const;
-  [[nodiscard]] std::size_t inFlightLimit(const Node& node, TimePoint now, TimePoint& next) const;
+  [[nodiscard]] std::size_t inFlightLimit(const client::ConnectionStatus& status, TimePoint now, TimePoint& next) const;
+  void markOpening(Request& request);
   void markSlow(Node& node, bool sent, TimePoint now);
   [[nodiscard]] bool wantsProducerId(TimePoint now, TimePoint& next);
 

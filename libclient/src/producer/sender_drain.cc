@@ -147,8 +147,7 @@ bool Sender::isMuted(const OpenBatches& queue) const {
   return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
 
-std::size_t Sender::inFlightLimit(const Node& node, TimePoint now, TimePoint& next) const {
-  const client::ConnectionStatus status = network_.status(node.id, client::Channel::General);
+std::size_t Sender::inFlightLimit(const client::ConnectionStatus& status, TimePoint now, TimePoint& next) const {
   if (status.throttledUntil > now) {
     next = std::min(next, status.throttledUntil);
     return 0;
@@ -161,15 +160,26 @@ std::size_t Sender::inFlightLimit(const Node& node, TimePoint now, TimePoint& ne
   return 1;  // one request opens the connection; other batches stay queued in case the leader changes
 }
 
+std::set<client::NodeId> Sender::recentBrokers() const {
+  std::set<client::NodeId> brokers;
+  for (const auto& [id, node] : nodes_) {
+    const bool isRecent = clock_.now() - node->lastDrained < settings_.requestTimeout;
+    if (isRecent && network_.status(id, client::Channel::General).ready) brokers.insert(id);
+  }
+  return brokers;
+}
+
 TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   TimePoint next = TimePoint::max();
-  const std::size_t limit = inFlightLimit(node, now, next);
+  const client::ConnectionStatus status = network_.status(node.id, client::Channel::General);
+  const std::size_t limit = inFlightLimit(status, now, next);
   bool sent = false;
   while (node.inFlight < limit) {
     makeRoom(inFlight_, 1);
     makeRoom(actions.requests, 1);
     auto request = nextRequest(node, now, next);
     if (request == nullptr) break;
+    if (!status.ready) markOpening(*request);
     sent = true;
     node.lastDrained = now;
     node.burstEnds = now + kBurstGap;
@@ -182,6 +192,13 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   node.flow.setFull(node.inFlight > 0 && node.inFlight >= limit);
   markSlow(node, sent, now);
   return next;
+}
+
+/// Java sends only on a ready connection. So the wait for one must cost no retry, nor the order that retries=0 gives.
+void Sender::markOpening(Request& request) {
+  request.opensConnection = true;
+  if (settings_.retries > 0) return;
+  for (const auto& batch : request.batches) stateOf(batch->queue).isLastAlone = true;
 }
 
 void Sender::markSlow(Node& node, bool sent, TimePoint now) {

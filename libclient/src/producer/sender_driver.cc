@@ -4,6 +4,7 @@
 #include <new>
 #include <utility>
 
+#include "client/node_versions.h"
 #include "producer/produce_request.h"
 
 namespace klamm::producer {
@@ -155,6 +156,31 @@ void SenderDriver::requestProducerId() {
                 });
 }
 
+void SenderDriver::sendLastRequests(TimePoint deadline) noexcept {
+  if (settings_.acks != Acks::None) return;
+  try {
+    const std::uint64_t generation = lastRequests_.begin();  // a concurrent close() must wait for the requests too
+    std::set<client::NodeId> brokers;
+    if (!hasSentLastRequests_.exchange(true) && clock_.now() < deadline) {
+      const MutexLock lock(mutex_);
+      brokers = sender_.recentBrokers();
+    }
+    for (const client::NodeId broker : brokers) sendLastRequest(broker, deadline);
+    lastRequests_.end(generation);
+  } catch (const std::bad_alloc&) {  // the producer must still close
+    lastRequests_.abandon();
+  }
+}
+
+void SenderDriver::sendLastRequest(client::NodeId broker, TimePoint deadline) {
+  network_.send(broker, client::Channel::General, client::apiVersionsRequest(),
+                {.timeout = settings_.requestTimeout, .deadline = deadline},
+                [this, generation = lastRequests_.begin()](const Result<protocol::ApiVersionsResponse>&) {
+                  lastRequests_.end(generation);
+                  if (onDriven_) onDriven_();
+                });
+}
+
 void SenderDriver::lookUp(const Sender::Lookup& lookup) {
   const auto send = [&]<class Request>(const Request& request) {
     network_.send(lookup.leader, client::Channel::General, Request(request), {.timeout = settings_.requestTimeout},
@@ -223,11 +249,10 @@ void SenderDriver::abort(const Error& error) {
 }
 
 void SenderDriver::onMetadata(const client::ClusterSnapshot& snapshot) {
-  {
+  handle([&](Sender::Actions& actions) {
     const MutexLock lock(mutex_);
-    sender_.onMetadata(snapshot);
-  }
-  drive();
+    sender_.onMetadata(snapshot, actions);
+  });
 }
 
 void SenderDriver::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {

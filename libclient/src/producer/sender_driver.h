@@ -18,8 +18,8 @@ namespace klamm::producer {
 /// Only one thread drives at a time. A second caller asks it to run again and returns, so no thread waits for
 /// another's write.
 ///
-/// Threading: tick(), abort(), failRemaining() and responses run on the I/O thread. Any thread may call the other
-/// methods.
+/// Threading: tick(), onMetadata(), abort(), failRemaining() and responses run on the I/O thread. Any thread may call
+/// the other methods.
 class SenderDriver {
  public:
   /// Requests a tick() no later than the given time. Called from any thread, with no locks held.
@@ -39,6 +39,11 @@ class SenderDriver {
   void reportUnobserved(std::string_view topic, const Error& error) noexcept;
   /// Returns the number of brokers that have had records to send.
   [[nodiscard]] std::size_t brokerCount() const noexcept { return brokerCount_.load(std::memory_order_relaxed); }
+  /// With acks=0, sends each broker a last request, whose response shows that it has read all records. A response that
+  /// arrived after close() would reset the connection, and the kernel would drop the records that it still held.
+  /// Only the first call has an effect. The requests end by `deadline`.
+  void sendLastRequests(TimePoint deadline) noexcept;
+  [[nodiscard]] Outstanding& lastRequests() noexcept { return lastRequests_; }
 
   // See Sender.
   void tick();
@@ -57,6 +62,7 @@ class SenderDriver {
   void encodeAndSend(const std::shared_ptr<Sender::Request>& request);
   void onResponse(Sender::Request& request, const Result<protocol::ProduceResponse>& result);
   void requestProducerId();
+  void sendLastRequest(client::NodeId broker, TimePoint deadline);
   void lookUp(const Sender::Lookup& lookup);
   void applyLeaderHints(const protocol::ProduceResponse& response);
   void runCallbacks(Completion& completion) KLAMM_EXCLUDES(mutex_);
@@ -73,6 +79,8 @@ class SenderDriver {
   std::atomic<std::uint32_t> driveRequests_ = 0;
   std::atomic<std::size_t> brokerCount_ = 0;
   std::atomic<bool> loggedUnobserved_ = false;
+  std::atomic<bool> hasSentLastRequests_ = false;
+  Outstanding lastRequests_;
 
   mutable Mutex mutex_;
   Sender sender_ KLAMM_GUARDED_BY(mutex_);

@@ -54,6 +54,15 @@ bool hasUnfinishedBatchBefore(const PartitionSendState& state, std::uint64_t ord
   return !state.sequences.inFlight.empty() && state.sequences.inFlight.front()->order < order;
 }
 
+/// Returns null unless the snapshot has the topic's partitions.
+std::shared_ptr<const client::TopicMetadata> withPartitions(const client::ClusterSnapshot& snapshot,
+                                                            std::string_view topic) {
+  const auto at = snapshot.topics.find(topic);
+  if (at == snapshot.topics.end() || at->second->error != ErrorCode::None || at->second->partitions.empty())
+    return nullptr;
+  return at->second;
+}
+
 /// Finds a request's batches by partition. A request may have thousands, and the response may list them in any order.
 class BatchIndex {
  public:
@@ -97,7 +106,11 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
     const Error error = transportError(result.error());
     const bool mayHaveMoved = error.code() != ErrorCode::Closed;  // a timeout may also mean a new leader
     if (mayHaveMoved) actions.metadataUpdate = "a Produce request got no response";
-    for (auto& batch : request.batches) settleBatch(std::move(batch), {}, error, actions);
+    for (auto& batch : request.batches) {
+      if ((request.opensConnection && !request.isWritten) || client::isAuthenticationFailure(error))
+        ++batch->unsentAttempts;
+      settleBatch(std::move(batch), {}, error, actions);
+    }
   }
   endFlight(request);
   releaseHeld(actions);
@@ -220,8 +233,7 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   const bool retriable = settings_.idempotent ? idempotence_.mayRetry(stateOf(queue).sequences, *batch, code,
                                                                       partitionResponse.logStartOffset)
                                               : client::isRetriableFailure(reaction);
-  if (client::isAuthenticationFailure(error)) ++batch->refusedLogins;
-  const bool hasRetries = batch->attempts - batch->markerWaits - batch->refusedLogins < settings_.retries;
+  const bool hasRetries = batch->attempts - batch->markerWaits - batch->unsentAttempts < settings_.retries;
   if (retriable && inTime && hasRetries && !fatal_) return retry(std::move(batch), error, actions);
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
@@ -239,7 +251,8 @@ void Sender::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
   batch.queue.topic.limit.onAccepted(batch.plainSize, state.acknowledgedAt);
   // A leader that has lost all of a producer's records accepts any sequence, so a batch that overtook proves nothing.
   if (!hasUnfinishedBatchBefore(state, batch.order))
-    state.acknowledgedEnd = {baseOffset < 0 ? -1 : baseOffset + batch.count, state.leader, batch.attemptedLeaderEpoch};
+    state.acknowledgedEnd.moveTo(baseOffset < 0 ? -1 : baseOffset + batch.count, state.leader,
+                                 batch.attemptedLeaderEpoch);
   if (batch.wholeEnd) IdempotentState::forgetWhole(state.sequences, batch);
 }
 
@@ -475,10 +488,14 @@ std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapsh
   return near;
 }
 
-void Sender::onMetadata(const client::ClusterSnapshot& snapshot) {
+void Sender::onMetadata(const client::ClusterSnapshot& snapshot, Actions& actions) {
   if (Simulation::current() != nullptr) checkIdleQueues();
   for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
-    applyTopic(*topic, snapshot);
+    if (snapshot.topic(topic->name) == nullptr && topic->hasBatches())
+      actions.topicsInUse.insert(topic);  // it only looked idle, because it has needed no new batch
+    else if (snapshot.version >= topic->metadataVersion && withPartitions(snapshot, topic->name) == nullptr)
+      topic->withdraw(snapshot.version);
+    if (!applyTopic(*topic, snapshot)) continue;
     for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a queue permanently
       const SpinGuard guard(queue->lock);
       accumulator_.markChanged(*queue);
@@ -486,16 +503,21 @@ void Sender::onMetadata(const client::ClusterSnapshot& snapshot) {
   }
 }
 
-void Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
-  const client::TopicMetadata* known = snapshot.topic(topic.name);
-  if (known == nullptr || known->error != ErrorCode::None) return;
-  if (settings_.idempotent && known->id != topic.id && snapshot.version >= topic.metadataVersion) {
+bool Sender::applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot) {
+  auto known = withPartitions(snapshot, topic.name);
+  if (known == nullptr || snapshot.version < topic.metadataVersion) return false;
+  topic.metadataVersion = snapshot.version;
+  if (known == topic.applied) return false;
+  if (settings_.idempotent && known->id != topic.id) {
     for (PartitionSendState& state : topic.sendStates) {
       idempotence_.onNewTopic(state.sequences);
       state.acknowledgedEnd = {};
     }
   }
   topic.apply(*known, snapshot.version, nearNodes(snapshot));
+  topic.applied = std::move(known);
+  topic.currentTable = topic.table.load();
+  return true;
 }
 
 }  // namespace klamm::producer

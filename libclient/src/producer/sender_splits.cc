@@ -24,6 +24,8 @@
 namespace klamm::producer {
 namespace {
 
+using WaitStep = ReplicationWait::Step;
+
 /// After a longer pause, the broker may have forgotten the producer, and would accept a batch that overtakes another.
 constexpr std::chrono::seconds kSurelyRemembered{10};
 /// The replica id with which ListOffsets returns the log end offset instead of the high watermark.
@@ -42,6 +44,21 @@ const auto* epochEndIn(const Result<protocol::OffsetForLeaderEpochResponse>& res
   const bool hasOne = result && result->topics.size() == 1 && result->topics.front().partitions.size() == 1;
   const auto* partition = hasOne ? &result->topics.front().partitions.front() : nullptr;
   return partition != nullptr && partition->errorCode == ErrorCode::None ? partition : nullptr;
+}
+
+/// Returns the sequence of the producer's last record in the response's only partition.
+Result<std::int32_t> lastSequenceIn(const Result<protocol::DescribeProducersResponse>& result,
+                                    const ProducerIdentity& identity) {
+  if (!result) return fail(result.error());
+  if (result->topics.size() != 1 || result->topics.front().partitions.size() != 1)
+    return fail(ErrorCode::MalformedResponse);
+  const auto& partition = result->topics.front().partitions.front();
+  if (partition.errorCode != ErrorCode::None) return fail(partition.errorCode);
+  for (const auto& one : partition.activeProducers) {
+    if (one.producerId == identity.id && one.producerEpoch == identity.epoch && one.lastSequence >= 0)
+      return one.lastSequence;
+  }
+  return fail(ErrorCode::UnknownProducerId);
 }
 
 /// Returns true if earlier records of the same producer epoch decide whether the broker accepts the part. Without any,
@@ -195,7 +212,7 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
     state.wait = {.order = part->order,
                   .leader = state.leader,
                   .leaderEpoch = state.leaderEpoch,
-                  .checksHistory = hadElection && dependsOnHistory(state.sequences)};
+                  .step = hadElection && dependsOnHistory(state.sequences) ? WaitStep::Epoch : WaitStep::Offsets};
   }
   retry(std::move(part), error, actions);
 }
@@ -205,12 +222,16 @@ TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actio
               {.node = stateOf(queue).leader});
   ReplicationWait& wait = *stateOf(queue).wait;
   if (wait.lookUpAt > now) return wait.lookUpAt;
-  if (wait.checksHistory) {
+  if (wait.step == WaitStep::Epoch) {
     protocol::OffsetForLeaderEpochRequest request{.replicaId = kConsumerReplica};
     request.topics.push_back({.topic = queue.topic.name,
                               .partitions = {{.partition = queue.partition,
                                               .currentLeaderEpoch = wait.leaderEpoch,
                                               .leaderEpoch = stateOf(queue).acknowledgedEnd.leaderEpoch}}});
+    actions.lookups.push_back({&queue, wait.leader, std::move(request)});
+  } else if (wait.step == WaitStep::Sequence) {
+    protocol::DescribeProducersRequest request;
+    request.topics.push_back({.name = queue.topic.name, .partitionIndexes = {queue.partition}});
     actions.lookups.push_back({&queue, wait.leader, std::move(request)});
   } else {
     protocol::ListOffsetsRequest request{.replicaId = wait.end < 0 ? kDebuggingReplica : kConsumerReplica};
@@ -240,11 +261,31 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeader
   if (part == nullptr) return;
   const AcknowledgedEnd& earlier = state.acknowledgedEnd;
   const auto* const found = epochEndIn(result);
-  const bool canTell = earlier.offset >= 0 && earlier.leaderEpoch >= 0;
-  if (canTell && found == nullptr) {
+  if (found == nullptr && earlier.offset >= 0 && earlier.leaderEpoch >= 0) {
     actions.metadataUpdate = "an offset lookup failed";
-  } else if (canTell && found->leaderEpoch == earlier.leaderEpoch && found->endOffset >= earlier.offset) {
-    wait.checksHistory = false;
+    return;
+  }
+  const bool hasEpoch = found != nullptr && earlier.leaderEpoch >= 0 && found->leaderEpoch == earlier.leaderEpoch;
+  const auto hasSurvived = [&](std::int64_t end) { return hasEpoch && end >= 0 && end <= found->endOffset; };
+  wait.step = hasSurvived(earlier.offset) ? WaitStep::Offsets : WaitStep::Sequence;
+  wait.hasOlderRecord = hasSurvived(earlier.firstOffset);
+  wait.lookUpAt = clock_.now();
+  state.wait = wait;
+}
+
+/// The record was lost, or it was acknowledged in a later epoch than we knew. No offset or epoch tells which. This
+/// lookup does, but it needs the permission to read the topic, so it comes last.
+void Sender::onLookup(OpenBatches& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions) {
+  PartitionSendState& state = stateOf(queue);
+  if (!state.wait) return;
+  const Batch* const part = waitingPart(queue);
+  ReplicationWait wait = *std::exchange(state.wait, std::nullopt);
+  if (part == nullptr) return;
+  const Result<std::int32_t> last = lastSequenceIn(result, part->identity);
+  if (!last && last.error().retriable()) {
+    actions.metadataUpdate = "a sequence lookup failed";
+  } else if (last && (*last == *part->wholeEnd || (wait.hasOlderRecord && comesAfter(*last, *part->wholeEnd)))) {
+    wait.step = WaitStep::Offsets;
     wait.lookUpAt = clock_.now();
     state.wait = wait;
   } else {
@@ -268,7 +309,7 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResp
     wait.end = std::max(wait.end, offset);
     state.wait = wait;
   } else {
-    state.acknowledgedEnd = {wait.end, wait.leader, wait.leaderEpoch};
+    state.acknowledgedEnd.moveTo(wait.end, wait.leader, wait.leaderEpoch);
     succeedParts(queue, *part->wholeEnd, actions);
     releaseHeld(actions);
   }

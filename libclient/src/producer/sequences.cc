@@ -13,13 +13,6 @@ namespace {
 /// Batches per producer that a broker checks for duplicates (ProducerStateEntry.NUM_BATCHES_TO_RETAIN).
 constexpr std::uint64_t kBatchesRetained = 5;
 
-/// Returns true if `sequence` comes after `other`. Sequences wrap at 2^31, so "after" means ahead by less than 2^30.
-bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
-  const std::uint32_t distance =
-      (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other)) & 0x7FFFFFFFU;
-  return distance != 0 && distance < 0x40000000U;
-}
-
 /// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
 bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
   return later.number != earlier.number + 1 || later.shift != 0 ||
@@ -34,6 +27,12 @@ bool hasOpenGap(const PartitionSequences& partition) noexcept {
 }
 
 }  // namespace
+
+bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
+  const std::uint32_t distance =
+      (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other)) & 0x7FFFFFFFU;
+  return distance != 0 && distance < 0x40000000U;
+}
 
 bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
   return sequence == (lastAcked < 0 ? 0 : record::incrementSequence(lastAcked, 1));

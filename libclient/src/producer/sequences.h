@@ -11,6 +11,9 @@
 
 namespace klamm::producer {
 
+/// Returns true if `sequence` comes after `other`. Sequences wrap at 2^31, so "after" means ahead by less than 2^30.
+[[nodiscard]] bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept;
+
 /// The sequences of one partition.
 ///
 ///     acknowledged          in flight (sent or waiting to be sent again)      not drained yet

@@ -43,6 +43,16 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
   table.store(tables.back().get(), std::memory_order_release);
 }
 
+bool Topic::hasBatches() const noexcept {
+  return std::ranges::any_of(queues, [](const auto& queue) { return queue->readyAt.load() != OpenBatches::kNever; });
+}
+
+void Topic::withdraw(std::uint64_t version) noexcept {
+  metadataVersion = version;
+  applied = nullptr;
+  currentTable = nullptr;
+}
+
 std::span<const std::int32_t> Topic::available(const PartitionTable& current, std::vector<std::int32_t>& spare) const {
   if (hasAllLeaders.load(std::memory_order_relaxed)) return current.partitions;
   spare.clear();

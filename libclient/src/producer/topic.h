@@ -75,6 +75,8 @@ struct Topic {
   const NameKey key;
   Topic* older = nullptr;  ///< the topic that was added before this one; constant once it is in the table
   std::atomic<const PartitionTable*> table = nullptr;  ///< null until metadata arrives
+  /// The same table, but null while the metadata lacks the topic's partitions. New records then wait, as in Java.
+  std::atomic<const PartitionTable*> currentTable = nullptr;
   /// Once the topic has this many partitions, a queued record is next in line. QueuedRecords sets it.
   std::atomic<std::size_t> heldFrom = kNotHeld;
   std::atomic<std::int32_t> sticky = -1;  ///< the current partition for records without a key
@@ -88,7 +90,8 @@ struct Topic {
 
   Uuid id = {};
   std::uint64_t metadataVersion = 0;
-  record::CompressionRatio compressionRatio = {};  ///< owned by the thread that drives the sender
+  std::shared_ptr<const client::TopicMetadata> applied = {};  ///< its entry in that snapshot, or null
+  record::CompressionRatio compressionRatio = {};             ///< owned by the thread that drives the sender
   std::vector<std::unique_ptr<OpenBatches>> queues = {};
   std::deque<PartitionSendState> sendStates = {};  ///< by partition; a deque keeps their addresses stable
   /// Old tables are kept because other threads may still be reading them.
@@ -100,10 +103,17 @@ struct Topic {
     const PartitionTable* current = table.load(std::memory_order_acquire);
     return current != nullptr ? current->queues.size() : 0;
   }
+  /// Returns 0 while new records must wait for metadata. Any thread may call it.
+  [[nodiscard]] std::size_t currentPartitionCount() const noexcept {
+    const PartitionTable* current = currentTable.load(std::memory_order_acquire);
+    return current != nullptr ? current->queues.size() : 0;
+  }
   /// Returns true if a new record must not enter a batch before the queued ones. Any thread may call it.
   [[nodiscard]] bool isHeld(std::size_t partitions) const noexcept {
     return partitions >= heldFrom.load(std::memory_order_acquire);
   }
+  /// Returns true if any partition has an unsent batch. Requires the sender's lock.
+  [[nodiscard]] bool hasBatches() const noexcept;
   /// Returns the partitions that have a leader. If some have none, the result is in `spare`. Any thread may call it.
   [[nodiscard]] std::span<const std::int32_t> available(const PartitionTable& current,
                                                         std::vector<std::int32_t>& spare) const;
@@ -112,6 +122,9 @@ struct Topic {
   /// Updates partitions and leaders. Requires the sender's lock. `nearNodes` are the brokers in the producer's rack.
   void apply(const client::TopicMetadata& metadata, std::uint64_t version,
              const std::set<client::NodeId>& nearNodes = {});
+  /// Clears `currentTable`. The batches keep their partitions and leaders. Requires the sender's lock and the I/O
+  /// thread.
+  void withdraw(std::uint64_t version) noexcept;
 };
 
 /// Every topic that was ever sent to. Topics and queues live as long as the producer.

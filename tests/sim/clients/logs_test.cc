@@ -349,5 +349,17 @@ TEST_F(ClientLogs, NameAHandlerThatHoldsUpItsPartition) {
   EXPECT_EQ(warnings_.size(), 1U);
 }
 
+TEST_F(ClientLogs, ExplainAnOffsetFromAnUnknownLeaderEpoch) {
+  play([&] {
+    Reader reader(config());
+    reader.assign({{"orders", 0}});
+    reader.seek({"orders", 0}, OffsetAndMetadata{0, 7});
+    read(reader, 35);
+  });
+  expectWarning(
+      "cannot find the position in orders-0 for ...: its offset is from a newer leader epoch than the metadata");
+  expectWarning("cannot check the position in orders-0, and continuing at offset 0: no broker knows leader epoch 7");
+}
+
 }  // namespace
 }  // namespace klamm::sim

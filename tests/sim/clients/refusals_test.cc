@@ -204,7 +204,9 @@ TEST_P(PassingRefusal, IsForgottenOnceItEnds) {
   if (isHandshake) {
     EXPECT_EQ(acceptedFailures_, std::vector<ErrorCode>());
   }
-  if (!isHandshake || row.api == ApiKey::ApiVersions) {
+  if (!isHandshake && row.api == ApiKey::Heartbeat) {
+    EXPECT_FALSE(firstError_) << "as in Java, a heartbeat is only retried";
+  } else if (!isHandshake || row.api == ApiKey::ApiVersions) {
     EXPECT_NE(firstError_.message().find(errorName(row.error)), std::string::npos) << firstError_;
     EXPECT_LT(firstErrorAt_, *begunAt_ + 500ms) << "the application should hear of it at once";
   }

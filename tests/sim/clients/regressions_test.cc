@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 #include <klamm/consumer.h>
+#include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 
 #include <functional>
@@ -21,6 +22,7 @@ namespace klamm::sim {
 namespace {
 
 using namespace std::chrono_literals;
+using Offsets = std::vector<std::int64_t>;
 using Strings = std::vector<std::string>;
 using TextConsumer = Consumer<std::string, std::string>;
 using TextProducer = Producer<std::string, std::string>;
@@ -65,7 +67,20 @@ class ClientCases : public ::testing::Test {
     for (const auto& broker : cluster_->brokers()) sum += broker->requests();
     return sum;
   }
+  /// Polls for this long, and returns the offsets. Counts the exceptions in `errors_`.
+  std::vector<std::int64_t> readFor(TextConsumer& consumer, Duration time) {
+    std::vector<std::int64_t> offsets;
+    for (const TimePoint end = world_.now() + time; world_.now() < end;) {
+      try {
+        for (const auto& record : consumer.poll(100ms)) offsets.push_back(record.offset);
+      } catch (const KafkaException&) {
+        ++errors_;
+      }
+    }
+    return offsets;
+  }
 
+  int errors_ = 0;
   World world_{1};
   std::optional<Cluster> cluster_;
 };
@@ -537,6 +552,301 @@ TEST_F(ClientCases, ConsumerTimeoutsNameTheUnreachableBroker) {
         EXPECT_NE(std::string(timeout.what()).find("broker-1:9092"), std::string::npos) << timeout.what();
       }
     }
+  });
+}
+
+TEST_F(ClientCases, CloseWithoutAcksWaitsUntilAPausedBrokerHasReadEverything) {
+  start({.brokers = 1, .noticesWithin = 10s});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"acks", "0"}, {"send.buffer.bytes", "65536"}}));
+    (void)producer.send({.topic = "t", .value = "x"}).get();
+    cluster_->freeze(1);
+    world_.in(2s, [&] { cluster_->thaw(1); });
+    for (int i = 0; i < 500; ++i) producer.send({.topic = "t", .value = std::string(1000, 'x')}, nullptr);
+    producer.close();
+    EXPECT_EQ(cluster_->image().topic("t")->partitions.front().log->end(), 501);
+  });
+}
+
+TEST_F(ClientCases, AProducerWithoutAcksLeavesAFrozenLeader) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"acks", "0"}, {"send.buffer.bytes", "65536"}, {"request.timeout.ms", "2000"}}));
+    (void)producer.send({.topic = "t", .value = "x"}).get();
+    world_.sleep(2s);
+    cluster_->freeze(leaderOf("t"));
+    for (int i = 0; i < 500; ++i) producer.send({.topic = "t", .value = std::string(1000, 'x')}, nullptr);
+    world_.sleep(10s);
+    EXPECT_GT(cluster_->image().topic("t")->partitions.front().log->end(), 400);
+  });
+}
+
+TEST_F(ClientCases, AFailedConnectionAttemptUsesNoRetry) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"acks", "1"}, {"retries", "0"}}));
+    (void)producer.partitionsFor("t");
+    world_.sleep(1s);
+    cluster_->broker(1).link().refuse();
+    world_.sleep(1s);
+    world_.in(3s, [&] { cluster_->broker(1).link().listen(); });
+    Error error;
+    deliver(producer, "t", error);
+    EXPECT_FALSE(error) << error.message();
+  });
+}
+
+TEST_F(ClientCases, ABatchLeavesAnUnreachableLeaderInTimeAndInOrder) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    const int old = leaderOf("t");
+    TextProducer producer(config({{"acks", "1"},
+                                  {"retries", "0"},
+                                  {"request.timeout.ms", "2000"},
+                                  {"delivery.timeout.ms", "6000"},
+                                  {"metadata.max.age.ms", "200"}}));
+    (void)producer.partitionsFor("t");
+    cluster_->broker(old).link().refuse();
+    world_.sleep(3s);
+    cluster_->broker(old).link().cut();
+    Offsets offsets(2, -1);
+    producer.send({.topic = "t"}, [&](const RecordMetadata& where, const Error&) { offsets[0] = where.offset; });
+    world_.sleep(100ms);
+    cluster_->moveLeader("t", 0);
+    world_.sleep(1s);
+    producer.send({.topic = "t"}, [&](const RecordMetadata& where, const Error&) { offsets[1] = where.offset; });
+    producer.flush();
+    EXPECT_EQ(offsets, (Offsets{0, 1}));
+  });
+}
+
+TEST_F(ClientCases, AKeyGoesToOnePartitionAfterItsIdleTopicHasGrown) {
+  start();
+  for (const char* topic : {"t", "u"}) cluster_->createTopic(topic, 1);
+  play([&] {
+    TextProducer producer(config({{"metadata.max.idle.ms", "5000"}, {"metadata.max.age.ms", "1000"}}));
+    for (const char* topic : {"t", "u"}) (void)producer.partitionsFor(topic);
+    world_.sleep(9s);
+    for (const char* topic : {"t", "u"}) cluster_->addPartitions(topic, 7);
+    world_.sleep(4s);
+    const std::int32_t right = TextProducer(config()).send({.topic = "t", .key = "order-1"}).get().partition;
+    EXPECT_NE(right, 0);
+    std::vector<std::int32_t> partitions;
+    producer.send({.topic = "t", .key = "order-1"}, [&](const RecordMetadata& first, const Error&) {
+      partitions.push_back(first.partition);
+      // A callback cannot wait for the metadata.
+      producer.send({.topic = "u", .key = "order-1"},
+                    [&](const RecordMetadata& second, const Error&) { partitions.push_back(second.partition); });
+    });
+    world_.sleep(1s);
+    EXPECT_EQ(partitions, (std::vector{right, right}));
+  });
+}
+
+TEST_F(ClientCases, ALingeringBatchKeepsItsTopicInUse) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(
+        config({{"metadata.max.idle.ms", "5000"}, {"metadata.max.age.ms", "1000"}, {"linger.ms", "10000"}}));
+    std::int64_t offset = -1;
+    producer.send({.topic = "t"}, [&](const RecordMetadata& where, const Error&) { offset = where.offset; });
+    world_.sleep(8s);
+    EXPECT_FALSE(producer.trySend({.topic = "t"}, nullptr));
+    cluster_->moveLeader("t", 0);
+    world_.sleep(4s);
+    EXPECT_EQ(offset, 0);
+  });
+}
+
+/// Topic t has three records. The group g starts at the second.
+class NewerEpoch : public ClientCases {
+ protected:
+  NewerEpoch() {
+    start();
+    cluster_->createTopic("t", 1);
+  }
+  void write() {
+    world_.sleep(1s);
+    for (int i = 0; i < 3; ++i) fill("t");
+  }
+  void commit(std::int32_t epoch) { TextConsumer(member()).commitSync({{{"t", 0}, {1, epoch}}}); }
+  /// Elects a new leader in secret from the old one, and returns the settings of a client that starts at the old one.
+  Config deposeLeader() {
+    const int old = leaderOf("t");
+    if (cluster_->image().coordinator == old) cluster_->moveCoordinator();
+    world_.sleep(1s);
+    cluster_->broker(old).condition.missesUpdates = true;
+    cluster_->moveLeader("t", 0);
+    world_.sleep(1s);
+    return member().set("bootstrap.servers", cluster_->hostOf(old) + ":9092");
+  }
+  Config member() { return config({{"group.id", "g"}, {"enable.auto.commit", "false"}}); }
+};
+
+TEST_F(NewerEpoch, ADeposedLeaderResetsNoCommittedOffset) {
+  play([&] {
+    write();
+    TextConsumer consumer(deposeLeader());
+    commit(1);
+    consumer.assign({{"t", 0}});
+    EXPECT_EQ(readFor(consumer, 2s), (Offsets{1, 2}));
+  });
+}
+
+TEST_F(NewerEpoch, ASeekToTheCommittedOffsetKeepsItsEpochInMind) {
+  play([&] {
+    write();
+    TextConsumer consumer(deposeLeader());
+    commit(1);
+    consumer.assign({{"t", 0}});
+    consumer.seek({"t", 0}, consumer.committed({{"t", 0}}).at({"t", 0}).offset);
+    int staleFetches = 0;
+    cluster_->onFetch = [&](const Request& request, const FetchSession&) {
+      const auto fetch = request.body<protocol::FetchRequest>();
+      if (!fetch->topics.empty() && fetch->topics.at(0).partitions.at(0).currentLeaderEpoch < 1) ++staleFetches;
+    };
+    EXPECT_EQ(readFor(consumer, 2s), (Offsets{1, 2}));
+    EXPECT_EQ(staleFetches, 0);
+    cluster_->onFetch = [](const Request&, const FetchSession&) {};
+  });
+}
+
+TEST_F(NewerEpoch, TimeAloneDoesNotMakeADeposedLeaderCurrent) {
+  play([&] {
+    write();
+    const int old = leaderOf("t");
+    TextConsumer consumer(deposeLeader());
+    for (const auto& broker : cluster_->brokers()) {
+      if (broker->id() != old) broker->link().refuse();
+    }
+    consumer.assign({{"t", 0}});
+    consumer.seek({"t", 0}, OffsetAndMetadata{1, 1});
+    EXPECT_EQ(readFor(consumer, 3min), Offsets());
+    for (const auto& broker : cluster_->brokers()) broker->link().listen();
+    EXPECT_EQ(readFor(consumer, 5s), (Offsets{1, 2}));
+  });
+}
+
+TEST_F(NewerEpoch, AMirrorContinuesAtTheCommittedOffsetEvenIfItsCoordinatorDies) {
+  play([&] {
+    write();
+    commit(7);
+    TextConsumer consumer(member());
+    consumer.assign({{"t", 0}});
+    EXPECT_EQ(readFor(consumer, 20s), Offsets());
+    cluster_->crash(cluster_->image().coordinator);
+    EXPECT_EQ(readFor(consumer, 15s), (Offsets{1, 2}));
+  });
+}
+
+TEST_F(NewerEpoch, AnOffsetStaysOutOfRangeIfTheLogGrowsDuringTheWait) {
+  play([&] {
+    world_.sleep(1s);
+    commit(7);
+    std::map<std::string, TextConsumer> consumers;
+    for (const char* policy : {"earliest", "latest", "none"}) {
+      TextConsumer& consumer = consumers.try_emplace(policy, member().set("auto.offset.reset", policy)).first->second;
+      consumer.assign({{"t", 0}});
+      readFor(consumer, 1s);
+    }
+    write();
+    EXPECT_EQ(readFor(consumers.at("earliest"), 35s), (Offsets{0, 1, 2}));
+    EXPECT_EQ(readFor(consumers.at("latest"), 1s), (Offsets{0, 1, 2}));
+    EXPECT_THROW((void)consumers.at("none").poll(1s), OffsetOutOfRangeException);
+  });
+}
+
+TEST_F(NewerEpoch, ARecreatedTopicDoesNotHangAConsumerThatKeepsSeeking) {
+  play([&] {
+    cluster_->moveLeader("t", 0);
+    cluster_->deleteTopic("t");
+    cluster_->createTopic("t", 1);
+    write();
+    TextConsumer consumer(config());
+    consumer.assign({{"t", 0}});
+    Offsets offsets;
+    for (int seeks = 0; seeks < 4; ++seeks) {
+      consumer.seek({"t", 0}, OffsetAndMetadata{1, 1});
+      offsets = readFor(consumer, 10s);
+    }
+    EXPECT_EQ(offsets, (Offsets{1, 2}));
+  });
+}
+
+TEST_F(ClientCases, AMemberKeepsItsIdAndPartitionsAfterAnUnexpectedError) {
+  using enum protocol::ApiKey;
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"group.id", "g"}, {"partition.assignment.strategy", "cooperative-sticky"}}));
+    consumer.subscribe({"t"});
+    readFor(consumer, 5s);
+    const std::string id = consumer.groupMetadata().memberId;
+    for (const protocol::ApiKey api : {Heartbeat, JoinGroup, SyncGroup, FindCoordinator}) {
+      SCOPED_TRACE(protocol::apiInfo(api).name);
+      errors_ = 0;
+      cluster_->denials[api] = ErrorCode::UnknownServerError;
+      if (api == JoinGroup || api == SyncGroup) consumer.enforceRebalance();
+      if (api == FindCoordinator) cluster_->moveCoordinator();
+      const std::uint64_t before = requests();
+      readFor(consumer, 5s);
+      EXPECT_LT(requests() - before, 200U);
+      EXPECT_EQ(errors_ > 0, api != Heartbeat);
+      EXPECT_EQ(consumer.assignment().size(), 1U);
+      cluster_->denials.clear();
+      fill("t");
+      EXPECT_EQ(readFor(consumer, 5s).size(), 1U);
+      EXPECT_EQ(consumer.groupMetadata().memberId, id);
+    }
+  });
+}
+
+TEST_F(ClientCases, TheLagFollowsTheLatestEndAndIsUnknownPastIt) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    const TopicPartition partition{"t", 0};
+    for (const char* level : {"read_uncommitted", "read_committed"}) {
+      TextConsumer consumer(config({{"isolation.level", level}}));
+      consumer.assign({partition});
+      readFor(consumer, 2s);
+      EXPECT_EQ(consumer.currentLag(partition), 0);
+      consumer.pause({partition});
+      readFor(consumer, 2s);
+      for (int i = 0; i < 3; ++i) fill("t");
+      consumer.seek(partition, consumer.position(partition) + 1);
+      EXPECT_EQ(consumer.currentLag(partition), std::nullopt);
+      world_.sleep(1s);
+      EXPECT_EQ(consumer.currentLag(partition), 2);
+      fill("t");
+      (void)consumer.endOffsets({partition});
+      (void)consumer.beginningOffsets({partition});
+      EXPECT_EQ(consumer.currentLag(partition), 3);
+    }
+  });
+}
+
+TEST_F(ClientCases, NoHandlerStartsAfterTheMachineHasSleptUntilAHeartbeatSucceeds) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    for (int i = 0; i < 2; ++i) fill("t");
+    ParallelConsumer<std::string, std::string> consumer(readerConfig({{"group.id", "g"}}),
+                                                        {.ordering = Ordering::Partition});
+    std::vector<TimePoint> starts;
+    consumer.run({"t"}, [&](const ConsumerRecord<std::string, std::string>& record) {
+      starts.push_back(world_.now());
+      if (record.offset == 1) return consumer.stop();
+      world_.wakeAfter(2min);
+      cluster_->broker(1).link().cut();
+      world_.in(4s, [&] { cluster_->broker(1).link().heal(); });
+    });
+    EXPECT_GE(starts.at(1) - starts.at(0), 4s);
   });
 }
 

@@ -62,13 +62,41 @@ TimePoint LinkConnection::arrival(TimePoint& last) { return last = std::max(last
 
 void LinkConnection::carry(Parts frame) {
   const Memory::Safe safe;
-  lastActive_ = scheduler_.now();
-  Buffer bytes = test::joined(frame).slice(kLengthBytes);
-  scheduler_.trace().mix(bytes);
-  link_.server_.onWritten(bytes);
-  if (link_.bandwidth_ == Link::kUnlimited && unsent_.empty()) return deliver(std::move(bytes));
-  if (unsent_.empty()) scheduler_.in(kStep, [self = self()] { self->transmit(); });
-  unsent_.push_back(std::move(bytes));
+  queued_.push_back(test::joined(frame).slice(kLengthBytes));
+  if (queued_.size() == 1) write();
+}
+
+void LinkConnection::write() {
+  const Memory::Safe safe;
+  for (; !queued_.empty() && unreadBytes_ < sendBuffer_; queued_.pop_front()) {
+    const Buffer& frame = queued_.front();
+    lastActive_ = scheduler_.now();
+    unreadBytes_ += frame.size();
+    scheduler_.trace().mix(frame);
+    link_.server_.onWritten(frame);
+    if (link_.bandwidth_ == Link::kUnlimited && unsent_.empty()) {
+      deliver(frame);
+      continue;
+    }
+    if (unsent_.empty()) scheduler_.in(kStep, [self = self()] { self->transmit(); });
+    unsent_.push_back(frame);
+  }
+}
+
+void LinkConnection::markRead(const Buffer& frame) {
+  unreadBytes_ -= frame.size();
+  if (queued_.empty()) return;
+  post([self = self()] {
+    if (self->isClosed() || self->queued_.empty()) return;
+    self->write();
+    if (self->queued_.empty()) self->handler->onDrained(*self);
+  });
+}
+
+std::size_t LinkConnection::queuedBytes() const {
+  std::size_t bytes = 0;
+  for (const Buffer& frame : queued_) bytes += frame.size();
+  return bytes;
 }
 
 void LinkConnection::transmit() {

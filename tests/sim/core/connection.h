@@ -15,19 +15,27 @@ namespace klamm::sim {
 ///
 ///     Connecting --onOpen--> Open --close(), reset, the server's end--> Closed (onClosed, once, on the client's loop)
 ///
+/// The kernel accepts a frame while the server has less than send.buffer.bytes to read, or always if that is not set.
+/// Other frames wait in the client's process, and are lost if it closes the connection.
+///
 /// Threading: only the simulation's thread.
 class LinkConnection final : public test::MemoryConnection, public ServerEnd {
  public:
-  LinkConnection(net::Loop& loop, Link& link, net::Endpoint to)
-      : MemoryConnection(loop, std::move(to), link.scheduler_.now()), scheduler_(link.scheduler_), link_(link) {}
+  LinkConnection(net::Loop& loop, Link& link, net::Endpoint to, int sendBuffer)
+      : MemoryConnection(loop, std::move(to), link.scheduler_.now()),
+        scheduler_(link.scheduler_),
+        link_(link),
+        sendBuffer_(sendBuffer < 0 ? Link::kUnlimited : static_cast<std::size_t>(sendBuffer)) {}
 
   void connect(TimePoint deadline);
   /// Drops all further frames in both directions.
   void forget() noexcept { isForgotten_ = true; }
   void close(Error reason) override;
+  [[nodiscard]] std::size_t queuedBytes() const override;
 
   // The server's end.
   void respond(const Parts& frame) override;
+  void markRead(const Buffer& frame) override;
   void reset(const std::string& why) override;
   [[nodiscard]] bool isOpen() const override { return open_ && !isClosed() && !isForgotten_; }
 
@@ -36,6 +44,8 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
     return std::static_pointer_cast<LinkConnection>(shared_from_this());
   }
   void carry(Parts frame) override;
+  /// Passes queued frames to the kernel while it has room.
+  void write();
   void post(net::Task task) override;
   void opened();
   void refused(ErrorCode code, const std::string& why);
@@ -49,6 +59,9 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
 
   Scheduler& scheduler_;
   Link& link_;
+  const std::size_t sendBuffer_;
+  std::deque<Buffer> queued_;    ///< requests that wait for the kernel
+  std::size_t unreadBytes_ = 0;  ///< accepted by the kernel, and not yet read by the server
   std::deque<Buffer> unsent_;    ///< requests that wait for bandwidth
   std::size_t transmitted_ = 0;  ///< bytes of the first of them
   TimePoint lastToServer_ = {};

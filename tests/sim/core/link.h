@@ -20,6 +20,8 @@ class ServerEnd {
   virtual ~ServerEnd() = default;
   /// Sends a frame, which must include its length prefix.
   virtual void respond(const Parts& frame) = 0;
+  /// Reports that the server has read a frame, which makes room in the client's send buffer.
+  virtual void markRead(const Buffer& frame) = 0;
   virtual void reset(const std::string& why) = 0;
   [[nodiscard]] virtual bool isOpen() const = 0;
 };
@@ -29,7 +31,7 @@ class Server {
   virtual ~Server() = default;
   /// Receives a frame without its length prefix.
   virtual void onFrame(const std::shared_ptr<ServerEnd>& from, Buffer frame) = 0;
-  /// Called when a client writes a frame. It may never arrive.
+  /// Called when a client's kernel accepts a frame. It may never arrive.
   virtual void onWritten(const Buffer& frame) = 0;
 };
 

@@ -113,11 +113,12 @@ class Network::NodeTransport final : public net::Transport {
   }
 
   [[nodiscard]] net::Loop& loop() override { return loop_; }
-  std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions&, TimePoint deadline,
+  std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions& options,
+                                           TimePoint deadline,
                                            std::shared_ptr<net::ConnectionHandler> handler) override {
     const Memory::Safe safe;
     if (const auto link = network_.links_.find(to.toString()); link != network_.links_.end()) {
-      const auto connection = std::make_shared<LinkConnection>(loop_, link->second, to);
+      const auto connection = std::make_shared<LinkConnection>(loop_, link->second, to, options.socket.sendBuffer);
       connection->handler = std::move(handler);
       linked_.push_back(connection);
       connection->connect(deadline);

@@ -35,11 +35,13 @@ class World final : public Scheduler, public Threads, public net::SimulatedNetwo
   // The interface for scenarios.
   /// Yields to everything else that is runnable.
   void giveWay() noexcept;
-  /// Suspends the clients' machine, so nothing runs for this time. The calling thread resumes first.
+  /// Suspends the clients' process, so nothing runs for this time. The calling thread resumes first.
   void suspend(Duration time) noexcept {
     clock_.advance(time);
     suspendedFor_ += time;
   }
+  /// Moves only the boot time, as a machine finds it when it wakes from sleep.
+  void wakeAfter(Duration time) noexcept { clock_.suspended += time; }
   [[nodiscard]] Duration suspendedFor() const noexcept { return suspendedFor_; }
   [[nodiscard]] Millis sinceStart() const noexcept { return std::chrono::duration_cast<Millis>(now() - kStart); }
   /// Returns true if all threads are waiting and none is waiting for a lock. Call it from an event.

@@ -32,6 +32,7 @@ class FakeMetadata final : public client::Metadata {
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = name;
     topic->error = error;
+    topic->receivedAt = TimePoint::max();  // never out of date
     topics_[name] = std::move(topic);
     publish();
   }
@@ -70,7 +71,6 @@ class FakeMetadata final : public client::Metadata {
   void publish() {
     auto next = std::make_shared<client::ClusterSnapshot>();
     next->version = ++version_;
-    next->updatedAt = TimePoint::max();  // never out of date
     for (const auto& [name, topic] : topics_) {
       next->topics[name] = topic;
       next->namesById[topic->id] = name;

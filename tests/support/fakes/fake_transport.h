@@ -63,6 +63,15 @@ class FakeConnection final : public MemoryConnection {
     receive(joined(*parts).slice(4));
   }
   [[nodiscard]] std::size_t unread() const { return sent_.size(); }
+  /// Until drain(), the kernel accepts no further frame.
+  void fill() { isFull_ = true; }
+  void drain() {
+    isFull_ = false;
+    queuedBytes_ = 0;
+    handler->onDrained(*this);
+    virtualLoop_.runPosted();
+  }
+  [[nodiscard]] std::size_t queuedBytes() const override { return queuedBytes_; }
 
   const net::Endpoint to;
   const TimePoint deadline;
@@ -70,11 +79,14 @@ class FakeConnection final : public MemoryConnection {
  private:
   void carry(Parts frame) override {
     lastActive_ = loop_.now();
+    if (isFull_) queuedBytes_ += frame.size();
     sent_.push_back(joined(frame).slice(4));
   }
 
   VirtualLoop& virtualLoop_;
   std::vector<Buffer> sent_;
+  bool isFull_ = false;
+  std::size_t queuedBytes_ = 0;
 };
 
 /// A broker's connection whose other end is the test. Threading: the test's thread.

@@ -14,6 +14,7 @@ class ManualClock final : public Clock {
 
   [[nodiscard]] TimePoint now() const noexcept override { return now_ += tick; }
   [[nodiscard]] TimePoint coarseNow() const noexcept override { return now_ - coarseLag; }
+  [[nodiscard]] BootTime bootTime() const noexcept override { return BootTime(now_.time_since_epoch() + suspended); }
   [[nodiscard]] std::int64_t wallMillis() const noexcept override {
     return 1'700'000'000'000 + std::chrono::duration_cast<Millis>(now_ - start_).count();
   }
@@ -23,6 +24,7 @@ class ManualClock final : public Clock {
 
   Duration tick = {};  ///< passes with each now(); it stands for the work between two reads
   Duration coarseLag = {};
+  Duration suspended = {};  ///< only bootTime() includes it
 
  private:
   TimePoint start_ = kStart;

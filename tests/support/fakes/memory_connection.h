@@ -43,7 +43,7 @@ class MemoryConnection : public net::Connection, public std::enable_shared_from_
   void pauseReading() final { isPaused_ = true; }
   void resumeReading() override { isPaused_ = false; }
   void setMaxFrame(std::size_t bytes) final { maxFrame_ = bytes; }
-  [[nodiscard]] std::size_t queuedBytes() const final { return 0; }
+  [[nodiscard]] std::size_t queuedBytes() const override { return 0; }
   [[nodiscard]] bool isClosed() const final { return isClosed_; }
   [[nodiscard]] TimePoint lastActive() const final { return lastActive_; }
   [[nodiscard]] const net::Endpoint& remote() const final { return remote_; }

@@ -95,6 +95,8 @@ class VirtualLoop : public net::Loop {
   [[nodiscard]] TimePoint nextTimer() const {
     return timers_.empty() ? TimePoint::max() : timers_.begin()->first.first;
   }
+  /// Moves only the boot time, as a machine finds it when it wakes from sleep.
+  void wakeAfter(Duration time) noexcept { virtual_.suspended += time; }
   /// Advances time by `tick` on each clock read, to simulate the work between reads.
   void setTick(Duration tick) noexcept { virtual_.tick = tick; }
   /// Pretends that later calls come from another thread.

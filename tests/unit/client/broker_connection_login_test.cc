@@ -113,5 +113,22 @@ TEST_F(Login, TimesOutIfTheBrokerFallsSilent) {
   EXPECT_THAT(last_.message(), HasSubstr("no response in time"));
 }
 
+TEST_F(Login, MayTakeLongerThanOneRequest) {
+  settings_.requestTimeout = 2s;
+  send(1, "a");
+  FakeConnection& connection = negotiate(versionsOf({{3, 0, 13}, {17, 0, 1}, {36, 0, 2}}));
+  loop_.advance(3s);
+  ASSERT_FALSE(connection.isClosed());
+  finishLogin(connection, {});
+  onlyRequest(connection, ApiKey::Metadata);
+}
+
+TEST_F(Login, IsRenewedAfterTheMachineHasSlept) {
+  FakeConnection& connection = idleConnection();
+  loop_.wakeAfter(60s);
+  send(1, "a");
+  onlyRequest(connection, ApiKey::SaslHandshake);
+}
+
 }  // namespace
 }  // namespace klamm::client

@@ -370,5 +370,41 @@ TEST_F(NetworkClientTest, RequestThatExpectsNoResponseCompletesOnceSent) {
   EXPECT_EQ(client_->status(1, Channel::General).inFlight, 1U);
 }
 
+TEST_F(NetworkClientTest, RequestThatExpectsNoResponseIsInFlightUntilTheKernelHasIt) {
+  send(1, "a");
+  FakeConnection& connection = negotiate();
+  connection.respond(connection.takeRequest(), MetadataResponse());
+  connection.fill();
+  for (const char* name : {"b", "c"}) sendWith(1, name, {.expectsResponse = false});
+  EXPECT_EQ(ended_, Ended{"a ok"});
+  connection.drain();
+  EXPECT_EQ(ended_, (Ended{"a ok", "b ok", "c ok"}));
+  connection.fill();
+  sendWith(1, "d", {.timeout = Millis(100), .expectsResponse = false});
+  loop_.advance(Millis(100));
+  EXPECT_EQ(ended_.back(), "d REQUEST_TIMED_OUT");
+  EXPECT_TRUE(connection.isClosed());
+}
+
+TEST_F(NetworkClientTest, DiscardsTheResponseToARequestThatExpectsNone) {
+  sendWith(1, "a", {.expectsResponse = false});
+  send(1, "b");
+  FakeConnection& connection = negotiate();
+  for (int i = 0; i < 2; ++i) connection.respond(connection.takeRequest(), MetadataResponse());
+  EXPECT_EQ(ended_, (Ended{"a ok", "b ok"}));
+  EXPECT_FALSE(connection.isClosed());
+}
+
+TEST_F(NetworkClientTest, TimeoutStartsWhenTheConnectionIsReady) {
+  for (const NodeId node : {1, kAnyNode}) send(node, "a", Millis(100));
+  loop_.advance(Millis(90));
+  FakeConnection& connection = negotiate();
+  loop_.advance(Millis(99));
+  EXPECT_EQ(ended_, Ended());
+  EXPECT_EQ(connection.unread(), 2U);
+  loop_.advance(Millis(1));
+  EXPECT_EQ(ended_, Ended(2, "a REQUEST_TIMED_OUT"));
+}
+
 }  // namespace
 }  // namespace klamm::client

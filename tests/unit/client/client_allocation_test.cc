@@ -2,6 +2,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/metadata_core.h"
 #include "support/process/allocations.h"
 #include "tiny_broker.h"
 
@@ -42,6 +43,22 @@ TEST(Client, FailsOnlyTheRequestThatHasNoMemoryForItsBuffer) {
                                                          });
   EXPECT_EQ(ended.get_future().get().code(), ErrorCode::NetworkException);
   EXPECT_TRUE(awaitUpdate(client->metadata(), 0, TimePoint::max()));
+}
+
+TEST(LeaderHints, CopyTheirTopicOnlyOnce) {
+  constexpr std::int32_t kPartitions = 500;
+  protocol::MetadataResponse response{.brokers = {{.nodeId = 1}}, .topics = {{.name = "t"}}};
+  std::vector<LeaderHint> hints;
+  for (std::int32_t i = 0; i < kPartitions; ++i) {
+    response.topics.front().partitions.push_back({.partitionIndex = i, .replicaNodes = {1}});
+    hints.push_back({.topic = "t", .partition = i, .leader = 1, .leaderEpoch = 1});
+  }
+  MetadataCore core{ClientSettings()};
+  (void)core.onResponse(response, {}, systemRandom());
+  const std::size_t before = test::allocationCount();
+  ASSERT_TRUE(core.applyHints(hints, {}));
+  EXPECT_LT(test::allocationCount() - before, 2U * kPartitions);
+  EXPECT_EQ(core.snapshot()->partition("t", kPartitions - 1)->leader, 1);
 }
 
 }  // namespace

@@ -68,7 +68,7 @@ class MetadataCoreTest : public ::testing::Test {
   /// Returns the request that is due now, if any.
   std::optional<MetadataRequest> poll() {
     if (!core_.shouldSend(now_)) return std::nullopt;
-    return core_.request();
+    return core_.request(now_);
   }
   MetadataCore::Outcome respond(const MetadataResponse& response) { return core_.onResponse(response, now_, *random_); }
   void know(const MetadataResponse& response) {
@@ -102,6 +102,35 @@ TEST_F(MetadataCoreTest, NewTopicTriggersImmediateRequestForAllTopicsInUse) {
   addTopic(response, "b", kIdB, {{1, 0}});
   EXPECT_EQ(respond(response), MetadataCore::Outcome::Updated);
   EXPECT_EQ(namesIn(*poll()), (Names{"a", "b"}));
+}
+
+TEST_F(MetadataCoreTest, AProducersNewTopicIsRequestedAloneAndPostponesNoRefresh) {
+  MetadataResponse first = clusterOf({1});
+  addTopic(first, "a", kIdA, {{1, 0}});
+  core_.touch("a", now_);
+  know(first);
+  const TimePoint refresh = core_.nextAttempt();
+  now_ += std::chrono::minutes(1);
+  for (const char* topic : {"a", "b"}) core_.touch(topic, now_);
+  EXPECT_EQ(namesIn(*poll()), Names{"b"});
+  MetadataResponse second = clusterOf({1});
+  addTopic(second, "b", kIdB, {{1, 0}});
+  respond(second);
+  EXPECT_TRUE(core_.snapshot()->topic(kIdA) && core_.snapshot()->topic(kIdB));
+  ASSERT_EQ(core_.nextAttempt(), refresh);
+  now_ = refresh;
+  core_.touch("c", now_);
+  EXPECT_EQ(namesIn(*poll()), (Names{"a", "b", "c"}));
+}
+
+TEST_F(MetadataCoreTest, APatternRetriesOnlyForTopicsThatMatch) {
+  core_.setAllTopics(true);
+  know(failedTopic("a", ErrorCode::LeaderNotAvailable));
+  EXPECT_EQ(core_.nextAttempt(), now_ + settings_.metadataMaxAge);
+  core_.setTopics({"a"});
+  ASSERT_TRUE(poll());
+  respond(failedTopic("a", ErrorCode::LeaderNotAvailable));
+  EXPECT_LT(core_.nextAttempt(), now_ + std::chrono::seconds(1));
 }
 
 TEST_F(MetadataCoreTest, ANewTopicDoesNotWaitForTheBackoffOfAMissingOne) {

@@ -189,6 +189,7 @@ TEST_F(NodeHealthTest, OnlyALeaderThatMayBeCutOffIsAvoided) {
 }
 
 TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight) {
+  client_->retain({*client_->node(1), *client_->node(2)});
   send(1, "a");
   send(2, "idle");
   FakeConnection& two = negotiate();
@@ -206,6 +207,7 @@ TEST_F(NetworkClientTest, KeepsConnectionToRemovedBrokerWhileRequestsAreInFlight
 }
 
 TEST_F(NetworkClientTest, FailsQueuedRequestsForRemovedBroker) {
+  client_->retain({*client_->node(1), *client_->node(2)});
   send(1, "refused");
   transport_.last().drop(Error(ErrorCode::NetworkException, "refused"));
   send(1, "waiting");  // waits for the back-off to end
@@ -340,6 +342,27 @@ TEST_F(NetworkClientTest, ShutdownFailsPendingRequestsAndRejectsNewOnes) {
   send(kAnyNode, "later");
   EXPECT_EQ(ended_.size(), 7U);
   EXPECT_EQ(ended_.back(), "later CLOSED");
+}
+
+TEST_F(NetworkClientTest, KeepsANodeThatWasNeverListedUntilItFails) {
+  const std::vector<Node> listed = {{.id = 1, .host = "one", .port = 1}};
+  client_->connect(2, Channel::Coordinator);
+  loop_.runPosted();
+  FakeConnection& coordinator = negotiate();
+  client_->retain(listed);
+  EXPECT_TRUE(client_->node(2));
+  EXPECT_FALSE(coordinator.isClosed());
+  coordinator.drop(ErrorCode::NetworkException);
+  client_->retain(listed);
+  EXPECT_FALSE(client_->node(2));
+}
+
+TEST_F(NetworkClientTest, ACallForAnyNodeAvoidsOneThatThrottles) {
+  send(1, "a");
+  FakeConnection& one = negotiate();
+  one.respond(one.takeRequest(), MetadataResponse{.throttleTimeMs = 40'000});
+  send(kAnyNode, "b");
+  EXPECT_NE(transport_.last().to.host, "one");
 }
 
 }  // namespace

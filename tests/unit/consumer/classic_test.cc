@@ -338,14 +338,14 @@ TEST_F(ClassicMembershipTest, NotifiesTheApplicationOfPermanentErrors) {
     member_->coordinatorFound(now_);
     (void)expect<JoinGroupRequest>();
     respondWithError<JoinGroupResponse>(code);
+    applicationPolls_ = false;
     (void)poll();
     ASSERT_EQ(events_.size(), 1U);
     EXPECT_EQ(events_[0].error.code(), code);
     events_.clear();
     now_ += 1min;
     EXPECT_TRUE(poll().requests.empty()) << "should not retry until the application polls";
-    allowJoin();
-    now_ += 2s;
+    applicationPolls_ = true;
     (void)expect<JoinGroupRequest>();
   }
 }
@@ -483,8 +483,8 @@ TEST_F(ClassicMembershipTest, FailsOnMalformedSubscriptionOrAssignment) {
   (void)poll();
   ASSERT_EQ(takeEvents(), (std::vector<Kind>{Kind::Fail}));
 
-  subscribe({"t"});
-  (void)expect<JoinGroupRequest>();
+  now_ += 1s;
+  EXPECT_EQ(expect<JoinGroupRequest>().memberId, "me");
   respond(joined("me", "other"));
   (void)expect<SyncGroupRequest>();
   SyncGroupResponse broken;

@@ -70,7 +70,7 @@ TEST(Session, CountsFromWhenTheLastAcceptedHeartbeatWasSent) {
   ConsumerFixture fixture;
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   fixture.poll();
-  const TimePoint joined = fixture.clock.now();
+  const BootTime joined = fixture.clock.bootTime();
   fixture.broker.heartbeat = ErrorCode::CoordinatorLoadInProgress;
   fixture.advance(3s);
   EXPECT_EQ(fixture.backend->sessionRenewedAt(), joined);

@@ -338,5 +338,35 @@ TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
   EXPECT_NE(fixture.warnings.find("the cluster id is new too"), std::string::npos) << fixture.warnings;
 }
 
+TEST(StaleMetadata, ALowerEpochOfTheSameTopicStopsTheFetches) {
+  ConsumerFixture fixture(earliest(), false);
+  fixture.metadata.topicId_ = {0, 1};
+  fixture.metadata.setTopic("t", 4);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  EXPECT_EQ(positionOf(fixture, kT0), 0);
+  fixture.broker.silent = true;
+  fixture.metadata.setTopic("t", 4, ErrorCode::None, /*epoch=*/4);
+  fixture.poll();
+  EXPECT_FALSE(fixture.network.find<protocol::FetchRequest>());
+  fixture.metadata.setTopic("t", 4);
+  fixture.poll();
+  EXPECT_TRUE(fixture.network.find<protocol::FetchRequest>());
+}
+
+TEST(Lag, ALateFetchResponseDoesNotLowerTheEnd) {
+  ConsumerFixture fixture(earliest(), false);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.poll();
+  fixture.clock.advance(1ms);
+  fixture.broker.ends[kT0] = 1000;
+  std::map<TopicPartition, std::int64_t> ends;
+  ASSERT_FALSE(fixture.backend->endOffsets({kT0}, {}, ends));
+  fixture.broker.ends[kT0] = 0;
+  fixture.broker.expireFetches(fixture.network);
+  std::optional<std::int64_t> lag;
+  ASSERT_FALSE(fixture.backend->currentLag(kT0, lag));
+  EXPECT_EQ(lag, 1000);
+}
+
 }  // namespace
 }  // namespace klamm::consumer

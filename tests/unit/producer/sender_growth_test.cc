@@ -118,6 +118,12 @@ class Growth : public SenderHarness {
     response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = epoch, .endOffset = end}}});
     lookup.respond(response);
   }
+  void answerSequence(std::int32_t last) {
+    protocol::DescribeProducersResponse response;
+    response.topics.push_back(
+        {.name = "t", .partitions = {{.activeProducers = {{.producerId = 7000, .lastSequence = last}}}}});
+    network.take<protocol::DescribeProducersRequest>().respond(response);
+  }
   /// Has one record acknowledged at offset 10 in leader epoch 3.
   void openInEpoch3() {
     open();
@@ -376,9 +382,29 @@ TEST_F(Growth, AStoredBatchSucceedsAfterACleanElection) {
   EXPECT_EQ(resultsEndingIn("@-1"), 40);
 }
 
+TEST_F(Growth, AStoredBatchSucceedsAfterACleanElectionThatWentUnnoticed) {
+  openInEpoch3();
+  splitAndElect(3, 10);  // the record at offset 10 is from epoch 4
+  answerSequence(41);
+  answerLookup(-2, 60);
+  answerLookup(-1, 60);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+}
+
+TEST_F(Growth, ALaterSequenceProvesABatchIfAnOlderRecordHasSurvived) {
+  openInEpoch3();
+  succeed(sendAll(17), 11);
+  splitAndElect(3, 11);
+  answerSequence(70);
+  answerLookup(-2, 80);
+  answerLookup(-1, 80);
+  EXPECT_EQ(resultsEndingIn("@-1"), 40);
+}
+
 TEST_F(Growth, PartsFailIfAnUncleanElectionHasLostEarlierRecords) {
   openInEpoch3();
   splitAndElect(3, 10);
+  answerSequence(0);
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
   send("next");
   advance(5ms);
@@ -388,6 +414,7 @@ TEST_F(Growth, PartsFailIfAnUncleanElectionHasLostEarlierRecords) {
 TEST_F(Growth, PartsFailIfTheNewLeaderHasOtherRecordsInPlaceOfTheEarlierOnes) {
   openInEpoch3();
   splitAndElect(2, 1000);
+  answerSequence(50);  // a leader without any of its records accepts a batch that overtakes
   EXPECT_EQ(resultsEndingIn("!OUT_OF_ORDER_SEQUENCE_NUMBER"), 40);
 }
 

@@ -501,6 +501,7 @@ TEST_F(Transactions, MustAbortIfAnUncleanElectionHidesTheOutcomeOfASplitBatch) {
   protocol::OffsetForLeaderEpochResponse response;
   response.topics.push_back({.topic = "t", .partitions = {{.leaderEpoch = 0, .endOffset = 0}}});
   network.take<protocol::OffsetForLeaderEpochRequest>().respond(response);
+  network.take<protocol::DescribeProducersRequest>().fail(ErrorCode::UnsupportedVersion);
   EXPECT_EQ(call(Call::Commit), ErrorCode::TransactionAbortable);
   EXPECT_EQ(results.size(), 41U);
 }

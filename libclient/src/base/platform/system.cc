@@ -41,6 +41,14 @@ std::optional<CoarseClocks> coarseClocks() noexcept {
   return std::nullopt;
 }
 
+clockid_t bootClock() noexcept {
+#ifdef __linux__
+  return CLOCK_BOOTTIME;
+#else
+  return CLOCK_MONOTONIC;  // on macOS, it counts the time asleep
+#endif
+}
+
 std::string bootId() {
   std::FILE* file = usesLinuxCalls() ? std::fopen("/proc/sys/kernel/random/boot_id", "re") : nullptr;
   if (file == nullptr) return {};

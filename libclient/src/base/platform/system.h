@@ -19,6 +19,8 @@ struct CoarseClocks {
 };
 /// Returns the coarse clocks, if the system has them.
 [[nodiscard]] std::optional<CoarseClocks> coarseClocks() noexcept;
+/// Returns a monotonic clock that keeps running while the machine is suspended.
+[[nodiscard]] clockid_t bootClock() noexcept;
 
 /// Returns a text that changes when the machine boots, or an empty string if the system has none.
 [[nodiscard]] std::string bootId();

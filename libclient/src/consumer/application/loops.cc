@@ -51,9 +51,9 @@ OffsetMap NetworkConsumer::heldResets() const {
   return shared_->holdsForRejoin() ? OffsetMap() : shared_->subscriptions.heldResets();
 }
 
-TimePoint NetworkConsumer::sessionRenewedAt() const {
+BootTime NetworkConsumer::sessionRenewedAt() const {
   const MutexLock lock(shared_->mutex);
-  return shared_->lossIsUnreported() ? TimePoint::min() : shared_->sessionRenewedAt;
+  return shared_->lossIsUnreported() ? BootTime::min() : shared_->sessionRenewedAt;
 }
 
 std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {

@@ -104,8 +104,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Holds partitions after a reset as holdForTransactions() does, but keeps reading while the member rejoins.
   void holdResets();
   [[nodiscard]] OffsetMap heldResets() const;
-  /// Returns a time at which the session was surely renewed, or TimePoint::min() if the partitions are lost.
-  [[nodiscard]] TimePoint sessionRenewedAt() const;
+  /// Returns a time at which the session was surely renewed, or BootTime::min() if the partitions are lost.
+  [[nodiscard]] BootTime sessionRenewedAt() const;
   /// Returns the memory of each partition's buffered records.
   [[nodiscard]] std::map<TopicPartition, std::int64_t> fetchedBytes() const;
   /// See SubscriptionState::grantRoom().

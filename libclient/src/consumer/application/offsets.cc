@@ -213,9 +213,8 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
     const MutexLock lock(shared_->mutex);
     const PartitionState* state = shared_->subscriptions.partitions().find(partition);
     if (state == nullptr) return notAssigned(partition);
-    const std::int64_t end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
     out = state->lag(settings_.fetch.readCommitted);
-    if (end >= 0 || state->endLookUp.isOpen()) return {};
+    if (state->knowsEnd(settings_.fetch.readCommitted) || state->endLookUp.isOpen()) return {};
     shared_->subscriptions.partitions().mark(*state).endLookUp.begin(requested);
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it

@@ -154,8 +154,10 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
       refresh = applyError(one, *state, buffer, now) || refresh;
       continue;
     }
-    if (one.highWatermark >= 0) state->highWatermark = one.highWatermark;
-    if (one.lastStableOffset >= 0) state->lastStableOffset = one.lastStableOffset;
+    const bool mayBeOutdated = result.sentAt < state->endLookedUpAt;  // it must not lower the lookup's end
+    if (one.highWatermark > (mayBeOutdated ? state->highWatermark : -1)) state->highWatermark = one.highWatermark;
+    if (one.lastStableOffset > (mayBeOutdated ? state->lastStableOffset : -1))
+      state->lastStableOffset = one.lastStableOffset;
     if (one.logStartOffset >= 0) state->logStartOffset = one.logStartOffset;
     if (one.fromReplica && one.preferredReplica == state->preferredReplica && one.preferredReplica >= 0) {
       refresh = true;  // a replica does not redirect to itself, so its address now belongs to the leader
@@ -192,7 +194,7 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
 }
 
 bool Fetcher::isBehind(const PartitionState& state) const noexcept {
-  return state.nextFetch < (settings_.readCommitted ? state.lastStableOffset : state.highWatermark);
+  return state.nextFetch < state.end(settings_.readCommitted);
 }
 
 /// Unmarked partitions take no part in the budget; see isAtRest().

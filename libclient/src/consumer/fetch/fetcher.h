@@ -118,6 +118,7 @@ class Fetcher {
     bool timedOut = false;
     bool wantsNewMetadata = false;  ///< a top-level error suggests stale metadata
     FetchTiming timing = {};
+    TimePoint sentAt = {};
   };
   /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
   void firstBytesArrived(client::NodeId node, TimePoint now);

@@ -57,8 +57,8 @@ void ClassicMembership::subscribe(const std::set<std::string>& topics, TimePoint
   if (joinedTopics_ != topics_) rejoin("the subscription has changed");
 }
 
-void ClassicMembership::allowJoin(JoinData data, TimePoint now) {
-  if (recovers(now)) transitionTo(State::Joining);
+void ClassicMembership::allowJoin(JoinData data, TimePoint) {
+  if (failed_ && awaited_ == 0) emitFailure(failed_);
   if (!wantsToJoin() || data.topics != topics_) return;
   mayJoin_ = true;
   userData_ = std::move(data.userData);
@@ -126,13 +126,20 @@ void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& re
   forgetGeneration();
 }
 
-void ClassicMembership::failFatally(Error error) {
+void ClassicMembership::failJoin(Error error, TimePoint now) {
+  if (error.code() == ErrorCode::FencedInstanceId) return fence(std::move(error));
+  rejoinReason_ = "the rebalance failed with " + std::string(errorName(error.code()));
+  transitionTo(State::Joining);
+  backOff(now);
+  emitFailure(std::move(error));
+}
+
+void ClassicMembership::fence(Error error) {
   const bool owned = owns();
   if (generation_ >= 0) noteLoss(error.message());
   transitionTo(State::Out);
   forgetGeneration();
-  // With a new id, the member would wait for its own old session to expire once it has the permission again.
-  if (error.code() != ErrorCode::GroupAuthorizationFailed) memberId_.clear();
+  memberId_.clear();
   failed_ = error;
   if (owned) emitLoss();
   emitFailure(std::move(error));
@@ -155,7 +162,7 @@ void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, T
   if (generation != generation_ || state_ == State::Out) return;  // stale generation
   const Reaction reaction = client::reactionTo(ApiKey::OffsetCommit, code);
   if (reaction == Reaction::Fence)
-    failFatally(client::errorAbout(code, "group.instance.id " + settings_.instanceId.value_or("")));
+    fence(client::errorAbout(code, "group.instance.id " + settings_.instanceId.value_or("")));
   else if (reaction == Reaction::Rejoin)
     followRebalance("offset commit failed since group is already rebalancing");
   else if (!rebalancing())  // otherwise the join may have overtaken the commit, and its response decides
@@ -183,7 +190,8 @@ void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result
 void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
   if (!response) {
     if (response.error().code() == ErrorCode::UnsupportedVersion)
-      return failFatally(client::errorAbout(response.error(), settings_.instanceId ? "group.instance.id" : "joining"));
+      return failJoin(client::errorAbout(response.error(), settings_.instanceId ? "group.instance.id" : "joining"),
+                      now);
     reportFailure(response.error());
     backOff(now);
     return;
@@ -223,7 +231,7 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
       backOff(now);
       return;
     default:
-      failFatally(client::errorAbout(code, "joining group '" + settings_.groupId + "'"));
+      failJoin(client::errorAbout(code, "joining group '" + settings_.groupId + "'"), now);
   }
 }
 
@@ -231,8 +239,9 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   const auto chosen =
       std::find_if(offers_.begin(), offers_.end(), [&](const Offer& one) { return one.name == response.protocolName; });
   if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == offers_.end()) {
-    failFatally(Error(ErrorCode::InconsistentGroupProtocol, "group '" + settings_.groupId + "' chose the protocol '" +
-                                                                response.protocolName.value_or("") + "'"));
+    failJoin(Error(ErrorCode::InconsistentGroupProtocol,
+                   "group '" + settings_.groupId + "' chose the protocol '" + response.protocolName.value_or("") + "'"),
+             now);
     return;
   }
   failures_ = 0;
@@ -254,8 +263,9 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   for (const auto& member : response.members) {
     auto subscription = decodeSubscription(member.metadata);
     if (!subscription) {
-      failFatally(Error(subscription.error().code(),
-                        "the metadata of member '" + member.memberId + "': " + subscription.error().context()));
+      failJoin(Error(subscription.error().code(),
+                     "the metadata of member '" + member.memberId + "': " + subscription.error().context()),
+               now);
       return;
     }
     subscription->groupInstanceId = member.groupInstanceId;
@@ -295,7 +305,7 @@ void ClassicMembership::assigned(std::uint64_t event, const std::optional<Member
   }
   for (const auto& [member, share] : *assignments) {
     auto bytes = encodeAssignment(share);
-    if (!bytes) return failFatally(bytes.error());
+    if (!bytes) return failJoin(bytes.error(), now);
     auto& entry = assignments_.emplace_back();
     entry.memberId = member;
     entry.assignment = std::move(*bytes);
@@ -303,7 +313,7 @@ void ClassicMembership::assigned(std::uint64_t event, const std::optional<Member
   transitionTo(State::Syncing);
 }
 
-void ClassicMembership::sendJoin(GroupActions& actions) {
+void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
   protocol::JoinGroupRequest join;
   join.groupId = settings_.groupId;
   join.sessionTimeoutMs = millis(settings_.sessionTimeout);
@@ -322,7 +332,7 @@ void ClassicMembership::sendJoin(GroupActions& actions) {
     subscription.userData = userData_[i];
     auto bytes = encodeSubscription(subscription);
     if (!bytes) {
-      failFatally(bytes.error());
+      failJoin(bytes.error(), now);
       return;
     }
     auto& entry = join.protocols.emplace_back();
@@ -370,14 +380,15 @@ void ClassicMembership::onSync(Result<GroupResponse> response, TimePoint now) {
 void ClassicMembership::synced(const protocol::SyncGroupResponse& response, TimePoint now) {
   if ((response.protocolType && *response.protocolType != kProtocolType) ||
       (response.protocolName && *response.protocolName != chosen_.name)) {
-    failFatally(
-        client::errorAbout(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"));
+    failJoin(client::errorAbout(ErrorCode::InconsistentGroupProtocol, "SyncGroup of group '" + settings_.groupId + "'"),
+             now);
     return;
   }
   auto share = decodeAssignment(response.assignment);
   if (!share) {
-    failFatally(
-        Error(share.error().code(), "the assignment of group '" + settings_.groupId + "': " + share.error().context()));
+    failJoin(
+        Error(share.error().code(), "the assignment of group '" + settings_.groupId + "': " + share.error().context()),
+        now);
     return;
   }
   lastHeard_ = now;
@@ -442,7 +453,7 @@ void ClassicMembership::syncFailed(ErrorCode code, TimePoint now) {
       backOff(now);
       return;
     default:
-      failFatally(client::errorAbout(code, "synchronising group '" + settings_.groupId + "'"));
+      failJoin(client::errorAbout(code, "synchronising group '" + settings_.groupId + "'"), now);
   }
 }
 
@@ -485,6 +496,7 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
   const Reaction reaction = client::reactionTo(ApiKey::Heartbeat, heartbeat->errorCode);
   switch (reaction) {
     case Reaction::Accept:
+      failures_ = 0;
       lastHeard_ = now;
       return;
     case Reaction::Rejoin:
@@ -503,8 +515,11 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
     case Reaction::Retry:
       nextHeartbeat_ = now + settings_.retryBackoff;
       return;
+    case Reaction::Fence:
+      return fence(client::errorAbout(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
     default:
-      failFatally(client::errorAbout(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
+      backOff(now);
+      nextHeartbeat_ = retryAt_;
   }
 }
 
@@ -524,7 +539,10 @@ void ClassicMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
     actions.requests.push_back(
         {std::move(heartbeat), heartbeat_.begin(), std::min(settings_.requestTimeout, settings_.sessionTimeout)});
   }
-  if (!coordinatorKnown_) actions.needsCoordinator = true;  // the next heartbeat is sent once it is found
+  if (!coordinatorKnown_ && retryAt_ > now)
+    actions.wakeAt = std::min(actions.wakeAt, retryAt_);
+  else if (!coordinatorKnown_)
+    actions.needsCoordinator = true;  // the next heartbeat is sent once it is found
   const bool waitsForTime = !heartbeat_.isOpen() && coordinatorKnown_;
   actions.wakeAt = std::min(
       {actions.wakeAt, waitsForTime ? nextHeartbeat_ : TimePoint::max(), lastHeard_ + settings_.sessionTimeout});
@@ -564,7 +582,7 @@ GroupActions ClassicMembership::poll(TimePoint now) {
     actions.needsCoordinator = true;
   } else if (wantsToSend) {
     if (state_ == State::Joining)
-      sendJoin(actions);
+      sendJoin(actions, now);
     else
       sendSync(actions);
   }

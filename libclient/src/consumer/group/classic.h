@@ -15,7 +15,7 @@ namespace klamm::consumer {
 
 /// The state machine of one group member:
 ///
-///     Out                -> Joining     subscribe, or the first poll after a fatal error
+///     Out                -> Joining     subscribe
 ///     Joining            -> Assigning   JoinGroup made this member the leader
 ///     Joining            -> Syncing     JoinGroup made it a follower
 ///     Assigning          -> Syncing     the metadata arrived and the application ran the assignor
@@ -26,11 +26,13 @@ namespace klamm::consumer {
 ///
 ///     Joining, Assigning, Syncing                            -> Releasing  a cooperative member lost its generation
 ///     Joining, Assigning, Syncing, Stable, Releasing         -> Silent     no poll in time
-///     Joining, Assigning, Syncing, Stable, Releasing, Silent -> Out        leave, or a fatal error
+///     Joining, Assigning, Syncing, Stable, Releasing, Silent -> Out        leave, or the member was fenced
 ///
 /// In Joining, each JoinGroup needs a poll (allowJoin). A member that joined without one would hold up its group.
 ///
-/// After a fatal error, the application's next poll retries, unless a static member was fenced.
+/// As in Java, an unexpected error costs the member neither its id nor its partitions. With a new id, it would make the
+/// group wait for the old one's session. A failed heartbeat is retried. After a failed join, poll() throws, and then
+/// tries again. Only a static member that was fenced stays out.
 ///
 /// The member enters Silent and leaves the group if max.poll.interval.ms passes without a poll. The next poll reports
 /// the partitions as lost before it returns anything.
@@ -89,7 +91,9 @@ class ClassicMembership final : public Membership {
 
  private:
   [[nodiscard]] bool isOut() const noexcept override { return state_ == State::Out; }
-  void failFatally(Error error) override;
+  /// Reports the error. The next poll() joins again, unless the error has fenced the member.
+  void failJoin(Error error, TimePoint now);
+  void fence(Error error);
   void transitionTo(State to);
   [[nodiscard]] bool hasGeneration() const noexcept { return generation_ >= 0 && !memberId_.empty(); }
   /// Returns true if the application has partitions, or events that concern them.
@@ -119,7 +123,7 @@ class ClassicMembership final : public Membership {
   void syncFailed(ErrorCode code, TimePoint now);
   void onHeartbeat(Result<GroupResponse> response, TimePoint now);
 
-  void sendJoin(GroupActions& actions);
+  void sendJoin(GroupActions& actions, TimePoint now);
   void sendSync(GroupActions& actions);
   void pollDescribe(GroupActions& actions, TimePoint now);
   void pollHeartbeat(GroupActions& actions, TimePoint now);

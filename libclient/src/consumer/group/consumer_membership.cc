@@ -56,7 +56,12 @@ void ConsumerMembership::subscribeTo(const std::set<std::string>& topics, const 
 }
 
 void ConsumerMembership::allowJoin(JoinData, TimePoint now) {
-  if (recovers(now)) reset(State::Joining);
+  if (!failed_ || awaited_ != 0) return;
+  if (failed_.code() == ErrorCode::FencedInstanceId) return emitFailure(failed_);
+  failed_ = {};
+  lastPolled_ = now;
+  backOff(now);
+  reset(State::Joining);
 }
 
 void ConsumerMembership::acknowledge(std::uint64_t event, TimePoint now) {

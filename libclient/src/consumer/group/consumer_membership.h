@@ -72,7 +72,8 @@ class ConsumerMembership final : public Membership {
 
   [[nodiscard]] bool isOut() const noexcept override { return state_ == State::Out; }
   [[nodiscard]] bool heartbeats() const noexcept { return state_ != State::Out && state_ != State::Fenced; }
-  void failFatally(Error error) override;
+  /// Ends the membership, and loses the partitions. The next poll() throws the error, and the one after it retries.
+  void failFatally(Error error);
   void subscribeTo(const std::set<std::string>& topics, const std::string& regex, TimePoint now);
   /// Forgets the epoch, the partitions and the heartbeat in flight.
   void reset(State to);

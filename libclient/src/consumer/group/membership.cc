@@ -24,11 +24,9 @@ void Membership::coordinatorFound(TimePoint now) {
 }
 
 void Membership::coordinatorFailed(const Error& why, TimePoint now) {
-  if (isAuthenticationFailure(why) && !isOut()) reportFailure(why);  // as in Java, the generation stays
-  if (why.retriable() || why.code() == ErrorCode::RequestTimedOut || isAuthenticationFailure(why))
-    backOff(now);
-  else if (!isOut())
-    failFatally(why);
+  const bool mayPass = why.retriable() || why.code() == ErrorCode::RequestTimedOut;
+  if (!mayPass && !isOut()) emitFailure(why);  // as in Java, the member keeps its id and partitions
+  backOff(now);
 }
 
 std::uint64_t Membership::emit(GroupEvent event) {
@@ -56,18 +54,6 @@ void Membership::noteSilence() {
 
 void Membership::reportFailure(const Error& error) {
   if (needsReport(error) && (error.code() != ErrorCode::MalformedResponse || failures_ == 0)) emitFailure(error);
-}
-
-bool Membership::recovers(TimePoint now) {
-  if (!failed_ || awaited_ != 0) return false;
-  if (failed_.code() == ErrorCode::FencedInstanceId) {
-    emitFailure(failed_);
-    return false;
-  }
-  failed_ = {};
-  lastPolled_ = now;
-  backOff(now);
-  return true;
 }
 
 bool Membership::isSilent(GroupActions& actions, TimePoint now) const {

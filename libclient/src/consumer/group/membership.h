@@ -164,8 +164,6 @@ class Membership {
   Membership(GroupSettings settings, Random& random) : settings_(std::move(settings)), random_(random) {}
 
   [[nodiscard]] virtual bool isOut() const noexcept = 0;
-  /// Ends the membership, and loses the partitions. The next poll() throws the error, and the one after it retries.
-  virtual void failFatally(Error error) = 0;
 
   /// Returns true if the member may take partitions of this topic. A pattern can match topics that it has not seen yet.
   [[nodiscard]] bool subscribesTo(const std::string& topic) const {
@@ -186,8 +184,6 @@ class Membership {
   void emitFailure(Error error) { emit({.kind = GroupEvent::Kind::Fail, .error = std::move(error)}); }
   /// Reports a failure that is unlikely to pass to the application, even though the request is retried.
   void reportFailure(const Error& error);
-  /// Returns true if the member should try again after its fatal error. A fenced one reports the error again instead.
-  [[nodiscard]] bool recovers(TimePoint now);
   /// Returns true if max.poll.interval.ms has passed without a poll. Otherwise schedules the next check.
   [[nodiscard]] bool isSilent(GroupActions& actions, TimePoint now) const;
   void backOff(TimePoint now);
@@ -199,7 +195,7 @@ class Membership {
 
   const GroupSettings settings_;
   std::set<std::string> topics_;
-  Error failed_;               ///< why a subscribed member is out of the group; the next poll() retries
+  Error failed_;               ///< why a subscribed member is out of the group
   std::uint64_t awaited_ = 0;  ///< the event that the member waits for, or 0
   client::Snapshot cluster_;
   bool coordinatorKnown_ = false;

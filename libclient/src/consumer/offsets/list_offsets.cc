@@ -55,9 +55,10 @@ FoundOffsets foundOffsets(const protocol::ListOffsetsResponse& response) {
   return found;
 }
 
-void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done) {
+void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore) {
   auto query = std::make_shared<Query>();
   query->open = std::move(targets);
+  query->retryAt = notBefore;
   query->deadline = deadline;
   query->done = std::move(done);
   queries_.push_back(std::move(query));

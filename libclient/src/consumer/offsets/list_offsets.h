@@ -67,7 +67,7 @@ class OffsetQueries {
                       .advice = "the call fails after its timeout or default.api.timeout.ms"}),
         changed_(std::move(changed)) {}
 
-  void start(OffsetTargets targets, TimePoint deadline, Done done);
+  void start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore = {});
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Retries the queries that were waiting for a leader.
   void clusterChanged() {

@@ -20,8 +20,8 @@ std::string recreated(const TopicPartition& partition) {
 }  // namespace
 
 Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network,
-                     client::Metadata& metadata, OffsetCommits* commits, const Clock& clock, Log log,
-                     std::function<void()> changed)
+                     client::Metadata& metadata, GroupCoordinatorLink& coordinator, OffsetQueries& queries,
+                     OffsetCommits* commits, const Clock& clock, Log log, std::function<void()> changed)
     : settings_(settings),
       shared_(shared),
       network_(network),
@@ -30,8 +30,8 @@ Positions::Positions(Settings settings, ConsumerShared& shared, client::NetworkC
       clock_(clock),
       log_(std::move(log)),
       changed_(std::move(changed)),
-      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, log_, changed_) {
-}
+      topicChecks_({settings.requestTimeout, settings.retryBackoff}, shared, network, metadata, clock, log_, changed_),
+      epochChecks_(settings.requestTimeout, network, metadata, coordinator, queries, clock, changed_) {}
 
 std::int32_t Positions::leaderEpoch(const TopicPartition& partition) const {
   const auto cluster = metadata_.snapshot();
@@ -48,8 +48,9 @@ TimePoint Positions::run(TimePoint now) {
   lookUpCommitted(now);
   const auto cluster = metadata_.snapshot();
   TimePoint wakeAt = topicChecks_.run(*cluster, now);
-  reset(*cluster, now);
   validate(*cluster, now);
+  reset(*cluster, now);
+  wakeAt = std::min(wakeAt, epochChecks_.run(*cluster, now));
   const MutexLock lock(shared_.mutex);
   for (const PartitionState* state : shared_.subscriptions.partitions().marked()) {
     if (state->phase != Phase::Fetching && !state->looksUp && state->retryAt > now)
@@ -60,9 +61,16 @@ TimePoint Positions::run(TimePoint now) {
 }
 
 void Positions::noteMetadata(PartitionState& state, const client::ClusterSnapshot& cluster) {
+  const Uuid formerId = state.topicId;
   topicChecks_.noteTopicId(shared_.subscriptions, state, cluster);
   const client::PartitionMetadata* known = cluster.partition(state.name->topic, state.name->partition);
-  if (known != nullptr && known->leader >= 0)
+  if (known == nullptr || known->leader < 0) return;
+  // The metadata forgets a topic's epochs when a response lacks the topic, and then accepts those of a lagging broker.
+  const bool isOlder =
+      state.hasPosition() && known->leaderEpoch >= 0 && known->leaderEpoch < state.position.leaderEpoch;
+  if (isOlder && !formerId.isZero() && formerId == state.topicId)
+    state.awaitedEpoch = std::max(state.awaitedEpoch, state.position.leaderEpoch);
+  else
     shared_.subscriptions.leaderChanged(state, known->leaderEpoch, canValidate(known->leader));
 }
 
@@ -71,6 +79,15 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
   AssignedPartitions& partitions = shared_.subscriptions.partitions();
   for (const auto& [partition, state] : partitions) noteMetadata(partitions.mark(state), cluster);
   shared_.notify();  // position() may be waiting for a validation that is no longer needed
+}
+
+void Positions::noteEpochs(const OffsetMap& committed) {
+  const MutexLock lock(shared_.mutex);
+  for (const auto& [partition, offset] : committed) {
+    if (offset.leaderEpoch.value_or(-1) <= leaderEpoch(partition)) continue;
+    if (PartitionState* state = shared_.subscriptions.partitions().edit(partition))
+      state->awaitedEpoch = std::max(state->awaitedEpoch, *offset.leaderEpoch);
+  }
 }
 
 void Positions::retryLater(const std::vector<Pending>& requested, const Error& cause, TimePoint now) {
@@ -262,6 +279,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
   bool leaderMissing = false;
   {
     const MutexLock lock(shared_.mutex);
+    for (PartitionState* state : shared_.subscriptions.partitions().marked()) checkEpoch(*state, cluster, now);
     for (PartitionState* due : shared_.subscriptions.needingLookUp(Phase::AwaitValidation, now)) {
       PartitionState& state = *due;
       const TopicPartition& partition = *state.name;
@@ -270,6 +288,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
         leaderMissing = true;  // the next snapshot calls this again
         continue;
       }
+      if (state.awaitedEpoch >= 0) continue;
       // Without the current epoch, a former leader could report a truncation that has not happened.
       if (!canValidate(known->leader) || known->leaderEpoch < 0 || !state.position.offsetEpoch) {
         shared_.subscriptions.validated(state);
@@ -299,6 +318,47 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
           validated(*requested, std::move(response));
         }));
   }
+}
+
+void Positions::checkEpoch(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
+  if (state.demand == Demand::None || state.isInDoubt || !state.hasPosition()) return;
+  if (state.phase == Phase::AwaitValidation)
+    state.awaitedEpoch = std::max(state.awaitedEpoch, state.position.offsetEpoch.value_or(-1));
+  if (state.awaitedEpoch < 0) return;
+  const TopicPartition& partition = *state.name;
+  const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
+  if (known == nullptr) return metadata_.requestUpdate("a leader is not known");
+  if (known->leaderEpoch < 0 || known->leaderEpoch >= state.awaitedEpoch) {
+    state.awaitedEpoch = -1;
+    if (state.phase == Phase::Fetching) noteMetadata(state, cluster);  // clusterChanged() may come after the fetch
+  } else if (epochChecks_.isForeign(partition, state.awaitedEpoch, now)) {
+    dropForeignEpoch(state, known->leaderEpoch);
+  } else {
+    stalls_.fail(partition, {ErrorCode::None, "its offset is from a newer leader epoch than the metadata"}, now);
+  }
+}
+
+/// An offset that was out of range when the wait began stays so, however much the log has grown since.
+void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch) {
+  auto& subscriptions = shared_.subscriptions;
+  const TopicPartition& partition = *state.name;
+  const std::int32_t epoch = std::exchange(state.awaitedEpoch, -1);
+  const std::optional<std::int64_t> end = epochChecks_.takeEnd(partition);
+  const std::int64_t offset = state.position.offset;
+  const ResetPolicy policy = subscriptions.defaultReset(state);
+  stalls_.forget(partition);
+  shared_.notify();
+  if (!end || offset <= *end) {
+    log_.warn(
+        "cannot check the position in {}, and continuing at offset {}: no broker knows leader epoch {}, so the topic "
+        "was probably created again or mirrored",
+        partition.toString(), offset, epoch);
+    return subscriptions.startAt(state, {offset, {}, leaderEpoch}, false);
+  }
+  state.isOutOfRange = true;
+  subscriptions.requestReset(state, policy);
+  if (policy.kind == ResetPolicy::Kind::Latest)
+    applyReset({partition, state.incarnation}, {.offset = *end}, clock_.now());
 }
 
 void Positions::validated(const std::vector<Pending>& requested,

@@ -11,6 +11,7 @@
 #include "client/metadata.h"
 #include "client/network_client.h"
 #include "client/stall_log.h"
+#include "consumer/offsets/epoch_checks.h"
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"
 #include "consumer/offsets/topic_checks.h"
@@ -26,9 +27,9 @@ namespace klamm::consumer {
 ///     AwaitValidation  OffsetForLeaderEpoch to the leader (KIP-320): was the log truncated below the position?
 ///
 /// Sends these only on the application's demand. After a failure, the partition waits for the next demand. A partition
-/// whose topic has a new id first waits for TopicChecks.
-/// Reports problems that it cannot resolve (auto.offset.reset=none, authorization failures) to the application.
-/// Threading: the I/O thread. Holds the shared mutex only briefly.
+/// whose topic has a new id first waits for TopicChecks, and one whose leader is older than its position for
+/// EpochChecks. Reports problems that it cannot resolve (auto.offset.reset=none, authorization failures) to the
+/// application. Threading: the I/O thread. Holds the shared mutex only briefly.
 class Positions {
  public:
   struct Settings {
@@ -38,11 +39,14 @@ class Positions {
     Duration retryBackoff = std::chrono::milliseconds(100);
   };
   Positions(Settings settings, ConsumerShared& shared, client::NetworkClient& network, client::Metadata& metadata,
-            OffsetCommits* commits, const Clock& clock, Log log, std::function<void()> changed);
+            GroupCoordinatorLink& coordinator, OffsetQueries& queries, OffsetCommits* commits, const Clock& clock,
+            Log log, std::function<void()> changed);
 
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Call when partition leaders or topic ids may have changed.
   void clusterChanged(const client::ClusterSnapshot& cluster);
+  /// Call with the result of committed(). The application may seek there without the epoch.
+  void noteEpochs(const OffsetMap& committed);
 
  private:
   struct Pending {
@@ -63,6 +67,10 @@ class Positions {
   void resetFound(const std::vector<Pending>& requested, Result<protocol::ListOffsetsResponse> response);
   void applyReset(const Pending& pending, const FoundOffset& found, TimePoint now) KLAMM_REQUIRES(shared_.mutex);
   void validate(const client::ClusterSnapshot& cluster, TimePoint now);
+  /// Sets or clears the partition's awaited epoch.
+  void checkEpoch(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now)
+      KLAMM_REQUIRES(shared_.mutex);
+  void dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch) KLAMM_REQUIRES(shared_.mutex);
   void validated(const std::vector<Pending>& requested, Result<protocol::OffsetForLeaderEpochResponse> response);
   void applyValidation(const Pending& pending, const protocol::OffsetForLeaderEpochResponse::EpochEndOffset& end)
       KLAMM_REQUIRES(shared_.mutex);
@@ -83,6 +91,7 @@ class Positions {
   client::StallLog stalls_{log_, {.activity = "find the position in"}};
   std::function<void()> changed_;
   TopicChecks topicChecks_;
+  EpochChecks epochChecks_;
   Lifetime lifetime_;
 };
 

@@ -61,10 +61,10 @@ ShareMembership::Heartbeat ShareMembership::heartbeat(TimePoint now) {
 ShareMembership::Actions ShareMembership::onResponse(const PendingResponse::Ticket& ticket,
                                                      const Result<Request::Response>& response, TimePoint now) {
   if (!pending_.end(ticket)) return {};
-  if (!response) return onFailure(response.error(), now);
+  if (!response) return onRefusal(response.error(), now);
   if (response->errorCode != ErrorCode::None)
-    return onFailure({response->errorCode, response->errorMessage.value_or("")}, now);
-  if (response->memberEpoch <= 0) return onFailure(ErrorCode::FencedMemberEpoch, now);
+    return onRefusal({response->errorCode, response->errorMessage.value_or("")}, now);
+  if (response->memberEpoch <= 0) return onRefusal(ErrorCode::FencedMemberEpoch, now);
   if (isActive()) accept(*response, now);
   return {};
 }
@@ -84,6 +84,13 @@ void ShareMembership::accept(const Request::Response& response, TimePoint now) {
   // The coordinator assigns a new topic only once it has created its state. Waiting a whole interval would take 5 s.
   if (assignment_.empty() || assignedTopics_ < topics_.size()) interval = std::min(interval, (now - subscribedAt_) / 4);
   nextHeartbeat_ = now + std::max(interval, kShortestShareHeartbeat);
+}
+
+ShareMembership::Actions ShareMembership::onRefusal(const Error& error, TimePoint now) {
+  Actions actions = onFailure(error, now);
+  // As in Java, a member that may not read a topic stays, because the application may change its topics.
+  if (actions.report && error.code() != ErrorCode::TopicAuthorizationFailed && !needsReport(error)) leave();
+  return actions;
 }
 
 ShareMembership::Actions ShareMembership::onFailure(const Error& error, TimePoint now) {
@@ -106,8 +113,6 @@ ShareMembership::Actions ShareMembership::onFailure(const Error& error, TimePoin
     leave();
   } else if (!client::isRetriableFailure(reaction)) {
     actions.report = client::errorAbout(error, "share group '" + settings_.groupId + "'");
-    // As in Java, a member that may not read a topic stays, because the application may change its topics.
-    if (code != ErrorCode::TopicAuthorizationFailed && !needsReport(error)) leave();
   }
   return actions;
 }

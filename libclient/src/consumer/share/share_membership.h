@@ -54,6 +54,8 @@ class ShareMembership {
   [[nodiscard]] bool isLeaving() const noexcept { return !isActive() && (isKnown_ || pending_.isOpen()); }
 
  private:
+  /// Handles a failed heartbeat. Unlike a failed coordinator lookup, it can end the membership.
+  [[nodiscard]] Actions onRefusal(const Error& error, TimePoint now);
   void accept(const Request::Response& response, TimePoint now);
   void assign(std::set<SharePartitionId> partitions);
 

@@ -57,6 +57,9 @@ struct PartitionState {
   Demand demand = Demand::None;
   bool isMarked = false;  ///< only AssignedPartitions changes it
   Position position = {};
+  /// A leader epoch that we have heard of, but not seen in the metadata yet, or -1. Nothing is fetched; see
+  /// EpochChecks.
+  std::int32_t awaitedEpoch = -1;
   Uuid topicId = {};           ///< from the metadata; zero if unknown
   std::string clusterId = {};  ///< from the same metadata
   /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
@@ -89,21 +92,29 @@ struct PartitionState {
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
   PendingResponse endLookUp = {};      ///< pending end offset lookup
+  TimePoint endLookedUpAt = {};        ///< when such a lookup last gave the end
   std::int32_t preferredReplica = -1;  ///< read from this follower (KIP-392) until preferredUntil
   TimePoint preferredUntil = {};
 
   [[nodiscard]] bool hasPosition() const noexcept {
     return phase == Phase::Fetching || phase == Phase::AwaitValidation;
   }
-  /// Returns the number of offsets between the position and the last known end, if both are known.
+  /// Returns the last known end offset for this isolation level, or -1.
+  [[nodiscard]] std::int64_t end(bool readCommitted) const noexcept {
+    return readCommitted ? lastStableOffset : highWatermark;
+  }
+  /// Returns false if the end is unknown, or if the position shows that it is out of date.
+  [[nodiscard]] bool knowsEnd(bool readCommitted) const noexcept {
+    return end(readCommitted) >= (hasPosition() ? position.offset : 0);
+  }
+  /// Returns the number of offsets between the position and the end, if both are known.
   [[nodiscard]] std::optional<std::int64_t> lag(bool readCommitted) const noexcept {
-    const std::int64_t end = readCommitted ? lastStableOffset : highWatermark;
-    if (!hasPosition() || end < 0) return std::nullopt;
-    return end > position.offset ? end - position.offset : 0;
+    if (!hasPosition() || !knowsEnd(readCommitted)) return std::nullopt;
+    return end(readCommitted) - position.offset;
   }
   [[nodiscard]] bool fetchable() const noexcept {
     return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
-           !isHeld && !isInDoubt;
+           !isHeld && !isInDoubt && awaitedEpoch < 0;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
@@ -111,7 +122,8 @@ struct PartitionState {
   }
   /// Returns true if the partition needs no lookup, demand or commit, and has nothing buffered.
   [[nodiscard]] bool isSettled() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !isHeld && !isInDoubt && bufferedBytes == 0;
+    return phase == Phase::Fetching && demand == Demand::Records && !isHeld && !isInDoubt && awaitedEpoch < 0 &&
+           bufferedBytes == 0;
   }
   /// Records that the position belongs to the topic's current id.
   void tieToTopic();

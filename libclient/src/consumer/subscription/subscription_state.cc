@@ -221,6 +221,7 @@ void SubscriptionState::seek(PartitionState& state, const Position& to) {
 
 void SubscriptionState::seek(PartitionState& state, ResetPolicy::Kind to) {
   untie(state);
+  state.awaitedEpoch = -1;
   state.isOutOfRange = false;
   requestReset(state, {to, {}});
   suspend(state);
@@ -255,6 +256,7 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
   const Uuid before = std::exchange(state.topicId, topicId);
   if (before.isZero() || before == topicId) return TopicChange::None;
   state.highWatermark = state.lastStableOffset = state.logStartOffset = -1;
+  state.awaitedEpoch = -1;
   state.preferredReplica = -1;
   state.isInDoubt = false;
   refetch(state);

@@ -62,6 +62,7 @@ class TlsEngine {
   [[nodiscard]] Status write(BytesView plain);
   /// Returns true if write() is holding data back. The caller should read first.
   [[nodiscard]] bool holdsBack() const noexcept { return !heldBack_.empty(); }
+  [[nodiscard]] std::size_t heldBackBytes() const noexcept { return heldBack_.size(); }
 
   /// Returns the encrypted bytes to send. They are valid until the next call.
   [[nodiscard]] BytesView toSend() const;

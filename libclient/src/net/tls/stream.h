@@ -40,6 +40,8 @@ class TlsStream {
   /// Returns true if encrypted bytes are waiting to be sent.
   [[nodiscard]] bool waits() const { return !dead_ && !engine_->toSend().empty(); }
   [[nodiscard]] std::size_t waitingBytes() const { return engine_->toSend().size(); }
+  /// Also counts the bytes that cannot be encrypted yet.
+  [[nodiscard]] std::size_t unsentBytes() const { return waitingBytes() + engine_->heldBackBytes(); }
   /// Sends the pending alert or close_notify, then ends the stream. Drains the input, because closing a socket with
   /// unread data would discard what we just sent.
   void leave(int socket);

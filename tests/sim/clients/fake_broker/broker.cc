@@ -75,6 +75,7 @@ void Broker::readNext(const ChannelPtr& channel) {
   }
   const Buffer frame = std::move(channel->waiting.front());
   channel->waiting.pop_front();
+  channel->end->markRead(frame);
   auto parsed = protocol::parseRequest(frame);
   if (!parsed || parsed->api == nullptr) return channel->end->reset("a request that cannot be read");
   channel->isBusy = true;
@@ -107,6 +108,8 @@ void Broker::dispatch(const RequestPtr& request) {
       return onListOffsets(request);
     case ApiKey::OffsetForLeaderEpoch:
       return onLeaderEpoch(request);
+    case ApiKey::DescribeProducers:
+      return onDescribeProducers(request);
     case ApiKey::CreateTopics:
       return onCreateTopics(request);
     case ApiKey::DeleteTopics:

@@ -28,6 +28,7 @@ class Broker final : public Server {
 
   void attach(Link& link) noexcept { link_ = &link; }
   void learn(std::shared_ptr<const Image> image) {
+    if (condition.missesUpdates) return;
     if (image_ == nullptr || image->version > image_->version) image_ = std::move(image);
   }
   /// Called when any broker learns of a controller decision.
@@ -118,6 +119,7 @@ class Broker final : public Server {
 
   // offsets.cc
   void onListOffsets(const RequestPtr& request);
+  void onDescribeProducers(const RequestPtr& request);
   void onLeaderEpoch(const RequestPtr& request);
 
   // group_requests.cc

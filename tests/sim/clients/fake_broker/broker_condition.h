@@ -17,6 +17,7 @@ struct BrokerCondition {
   std::uint32_t errorOnceIn = 0;      ///< a transient Kafka error
   std::uint32_t throttleOnceIn = 0;
   Millis throttleFor{0};
+  bool missesUpdates = false;  ///< it keeps its metadata, as if it were cut off from the controller
 };
 
 }  // namespace klamm::sim

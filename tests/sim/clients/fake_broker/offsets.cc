@@ -1,5 +1,6 @@
-// ListOffsets and OffsetForLeaderEpoch.
+// ListOffsets, DescribeProducers and OffsetForLeaderEpoch.
 
+#include "protocol/61_describe_producers.h"
 #include "sim/clients/fake_broker/cluster.h"
 
 namespace klamm::sim {
@@ -35,6 +36,25 @@ void Broker::onListOffsets(const RequestPtr& request) {
         result.offset = log.start();
       result.leaderEpoch = log.epochAt(result.offset, led.partition->epoch);
     }
+  }
+  respond(request, std::move(response));
+}
+
+/// The producer asks about one partition at a time.
+void Broker::onDescribeProducers(const RequestPtr& request) {
+  const auto body = request->body<protocol::DescribeProducersRequest>();
+  if (!body) return request->from()->reset(body.error().message());
+  const auto& topic = body->topics.at(0);
+  const std::int32_t index = topic.partitionIndexes.at(0);
+  const Led led = this->led(image_->topic(topic.name), index, -1, false);
+  protocol::DescribeProducersResponse response;
+  response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = led.error}}});
+  if (led.error != ErrorCode::None) return respond(request, std::move(response));
+  std::map<std::int64_t, record::BatchHeader> last;
+  for (const PartitionLog::Batch& batch : led.partition->log->batches()) last[batch.header.producerId] = batch.header;
+  for (const auto& [id, header] : last) {
+    response.topics.front().partitions.front().activeProducers.push_back(
+        {.producerId = id, .producerEpoch = header.producerEpoch, .lastSequence = header.lastSequence()});
   }
   respond(request, std::move(response));
 }

@@ -83,7 +83,8 @@ Parts PartitionLog::read(std::int64_t offset, std::int64_t limit, std::size_t ma
 }
 
 PartitionLog::EpochEnd PartitionLog::endOf(std::int32_t epoch, std::int32_t currentEpoch) const {
-  if (epoch >= currentEpoch) return {currentEpoch, end_};
+  if (epoch > currentEpoch) return {-1, -1};
+  if (epoch == currentEpoch) return {currentEpoch, end_};
   EpochEnd end;
   for (const Batch& one : batches_) {
     if (one.header.partitionLeaderEpoch > epoch) return {end.epoch, one.header.baseOffset};

@@ -39,6 +39,9 @@ void configureWriter(Draw& draw, App& app) {
   choose(draw, app, "metadata.max.idle.ms", {"5000", "9223372036854775807", "300000", "300000"});
   // Not lz4: its output depends on what it compressed earlier.
   choose(draw, app, "compression.type", {"snappy", "zstd", "none", "none", "none", "none"});
+  // Without responses, only a full buffer shows that a broker does not read. These writers send too little for a real
+  // one.
+  if (app.has("acks", "0") && app.seed % 7 != 0) app.config["send.buffer.bytes"] = {"2048", "2048"};
 }
 
 void configureReader(Draw& draw, App& app) {

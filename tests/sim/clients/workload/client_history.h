@@ -53,7 +53,7 @@ struct Returned {
 struct ClientHistory {
   std::deque<Sent> sent = {};
   std::vector<Returned> returned = {};
-  std::vector<Buffer> frames = {};  ///< everything that clients wrote to connections; only in runs with acks=0
+  std::vector<Buffer> frames = {};  ///< everything that the clients' kernels accepted; only in runs with acks=0
   /// The offset after the furthest record returned, keyed by reader and partition.
   std::map<std::string, std::map<std::int32_t, std::int64_t>> furthest = {};
 

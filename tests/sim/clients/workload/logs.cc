@@ -106,15 +106,16 @@ void readFrames(ClientHistory& history) {
   mark(records, &Sent::hasLeftClient);
 }
 
-/// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once it is written
-/// to a connection, even if the connection then breaks or the broker rejects the record.
+/// Without acks=all, a leader change may lose unreplicated records. With acks=0, a record succeeds once the kernel
+/// has it, even if the connection then breaks or the broker rejects the record.
 bool mayBeLost(Context& context, const Sent& sent) {
   if (sent.app->has("acks", "all")) return false;
   if (sent.isLostWithLeader) return true;
   if (sent.app->has("acks", "1")) return false;
   const auto concernsLeaders = [](const Fault& one) {
-    return one.kind != FaultKind::MoveCoordinator && one.kind != FaultKind::NoMemory &&
-           one.kind != FaultKind::LowerLimit;
+    using enum FaultKind;
+    constexpr FaultKind kHarmless[] = {MoveCoordinator, NoMemory, LowerLimit, SlowLink, CutLink, Throttle};
+    return std::ranges::find(kHarmless, one.kind) == std::end(kHarmless);
   };
   const auto& faults = context.plan.faults;
   const bool isEarly = sent.at - World::kStart < context.plan.brokersLearnWithin;

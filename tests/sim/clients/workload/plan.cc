@@ -101,9 +101,7 @@ bool Plan::hasSilentDeath() const {
   return std::any_of(faults.begin(), faults.end(), isSilentEnd);
 }
 
-bool Plan::mayStrandRecordsOf(const App& writer) const {
-  return hidesDeadLeaderFrom(writer) || (has(FaultKind::Recreate) && has(FaultKind::AddPartitions));
-}
+bool Plan::mayStrandRecordsOf(const App& writer) const { return hidesDeadLeaderFrom(writer) || mayRemovePartitions(); }
 
 bool Plan::isQuiet(Millis now, Millis since) const {
   const auto isFresh = [&](Millis event) { return event <= now && now < event + since; };

@@ -130,12 +130,14 @@ struct Plan {
   /// Returns true if a broker disappears permanently without closing its connections. Clients notice only by timing
   /// out.
   [[nodiscard]] bool hasSilentDeath() const;
+  /// Returns true if the writer notices such a death only when its send buffer is full, which can be at any later time.
   [[nodiscard]] bool hidesDeadLeaderFrom(const App& writer) const {
     return hasSilentDeath() && writer.has("acks", "0");
   }
   /// Returns true if this writer's records may time out long after the faults end. They may be waiting for a dead
   /// leader, or for a partition that the recreated topic no longer has.
   [[nodiscard]] bool mayStrandRecordsOf(const App& writer) const;
+  [[nodiscard]] bool mayRemovePartitions() const { return has(FaultKind::Recreate) && has(FaultKind::AddPartitions); }
   /// Returns true if the run has lasted at least `since` and no fault started or ended within the last `since`.
   [[nodiscard]] bool isQuiet(Millis now, Millis since) const;
   /// Returns when the last fault ends.

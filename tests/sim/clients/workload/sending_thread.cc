@@ -206,8 +206,9 @@ void SendingThread::checkResult(const Sent& sent) {
   const auto waited = context_.world.now() - sent.at - context_.world.suspendedFor();
   if (waited > maxBlock_ + deliveryTimeout_ + Context::kSlack)
     context_.reportViolation("a result comes later than delivery.timeout.ms", sent.name());
-  const TimePoint due = std::max(sent.at, World::kStart + context_.healthyAt) + linger_ + kDelivery;
-  if (context_.world.now() > due && !context_.plan.mayStrandRecordsOf(app_))
+  TimePoint due = std::max(sent.at, World::kStart + context_.healthyAt) + linger_ + kDelivery;
+  if (context_.plan.hidesDeadLeaderFrom(app_)) due += context_.plan.recovery();  // a write must time out first
+  if (context_.world.now() > due && !context_.plan.mayRemovePartitions())
     context_.reportViolation("a record waits after the cluster has recovered", sent.name());
   const bool isCalm = sent.at - World::kStart > context_.healthyAt;
   if (sent.error && isCalm && !lacksMetadata(sent) && !context_.plan.hidesDeadLeaderFrom(app_))

@@ -1,0 +1,121 @@
+#include "consumer/offsets/epoch_checks.h"
+
+#include <utility>
+#include <vector>
+
+#include "protocol/special_timestamps.h"
+
+namespace klamm::consumer {
+namespace {
+
+constexpr Millis kEpochCheckInterval{250};
+
+}  // namespace
+
+EpochChecks::EpochChecks(Duration requestTimeout, client::NetworkClient& network, client::Metadata& metadata,
+                         GroupCoordinatorLink& coordinator, OffsetQueries& queries, const Clock& clock,
+                         std::function<void()> changed)
+    : requestTimeout_(requestTimeout),
+      network_(network),
+      metadata_(metadata),
+      coordinator_(coordinator),
+      queries_(queries),
+      clock_(clock),
+      changed_(std::move(changed)) {}
+
+bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch, TimePoint now) {
+  Check& check = checks_[partition];
+  if (check.epoch != epoch) check = {.epoch = epoch};
+  check.neededAt = now;
+  if (!check.isForeign) topics_.insert(partition.topic);
+  return check.isForeign;
+}
+
+std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition) {
+  return std::exchange(checks_.at(partition).end, std::nullopt);
+}
+
+TimePoint EpochChecks::run(const client::ClusterSnapshot& cluster, TimePoint now) {
+  if (coordinator_.node()) hasCoordinator_ = true;
+  std::erase_if(checks_,
+                [&](const auto& one) { return !one.second.isForeign && now - one.second.neededAt > requestTimeout_; });
+  const std::set<std::string> topics = std::exchange(topics_, {});
+  if (topics.empty() || cluster.nodes.empty()) return TimePoint::max();
+  if (now < nextRound_) return nextRound_;
+  nextRound_ = now + kEpochCheckInterval;
+  if (hasCoordinator_) coordinator_.need(now);
+  if (const auto coordinator = coordinator_.node()) ask(*coordinator, topics);
+  const auto next = cluster.nodes.upper_bound(lastAsked_);
+  lastAsked_ = next != cluster.nodes.end() ? next->first : cluster.nodes.begin()->first;
+  ask(lastAsked_, topics);
+  return nextRound_;
+}
+
+void EpochChecks::ask(client::NodeId node, const std::set<std::string>& topics) {
+  if (!inFlight_.insert(node).second) return;
+  protocol::MetadataRequest request;
+  request.allowAutoTopicCreation = false;
+  request.topics.emplace();
+  for (const std::string& topic : topics) request.topics->emplace_back().name = topic;
+  network_.send(node, client::Channel::General, std::move(request), {.timeout = requestTimeout_},
+                lifetime_.guard([this, node](Result<protocol::MetadataResponse> response) {
+                  inFlight_.erase(node);
+                  if (response)
+                    onResponse(node, *response);
+                  else
+                    coordinator_.wrong(node);  // after assign(), no heartbeat would notice that it is gone
+                  changed_();
+                }));
+}
+
+void EpochChecks::onResponse(client::NodeId node, const protocol::MetadataResponse& response) {
+  std::vector<client::LeaderHint> hints;
+  std::set<client::NodeId> leaders;
+  OffsetTargets confirmed;
+  for (const auto& topic : response.topics) {
+    for (const auto& partition : topic.partitions) {
+      const auto at = checks_.find({topic.name.value_or(""), partition.partitionIndex});
+      if (at == checks_.end() || at->second.isForeign) continue;
+      Check& check = at->second;
+      if (partition.leaderEpoch < check.epoch) {
+        const bool isFirst = !check.confirmedSince;
+        confirm(check, node, response.brokers.size());
+        if (isFirst && check.confirmedSince) confirmed[at->first] = protocol::kLatestTimestamp;
+        continue;
+      }
+      check = {.epoch = check.epoch, .neededAt = check.neededAt};  // the confirmations were stale
+      hints.push_back(
+          {at->first.topic, partition.partitionIndex, partition.leaderId, partition.leaderEpoch, topic.topicId});
+      leaders.insert(partition.leaderId);
+    }
+  }
+  if (!confirmed.empty()) lookUpEnds(std::move(confirmed));
+  if (hints.empty()) return;
+  std::vector<Node> nodes;
+  for (const auto& broker : response.brokers) {
+    if (leaders.contains(broker.nodeId)) nodes.push_back({broker.nodeId, broker.host, broker.port, broker.rack});
+  }
+  metadata_.applyHints(hints, nodes);
+  metadata_.requestUpdate("a broker knows a newer leader epoch");  // a hint cannot bring a new topic id
+}
+
+void EpochChecks::lookUpEnds(OffsetTargets targets) {
+  queries_.start(std::move(targets), clock_.now() + requestTimeout_, [this](const Result<FoundOffsets>& found) {
+    if (!found) return;
+    for (const auto& [partition, end] : *found) {
+      const auto at = checks_.find(partition);
+      if (at != checks_.end() && !at->second.isForeign && end.offset >= 0) at->second.end = end.offset;
+    }
+  });
+}
+
+void EpochChecks::confirm(Check& check, client::NodeId node, std::size_t brokers) {
+  check.confirmedBy.insert(node);
+  if (hasCoordinator_ && coordinator_.node() != node) return;
+  const TimePoint now = clock_.now();
+  if (!check.confirmedSince) check.confirmedSince = now;
+  check.isForeign =
+      now - *check.confirmedSince >= requestTimeout_ && (hasCoordinator_ || 2 * check.confirmedBy.size() > brokers);
+}
+
+}  // namespace klamm::consumer

@@ -1,0 +1,72 @@
+#pragma once
+// Finds out why a position has a newer leader epoch than its partition's leader.
+
+#include <functional>
+#include <map>
+#include <optional>
+#include <set>
+
+#include "base/clock.h"
+#include "base/lifetime.h"
+#include "client/metadata.h"
+#include "client/network_client.h"
+#include "consumer/group/coordinator.h"
+#include "consumer/offsets/list_offsets.h"
+#include "protocol/03_metadata.h"
+
+namespace klamm::consumer {
+
+/// Usually the metadata is stale, and its leader would report a truncation that has not happened. The broker that gave
+/// us that metadata may be cut off, so this class asks the group's coordinator, and the other brokers in turn.
+///
+/// But the epoch may also be foreign: from a deleted topic, or from the source of a mirror. No leader will then have
+/// it. Time alone does not show that. The coordinator, which has stored the commit, must report a lower epoch for
+/// request.timeout.ms. Without a coordinator, most brokers must agree.
+///
+/// Threading: the I/O thread.
+class EpochChecks {
+ public:
+  EpochChecks(Duration requestTimeout, client::NetworkClient& network, client::Metadata& metadata,
+              GroupCoordinatorLink& coordinator, OffsetQueries& queries, const Clock& clock,
+              std::function<void()> changed);
+
+  /// Returns true if the epoch is known to be foreign. Otherwise the next run() asks about it.
+  [[nodiscard]] bool isForeign(const TopicPartition& partition, std::int32_t epoch, TimePoint now);
+  /// Returns, once, where the log ended when a broker first confirmed the lower epoch.
+  [[nodiscard]] std::optional<std::int64_t> takeEnd(const TopicPartition& partition);
+  /// Sends the requests that are due, and returns when to call isForeign() and run() again.
+  [[nodiscard]] TimePoint run(const client::ClusterSnapshot& cluster, TimePoint now);
+
+ private:
+  /// It outlives a seek or a rebalance, so that frequent ones cannot postpone the result for ever.
+  struct Check {
+    std::int32_t epoch = -1;
+    TimePoint neededAt = {};                    ///< the last call of isForeign()
+    std::set<client::NodeId> confirmedBy = {};  ///< the brokers that have reported a lower epoch
+    std::optional<TimePoint> confirmedSince = {};
+    std::optional<std::int64_t> end = {};
+    bool isForeign = false;
+  };
+
+  void ask(client::NodeId node, const std::set<std::string>& topics);
+  void onResponse(client::NodeId node, const protocol::MetadataResponse& response);
+  void lookUpEnds(OffsetTargets targets);
+  void confirm(Check& check, client::NodeId node, std::size_t brokers);
+
+  const Duration requestTimeout_;
+  client::NetworkClient& network_;
+  client::Metadata& metadata_;
+  GroupCoordinatorLink& coordinator_;
+  OffsetQueries& queries_;
+  const Clock& clock_;
+  const std::function<void()> changed_;
+  std::map<TopicPartition, Check> checks_;
+  std::set<std::string> topics_;  ///< those that the next run() asks about
+  std::set<client::NodeId> inFlight_;
+  client::NodeId lastAsked_ = -1;
+  TimePoint nextRound_ = {};
+  bool hasCoordinator_ = false;  ///< one was found at some time; assign() and seek() need none
+  Lifetime lifetime_;
+};
+
+}  // namespace klamm::consumer
