@@ -28,10 +28,10 @@ constexpr std::chrono::minutes kFailureMemory{1};
 /// The order in which nodes get the calls that any node can serve.
 enum class Standing : std::uint8_t {
   Ready,        ///< the fewest requests first
-  Refusing,     ///< ready, but it has refused a request; the oldest refusal first
+  Refusing,     ///< ready, but it throttles us or has refused a request; the oldest refusal first
   Connecting,   ///< the fewest requests first
   Unconnected,  ///< in random order
-  Failing,      ///< it has timed out, throttles us or cannot be reached; these nodes take turns
+  Failing,      ///< it has timed out or cannot be reached; these nodes take turns
 };
 
 void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
@@ -56,7 +56,7 @@ struct SocketNetworkClient::Candidate {
     const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
     if (counts(health.timedOutAt))
       return {Standing::Failing, std::max(*health.timedOutAt, status.retryAt).time_since_epoch().count()};
-    if (status.throttledUntil > now) return {Standing::Failing, status.throttledUntil.time_since_epoch().count()};
+    if (status.throttledUntil > now) return {Standing::Refusing, status.throttledUntil.time_since_epoch().count()};
     if (status.ready && counts(health.refusedAt))
       return {Standing::Refusing, health.refusedAt->time_since_epoch().count()};
     if (status.ready) return {Standing::Ready, load};

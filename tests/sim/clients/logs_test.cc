@@ -351,6 +351,7 @@ TEST_F(ClientLogs, NameAHandlerThatHoldsUpItsPartition) {
 
 TEST_F(ClientLogs, ExplainAnOffsetFromAnUnknownLeaderEpoch) {
   play([&] {
+    cluster_.crash(leader().id() % 3 + 1);
     Reader reader(config());
     reader.assign({{"orders", 0}});
     reader.seek({"orders", 0}, OffsetAndMetadata{0, 7});

@@ -685,6 +685,11 @@ class NewerEpoch : public ClientCases {
     world_.sleep(1s);
     return member().set("bootstrap.servers", cluster_->hostOf(old) + ":9092");
   }
+  /// A replica that cannot be asked might know the epoch.
+  void crashAFollower() {
+    cluster_->crash(leaderOf("t") % 3 + 1);
+    world_.sleep(1s);
+  }
   Config member() { return config({{"group.id", "g"}, {"enable.auto.commit", "false"}}); }
 };
 
@@ -703,8 +708,9 @@ TEST_F(NewerEpoch, ASeekToTheCommittedOffsetKeepsItsEpochInMind) {
     write();
     TextConsumer consumer(deposeLeader());
     commit(1);
+    const std::int64_t offset = consumer.committed({{"t", 0}}).at({"t", 0}).offset;
     consumer.assign({{"t", 0}});
-    consumer.seek({"t", 0}, consumer.committed({{"t", 0}}).at({"t", 0}).offset);
+    consumer.seek({"t", 0}, offset);
     int staleFetches = 0;
     cluster_->onFetch = [&](const Request& request, const FetchSession&) {
       const auto fetch = request.body<protocol::FetchRequest>();
@@ -732,8 +738,19 @@ TEST_F(NewerEpoch, TimeAloneDoesNotMakeADeposedLeaderCurrent) {
   });
 }
 
-TEST_F(NewerEpoch, AMirrorContinuesAtTheCommittedOffsetEvenIfItsCoordinatorDies) {
+TEST_F(NewerEpoch, AMirrorContinuesAtTheCommittedOffsetOnceAllBrokersAgree) {
   play([&] {
+    write();
+    commit(7);
+    TextConsumer consumer(member());
+    consumer.assign({{"t", 0}});
+    EXPECT_EQ(readFor(consumer, 1s), (Offsets{1, 2}));
+  });
+}
+
+TEST_F(NewerEpoch, AMirrorWithoutAReplicaContinuesLaterEvenIfItsCoordinatorDies) {
+  play([&] {
+    crashAFollower();
     write();
     commit(7);
     TextConsumer consumer(member());
@@ -746,7 +763,7 @@ TEST_F(NewerEpoch, AMirrorContinuesAtTheCommittedOffsetEvenIfItsCoordinatorDies)
 
 TEST_F(NewerEpoch, AnOffsetStaysOutOfRangeIfTheLogGrowsDuringTheWait) {
   play([&] {
-    world_.sleep(1s);
+    crashAFollower();
     commit(7);
     std::map<std::string, TextConsumer> consumers;
     for (const char* policy : {"earliest", "latest", "none"}) {
@@ -767,6 +784,7 @@ TEST_F(NewerEpoch, ARecreatedTopicDoesNotHangAConsumerThatKeepsSeeking) {
     cluster_->deleteTopic("t");
     cluster_->createTopic("t", 1);
     write();
+    crashAFollower();
     TextConsumer consumer(config());
     consumer.assign({{"t", 0}});
     Offsets offsets;

@@ -357,12 +357,15 @@ TEST_F(NetworkClientTest, KeepsANodeThatWasNeverListedUntilItFails) {
   EXPECT_FALSE(client_->node(2));
 }
 
-TEST_F(NetworkClientTest, ACallForAnyNodeAvoidsOneThatThrottles) {
+TEST_F(NetworkClientTest, ACallForAnyNodeLeavesOneThatThrottlesOnceAnotherIsReady) {
   send(1, "a");
   FakeConnection& one = negotiate();
   one.respond(one.takeRequest(), MetadataResponse{.throttleTimeMs = 40'000});
   send(kAnyNode, "b");
-  EXPECT_NE(transport_.last().to.host, "one");
+  ASSERT_NE(transport_.last().to.host, "one");
+  FakeConnection& spare = negotiate();
+  send(kAnyNode, "c");
+  EXPECT_EQ(spare.unread(), 1U);
 }
 
 }  // namespace

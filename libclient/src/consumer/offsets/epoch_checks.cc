@@ -1,5 +1,6 @@
 #include "consumer/offsets/epoch_checks.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -8,7 +9,7 @@
 namespace klamm::consumer {
 namespace {
 
-constexpr Millis kEpochCheckInterval{250};
+constexpr Millis kEpochCheckInterval{100};
 
 }  // namespace
 
@@ -23,22 +24,22 @@ EpochChecks::EpochChecks(Duration requestTimeout, client::NetworkClient& network
       clock_(clock),
       changed_(std::move(changed)) {}
 
-bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch, TimePoint now) {
+bool EpochChecks::isForeign(const TopicPartition& partition, std::int32_t epoch, std::int64_t offset, TimePoint now) {
   Check& check = checks_[partition];
-  if (check.epoch != epoch) check = {.epoch = epoch};
+  if (check.epoch != epoch) check = {.epoch = epoch, .offset = offset};
   check.neededAt = now;
   if (!check.isForeign) topics_.insert(partition.topic);
   return check.isForeign;
 }
 
-std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition) {
-  return std::exchange(checks_.at(partition).end, std::nullopt);
+std::optional<std::int64_t> EpochChecks::takeEnd(const TopicPartition& partition, std::int64_t offset) {
+  Check& check = checks_.at(partition);
+  return check.offset == offset ? std::exchange(check.end, std::nullopt) : std::nullopt;
 }
 
 TimePoint EpochChecks::run(const client::ClusterSnapshot& cluster, TimePoint now) {
   if (coordinator_.node()) hasCoordinator_ = true;
-  std::erase_if(checks_,
-                [&](const auto& one) { return !one.second.isForeign && now - one.second.neededAt > requestTimeout_; });
+  std::erase_if(checks_, [&](const auto& one) { return now - one.second.neededAt > requestTimeout_; });
   const std::set<std::string> topics = std::exchange(topics_, {});
   if (topics.empty() || cluster.nodes.empty()) return TimePoint::max();
   if (now < nextRound_) return nextRound_;
@@ -79,11 +80,14 @@ void EpochChecks::onResponse(client::NodeId node, const protocol::MetadataRespon
       Check& check = at->second;
       if (partition.leaderEpoch < check.epoch) {
         const bool isFirst = !check.confirmedSince;
+        for (const auto& broker : response.brokers) check.brokers.insert(broker.nodeId);
+        check.brokers.insert(partition.replicaNodes.begin(), partition.replicaNodes.end());
         confirm(check, node, response.brokers.size());
         if (isFirst && check.confirmedSince) confirmed[at->first] = protocol::kLatestTimestamp;
         continue;
       }
-      check = {.epoch = check.epoch, .neededAt = check.neededAt};  // the confirmations were stale
+      check = {
+          .epoch = check.epoch, .offset = check.offset, .neededAt = check.neededAt};  // the confirmations were stale
       hints.push_back(
           {at->first.topic, partition.partitionIndex, partition.leaderId, partition.leaderEpoch, topic.topicId});
       leaders.insert(partition.leaderId);
@@ -109,13 +113,18 @@ void EpochChecks::lookUpEnds(OffsetTargets targets) {
   });
 }
 
-void EpochChecks::confirm(Check& check, client::NodeId node, std::size_t brokers) {
+void EpochChecks::confirm(Check& check, client::NodeId node, std::size_t liveBrokers) {
   check.confirmedBy.insert(node);
   if (hasCoordinator_ && coordinator_.node() != node) return;
+  if (std::ranges::includes(check.confirmedBy, check.brokers)) {
+    check.isForeign = true;
+    check.end.reset();  // the first fetch will tell
+    return;
+  }
   const TimePoint now = clock_.now();
   if (!check.confirmedSince) check.confirmedSince = now;
   check.isForeign =
-      now - *check.confirmedSince >= requestTimeout_ && (hasCoordinator_ || 2 * check.confirmedBy.size() > brokers);
+      now - *check.confirmedSince >= requestTimeout_ && (hasCoordinator_ || 2 * check.confirmedBy.size() > liveBrokers);
 }
 
 }  // namespace klamm::consumer

@@ -19,9 +19,9 @@ namespace klamm::consumer {
 /// Usually the metadata is stale, and its leader would report a truncation that has not happened. The broker that gave
 /// us that metadata may be cut off, so this class asks the group's coordinator, and the other brokers in turn.
 ///
-/// But the epoch may also be foreign: from a deleted topic, or from the source of a mirror. No leader will then have
-/// it. Time alone does not show that. The coordinator, which has stored the commit, must report a lower epoch for
-/// request.timeout.ms. Without a coordinator, most brokers must agree.
+/// But the epoch may also be foreign: from a deleted topic, or from the source of a mirror. That is certain once all
+/// brokers and replicas have reported a lower one, because one of them would have led it. If some do not respond, the
+/// coordinator, which has stored the commit, must do so for request.timeout.ms. Without one, most brokers must agree.
 ///
 /// Threading: the I/O thread.
 class EpochChecks {
@@ -31,9 +31,9 @@ class EpochChecks {
               std::function<void()> changed);
 
   /// Returns true if the epoch is known to be foreign. Otherwise the next run() asks about it.
-  [[nodiscard]] bool isForeign(const TopicPartition& partition, std::int32_t epoch, TimePoint now);
-  /// Returns, once, where the log ended when a broker first confirmed the lower epoch.
-  [[nodiscard]] std::optional<std::int64_t> takeEnd(const TopicPartition& partition);
+  [[nodiscard]] bool isForeign(const TopicPartition& partition, std::int32_t epoch, std::int64_t offset, TimePoint now);
+  /// If the check has taken long, and began at this offset, returns where the log ended then. Does so only once.
+  [[nodiscard]] std::optional<std::int64_t> takeEnd(const TopicPartition& partition, std::int64_t offset);
   /// Sends the requests that are due, and returns when to call isForeign() and run() again.
   [[nodiscard]] TimePoint run(const client::ClusterSnapshot& cluster, TimePoint now);
 
@@ -41,8 +41,10 @@ class EpochChecks {
   /// It outlives a seek or a rebalance, so that frequent ones cannot postpone the result for ever.
   struct Check {
     std::int32_t epoch = -1;
+    std::int64_t offset = -1;
     TimePoint neededAt = {};                    ///< the last call of isForeign()
     std::set<client::NodeId> confirmedBy = {};  ///< the brokers that have reported a lower epoch
+    std::set<client::NodeId> brokers = {};      ///< all brokers and replicas that their responses have named
     std::optional<TimePoint> confirmedSince = {};
     std::optional<std::int64_t> end = {};
     bool isForeign = false;
@@ -51,7 +53,7 @@ class EpochChecks {
   void ask(client::NodeId node, const std::set<std::string>& topics);
   void onResponse(client::NodeId node, const protocol::MetadataResponse& response);
   void lookUpEnds(OffsetTargets targets);
-  void confirm(Check& check, client::NodeId node, std::size_t brokers);
+  void confirm(Check& check, client::NodeId node, std::size_t liveBrokers);
 
   const Duration requestTimeout_;
   client::NetworkClient& network_;

@@ -84,9 +84,8 @@ void Positions::clusterChanged(const client::ClusterSnapshot& cluster) {
 void Positions::noteEpochs(const OffsetMap& committed) {
   const MutexLock lock(shared_.mutex);
   for (const auto& [partition, offset] : committed) {
-    if (offset.leaderEpoch.value_or(-1) <= leaderEpoch(partition)) continue;
-    if (PartitionState* state = shared_.subscriptions.partitions().edit(partition))
-      state->awaitedEpoch = std::max(state->awaitedEpoch, *offset.leaderEpoch);
+    if (offset.leaderEpoch.value_or(-1) > leaderEpoch(partition))
+      shared_.subscriptions.awaitEpoch(partition, *offset.leaderEpoch);
   }
 }
 
@@ -331,7 +330,7 @@ void Positions::checkEpoch(PartitionState& state, const client::ClusterSnapshot&
   if (known->leaderEpoch < 0 || known->leaderEpoch >= state.awaitedEpoch) {
     state.awaitedEpoch = -1;
     if (state.phase == Phase::Fetching) noteMetadata(state, cluster);  // clusterChanged() may come after the fetch
-  } else if (epochChecks_.isForeign(partition, state.awaitedEpoch, now)) {
+  } else if (epochChecks_.isForeign(partition, state.awaitedEpoch, state.position.offset, now)) {
     dropForeignEpoch(state, known->leaderEpoch);
   } else {
     stalls_.fail(partition, {ErrorCode::None, "its offset is from a newer leader epoch than the metadata"}, now);
@@ -343,7 +342,7 @@ void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch
   auto& subscriptions = shared_.subscriptions;
   const TopicPartition& partition = *state.name;
   const std::int32_t epoch = std::exchange(state.awaitedEpoch, -1);
-  const std::optional<std::int64_t> end = epochChecks_.takeEnd(partition);
+  const std::optional<std::int64_t> end = epochChecks_.takeEnd(partition, state.position.offset);
   const std::int64_t offset = state.position.offset;
   const ResetPolicy policy = subscriptions.defaultReset(state);
   stalls_.forget(partition);

@@ -136,6 +136,7 @@ PartitionState SubscriptionState::makeState(const TopicPartition& partition) {
   PartitionState state;
   state.name = std::make_shared<const TopicPartition>(partition);
   if (const auto before = revoked_.find(partition); before != revoked_.end()) state.log = before->second.log;
+  if (const auto awaited = awaitedEpochs_.extract(partition)) state.awaitedEpoch = awaited.mapped();
   state.incarnation = nextIncarnation_;
   nextIncarnation_ += std::uint64_t{1} << 32;  // gives each partition its own range of numbers
   return state;
@@ -341,6 +342,12 @@ void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leader
   state.nextFetch = state.position.offset;
   transitionTo(state, Phase::AwaitValidation);
   suspend(state);
+}
+
+void SubscriptionState::awaitEpoch(const TopicPartition& partition, std::int32_t epoch) {
+  PartitionState* state = partitions_.edit(partition);
+  std::int32_t& awaited = state != nullptr ? state->awaitedEpoch : awaitedEpochs_[partition];
+  awaited = std::max(awaited, epoch);
 }
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {

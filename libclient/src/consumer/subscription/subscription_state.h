@@ -112,6 +112,8 @@ class SubscriptionState {
   void startAt(PartitionState& state, const Position& position, bool validate);
   /// Handles a new leader or epoch. Validates the position first if it has an epoch and the broker supports that.
   void leaderChanged(PartitionState& state, std::int32_t leaderEpoch, bool canValidate);
+  /// Raises PartitionState::awaitedEpoch, now or when the partition is assigned.
+  void awaitEpoch(const TopicPartition& partition, std::int32_t epoch);
   /// Takes the topic's id from new metadata.
   TopicChange topicChanged(PartitionState& state, const Uuid& topicId, const std::string& clusterId);
   /// Ends the doubt: the position is valid under the new id.
@@ -173,6 +175,7 @@ class SubscriptionState {
   bool hasNewHold_ = false;
   bool isNew_ = false;
   bool awaitsPoll_ = false;
+  std::map<TopicPartition, std::int32_t> awaitedEpochs_;  ///< of partitions that are not assigned
   std::uint64_t nextIncarnation_ = 1;
 };
 
