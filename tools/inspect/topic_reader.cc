@@ -227,10 +227,11 @@ class RangeReader {
       else
         continue;
       open_.erase(range);
-      consumer_.seek(name, position.offset);  // frees the records that were fetched ahead
       finished.push_back(name);
     }
     if (!finished.empty()) consumer_.pause(finished);
+    // This frees the records that were fetched ahead.
+    for (const TopicPartition& name : finished) consumer_.seek(name, positions.at(name).offset);
   }
 
   ViewConsumer& consumer_;

@@ -176,7 +176,8 @@ class Redriver {
     const auto records = consumer_.poll(std::chrono::seconds(1));
     for (const auto& record : records) {
       if (!wantsMore()) break;
-      if (record.offset >= ends_.at({settings_.topic, record.partition})) continue;
+      const auto end = ends_.find({settings_.topic, record.partition});
+      if (end == ends_.end() || record.offset >= end->second) continue;
       if (settings_.isDryRun) {
         output_.write(describeDeadLetter(record));
         ++count_;

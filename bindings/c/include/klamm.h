@@ -121,6 +121,15 @@ KLAMM_API int32_t klamm_error_is_retriable(const klamm_error_t* error);
 KLAMM_API int32_t klamm_error_is_abortable(const klamm_error_t* error);
 /* Returns 1 if the client is no longer usable and should be freed. */
 KLAMM_API int32_t klamm_error_is_fatal(const klamm_error_t* error);
+/* Returns what a program needs to recover, or NULL. The list is valid as long as the error.
+ * - KLAMM_OFFSET_OUT_OF_RANGE and KLAMM_NO_OFFSET_FOR_PARTITION from a consumer: the partitions that need a seek, each
+ *   with its invalid position, or -1.
+ * - KLAMM_TOPIC_AUTHORIZATION_FAILED and KLAMM_INVALID_TOPIC_EXCEPTION: the topics, if known, each with partition -1.
+ */
+KLAMM_API const klamm_partitions_t* klamm_error_partitions(const klamm_error_t* error);
+/* If logs were truncated, returns the first offset at which each differs from what was read, where its leader can tell.
+ * Otherwise returns NULL. The list is valid as long as the error. */
+KLAMM_API const klamm_partitions_t* klamm_error_divergent_offsets(const klamm_error_t* error);
 KLAMM_API void klamm_error_free(klamm_error_t* error);
 /* Returns the name of a code, or "UNKNOWN_SERVER_ERROR" if the code is unknown. */
 KLAMM_API const char* klamm_error_code_name(int32_t code);
@@ -340,8 +349,8 @@ typedef struct klamm_rebalance_listener {
   void* user;
 } klamm_rebalance_listener_t;
 
-/* Receives the result of a commit. Called from klamm_consumer_poll(), _commit_sync() or _close(), on the calling
- * thread. */
+/* Receives the result of a commit. Called from klamm_consumer_poll(), _commit_sync(), _commit_async() or _close(), on
+ * the calling thread. */
 typedef void (*klamm_commit_fn)(const klamm_partitions_t* offsets, const klamm_error_t* error, void* user);
 
 /* Starts a consumer and its I/O thread; does not wait for a broker. */

@@ -4,6 +4,7 @@
 #include <memory>
 
 #include "base/never_destroyed.h"
+#include "partitions.h"
 
 namespace klamm::c {
 namespace {
@@ -32,6 +33,11 @@ klamm_error describe(const Error& error) {
   described.abortable = error.abortable();
   described.fatal = error.fatal();
   described.message = error.message();
+  const ErrorDetails& details = error.details();
+  auto subjects = details.positions;
+  for (const std::string& topic : details.topics) subjects[{topic, -1}] = -1;
+  if (!subjects.empty()) described.partitions = listOf(subjects);
+  if (details.divergentOffsets) described.divergentOffsets = listOf(*details.divergentOffsets);
   return described;
 }
 
@@ -84,6 +90,12 @@ const char* klamm_error_message(const klamm_error_t* error) { return isA(error) 
 int32_t klamm_error_is_retriable(const klamm_error_t* error) { return isA(error) && error->retriable ? 1 : 0; }
 int32_t klamm_error_is_abortable(const klamm_error_t* error) { return isA(error) && error->abortable ? 1 : 0; }
 int32_t klamm_error_is_fatal(const klamm_error_t* error) { return isA(error) && error->fatal ? 1 : 0; }
+const klamm_partitions_t* klamm_error_partitions(const klamm_error_t* error) {
+  return isA(error) ? error->partitions.get() : nullptr;
+}
+const klamm_partitions_t* klamm_error_divergent_offsets(const klamm_error_t* error) {
+  return isA(error) ? error->divergentOffsets.get() : nullptr;
+}
 void klamm_error_free(klamm_error_t* error) {
   if (isA(error) && error != &klamm::c::outOfMemory()) delete error;
 }

@@ -7,6 +7,7 @@
 
 #include <cstdint>
 #include <exception>
+#include <memory>
 #include <new>
 #include <string>
 #include <utility>
@@ -21,6 +22,8 @@ struct klamm_error : klamm::c::Handle<klamm::c::Kind::Error> {
   bool abortable = false;
   bool fatal = false;
   std::string message = {};
+  std::shared_ptr<const klamm_partitions> partitions = {};
+  std::shared_ptr<const klamm_partitions> divergentOffsets = {};
 };
 
 namespace klamm::c {

@@ -281,11 +281,14 @@ class ConsumerBackend(Backend):
         _arguments.function("on_commit", on_commit)
         arguments = (self.handle, self._to_commit(offsets))
         if on_commit is None:
-            return c.consumer_commit_async(*arguments, None, None)
-        commit = Call()
-        self.driver.collect()  # releases the earlier calls
-        self.driver.begin(commit, c.consumer_commit_async, *arguments, commit.done, commit.user)
-        self.reader.commits.append((commit, on_commit))
+            c.consumer_commit_async(*arguments, None, None)
+        else:
+            commit = Call()
+            self.driver.collect()  # releases the earlier calls
+            self.driver.begin(commit, c.consumer_commit_async, *arguments, commit.done, commit.user)
+            self.reader.commits.append((commit, on_commit))
+        if self.reader.commits and self.reader.commits[0][0].is_done():
+            self.cursor.is_ready = False  # an iterator's next step must run that callback
 
     async def committed(
         self, partitions: Iterable[Partition], timeout: float | None = None
@@ -339,6 +342,8 @@ class ConsumerBackend(Backend):
         Raises KafkaTimeoutError after `timeout` seconds, by default default.api.timeout.ms, and AuthorizationError.
         """
         name, deadline = _arguments.text("topic", topic), self._deadline(timeout)
+        backoff = self.seconds_of("retry.backoff.ms", 0.1)
+        limit = self.seconds_of("retry.backoff.max.ms", max(backoff, 1))
         while True:
             left = max(deadline - time.monotonic(), 0)
             try:
@@ -346,7 +351,8 @@ class ConsumerBackend(Backend):
             except errors.KafkaError as error:
                 if not error.retriable:
                     raise
-                await self.pause_for(min(self.seconds_of("retry.backoff.ms", 0.1), deadline - time.monotonic()))
+                await self.pause_for(min(backoff, deadline - time.monotonic()))
+                backoff = min(2 * backoff, limit)
                 if time.monotonic() >= deadline:
                     raise errors.KafkaTimeoutError(
                         f"no metadata for topic {topic!r} arrived in time: {error}"

@@ -1,13 +1,13 @@
 """The exceptions. An error that has no class here is a plain KafkaError, whose `name` identifies it."""
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from typing import TYPE_CHECKING, Any
 
 from . import _constants
 
 if TYPE_CHECKING:
     from ._native import ConsumerRecord
-    from ._types import TopicPartition
+    from ._types import OffsetAndMetadata, TopicPartition
 
 __all__ = [
     "AuthenticationError",
@@ -126,6 +126,8 @@ class AuthorizationError(KafkaError):
         "CLUSTER_AUTHORIZATION_FAILED",
         "TRANSACTIONAL_ID_AUTHORIZATION_FAILED",
     )
+    unauthorized_topics: frozenset[str] = frozenset()
+    """The topics that a consumer was denied, if the broker has named them."""
 
 
 class UnknownTopicOrPartitionError(KafkaError):
@@ -144,6 +146,8 @@ class InvalidTopicError(KafkaError):
     """The topic's name is not valid. Java throws InvalidTopicException."""
 
     name = "INVALID_TOPIC_EXCEPTION"
+    invalid_topics: frozenset[str] = frozenset()
+    """The invalid names that a consumer has used."""
 
 
 class RecordTooLargeError(KafkaError):
@@ -182,6 +186,10 @@ class InvalidOffsetError(KafkaError):
 
     name = "OFFSET_OUT_OF_RANGE"
     _other_names = ("NO_OFFSET_FOR_PARTITION",)
+    partitions: Mapping["TopicPartition", int | None] = {}
+    """The partitions that need a seek, each with its invalid position, or None if it has none."""
+    divergent_offsets: Mapping["TopicPartition", "OffsetAndMetadata"] = {}
+    """If logs were truncated: where each begins to differ from what was read, as in Java's LogTruncationException."""
 
 
 class ProducerFencedError(KafkaError):
@@ -305,8 +313,25 @@ def _with_python_names(message: str) -> str:
     return re.sub(_CXX_NAME, lambda name: _PYTHON_NAMES[name[0]], message)
 
 
-def _exception(message: str, code: int, name: str, retriable: int, abortable: int, fatal: int) -> KafkaError:
+def _add_details(error: KafkaError, rows: Sequence[Any] = (), divergent_rows: Sequence[Any] = ()) -> None:
+    if not rows:
+        return
+    if isinstance(error, AuthorizationError):
+        error.unauthorized_topics = frozenset(row[0] for row in rows)
+    elif isinstance(error, InvalidTopicError):
+        error.invalid_topics = frozenset(row[0] for row in rows)
+    elif isinstance(error, InvalidOffsetError):
+        from ._types import OffsetAndMetadata, TopicPartition  # that module imports this one
+
+        error.partitions = {TopicPartition(*row[:2]): row[2] if row[2] >= 0 else None for row in rows}
+        error.divergent_offsets = {TopicPartition(*row[:2]): OffsetAndMetadata(*row[2:5]) for row in divergent_rows}
+
+
+def _exception(
+    message: str, code: int, name: str, retriable: int, abortable: int, fatal: int, *details: Sequence[Any]
+) -> KafkaError:
     error = _CLASSES.get(name, KafkaError)(_with_python_names(message))
     error.code, error.name = code, name
     error.retriable, error.abortable, error.fatal = bool(retriable), bool(abortable), bool(fatal)
+    _add_details(error, *details)
     return error

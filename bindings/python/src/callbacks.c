@@ -4,7 +4,7 @@
 
 #include "native.h"
 
-static PyObject* rows_of(const klamm_partitions_t* partitions) {
+PyObject* rows_of(const klamm_partitions_t* partitions) {
   const size_t count = klamm_partitions_count(partitions);
   PyObject* rows = PyList_New(0);
   for (size_t i = 0; i < count && rows != NULL; i++) {

@@ -70,6 +70,7 @@ static void signal_and_unlock(Mailbox* self) {
 static Failure copy_failure(const klamm_error_t* error) {
   Failure failure = failure_of(error);
   failure.message = strdup(failure.message);
+  failure.source = NULL;
   return failure;
 }
 

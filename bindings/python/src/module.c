@@ -62,14 +62,16 @@ PyObject* take_exception(void) {
 }
 
 Failure failure_of(const klamm_error_t* error) {
-  return (Failure){klamm_error_code(error), klamm_error_is_retriable(error), klamm_error_is_abortable(error),
-                   klamm_error_is_fatal(error), klamm_error_message(error)};
+  return (Failure){klamm_error_code(error),     klamm_error_is_retriable(error), klamm_error_is_abortable(error),
+                   klamm_error_is_fatal(error), klamm_error_message(error),      error};
 }
 
 PyObject* failure_tuple(Failure failure) {
   const char* name = klamm_error_code_name(failure.code);
-  return Py_BuildValue("Nisiii", text_of(failure.message != NULL ? failure.message : name), failure.code, name,
-                       failure.retriable, failure.abortable, failure.fatal);
+  return Py_BuildValue("NisiiiNN", text_of(failure.message != NULL ? failure.message : name), failure.code, name,
+                       failure.retriable, failure.abortable, failure.fatal,
+                       rows_of(klamm_error_partitions(failure.source)),
+                       rows_of(klamm_error_divergent_offsets(failure.source)));
 }
 
 PyObject* exception_of(Failure failure) {
@@ -102,9 +104,9 @@ PyMODINIT_FUNC PyInit__native(void) {
   Py_XDECREF(errors);
   PyObject* module = make_exception != NULL ? PyModule_Create(&definition) : NULL;
   if (module == NULL) return NULL;
-  if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_attempt(module) || !add_callbacks(module) ||
-      !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) || !add_owner(module) ||
-      !add_record(module) || !add_sender(module))
+  if (PyModule_AddStringConstant(module, "version", klamm_version()) < 0 || !add_attempt(module) ||
+      !add_callbacks(module) || !add_cursor(module) || !add_mailbox(module) || !add_metadata(module) ||
+      !add_owner(module) || !add_record(module) || !add_sender(module))
     Py_CLEAR(module);
   return module;
 }

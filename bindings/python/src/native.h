@@ -47,7 +47,11 @@ typedef struct {
   int32_t code;
   bool retriable, abortable, fatal;
   const char* message;
+  const klamm_error_t* source; /* has the details; NULL if the copy outlives it */
 } Failure;
+
+/* Returns a list of tuples, which is empty for NULL. */
+PyObject* rows_of(const klamm_partitions_t* partitions);
 
 Failure failure_of(const klamm_error_t* error);
 /* Returns the arguments of errors._exception(). Runs no Python code, so Ctrl-C cannot interrupt it. */

@@ -72,8 +72,8 @@ Result<std::int64_t> RaftDriver::append(const std::vector<Buffer>& values) {
   const auto last = log_.append(values, core_.epoch());
   if (!last && last.error().code() == ErrorCode::KafkaStorageError && !core_.isSoleVoter()) {
     // A leader with a full disk could not even fence a dead broker. Stop the node, as a follower would.
-    (void)options_.loop->post(lifetime_.guard([this, error = last.error()] {
-      if (!isClosed_) fail(error);
+    (void)options_.loop->post(lifetime_.guard([this, error = std::make_unique<Error>(last.error())] {
+      if (!isClosed_) fail(*error);
     }));
     return klamm::fail(ErrorCode::NotController, last.error().context());
   }

@@ -63,7 +63,8 @@ struct AdminResult {
 /// call on an inherited client fails with IllegalStateException, and futures that were pending never become ready.
 class KLAMM_EXPORT Admin {
  public:
-  /// Starts the I/O thread. Connects on first use. Throws ConfigException if the configuration is invalid.
+  /// Starts the I/O thread. Looks up the brokers in the background. Throws ConfigException if the configuration is
+  /// invalid.
   explicit Admin(const Config& config);
 
   /// Uses the given backend, e.g. a mock in tests.
@@ -189,7 +190,7 @@ class KLAMM_EXPORT Admin {
   [[nodiscard]] std::future<QuorumInfo> describeMetadataQuorum(DescribeOptions options = {});
 
   /// Adds a running controller to the voters (KIP-853). The leader waits, up to the timeout, for the controller to
-  /// catch up. Requires kraft.version 1. A failed call is not retried.
+  /// catch up. Requires kraft.version 1. Only a call that reached no leader is retried.
   /// Errors: DuplicateVoterException, InconsistentClusterIdException and UnsupportedVersionException. TimeoutException
   /// means that the controller is unreachable or another voter change is in progress.
   [[nodiscard]] std::future<void> addRaftVoter(std::int32_t voterId, std::string voterDirectoryId,

@@ -63,7 +63,8 @@ struct ConfigEntry {
   [[nodiscard]] bool isDefault() const noexcept { return source == ConfigSource::DefaultConfig; }
 };
 
-/// A topic created by createTopics. The numbers are -1 if the broker is too old to report them.
+/// A topic created by createTopics. The numbers are -1 if the broker is too old to report them, or if you
+/// may not describe the topic's configuration.
 struct CreatedTopic {
   std::string topicId = {};
   std::int32_t partitions = -1;

@@ -141,7 +141,7 @@ class Consumer {
   void commitSync(OffsetMap offsets, Millis timeout);
 
   /// Commits offsets without waiting or retrying. Commits reach the broker in call order. Their callbacks run in the
-  /// same order, inside a later poll(), commitSync() or close().
+  /// same order, inside a later poll(), commitSync(), commitAsync() or close().
   void commitAsync(CommitCallback callback = {});
   void commitAsync(OffsetMap offsets, CommitCallback callback = {});
 
@@ -208,7 +208,8 @@ class Consumer {
   /// Interrupts the current blocking call, or the next one, with WakeupException.
   void wakeup() noexcept;
 
-  /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`.
+  /// Commits if enable.auto.commit is true, leaves the group and stops the I/O thread. Blocks for up to `timeout`,
+  /// but no step waits for a broker for longer than request.timeout.ms.
   ///
   /// While an exception unwinds the stack, it commits nothing, because some polled records may not have been processed.
   /// The listener then gets onPartitionsLost(), and its commits throw CommitFailedException. The same holds while the

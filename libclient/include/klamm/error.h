@@ -8,6 +8,7 @@
 #include <cstdint>
 #include <functional>
 #include <iosfwd>
+#include <memory>
 #include <string>
 #include <string_view>
 #include <utility>
@@ -29,6 +30,8 @@ enum class KLAMM_EXPORT ErrorCode : std::int16_t {
 [[nodiscard]] KLAMM_EXPORT bool isRetriable(ErrorCode code) noexcept;
 /// Converts a wire value to a code. An unknown value becomes UnknownServerError.
 [[nodiscard]] KLAMM_EXPORT ErrorCode errorFromWire(std::int16_t number) noexcept;
+
+struct ErrorDetails;  // see exceptions.h
 
 /// An error code with its context. Cheap to pass. Converts to false if there is no error.
 /// Threading: value type.
@@ -53,12 +56,17 @@ class [[nodiscard]] KLAMM_EXPORT Error {
   [[nodiscard]] bool fatal() const noexcept;
   /// Returns a copy for which fatal() is true.
   [[nodiscard]] Error asFatal() const;
+  /// Returns the data that a program needs to recover, such as the partitions without a position. Usually empty.
+  [[nodiscard]] const ErrorDetails& details() const noexcept;
+  /// Returns a copy with these details.
+  [[nodiscard]] Error withDetails(ErrorDetails details) const;
   [[nodiscard]] explicit operator bool() const noexcept { return code_ != ErrorCode::None; }
 
  private:
   ErrorCode code_ = ErrorCode::None;
   bool isFatal_ = false;
   std::string context_;
+  std::shared_ptr<const ErrorDetails> details_;
 };
 
 /// Receives the result of a non-blocking call, such as Producer::flushAsync().

@@ -6,10 +6,13 @@
 #include <klamm/bytes.h>
 #include <klamm/detail/export.h>
 
-#include <atomic>
 #include <cstdint>
+#include <functional>
+#include <map>
+#include <mutex>
 #include <optional>
 #include <span>
+#include <string>
 #include <string_view>
 
 namespace klamm {
@@ -37,21 +40,25 @@ class KLAMM_EXPORT Partitioner {
   [[nodiscard]] virtual std::int32_t partition(const PartitionContext& context) = 0;
 };
 
-/// Cycles through the partitions, ignoring keys. Skips leaderless partitions unless none has a leader. You can also
-/// select it by setting partitioner.class to org.apache.kafka.clients.producer.RoundRobinPartitioner.
+/// Cycles through each topic's partitions, ignoring keys. Skips leaderless partitions unless none has a leader. You can
+/// also select it by setting partitioner.class to org.apache.kafka.clients.producer.RoundRobinPartitioner.
 /// Threading: thread-safe.
 class KLAMM_EXPORT RoundRobinPartitioner final : public Partitioner {
  public:
   [[nodiscard]] std::int32_t partition(const PartitionContext& context) override;
 
  private:
-  std::atomic<std::uint32_t> next_ = 0;
+  std::mutex mutex_;
+  std::map<std::string, std::uint32_t, std::less<>> turns_;  ///< by topic
 };
 
 // Implementation details follow.
 
 inline std::int32_t RoundRobinPartitioner::partition(const PartitionContext& context) {
-  const std::uint32_t turn = next_.fetch_add(1, std::memory_order_relaxed);
+  const std::lock_guard lock(mutex_);
+  auto at = turns_.find(context.topic);
+  if (at == turns_.end()) at = turns_.emplace(context.topic, 0).first;
+  const std::uint32_t turn = at->second++;
   if (!context.available.empty()) return context.available[turn % context.available.size()];
   return static_cast<std::int32_t>(turn % static_cast<std::uint32_t>(context.partitionCount));
 }

@@ -134,7 +134,8 @@ class Producer {
   /// TransactionAbortableException with the first failure in its message.
   void commitTransaction();
 
-  /// Aborts the transaction. Queued records are not sent, and fail with TransactionAborted.
+  /// Aborts the transaction. Queued records are not sent, and fail with TransactionAborted. Without
+  /// transaction.version 2, it first finishes the retries of records that were sent.
   void abortTransaction();
 
   /// Returns a topic's partitions. Blocks for up to max.block.ms.
@@ -145,9 +146,9 @@ class Producer {
   [[nodiscard]] Metrics metrics() const;
 
   /// Closes the producer and stops its I/O thread. Rejects new records and waits up to `timeout` for pending ones. The
-  /// rest fail with Closed, and their callbacks run. Does not block inside a callback. It is safe to close twice.
-  /// Aborts an open transaction if time remains. With acks=0, also waits until the brokers have read the last records,
-  /// for up to request.timeout.ms.
+  /// rest fail with Closed, and their callbacks run. It is safe to close twice. Inside a callback, the timeout counts
+  /// as 0, as in Java, so no further record is sent. Aborts an open transaction if time remains. With acks=0, also
+  /// waits until the brokers have read the last records, for up to request.timeout.ms.
   void close(Millis timeout = Millis::max());
 
   // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its

@@ -80,7 +80,7 @@ void Router::shutDown(const Error& reason) {
   for (const auto& call : std::exchange(pendingRetries_, {})) call->giveUp(reason);
 }
 
-void Router::invalidate(const Route& route, NodeId node, const Error& error) {
+void Router::invalidate(const Route& route, const Error& error) {
   switch (route.kind) {
     case Route::Kind::AnyNode:
       if (!client_.settings().toControllers) return;
@@ -91,8 +91,6 @@ void Router::invalidate(const Route& route, NodeId node, const Error& error) {
     case Route::Kind::Node:
       return client_.metadata().requestUpdate(error.message());
     case Route::Kind::Coordinator:
-      if (client::reactionTo(protocol::ApiKey::DescribeGroups, error.code()) == client::Reaction::Retry) return;
-      return client_.coordinators().markUnknown(route.coordinatorType, route.key, node);
     case Route::Kind::Address:
       return;
   }

@@ -64,8 +64,12 @@ class RetryPolicy {
       : deadline_(deadline), backoff_(backoff), retries_(retries) {}
 
   /// Returns when to retry, or nullopt to give up. Retries transient errors until the deadline, up to `retries` times.
-  [[nodiscard]] std::optional<TimePoint> nextAttempt(const Error& error, TimePoint now, Random& random) noexcept {
-    if (!error.retriable() || failures_ >= retries_) return std::nullopt;
+  /// As in Java, an attempt does not count if it was throttled or never sent.
+  [[nodiscard]] std::optional<TimePoint> nextAttempt(const Error& error, TimePoint now, Random& random,
+                                                     bool wasSent = true) noexcept {
+    const bool counts = wasSent && error.code() != ErrorCode::ThrottlingQuotaExceeded;
+    if (!error.retriable() || (counts && retries_ == 0)) return std::nullopt;
+    if (counts) --retries_;
     const TimePoint next = now + backoff_.after(static_cast<std::uint32_t>(++failures_), random);
     return next < deadline_ ? std::optional(next) : std::nullopt;
   }
@@ -79,13 +83,19 @@ class RetryPolicy {
  private:
   TimePoint deadline_;
   ExponentialBackoff backoff_;
-  std::int32_t retries_;
+  std::int32_t retries_;  ///< that are left
   std::int32_t failures_ = 0;
 };
 
 /// A helper for `retriableError`: returns the code as an error if the whole call should be retried.
 [[nodiscard]] inline Error errorIfRetriable(protocol::ApiKey api, ErrorCode code) {
   return client::isRetriableFailure(api, code) ? Error(code) : Error();
+}
+
+/// Like errorIfRetriable(), for a change of a group's offsets, which Java retries while the group rebalances.
+[[nodiscard]] inline Error errorIfRebalancing(ErrorCode code) {
+  return code == ErrorCode::RebalanceInProgress ? Error(ErrorCode::RetriableCommitFailed, "the group is rebalancing")
+                                                : Error();
 }
 
 /// A call that is waiting to retry. Threading: the I/O thread.
@@ -111,8 +121,8 @@ class Router {
   void shutDown(const Error& reason = ErrorCode::Closed);
 
   void resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found);
-  /// Reports a failure on `node`. If the error suggests a stale route, the next resolve() looks it up again.
-  void invalidate(const Route& route, NodeId node, const Error& error);
+  /// Reports a failure. If the error suggests a stale route, the next resolve() looks it up again.
+  void invalidate(const Route& route, const Error& error);
 
   /// Returns the options for one request of a call that ends at `deadline`.
   [[nodiscard]] client::CallOptions callOptions(TimePoint deadline) const {
@@ -217,6 +227,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
         });
   }
   Result<Request> build(std::int16_t version) {
+    wasSent_ = true;
     Result<Request> request = spec_.build(version);
     if constexpr (HasBrokerTimeout<Request>) {
       if (request) request->timeoutMs = static_cast<std::int32_t>(brokerTimeout_.count());
@@ -236,8 +247,10 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
   void failed(NodeId node, const Error& error) {
     if (spec_.route.kind == Route::Kind::Address) return giveUp(error);
     client::Client& client = router_.client();
-    const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom());
-    router_.invalidate(spec_.route, node, error);
+    // A health check of one broker must be able to fail quickly.
+    const bool counts = std::exchange(wasSent_, false) || spec_.route.kind == Route::Kind::Node;
+    const auto next = policy_.nextAttempt(error, client.loop().now(), systemRandom(), counts);
+    router_.invalidate(spec_.route, error);
     if (!next) return spec_.done(fail(policy_.finalError(spec_.name, error)));
     router_.report(spec_.name, node, error, failingSince_);
     router_.scheduleRetry(*next, this->shared_from_this());
@@ -247,6 +260,7 @@ class RoutedCall final : public PendingRetry, public std::enable_shared_from_thi
   CallSpec<Request> spec_;
   RetryPolicy policy_;
   std::optional<TimePoint> failingSince_;
+  bool wasSent_ = false;  ///< a connection has taken the current attempt
   TimePoint sentAt_ = {};
   Millis brokerTimeout_ = {};
 };

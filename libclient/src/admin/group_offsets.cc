@@ -62,7 +62,8 @@ template <class Topics>
 Error takeOffsets(const Topics& topics, OffsetMap& offsets) {
   for (const auto& topic : topics) {
     for (const auto& one : topic.partitions) {
-      if (one.errorCode == ErrorCode::UnknownTopicOrPartition) continue;  // it has no committed offset
+      if (one.errorCode == ErrorCode::UnknownTopicOrPartition) continue;   // it has no committed offset
+      if (one.errorCode == ErrorCode::TopicAuthorizationFailed) continue;  // as when all offsets are listed
       if (one.errorCode != ErrorCode::None)
         return client::errorAbout(one.errorCode, TopicPartition{topic.name, one.partitionIndex}.toString());
       if (one.committedOffset < 0) continue;
@@ -177,6 +178,7 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
       for (const auto& one : topic.partitions) {
         if (one.errorCode == ErrorCode::UnknownTopicOrPartition)
           continue;  // a consumer retries this, but here it is final
+        if (Error error = errorIfRebalancing(one.errorCode)) return error;
         if (Error error = errorIfRetriable(protocol::ApiKey::OffsetCommit, one.errorCode)) return error;
       }
     }

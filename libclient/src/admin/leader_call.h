@@ -30,8 +30,8 @@ struct LeaderCallSpec {
   std::function<Outcomes<TopicPartition, T>(const typename Request::Response&)> read = {};
 };
 
-/// Looks up the leaders and asks each one, in rounds, until every partition has a result or the time is up. Keeps
-/// itself alive until then.
+/// Looks up the leaders and asks each one, in rounds, until every partition has a result or the time is up. Each
+/// leader's partitions continue as a call of their own, so that a silent leader holds up no other. Keeps itself alive.
 /// Threading: start() from any thread, then the I/O thread.
 template <class Request, class T>
 class LeaderCall final : public PendingRetry, public std::enable_shared_from_this<LeaderCall<Request, T>> {
@@ -41,16 +41,18 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
 
   static void start(Router& router, Spec spec, OutcomesCallback<TopicPartition, T> done) {
     if (spec.partitions.empty()) return done({});
-    auto gather = std::make_unique<Gather<TopicPartition, T>>(std::move(done));
+    auto gather = std::make_shared<Gather<TopicPartition, T>>(std::move(done));
     for (const TopicPartition& partition : spec.partitions) gather->expect(partition);
-    std::make_shared<LeaderCall>(router, std::move(spec), std::move(gather))->findLeaders();
+    const client::ClientSettings& settings = router.client().settings();
+    const RetryPolicy policy(spec.deadline, {settings.retryBackoff, settings.retryBackoffMax}, settings.retries);
+    const auto call =
+        std::make_shared<LeaderCall>(router, std::make_shared<const Spec>(std::move(spec)), policy, std::move(gather));
+    call->pending_ = call->spec_->partitions;
+    call->findLeaders();
   }
-  LeaderCall(Router& router, Spec spec, std::unique_ptr<Gather<TopicPartition, T>> gather)
-      : router_(router),
-        spec_(std::move(spec)),
-        pending_(std::move(spec_.partitions)),
-        policy_(spec_.deadline, {router.client().settings().retryBackoff, router.client().settings().retryBackoffMax}),
-        gather_(std::move(gather)) {}
+  LeaderCall(Router& router, std::shared_ptr<const Spec> spec, RetryPolicy policy,
+             std::shared_ptr<Gather<TopicPartition, T>> gather)
+      : router_(router), spec_(std::move(spec)), policy_(policy), gather_(std::move(gather)) {}
 
   void retry() override { findLeaders(); }
   void giveUp(const Error& error) override {
@@ -60,22 +62,21 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
 
  private:
   void sendToAddress() {
-    router_.resolve(Route().orAddress(spec_.address), spec_.deadline,
+    router_.resolve(Route().orAddress(spec_->address), spec_->deadline,
                     [self = this->shared_from_this()](Result<NodeId> node) {
                       if (!node) return self->giveUp(node.error());
-                      self->running_ = 1;
                       self->send(*node, TopicPartitions(self->pending_.begin(), self->pending_.end()));
                     });
   }
   void findLeaders() {
-    if (!spec_.address.empty()) return sendToAddress();
+    if (!spec_->address.empty()) return sendToAddress();
     protocol::MetadataRequest request;
     request.allowAutoTopicCreation = false;
     auto& topics = request.topics.emplace();
     for (const TopicPartition& partition : pending_) {
       if (topics.empty() || topics.back().name != partition.topic) topics.emplace_back().name = partition.topic;
     }
-    CallSpec<protocol::MetadataRequest> spec{.name = spec_.name, .deadline = spec_.deadline};
+    CallSpec<protocol::MetadataRequest> spec{.name = spec_->name, .deadline = spec_->deadline};
     // Older versions might create the topic.
     spec.minVersion = protocol::versions::metadata_request::kAllowAutoTopicCreation.first;
     spec.build = [request](std::int16_t) -> Result<protocol::MetadataRequest> { return request; };
@@ -98,20 +99,26 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
       for (const auto& one : topic.partitions) {
         const TopicPartition partition{*topic.name, one.partitionIndex};
         if (!pending_.contains(partition)) continue;
-        if (const NodeId node = spec_.replica.value_or(one.leaderId); node >= 0)
+        if (const NodeId node = spec_->replica.value_or(one.leaderId); node >= 0)
           byLeader[node].push_back(partition);
         else
           lastErrors_[partition] = client::errorAbout(ErrorCode::LeaderNotAvailable, partition.toString());
       }
     }
-    running_ = byLeader.size();
-    if (running_ == 0) return endRound();
-    for (const auto& [leader, partitions] : byLeader) send(leader, partitions);
+    for (const auto& [leader, partitions] : byLeader) {
+      const auto call = std::make_shared<LeaderCall>(router_, spec_, policy_, gather_);
+      call->failingSince_ = failingSince_;
+      for (const TopicPartition& partition : partitions) call->pending_.insert(pending_.extract(partition));
+      call->send(leader, partitions);
+    }
+    if (pending_.empty() && !byLeader.empty()) return gather_.reset();
+    wasSent_ = true;  // the lookup
+    endRound();
   }
   /// Fails all partitions of a topic. A transient error leaves them for the next round instead.
   void failTopic(const std::string& topic, ErrorCode code) {
-    const Error error = client::errorAbout(code, "topic '" + topic + "'");
-    const bool isFinal = code == ErrorCode::UnknownTopicOrPartition && !spec_.waitsForTopics;
+    const Error error = client::topicError(code, topic);
+    const bool isFinal = code == ErrorCode::UnknownTopicOrPartition && !spec_->waitsForTopics;
     for (auto next = pending_.begin(); next != pending_.end();) {
       const auto at = next++;
       if (at->topic != topic) continue;
@@ -122,29 +129,36 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     }
   }
   void send(NodeId leader, const TopicPartitions& partitions) {
-    client::CallOptions options = router_.callOptions(spec_.deadline);
-    Request request = spec_.build(partitions, options);
+    client::CallOptions options = router_.callOptions(spec_->deadline);
+    Request request = spec_->build(partitions, options);
     if constexpr (HasBrokerTimeout<Request>) {
       options.mayBeHeld = true;
-      request.timeoutMs = static_cast<std::int32_t>(router_.brokerTimeout(spec_.deadline).count());
+      request.timeoutMs = static_cast<std::int32_t>(router_.brokerTimeout(spec_->deadline).count());
     }
-    router_.client().network().send(leader, client::Channel::General, std::move(request), options,
-                                    [self = this->shared_from_this(), requested = partitions](
-                                        Result<Response> response) { self->onResponse(requested, response); });
+    wasSent_ = false;
+    auto build = [this, request = std::move(request)](std::int16_t) -> Result<Request> {
+      wasSent_ = true;
+      return request;
+    };
+    router_.client().network().template sendBuilt<Request>(
+        leader, client::Channel::General, std::move(build), options,
+        [self = this->shared_from_this(), requested = partitions](Result<Response> response) {
+          self->onResponse(requested, response);
+        });
   }
   void onResponse(const TopicPartitions& requested, const Result<Response>& response) {
     if (response) {
-      for (auto& [partition, outcome] : spec_.read(*response)) settle(partition, std::move(outcome));
+      for (auto& [partition, outcome] : spec_->read(*response)) settle(partition, std::move(outcome));
     } else {
       for (const TopicPartition& partition : requested) settle(partition, {response.error()});
     }
-    if (--running_ == 0) endRound();
+    endRound();
   }
   /// Records a partition's outcome, unless it is a transient error.
   void settle(const TopicPartition& partition, Outcome<T> outcome) {
     if (!pending_.contains(partition)) return;
-    const bool isWrongReplica = spec_.replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
-    if (outcome.error.retriable() && !isWrongReplica && spec_.address.empty())
+    const bool isWrongReplica = spec_->replica && outcome.error.code() == ErrorCode::NotLeaderOrFollower;
+    if (outcome.error.retriable() && !isWrongReplica && spec_->address.empty())
       lastErrors_[partition] = std::move(outcome.error);
     else
       finish(partition, std::move(outcome));
@@ -157,27 +171,27 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
     pending_.erase(pending_.find(partition));
   }
   void endRound() {
-    if (pending_.empty()) router_.report(spec_.name, client::kAnyNode, {}, failingSince_);
-    if (pending_.empty() || !spec_.address.empty()) return gather_.reset();
+    if (pending_.empty()) router_.report(spec_->name, client::kAnyNode, {}, failingSince_);
+    if (pending_.empty() || !spec_->address.empty()) return gather_.reset();
     // A partition that is missing from the responses may not be fully created yet.
     for (const TopicPartition& partition : pending_)
       if (Error& error = lastErrors_[partition]; !error)
         error = client::errorAbout(ErrorCode::UnknownTopicOrPartition, partition.toString());
-    router_.report(spec_.name, client::kAnyNode, lastErrors_[*pending_.begin()], failingSince_);
+    router_.report(spec_->name, client::kAnyNode, lastErrors_[*pending_.begin()], failingSince_);
     const TimePoint now = router_.client().loop().now();
-    if (const auto next = policy_.nextAttempt(lastErrors_[*pending_.begin()], now, systemRandom()))
+    if (const auto next = policy_.nextAttempt(lastErrors_[*pending_.begin()], now, systemRandom(), wasSent_))
       return router_.scheduleRetry(*next, this->shared_from_this());
     for (const TopicPartition& partition : pending_)
-      gather_->fail(partition, policy_.finalError(spec_.name, lastErrors_[partition]));
+      gather_->fail(partition, policy_.finalError(spec_->name, lastErrors_[partition]));
     gather_.reset();
   }
 
   Router& router_;
-  Spec spec_;
+  std::shared_ptr<const Spec> spec_;
   std::set<TopicPartition> pending_;
   RetryPolicy policy_;
-  std::unique_ptr<Gather<TopicPartition, T>> gather_;
-  std::size_t running_ = 0;
+  bool wasSent_ = false;                               ///< the request of this round
+  std::shared_ptr<Gather<TopicPartition, T>> gather_;  ///< reports once the last call has released it
   std::optional<TimePoint> failingSince_;
   std::map<TopicPartition, Error> lastErrors_;  ///< all transient
 };

@@ -2,6 +2,8 @@
 
 #include <klamm/exceptions.h>
 
+#include <atomic>
+
 #include "client/checked_config.h"
 #include "client/client_config.h"
 #include "client/config_table.h"
@@ -31,7 +33,8 @@ namespace {
 Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Admin);
-  auto parsed = client::clientSettings(checked.config(), ClientKind::Admin, "adminclient-1");
+  static std::atomic<int> count = 0;  // as in Java, so that clients share no quota
+  auto parsed = client::clientSettings(checked.config(), ClientKind::Admin, "adminclient-" + std::to_string(++count));
   checked.add(parsed);
   KLAMM_TRY(checked.status());
   client::ClientSettings settings = *std::move(parsed);
@@ -39,6 +42,7 @@ Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
   settings.allowAutoTopicCreation = false;
   const Duration timeout = settings.apiTimeout;
   KLAMM_TRY_ASSIGN(auto client, client::Client::start(std::move(settings), log));
+  client->metadata().requestUpdate("starting");  // later calls must not depend on the bootstrap addresses
   // After a plain new, GCC 11 calls the destroying operator delete if the constructor throws.
   return std::unique_ptr<NetworkAdmin>(::new NetworkAdmin(std::move(client), timeout));
 }

@@ -68,6 +68,13 @@ Error onlyTimeout(const Response& response) {
                                                           : Error();
 }
 
+/// Returns an error if a change of the voters has not reached the active controller.
+Error missedLeader(ErrorCode code, const client::ClientSettings& settings) {
+  const bool isMissed =
+      code == ErrorCode::NotController || (settings.toControllers && code == ErrorCode::NotLeaderOrFollower);
+  return isMissed ? Error(code) : Error();
+}
+
 }  // namespace
 
 void NetworkAdmin::unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) {
@@ -127,6 +134,7 @@ void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectory
     request.listeners.push_back({std::move(endpoint.listener), std::move(endpoint.host), endpoint.port});
   auto spec = specOf<Request>("addRaftVoter", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
+  spec.retriableError = [this](const auto& response) { return missedLeader(response.errorCode, client_->settings()); };
   spec.done = takeError<Request::Response>(std::move(done));
   RoutedCall<Request>::start(router_, std::move(spec));
 }
@@ -140,6 +148,7 @@ void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirect
   spec.build = [request = Request{options.clusterId, voterId, *directory}](std::int16_t) -> Result<Request> {
     return request;
   };
+  spec.retriableError = [this](const auto& response) { return missedLeader(response.errorCode, client_->settings()); };
   spec.done = takeError<Request::Response>(std::move(done));
   RoutedCall<Request>::start(router_, std::move(spec));
 }

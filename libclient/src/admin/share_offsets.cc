@@ -18,7 +18,7 @@ using DeleteRequest = protocol::DeleteShareGroupOffsetsRequest;
 Error coordinatorError(ErrorCode code) {
   const bool isRetried = code == ErrorCode::CoordinatorLoadInProgress || code == ErrorCode::CoordinatorNotAvailable ||
                          code == ErrorCode::NotCoordinator;
-  return isRetried ? Error(code) : Error();
+  return isRetried ? Error(code) : errorIfRebalancing(code);
 }
 
 ShareQuery listRequest(const std::string& group, const std::optional<TopicPartitions>& partitions) {

@@ -61,14 +61,15 @@ const std::string& nameOf(const NewTopic& topic) noexcept { return topic.name; }
 /// Reports the final result of each topic. With `retriesThrottled`, throttled topics stay in `requested` for the next
 /// attempt. Returns their error, or no error if all topics are done.
 template <class Entries, class Results, class Complete, class IsSame>
-Error settle(Entries& requested, const Results& results, bool retriesThrottled, Complete complete, IsSame isSame) {
+Error settle(Entries& requested, const Results& results, std::int32_t throttleTimeMs, bool retriesThrottled,
+             Complete complete, IsSame isSame) {
   if (Error error = wrongController(results)) return error;
   Error retriable;
   for (const auto& result : results) {
     Error error = errorOf(result.errorCode, result.errorMessage);
-    if (error.code() == ErrorCode::ThrottlingQuotaExceeded
-            ? retriesThrottled
-            : client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
+    const bool isThrottled = error.code() == ErrorCode::ThrottlingQuotaExceeded;
+    if (isThrottled) error = error.withDetails({.throttleTimeMs = throttleTimeMs});
+    if (isThrottled ? retriesThrottled : client::isRetriableFailure(protocol::ApiKey::CreateTopics, error.code()))
       retriable = error;
     else
       std::erase_if(requested, [&](const auto& one) { return isSame(one, result); });
@@ -102,7 +103,7 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOption
   spec.retriableError = [request, gather,
                          retries = options.retryOnQuotaViolation](const protocol::CreateTopicsResponse& response) {
     return settle(
-        request->topics, response.topics, retries,
+        request->topics, response.topics, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) {
           if (error)
             gather->fail(topic.name, std::move(error));
@@ -136,7 +137,7 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopi
   spec.retriableError = [left, gather,
                          retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        *left, response.responses, retries,
+        *left, response.responses, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) {
           if (topic.name) gather->fail(*topic.name, std::move(error));
         },
@@ -161,7 +162,7 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTo
   spec.retriableError = [request, gather,
                          retries = options.retryOnQuotaViolation](const protocol::DeleteTopicsResponse& response) {
     return settle(
-        request->topics, response.responses, retries,
+        request->topics, response.responses, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) { gather->fail(topic.topicId.toString(), std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.topicId == topic.topicId; });
   };
@@ -217,7 +218,7 @@ void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics,
   spec.retriableError = [request, gather,
                          retries = options.retryOnQuotaViolation](const protocol::CreatePartitionsResponse& response) {
     return settle(
-        request->topics, response.results, retries,
+        request->topics, response.results, response.throttleTimeMs, retries,
         [&](const auto& topic, Error error) { gather->fail(topic.name, std::move(error)); },
         [](const auto& requested, const auto& topic) { return requested.name == topic.name; });
   };

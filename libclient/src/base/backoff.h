@@ -23,9 +23,10 @@ struct ExponentialBackoff {
   }
 
   /// Adds up to 20% jitter either way, so that clients that lost the same broker do not all retry at once.
+  /// The limit still holds.
   [[nodiscard]] Duration after(std::int64_t failures, Random& random) const noexcept {
     const auto perMille = static_cast<std::int64_t>(800 + random.below(401));
-    return after(failures) / 1000 * perMille;
+    return std::min(after(failures) / 1000 * perMille, limit);
   }
 };
 

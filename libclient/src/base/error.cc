@@ -1,5 +1,8 @@
 #include <fmt/format.h>
 #include <klamm/error.h>
+#include <klamm/exceptions.h>
+
+#include "base/never_destroyed.h"
 
 namespace klamm {
 namespace {
@@ -70,6 +73,17 @@ std::string Error::message() const {
 Error Error::asFatal() const {
   Error copy = *this;
   copy.isFatal_ = true;
+  return copy;
+}
+
+const ErrorDetails& Error::details() const noexcept {
+  static NeverDestroyed<ErrorDetails> none;
+  return details_ ? *details_ : *none;
+}
+
+Error Error::withDetails(ErrorDetails details) const {
+  Error copy = *this;
+  copy.details_ = std::make_shared<const ErrorDetails>(std::move(details));
   return copy;
 }
 

@@ -3,6 +3,8 @@
 namespace klamm {
 
 void throwError(Error error) {
+  if (error.code() == ErrorCode::OffsetOutOfRange && error.details().divergentOffsets)
+    throw LogTruncationException(std::move(error));
   switch (error.code()) {
 #define KLAMM_ERROR(code, name, kafkaName, exception, retriable, sentence) \
   case ErrorCode::name:                                                    \

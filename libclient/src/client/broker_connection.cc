@@ -54,7 +54,7 @@ BrokerConnection::BrokerConnection(ConnectionOwner& owner, NodeId node, Channel 
     : owner_(owner), node_(node), channel_(channel), state_(timingOf(owner.settings())) {}
 
 std::string BrokerConnection::address() const {
-  const auto endpoint = owner_.endpointOf(node_);
+  const auto endpoint = owner_.endpointOf(node_, channel_);
   if (endpoint) return endpoint->toString();
   // The owner has forgotten the node. Bootstrap addresses have the ids -1, -2, ...
   const auto& bootstrap = owner_.settings().bootstrap;
@@ -114,6 +114,11 @@ void BrokerConnection::connect() {
 void BrokerConnection::disconnect(Error reason) {
   MutexLock lock(mutex_);
   if (socket_) socket_->close(std::move(reason));  // onClosed does the rest
+}
+
+void BrokerConnection::disconnectIfIdle(Error reason) {
+  MutexLock lock(mutex_);
+  if (socket_ && inFlight_.size() == 0 && waiting_.empty()) socket_->close(std::move(reason));
 }
 
 ConnectionStatus BrokerConnection::status() const {
@@ -292,8 +297,11 @@ TimePoint BrokerConnection::nextWakeLocked() const {
   if (state_.isReady()) {
     const std::size_t limit = isSessionEndingLocked() || inFlight_.awaitsWrite() ? 1 : owner_.settings().maxInFlight;
     if (!waiting_.empty() && inFlight_.size() < limit) when = std::min(when, throttledUntil_);
-    if (idle > Duration::zero())
-      when = std::min(when, std::max(socket_->lastActive() + idle, owner_.loop().now() + Millis(1)));
+    if (idle > Duration::zero()) {
+      const TimePoint now = owner_.loop().now();
+      const bool isBusy = inFlight_.size() != 0 || !waiting_.empty();
+      when = std::min(when, isBusy ? now + idle : std::max(socket_->lastActive() + idle, now + Millis(1)));
+    }
   } else if (state_.state() == ConnectionState::State::Disconnected && (wanted_ || !waiting_.empty())) {
     when = std::min(when, state_.retryAt());
   }
@@ -303,7 +311,7 @@ TimePoint BrokerConnection::nextWakeLocked() const {
 // ---- Setting up ----------------------------------------------------------------------------------------------------
 
 void BrokerConnection::startConnecting(Endings& endings) {
-  const auto endpoint = owner_.endpointOf(node_);
+  const auto endpoint = owner_.endpointOf(node_, channel_);
   if (!endpoint)
     return giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), endings);
   const ClientSettings& settings = owner_.settings();
@@ -311,15 +319,16 @@ void BrokerConnection::startConnecting(Endings& endings) {
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
   wanted_ = false;
   discardsResponses_ = false;
+  session_.reset();
   host_ = endpoint->host;
   net::ConnectionOptions options;
   options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion, settings.maxUnsent};
   options.maxFrame = kMaxFrameBeforeReady;
   options.tls = settings.tls;
   options.route = settings.route;
-  options.firstAddress = state_.failures();
-  const TimePoint deadline = owner_.loop().now() + state_.connecting(owner_.random());
-  socket_ = owner_.transport().connect(*endpoint, options, deadline, shared_from_this());
+  options.firstAddress = attempts_++;
+  setupTimeout_ = state_.connecting(owner_.random());
+  socket_ = owner_.transport().connect(*endpoint, options, owner_.loop().now() + setupTimeout_, shared_from_this());
   reportSlow(socket_.get(), owner_.loop().now() + kSlow);
 }
 
@@ -329,7 +338,9 @@ void BrokerConnection::onOpen(net::Connection& connection) {
     if (socket_.get() != &connection) return;
     state_.opened();
     ++owner_.counters().created;
-    negotiationDeadline_ = owner_.loop().now() + owner_.settings().requestTimeout;
+    // As in Java, a connection that needs a login is still being set up.
+    negotiationDeadline_ =
+        owner_.loop().now() + (owner_.settings().sasl ? setupTimeout_ : owner_.settings().requestTimeout);
     wakeByLocked(negotiationDeadline_);
   }
   negotiate(protocol::ApiVersionsRequest::kVersions.last);
@@ -342,6 +353,7 @@ void BrokerConnection::negotiate(std::int16_t version) {
     request.clusterId = *std::move(cluster);
     request.nodeId = node_;
   }
+  confirmsCluster_ = request.clusterId.has_value();
   MutexLock lock(mutex_);
   if (!socket_) return;
   negotiationVersion_ = version;
@@ -392,27 +404,35 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   auto versions = std::make_shared<const NodeVersions>(*response);
   owner_.versionsLearned(node_, versions);
   owner_.connectionLog().reached(node_, address(), owner_.loop().now());
-  Endings endings;
   {
     MutexLock lock(mutex_);
     if (socket_ != socket) return;
-    const TimePoint now = owner_.loop().now();
     versions_ = std::move(versions);
-    if (response->throttleTimeMs > 0) throttledUntil_ = now + Millis(response->throttleTimeMs);
-    logInAgainAt_ = BootTime::max();
-    if (owner_.logins() == nullptr) becomeReadyLocked(now, endings);
+    if (response->throttleTimeMs > 0)
+      throttledUntil_ = std::max(throttledUntil_, owner_.loop().now() + Millis(response->throttleTimeMs));
   }
-  if (owner_.logins() != nullptr) logIn();
-  finish(std::move(endings));
+  if (owner_.logins() != nullptr && !session_) return logIn();
+  becomeReady(socket);
 }
 
-void BrokerConnection::becomeReadyLocked(TimePoint now, Endings& endings) {
-  if (!state_.isReady()) state_.ready();
-  lastFailure_ = Error();
-  negotiationDeadline_ = TimePoint::max();
-  socket_->setMaxFrame(owner_.settings().maxResponse);
-  flushLocked(now, endings);
-  wakeByLocked(nextWakeLocked());
+void BrokerConnection::becomeReady(const std::shared_ptr<net::Connection>& socket) {
+  Endings endings;
+  bool isNew = false;
+  {
+    MutexLock lock(mutex_);
+    if (socket_ != socket) return;
+    isNew = !state_.isReady();
+    if (isNew) state_.ready();
+    lastFailure_ = Error();
+    negotiationDeadline_ = TimePoint::max();
+    socket_->setMaxFrame(owner_.settings().maxResponse);
+    logInAgainAt_ = BootTime::max();  // even the shortest session carries the waiting calls
+    flushLocked(owner_.loop().now(), endings);
+    wakeByLocked(nextWakeLocked());
+    logInAgainAt_ = session_.value_or(BootTime::max());
+  }
+  finish(std::move(endings));
+  if (isNew) owner_.connectionReady(channel_);
 }
 
 // ---- Responses and losses (loop thread) ----------------------------------------------------------------------------
@@ -459,6 +479,7 @@ void BrokerConnection::onResponse(InFlightRequests::Request request, const Buffe
   {
     MutexLock lock(mutex_);
     const TimePoint now = owner_.loop().now();
+    if (state_.isReady()) attempts_ = 0;
     if (outcome.throttleMs > 0) throttledUntil_ = std::max(throttledUntil_, now + Millis(outcome.throttleMs));
     if (request.call->options().mayBeHeld) inFlight_.restartTimeouts(now);
     if (outcome.throttleMs > 0) inFlight_.extendTimeouts(Millis(outcome.throttleMs));
@@ -570,16 +591,24 @@ void BrokerConnection::giveUpWaiting(const Error& why, Endings& endings) {
 
 void BrokerConnection::releaseAnyNodeCalls(const Error& why) {
   Endings endings;
-  std::vector<Submission> elsewhere;
   {
     MutexLock lock(mutex_);
     for (auto& call : inFlight_.abandonAnyNodeCalls()) endings.push_back({std::move(call), why});
-    std::deque<Submission> unsent;
-    for (Submission& one : std::exchange(waiting_, {})) (one.anyNode ? unsent : waiting_).push_back(std::move(one));
-    endWaiting(std::move(unsent), why, endings, elsewhere);
   }
   finish(std::move(endings));
-  for (Submission& one : elsewhere) owner_.submitElsewhere(std::move(one));
+  rerouteAnyNodeCalls(why);
+}
+
+void BrokerConnection::rerouteAnyNodeCalls(const Error& why) {
+  std::deque<Submission> unsent;
+  {
+    MutexLock lock(mutex_);
+    for (Submission& one : std::exchange(waiting_, {})) (one.anyNode ? unsent : waiting_).push_back(std::move(one));
+  }
+  for (Submission& one : unsent) {
+    one.lastFailure = why;
+    owner_.submitElsewhere(std::move(one));
+  }
 }
 
 std::unique_ptr<Call> BrokerConnection::takeOldestCall() {

@@ -61,10 +61,12 @@ class ConnectionOwner {
   [[nodiscard]] virtual security::LoginManager* logins() = 0;
   /// Returns null if there are no TLS files to reload. Use it only on the loop.
   [[nodiscard]] virtual TlsReloader* tlsReloader() = 0;
-  [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node) const = 0;
+  [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const = 0;
   /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
   [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
   virtual void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
+  /// Called when a new connection can carry requests.
+  virtual void connectionReady(Channel channel) = 0;
   /// Called when a different broker responds at the node's address.
   virtual void rebootstrap() = 0;
   /// Returns `reason`, or an error that points to the advertised address if the node has never responded there.
@@ -98,7 +100,10 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void submit(Submission submission);
   void connect();
   void disconnect(Error reason);
-  /// Reroutes the unsent kAnyNode calls, and fails those in flight. The other calls stay. Loop thread only.
+  void disconnectIfIdle(Error reason);
+  /// Reroutes the unsent kAnyNode calls. The other calls stay. Loop thread only.
+  void rerouteAnyNodeCalls(const Error& why = {});
+  /// Also fails the kAnyNode calls in flight.
   void releaseAnyNodeCalls(const Error& why);
   /// Fails all current and future calls with `reason`. Loop thread only.
   void shutDown(const Error& reason);
@@ -152,7 +157,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void lostUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
   void negotiate(std::int16_t version);
   void onVersions(const Buffer& frame);
-  void becomeReadyLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  void becomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] bool isSessionEndingLocked() const KLAMM_REQUIRES(mutex_);
   [[nodiscard]] bool mustLogInAgainLocked() const KLAMM_REQUIRES(mutex_);
   void logIn() KLAMM_EXCLUDES(mutex_);
@@ -203,6 +208,11 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   // Loop thread only.
   std::uint64_t tlsGeneration_ = 0;
   net::TimerId timer_ = 0;
+  std::size_t attempts_ = 0;  ///< since the last response to a call; each starts at the host's next address
+  Duration setupTimeout_ = {};
+  bool confirmsCluster_ = false;  ///< the last ApiVersions request named the cluster
+  /// Set once the current socket has logged in. It becomes logInAgainAt_ when the waiting calls have been sent.
+  std::optional<BootTime> session_;
   std::string host_;           ///< of the current socket
   bool hasResponded_ = false;  ///< the broker has ever responded to more than ApiVersions
 };

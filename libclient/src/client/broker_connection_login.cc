@@ -75,23 +75,23 @@ void BrokerConnection::sendLoginRequest(const std::shared_ptr<net::Connection>& 
 }
 
 void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime) {
-  Endings endings;
   bool isRenewal = false;
+  std::int16_t version = 0;
   {
     MutexLock lock(mutex_);
     if (!socket || socket != socket_) return;
     isRenewal = state_.isReady();
-    if (lifetime) {
-      isLoggingIn_ = false;
-      logInAgainAt_ = BootTime::max();  // even the shortest session carries the waiting calls
-      becomeReadyLocked(owner_.loop().now(), endings);
-      // As in Java, the next login is due after 85 to 95% of the session.
-      const BootTime now = owner_.loop().clock().bootTime();
-      const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
-      if (*lifetime > Millis(0)) logInAgainAt_ = now + Duration(*lifetime) / 1000 * perMille;
-    }
+    version = negotiationVersion_;
+    if (lifetime) isLoggingIn_ = false;
   }
-  if (lifetime) return finish(std::move(endings));
+  if (lifetime) {
+    // As in Java, the next login is due after 85 to 95% of the session.
+    const BootTime now = owner_.loop().clock().bootTime();
+    const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
+    session_ = *lifetime > Millis(0) ? now + Duration(*lifetime) / 1000 * perMille : BootTime::max();
+    // Apache Kafka checks the cluster and node ids only after the login.
+    return confirmsCluster_ && !isRenewal ? negotiate(version) : becomeReady(socket);
+  }
   if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
   // A new connection may succeed where a renewal fails, for example with a token for another principal.
   const ErrorCode code = isRenewal ? ErrorCode::NetworkException : lifetime.error().code();

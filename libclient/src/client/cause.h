@@ -1,7 +1,7 @@
 #pragma once
 // Builds error messages. An Error's context must be a complete message: Error::message() adds only the code's name.
 
-#include <klamm/error.h>
+#include <klamm/exceptions.h>
 
 #include <string>
 #include <utility>
@@ -14,6 +14,29 @@ namespace klamm::client {
   subject.append(": ").append(error.context().empty() ? errorSentence(error.code())
                                                       : std::string_view(error.context()));
   return {error.code(), std::move(subject)};
+}
+
+/// Returns true for the errors in a topic's metadata that the application must hear of. The others may pass.
+[[nodiscard]] inline bool refusesTopic(ErrorCode code) noexcept {
+  return code == ErrorCode::TopicAuthorizationFailed || code == ErrorCode::InvalidTopicException;
+}
+
+/// Adds the topic to the details of an error that refuses it. Returns any other error unchanged.
+[[nodiscard]] inline Error withTopic(Error error, std::string_view topic) {
+  if (!refusesTopic(error.code()) || error.details().topics.contains(std::string(topic))) return error;
+  ErrorDetails details = error.details();
+  details.topics.emplace(topic);
+  return error.withDetails(std::move(details));
+}
+
+[[nodiscard]] inline Error topicError(const Error& error, std::string_view topic) {
+  return withTopic(errorAbout(error, "topic '" + std::string(topic) + "'"), topic);
+}
+
+/// Returns an error such as "fetching orders-0: not authorized for the topic".
+[[nodiscard]] inline Error partitionError(const Error& error, const std::string& activity,
+                                          const TopicPartition& partition) {
+  return withTopic(errorAbout(error, activity + " " + partition.toString()), partition.topic);
 }
 
 /// Returns a short cause, such as "connecting to localhost:9092: Connection refused". Uses the code's generic

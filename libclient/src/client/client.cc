@@ -26,6 +26,7 @@ class IoClient final : public Client {
  public:
   IoClient(ClientSettings settings, Log log) : settings_(std::move(settings)), log_(std::move(log)) {
     network_.onLost([this](NodeId) { metadata_.requestUpdate("a connection was lost"); });
+    network_.onRebootstrap([this] { metadata_.forgetEpochs(); });
     network_.explainAdvertisedAddresses();
   }
   ~IoClient() override { IoClient::close(); }

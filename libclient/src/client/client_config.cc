@@ -115,6 +115,8 @@ Result<ClientSettings> clientSettings(const Config& config, ClientKind client, s
   problems.add(configureSecurity(config, client, settings));
   KLAMM_TRY(problems.status());
   if (client != ClientKind::Producer) settings.apiTimeout = config.get(key::defaultApiTimeoutMs, client);
+  if (client == ClientKind::Admin && !config.has(key::defaultApiTimeoutMs.name))
+    settings.apiTimeout = std::max(settings.apiTimeout, settings.requestTimeout);
   if (client == ClientKind::Admin) settings.retries = config.get(key::retries, client);
   if (client == ClientKind::Producer) settings.metadataMaxIdle = config.get(key::metadataMaxIdleMs, client);
   if (client == ClientKind::Consumer) settings.allowAutoTopicCreation = config.get(key::allowAutoCreateTopics, client);

@@ -36,7 +36,7 @@ void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoi
       // Each waiter has its own deadline, independent of the request.
       loop_.post([this, lookupKey, deadline, starts = !entry.lookup] {
         loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
-        if (starts) start(lookupKey);
+        if (starts) send(lookupKey);
       });
       if (!std::exchange(entry.lookup, true)) entry.startedAt = loop_.now();
       entry.waiters.push_back({deadline, std::move(callback)});
@@ -72,13 +72,6 @@ void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, 
 
 // ---- Loop thread ---------------------------------------------------------------------------------------------------
 
-void CoordinatorDriver::start(const KeyPtr& key) {
-  if (const auto node = known(key->first, key->second))
-    onFound(key, network_.node(*node).value_or(Node{.id = *node}));
-  else
-    send(key);
-}
-
 /// Up to v3 a request names one key. Later versions take a list.
 void CoordinatorDriver::send(const KeyPtr& held) {
   network_.sendBuilt<protocol::FindCoordinatorRequest>(
@@ -109,10 +102,8 @@ void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoord
 }
 
 void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
-  const std::optional<Node> before = network_.node(node.id);
-  // Keep an entry that is still right, because it may include the rack.
-  if (!before || before->host != node.host || before->port != node.port) network_.learn({node});
-  if (!network_.node(node.id)) {  // learn() ignores invalid addresses
+  network_.learnCoordinator(node);
+  if (!network_.node(node.id)) {  // an invalid address is ignored
     return onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
                                fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
   }

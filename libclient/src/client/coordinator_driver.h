@@ -18,7 +18,7 @@ namespace klamm::client {
 
 /// Each key cycles through these states:
 ///
-///     unknown --find--> lookup --response--> known --markUnknown--> unknown
+///     unknown or known --find--> lookup --response--> known --markUnknown--> unknown
 ///
 /// A transient failure is retried after a backoff as long as there are waiters.
 /// Threading: see CoordinatorFinder. Call shutDown() once, on the loop's thread.
@@ -50,7 +50,6 @@ class CoordinatorDriver final : public CoordinatorFinder {
   };
 
   using KeyPtr = std::shared_ptr<const Key>;
-  void start(const KeyPtr& key);
   void send(const KeyPtr& key);
   void onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response);
   void onFound(const KeyPtr& key, const Node& node);

@@ -32,6 +32,12 @@ bool isRetriableFailure(const TopicMetadata& topic) {
                                             [&](const auto& one) { return passes(one.error); });
 }
 
+bool hasSameLeaders(const TopicMetadata& topic, const TopicMetadata* before) {
+  const auto leader = [](const PartitionMetadata& one) { return std::pair(one.leader, one.leaderEpoch); };
+  if (before == nullptr) return topic.partitions.empty();
+  return before->id == topic.id && std::ranges::equal(before->partitions, topic.partitions, {}, leader, leader);
+}
+
 /// Does nothing if the snapshot already has a topic of that name.
 void addTo(ClusterSnapshot& snapshot, const std::shared_ptr<const TopicMetadata>& topic) {
   const bool isAdded = snapshot.topics.emplace(topic->name, topic).second;
@@ -101,6 +107,7 @@ void MetadataCore::wantAtOnce() {
 
 void MetadataCore::skipBackoff() {
   notBefore_ = {};
+  repeats_ = 0;
   hasNewInterest_ = true;
 }
 
@@ -117,6 +124,8 @@ protocol::MetadataRequest MetadataCore::request(TimePoint now) {
   const auto newTopics = std::exchange(newTopics_, {});
   std::erase_if(touched_, [now](const auto& one) { return one.second <= now; });
   isPartial_ = snapshot_->version != 0 && !wantsFullUpdate(now);
+  if (now >= std::min(staleAt_, notBefore_ + backoff_.limit)) repeats_ = 0;  // this is no retry
+  if (!awaitedSince_) awaitedSince_ = now;
   inFlight_ = true;
   sentWants_ = wants_;
   hasNewInterest_ = false;
@@ -144,9 +153,9 @@ MetadataCore::Outcome MetadataCore::onFailure(TimePoint now, Random& random) {
   inFlight_ = false;
   notBefore_ = now + backoff_.after(++failures_, random);
   if (wants_ == servedWants_) ++wants_;
-  if (!failingSince_) failingSince_ = now;
-  if (!rebootstrap_ || now - *failingSince_ < rebootstrapTrigger_) return Outcome::Failed;
-  failingSince_ = now;
+  repeats_ = 0;
+  if (!rebootstrap_ || now - awaitedSince_.value_or(now) < rebootstrapTrigger_) return Outcome::Failed;
+  awaitedSince_ = now;
   return Outcome::Rebootstrap;
 }
 
@@ -167,11 +176,15 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
     next->nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
   }
   bool again = false;
+  bool isRepeat = !response.topics.empty();
   Duration maxAge = maxAge_;
   for (const auto& from : response.topics) {
     if (!from.name) continue;
-    auto topic = merged(from, now);
-    if (isRetriableFailure(*topic) && (!sentAllTopics_ || isInUse(topic->name))) again = true;
+    auto topic = merged(from, *next, now);
+    if (!sentAllTopics_ || isInUse(topic->name)) {
+      again = again || isRetriableFailure(*topic);
+      isRepeat = isRepeat && hasSameLeaders(*topic, snapshot_->topic(topic->name));
+    }
     if (topic->error == ErrorCode::TopicAuthorizationFailed && topics_.contains(topic->name))
       maxAge = std::min(maxAge, kDeniedMaxAge);
     addTo(*next, topic);
@@ -182,11 +195,15 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   snapshot_ = std::move(next);
   inFlight_ = false;
   servedWants_ = sentWants_;
-  if (!isPartial_) staleAt_ = now + maxAge;
-  failingSince_.reset();
-  failures_ = again ? failures_ + 1 : 0;
+  if (!isPartial_) {
+    staleAt_ = now + maxAge;
+    comparesEpochs_ = true;
+  }
+  awaitedSince_.reset();
+  failures_ = 0;
+  repeats_ = isRepeat ? repeats_ + 1 : 0;
   if (again && wants_ == servedWants_) ++wants_;
-  if (!hasNewInterest_) notBefore_ = now + backoff_.after(failures_, random);
+  if (!hasNewInterest_) notBefore_ = now + backoff_.after(repeats_, random);
   return Outcome::Updated;
 }
 
@@ -197,7 +214,7 @@ void MetadataCore::keepUnrequested(ClusterSnapshot& next) const {
 }
 
 std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::MetadataResponseTopic& from,
-                                                          TimePoint now) const {
+                                                          const ClusterSnapshot& next, TimePoint now) const {
   auto topic = std::make_shared<TopicMetadata>();
   topic->receivedAt = now;
   topic->name = *from.name;
@@ -205,7 +222,8 @@ std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::Metada
   topic->isInternal = from.isInternal;
   topic->error = from.errorCode;
   const TopicMetadata* known = snapshot_->topic(topic->name);
-  const bool same = known != nullptr && known->id == topic->id;  // a recreated topic restarts its epochs
+  // A recreated topic restarts its epochs.
+  const bool same = comparesEpochs_ && known != nullptr && known->id == topic->id;
   for (const auto& one : from.partitions) topic->partitions.push_back(partitionOf(one));
   std::sort(topic->partitions.begin(), topic->partitions.end(),
             [](const auto& a, const auto& b) { return a.partition < b.partition; });
@@ -218,6 +236,9 @@ std::shared_ptr<const TopicMetadata> MetadataCore::merged(const Response::Metada
     if (!same || i >= known->partitions.size()) continue;
     const PartitionMetadata& before = known->partitions[i];
     if (partition.leaderEpoch >= 0 && partition.leaderEpoch < before.leaderEpoch) partition = before;
+  }
+  for (PartitionMetadata& partition : topic->partitions) {
+    if (next.node(partition.leader) == nullptr) partition.leader = -1;
   }
   return topic;
 }

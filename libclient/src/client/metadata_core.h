@@ -27,7 +27,7 @@ namespace klamm::client {
 ///
 /// A request covers all topics in use, and its response replaces the snapshot. If only touch() has asked for it, it is
 /// partial: it names just the new topics, and does not postpone the next full one. Leaders with an older epoch are
-/// ignored, because they come from a lagging broker.
+/// ignored, because they come from a lagging broker. The back-off grows while requests fail or leaders stay the same.
 ///
 /// Threading: one thread at a time.
 class MetadataCore {
@@ -40,6 +40,8 @@ class MetadataCore {
   void setTopicIds(std::vector<Uuid> ids);
   void setAllTopics(bool all);
   void requestUpdate() { ++wants_; }
+  /// Makes the next full response count even if its leader epochs are lower, as those of a restored cluster are.
+  void forgetEpochs() noexcept { comparesEpochs_ = false; }
   /// Returns true if the snapshot was replaced.
   bool applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes);
 
@@ -66,7 +68,7 @@ class MetadataCore {
     return topics_.contains(topic) || touched_.contains(topic);
   }
   [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
-      const protocol::MetadataResponse::MetadataResponseTopic& topic, TimePoint now) const;
+      const protocol::MetadataResponse::MetadataResponseTopic& topic, const ClusterSnapshot& next, TimePoint now) const;
   /// Copies the topics that are in use, but that the request did not name.
   void keepUnrequested(ClusterSnapshot& next) const;
 
@@ -93,7 +95,9 @@ class MetadataCore {
   bool hasNewInterest_ = false;  ///< skipBackoff() was called after the last request
   TimePoint staleAt_ = TimePoint::max();
   std::uint32_t failures_ = 0;
-  std::optional<TimePoint> failingSince_;
+  std::uint32_t repeats_ = 0;  ///< responses in a row that have changed no leader
+  bool comparesEpochs_ = true;
+  std::optional<TimePoint> awaitedSince_;  ///< when the first request after the last good response was made
   Snapshot snapshot_ = std::make_shared<const ClusterSnapshot>();
 };
 

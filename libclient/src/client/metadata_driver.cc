@@ -14,6 +14,12 @@ namespace {
 /// request that has it (KAFKA-9212).
 constexpr std::int16_t kFirstWithReliableEpochs = 9;
 
+/// bootstrap.controllers points at a broker, or the user may not describe the cluster.
+bool refusesControllerLookup(ErrorCode code) noexcept {
+  return code == ErrorCode::MismatchedEndpointType || code == ErrorCode::UnsupportedEndpointType ||
+         code == ErrorCode::ClusterAuthorizationFailed;
+}
+
 void dropLeaderEpochs(protocol::MetadataResponse& response) noexcept {
   for (auto& topic : response.topics) {
     for (auto& partition : topic.partitions) partition.leaderEpoch = -1;
@@ -63,15 +69,20 @@ void MetadataDriver::requestUpdate(std::string_view why) {
   kickLocked();
 }
 
+void MetadataDriver::forgetEpochs() {
+  MutexLock lock(mutex_);
+  core_.forgetEpochs();
+}
+
 void MetadataDriver::applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& all) {
   std::vector<Node> nodes;
   std::copy_if(all.begin(), all.end(), std::back_inserter(nodes), [](const Node& node) { return !node.isEmpty(); });
-  network_.learn(nodes);
   {
     MutexLock lock(mutex_);
     if (!core_.applyHints(hints, nodes)) return;
     version_.store(core_.snapshot()->version, std::memory_order_release);
   }
+  network_.learn(nodes);
   loop_.post([this] { publish(); });
 }
 
@@ -189,9 +200,7 @@ void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
     const bool listsNoBroker = response && response->errorCode == ErrorCode::None;
     updates_.fail(subject, listsNoBroker ? Error(ErrorCode::None, "the cluster has no active broker") : failure,
                   loop_.now());
-    // bootstrap.controllers points at a broker.
-    const bool isWrongKind = failure.code() == ErrorCode::MismatchedEndpointType;
-    if (failure.fatal() || isWrongKind) failWaiters(failure);
+    if (failure.fatal() || refusesControllerLookup(failure.code())) failWaiters(failure);
     if (outcome == MetadataCore::Outcome::Rebootstrap) network_.rebootstrap();
     return;
   }

@@ -34,6 +34,8 @@ class MetadataDriver final : public Metadata {
   std::uint64_t addListener(Listener listener) override;
   void removeListener(std::uint64_t id) override;
   void await(std::uint64_t after, TimePoint deadline, Waiter waiter) override;
+  /// See MetadataCore::forgetEpochs().
+  void forgetEpochs();
 
   /// Fails current waiters with `reason` before returning. Later waiters fail immediately.
   void shutDown(const Error& reason = ErrorCode::Closed);

@@ -5,6 +5,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <functional>
 #include <limits>
 #include <memory>
 #include <optional>
@@ -69,8 +70,10 @@ class NetworkClient {
   /// Sends the call, connecting first if necessary. If the connection is ready and idle, the calling thread writes it.
   virtual void submit(NodeId node, Channel channel, std::unique_ptr<Call> call) = 0;
 
-  /// Records node addresses from Metadata or FindCoordinator. A changed address closes the node's connections.
+  /// Records node addresses from Metadata. A changed address closes the node's connections.
   virtual void learn(const std::vector<Node>& nodes) = 0;
+  /// Records an address from FindCoordinator. If the metadata lists another, it applies only to Channel::Coordinator.
+  virtual void learnCoordinator(const Node& node) { learn({node}); }
   /// Forgets all other nodes, including bootstrap nodes, and closes their idle connections. Ignores an empty list.
   /// A node that no list has had, such as a coordinator behind a proxy, stays until one of its connections fails.
   virtual void retain(const std::vector<Node>& nodes) = 0;
@@ -91,6 +94,9 @@ class NetworkClient {
   /// Returns the highest common version, or UnsupportedVersion if there is none. Returns nullopt until a connection to
   /// the node has negotiated.
   [[nodiscard]] virtual std::optional<Result<std::int16_t>> version(NodeId node, protocol::ApiKey key) const = 0;
+
+  /// Connects if necessary, and calls back once a request could be sent, or with the error that it would get.
+  void awaitConnection(NodeId node, Channel channel, Duration timeout, std::function<void(const Error&)> done);
 
   /// Sends a version-independent request. Fields that a version lacks must be ignorable or have their default value.
   /// `callback` takes Result<Request::Response>.

@@ -59,7 +59,8 @@ constexpr Row kReactions[] = {
 
     {ApiKey::Fetch, ErrorCode::OffsetOutOfRange, ResetOffset},
     {ApiKey::Fetch, ErrorCode::CorruptMessage, Fail},
-    {ApiKey::Fetch, ErrorCode::TopicAuthorizationFailed, Fail},
+    {ApiKey::Fetch, ErrorCode::OffsetNotAvailable, RefreshMetadata},
+    {ApiKey::Fetch, ErrorCode::FetchSessionTopicIdError, RefreshMetadata},
     {ApiKey::Fetch, ErrorCode::UnknownServerError, Retry},
     {ApiKey::Fetch, ErrorCode::UnknownLeaderEpoch, RefreshMetadata},  // the topic may have been recreated
     {ApiKey::Fetch, ErrorCode::FetchSessionIdNotFound, Retry},
@@ -129,7 +130,7 @@ const CodeRow* find(std::span<const CodeRow> rows, ErrorCode code) noexcept {
 
 /// Java's consumer retries these APIs after any unexpected error.
 bool retriesUnexpected(ApiKey api) noexcept {
-  return api == ApiKey::Fetch || api == ApiKey::ListOffsets || api == ApiKey::OffsetForLeaderEpoch;
+  return api == ApiKey::ListOffsets || api == ApiKey::OffsetForLeaderEpoch;
 }
 
 struct StoredRow {

@@ -30,7 +30,7 @@ enum class Standing : std::uint8_t {
   Ready,        ///< the fewest requests first
   Refusing,     ///< ready, but it throttles us or has refused a request; the oldest refusal first
   Connecting,   ///< the fewest requests first
-  Unconnected,  ///< in random order
+  Unconnected,  ///< those that are connected on another channel first, and otherwise in random order
   Failing,      ///< it has timed out or cannot be reached; these nodes take turns
 };
 
@@ -40,19 +40,33 @@ void append(std::vector<std::shared_ptr<BrokerConnection>>& list,
                [](const auto& connection) { return connection != nullptr; });
 }
 
+void failOnLoop(net::Loop& loop, std::unique_ptr<Call> call, Error error) {
+  const auto held = std::make_shared<std::pair<std::unique_ptr<Call>, Error>>(std::move(call), std::move(error));
+  const auto failCall = [held] { held->first->fail(std::move(held->second)); };
+  if (!loop.post(failCall)) failCall();
+}
+
 }  // namespace
 
 /// A node that may get a kAnyNode call.
 struct SocketNetworkClient::Candidate {
   NodeId id;
-  std::shared_ptr<BrokerConnection> general;  ///< may be null
   Health health;
+  std::array<std::shared_ptr<BrokerConnection>, kChannels> connections;
 
-  [[nodiscard]] bool isUnreachable() const { return general && general->failing(); }
+  /// May be null.
+  [[nodiscard]] const BrokerConnection* general() const {
+    return connections[static_cast<std::size_t>(Channel::General)].get();
+  }
+  [[nodiscard]] bool isUnreachable() const { return general() && general()->failing(); }
+  [[nodiscard]] bool isConnected() const {
+    return std::ranges::any_of(connections,
+                               [](const auto& one) { return one && one->state() == ConnectionState::State::Ready; });
+  }
   /// Returns the standing, and the place among the nodes that share it.
   [[nodiscard]] std::pair<Standing, std::int64_t> rank(TimePoint now) const {
     const auto counts = [now](std::optional<TimePoint> time) { return time && now < *time + kFailureMemory; };
-    const ConnectionStatus status = general ? general->status() : ConnectionStatus();
+    const ConnectionStatus status = general() ? general()->status() : ConnectionStatus();
     const auto load = static_cast<std::int64_t>(status.inFlight + status.waiting);
     if (counts(health.timedOutAt))
       return {Standing::Failing, std::max(*health.timedOutAt, status.retryAt).time_since_epoch().count()};
@@ -61,8 +75,8 @@ struct SocketNetworkClient::Candidate {
       return {Standing::Refusing, health.refusedAt->time_since_epoch().count()};
     if (status.ready) return {Standing::Ready, load};
     if (status.retryAt > now || isUnreachable()) return {Standing::Failing, status.retryAt.time_since_epoch().count()};
-    if (general && general->state() != ConnectionState::State::Disconnected) return {Standing::Connecting, load};
-    return {Standing::Unconnected, 0};
+    if (general() && general()->state() != ConnectionState::State::Disconnected) return {Standing::Connecting, load};
+    return {Standing::Unconnected, isConnected() ? 0 : 1};
   }
 };
 
@@ -101,6 +115,7 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
       Broker& broker = brokers_[node.id];
       if (broker.address.host != node.host || broker.address.port != node.port) {
         append(outdated, broker.connections);  // another broker may have taken over the old address
+        broker.asCoordinator.reset();
         broker.health = {};
         broker.hasResponded = false;
         broker.unreached = {};
@@ -110,6 +125,22 @@ void SocketNetworkClient::learn(const std::vector<Node>& nodes) {
   }
   for (const auto& connection : outdated)
     connection->disconnect(Error(ErrorCode::Cancelled, "the broker has a new address"));
+}
+
+void SocketNetworkClient::learnCoordinator(const Node& node) {
+  if (!canBeBroker(node)) return;
+  bool isListed = false;
+  {
+    MutexLock lock(mutex_);
+    if (const auto at = brokers_.find(node.id); at != brokers_.end()) {
+      Broker& broker = at->second;
+      if (endpointIn(node) == broker.asCoordinator.value_or(endpointIn(broker.address))) return;
+      isListed = broker.mustBeListed && !broker.isOmitted;
+      broker.asCoordinator = endpointIn(node);
+    }
+  }
+  if (!isListed) learn({node});
+  disconnect(node.id, Channel::Coordinator, Error(ErrorCode::Cancelled, "the coordinator has a new address"));
 }
 
 void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
@@ -138,11 +169,8 @@ void SocketNetworkClient::retain(const std::vector<Node>& nodes) {
     retired_.insert(retired_.end(), gone.begin(), gone.end());
   }
   // A connection with pending calls stays alive until the broker closes it or a request expires.
-  for (const auto& connection : gone) {
-    const ConnectionStatus status = connection->status();
-    if (status.inFlight == 0 && status.waiting == 0)
-      connection->disconnect(Error(ErrorCode::Cancelled, "the broker left the cluster"));
-  }
+  for (const auto& connection : gone)
+    connection->disconnectIfIdle(Error(ErrorCode::Cancelled, "the broker left the cluster"));
 }
 
 void SocketNetworkClient::setClusterId(std::string clusterId) {
@@ -158,6 +186,7 @@ std::optional<std::string> SocketNetworkClient::clusterToConfirm(NodeId node) co
 
 void SocketNetworkClient::rebootstrap() {
   log_.info("bootstrapping again: the known brokers may have moved");
+  if (onRebootstrap_) onRebootstrap_();
   std::vector<std::shared_ptr<BrokerConnection>> suspects;
   {
     MutexLock lock(mutex_);
@@ -178,10 +207,12 @@ std::optional<Node> SocketNetworkClient::node(NodeId id) const {
   return at == brokers_.end() ? std::nullopt : std::optional(at->second.address);
 }
 
-std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id) const {
-  const auto found = node(id);
-  if (!found || !isReachable(*found)) return std::nullopt;
-  return endpointIn(*found);
+std::optional<net::Endpoint> SocketNetworkClient::endpointOf(NodeId id, Channel channel) const {
+  MutexLock lock(mutex_);
+  const auto at = brokers_.find(id);
+  if (at == brokers_.end() || !isReachable(at->second.address)) return std::nullopt;
+  if (channel == Channel::Coordinator && at->second.asCoordinator) return at->second.asCoordinator;
+  return endpointIn(at->second.address);
 }
 
 void SocketNetworkClient::checkAddressMap(const std::vector<Node>& nodes) {
@@ -210,25 +241,36 @@ Error SocketNetworkClient::explainFailure(NodeId node, Error reason) {
   return broker.unreached = Error(code, explainAdvertised(responder_, endpoint.toString(), reason));
 }
 
-NetworkStats SocketNetworkClient::stats() const {
+std::vector<std::shared_ptr<BrokerConnection>> SocketNetworkClient::allConnections() const {
   std::vector<std::shared_ptr<BrokerConnection>> connections;
-  {
-    MutexLock lock(mutex_);
-    for (const auto& [id, broker] : brokers_) append(connections, broker.connections);
-    for (const auto& weak : retired_) {
-      if (auto connection = weak.lock()) connections.push_back(std::move(connection));
-    }
+  MutexLock lock(mutex_);
+  for (const auto& [id, broker] : brokers_) append(connections, broker.connections);
+  for (const auto& weak : retired_) {
+    if (auto connection = weak.lock()) connections.push_back(std::move(connection));
   }
+  return connections;
+}
+
+NetworkStats SocketNetworkClient::stats() const {
   NetworkStats stats{.connectionsCreated = counters_.created,
                      .failedAuthentications = counters_.failedAuthentications,
                      .incomingBytes = counters_.incomingBytes,
                      .outgoingBytes = counters_.outgoingBytes};
-  for (const auto& connection : connections) {
+  for (const auto& connection : allConnections()) {
     const ConnectionState::State state = connection->state();
     if (state == ConnectionState::State::Negotiating || state == ConnectionState::State::Ready) ++stats.connections;
     stats.requestsInFlight += connection->status().inFlight;
   }
   return stats;
+}
+
+/// A call that any node can serve must not keep waiting for another node's handshake, since that node may be frozen.
+void SocketNetworkClient::connectionReady(Channel channel) {
+  if (channel != Channel::General) return;
+  for (const auto& connection : allConnections()) {
+    const ConnectionStatus status = connection->status();
+    if (!status.ready && status.waiting > 0) connection->rerouteAnyNodeCalls();
+  }
 }
 
 void SocketNetworkClient::connectionLost(NodeId node, const Error& reason) {
@@ -340,8 +382,7 @@ void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<C
   if (const auto connection = connectionTo(node, channel)) return connection->submit(std::move(submission));
   Error error = closedWith();
   if (!error) error = Error(ErrorCode::NetworkException, "node " + std::to_string(node) + " is not known");
-  auto held = std::make_shared<std::unique_ptr<Call>>(std::move(submission.call));
-  if (!loop().post([held, error] { (*held)->fail(error); })) (*held)->fail(std::move(error));
+  failOnLoop(loop(), std::move(submission.call), std::move(error));
 }
 
 void SocketNetworkClient::submitElsewhere(Submission submission) {
@@ -356,8 +397,7 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
     error = closedWith();
     if (!error) error = Error(ErrorCode::NetworkException, "no broker is known");
   }
-  auto held = std::make_shared<std::unique_ptr<Call>>(std::move(submission.call));
-  if (!loop().post([held, error] { (*held)->fail(error); })) (*held)->fail(std::move(error));
+  failOnLoop(loop(), std::move(submission.call), std::move(error));
 }
 
 void SocketNetworkClient::connect(NodeId node, Channel channel) {
@@ -387,7 +427,7 @@ std::vector<SocketNetworkClient::Candidate> SocketNetworkClient::candidates() co
   MutexLock lock(mutex_);
   for (const auto& [id, broker] : brokers_) {
     if (!broker.isAddressSuspect && !broker.isOmitted && !isDirect(id))
-      found.push_back({id, broker.connections[static_cast<std::size_t>(Channel::General)], broker.health});
+      found.push_back({id, broker.health, broker.connections});
   }
   return found;
 }
@@ -400,6 +440,8 @@ NodeId SocketNetworkClient::leastLoaded() {
                        std::all_of(known.begin(), known.end(), [](const auto& one) { return one.isUnreachable(); });
   if (settings_.rebootstrap && (allFail || known.empty())) {
     log_.info("bootstrapping again: no known broker can be reached");
+    // A consumer may have recovered without ever using its general connections again.
+    if (onRebootstrap_ && std::ranges::none_of(known, &Candidate::isConnected)) onRebootstrap_();
     {
       MutexLock lock(mutex_);
       addBootstrapLocked();

@@ -30,6 +30,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
 
   void submit(NodeId node, Channel channel, std::unique_ptr<Call> call) override;
   void learn(const std::vector<Node>& nodes) override;
+  void learnCoordinator(const Node& node) override;
   void retain(const std::vector<Node>& nodes) override;
   void setClusterId(std::string clusterId) override;
   void rebootstrap() override;
@@ -43,6 +44,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   /// Sets a hook for failed or lost connections to known brokers, which suggest stale metadata. With acks=0, closing
   /// the connection is a broker's only way to signal that it is not the leader. Set it before the loop runs.
   void onLost(std::function<void(NodeId)> lost) { onLost_ = std::move(lost); }
+  /// Sets a hook for a return to the bootstrap addresses. Any thread may call it. Set it before the loop runs.
+  void onRebootstrap(std::function<void()> hook) { onRebootstrap_ = std::move(hook); }
   /// Turns on explainFailure(), whose advice does not fit a broker's own connections. Call it before the loop runs.
   void explainAdvertisedAddresses() { explainsAddresses_ = true; }
 
@@ -58,11 +61,12 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   [[nodiscard]] ConnectionCounters& counters() override { return counters_; }
   [[nodiscard]] security::LoginManager* logins() override { return logins_.get(); }
   [[nodiscard]] TlsReloader* tlsReloader() override { return tlsReloader_.get(); }
-  [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node) const override;
+  [[nodiscard]] std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const override;
   [[nodiscard]] std::optional<std::string> clusterToConfirm(NodeId node) const override;
   [[nodiscard]] Error explainFailure(NodeId node, Error reason) override;
   void connectionLost(NodeId node, const Error& reason) override;
   void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) override;
+  void connectionReady(Channel channel) override;
   void requestRefused(NodeId node) override;
   void submitElsewhere(Submission submission) override;
 
@@ -74,6 +78,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   };
   struct Broker {
     Node address = {};
+    std::optional<net::Endpoint> asCoordinator = {};  ///< set if FindCoordinator has given another address
     std::shared_ptr<const NodeVersions> versions = {};
     std::array<std::shared_ptr<BrokerConnection>, kChannels> connections = {};
     Health health = {};
@@ -86,6 +91,8 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
 
   [[nodiscard]] std::shared_ptr<BrokerConnection> connectionTo(NodeId node, Channel channel);
   [[nodiscard]] std::shared_ptr<BrokerConnection> existing(NodeId node, Channel channel) const;
+  /// Includes the connections to removed brokers.
+  [[nodiscard]] std::vector<std::shared_ptr<BrokerConnection>> allConnections() const;
   struct Candidate;
   [[nodiscard]] std::vector<Candidate> candidates() const;
   void onBrokerLost(NodeId node);
@@ -103,6 +110,7 @@ class SocketNetworkClient final : public NetworkClient, public ConnectionOwner {
   const Log log_;
   ConnectionLog connectionLog_{log_, settings_};
   std::function<void(NodeId)> onLost_;
+  std::function<void()> onRebootstrap_;
   bool explainsAddresses_ = false;
   const std::unique_ptr<security::LoginManager> logins_;
   ConnectionCounters counters_;

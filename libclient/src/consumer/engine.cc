@@ -16,8 +16,8 @@
 namespace klamm::consumer {
 namespace {
 
-/// Leaves out topics with errors. With `isStrict`, only unknown topics are left out, and other errors are returned.
-Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& response, bool isStrict) {
+/// Leaves out unknown topics, and returns any other error.
+Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& response) {
   std::map<std::int32_t, Node> nodes;
   for (const auto& broker : response.brokers)
     nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
@@ -29,10 +29,7 @@ Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& respons
   PartitionsByTopic topics;
   for (const auto& topic : response.topics) {
     if (!topic.name || topic.errorCode == ErrorCode::UnknownTopicOrPartition) continue;
-    if (topic.errorCode != ErrorCode::None) {
-      if (isStrict) return klamm::fail(client::errorAbout(topic.errorCode, "topic '" + *topic.name + "'"));
-      continue;
-    }
+    if (topic.errorCode != ErrorCode::None) return klamm::fail(client::topicError(topic.errorCode, *topic.name));
     auto& infos = topics[*topic.name];
     for (const auto& one : topic.partitions) {
       PartitionInfo& info = infos.emplace_back();
@@ -52,6 +49,8 @@ Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& respons
 constexpr int kMaxRounds = 100;
 /// How long close() looks for the coordinator in order to leave. Without a leave, the session expires instead.
 constexpr Millis kLeaveLookupTimeAtClose{2000};
+/// How long close() waits for a broker to close a fetch session. The broker evicts it otherwise.
+constexpr Millis kSessionCloseTime{500};
 
 OffsetQueries::Settings querySettings(const ConsumerSettings& settings) {
   return {settings.fetch.readCommitted, settings.group.requestTimeout, settings.group.retryBackoff};
@@ -68,6 +67,7 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   OffsetCommits::Hooks hooks;
   hooks.member = [membership] { return membership->metadata(); };
   hooks.rebalancing = [membership] { return membership->rebalancing(); };
+  hooks.failure = [membership] { return membership->failure(); };
   hooks.refused = [membership, &clock = parts.clock](ErrorCode code, std::int32_t generation) {
     membership->commitRefused(code, generation, clock.now());
   };
@@ -86,8 +86,11 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   };
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
-      OffsetCommits::Settings{settings.group.groupId, settings.group.instanceId, settings.group.requestTimeout,
-                              settings.group.retryBackoff, settings.group.protocol == GroupProtocol::Consumer},
+      OffsetCommits::Settings{settings.group.groupId,
+                              settings.group.instanceId,
+                              settings.group.requestTimeout,
+                              {settings.group.retryBackoff, settings.group.retryBackoffMax},
+                              settings.group.protocol == GroupProtocol::Consumer},
       parts.network, parts.metadata, coordinator, parts.clock, parts.log, std::move(hooks));
 }
 
@@ -187,10 +190,7 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   log_.checkLeaders(shared_.subscriptions.partitions(), cluster, parts_.clock.now());
   const auto check = [&](const std::string& name) KLAMM_NO_THREAD_SAFETY_ANALYSIS {
     const client::TopicMetadata* topic = cluster.topic(name);
-    if (topic == nullptr) return;
-    if (topic->error == ErrorCode::InvalidTopicException || topic->error == ErrorCode::TopicAuthorizationFailed) {
-      shared_.raise(client::errorAbout(topic->error, "topic '" + name + "'"));
-    }
+    if (topic != nullptr && client::refusesTopic(topic->error)) shared_.raise(client::topicError(topic->error, name));
   };
   if (shared_.subscriptions.type() == SubscriptionType::Topics) {
     for (const std::string& name : shared_.subscriptions.topics()) check(name);
@@ -201,11 +201,11 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
 
 void Engine::clusterChanged(const client::Snapshot& cluster) {
   const TimePoint now = parts_.clock.now();
-  if (allTopics_ && !closing_) matchPattern(*cluster, now);
+  if (followsPattern()) matchPattern(*cluster, now);
   raiseTopicErrors(*cluster);
   if (settings_.hasGroup) membership_->clusterChanged(cluster, now);
   positions_.clusterChanged(*cluster);
-  queries_.clusterChanged();
+  queries_.clusterChanged(*cluster);
   run();
 }
 
@@ -256,8 +256,12 @@ void Engine::watchMetadata() {
                               watchesMetadata_ = false;
                               return;
                             }
-                            const MutexLock lock(shared_.mutex);
-                            shared_.raise(error);
+                            {
+                              const MutexLock lock(shared_.mutex);
+                              shared_.raise(error);
+                            }
+                            queries_.fail(error);
+                            run();
                           }
                           watchMetadata();
                         }));
@@ -268,8 +272,10 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
   request.topics = std::nullopt;
   if (only) {
     auto known = parts_.metadata.snapshot()->partitionInfos(*only);
-    if (!known.empty()) return done(PartitionsByTopic{{*only, std::move(known)}});
-    if (client::isTooLong(*only)) return done(klamm::fail(ErrorCode::InvalidTopicException, "the name is too long"));
+    const bool isWatched = !allTopics_ || interest_.contains(*only);  // Java keeps no other topic
+    if (!known.empty() && isWatched) return done(PartitionsByTopic{{*only, std::move(known)}});
+    if (client::isTooLong(*only))
+      return done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *only)));
     request.topics.emplace().emplace_back().name = *only;
     request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
   }
@@ -280,8 +286,8 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
   auto callback = std::make_unique<decltype(done)>(std::move(done));
   parts_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
-      [callback = std::move(callback), isStrict = only.has_value()](Result<protocol::MetadataResponse> response) {
-        (*callback)(response ? partitionsIn(*response, isStrict) : klamm::fail(response.error()));
+      [callback = std::move(callback)](Result<protocol::MetadataResponse> response) {
+        (*callback)(response ? partitionsIn(*response) : klamm::fail(response.error()));
       });
 }
 
@@ -390,11 +396,12 @@ void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
 }
 
 void Engine::fetchBegun(client::NodeId node, const FetchPreview& preview) {
-  if (fetcher_.begun(node, preview)) continueFetching();
+  if (!closing_ && fetcher_.begun(node, preview)) continueFetching();
 }
 
 void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
                      Result<protocol::FetchResponse> response) {
+  if (closing_) return;  // its session is gone
   const TimePoint now = parts_.clock.now();
   const bool lost = !response;
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
@@ -439,14 +446,19 @@ void Engine::close(GroupMembershipOperation operation, std::function<void()> don
   requestFinished();
 }
 
-/// Best effort: does not wait for the responses.
 void Engine::closeSessions() {
   for (Fetcher::Request& request : fetcher_.closeSessions()) {
-    client::CallOptions options;
-    options.timeout = settings_.group.requestTimeout;
+    const client::ConnectionStatus status = parts_.network.status(request.node, client::Channel::Fetch);
+    if (!status.ready) continue;
+    // The broker may hold a Fetch for fetch.max.wait.ms, and the requests after it on that connection too.
+    const client::Channel channel = status.inFlight > 0 ? client::Channel::General : client::Channel::Fetch;
+    client::CallOptions options{.timeout = settings_.group.requestTimeout,
+                                .deadline = parts_.clock.now() + kSessionCloseTime};
     if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
-    parts_.network.send<protocol::FetchRequest>(request.node, client::Channel::Fetch, std::move(request.body), options,
-                                                [](Result<protocol::FetchResponse>) {});
+    ++pendingAtClose_;
+    parts_.network.send<protocol::FetchRequest>(
+        request.node, channel, std::move(request.body), options,
+        lifetime_.guard([this](Result<protocol::FetchResponse>) { requestFinished(); }));
   }
 }
 

@@ -107,6 +107,10 @@ class Engine {
  private:
   void listenToMetadata();
   void watchMetadata();
+  /// A fenced member must not join again just because its topics change.
+  [[nodiscard]] bool followsPattern() const noexcept {
+    return allTopics_ && !closing_ && membership_->failure().code() != ErrorCode::FencedInstanceId;
+  }
   void takeSubscription(TimePoint now);
   /// Runs `first`, and then full rounds for as long as a part asks for another.
   void runRounds(void (Engine::*first)(TimePoint));

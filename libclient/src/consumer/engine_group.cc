@@ -230,6 +230,7 @@ void Engine::coordinatorChanged(const Status& status) {
 void Engine::join(bool subscribed, JoinData data) {
   const TimePoint now = parts_.clock.now();
   if (subscribed) takeSubscription(now);
+  if (followsPattern()) parts_.metadata.requestUpdate("joining with a pattern");
   membership_->allowJoin(std::move(data), now);
   run();
 }

@@ -47,7 +47,6 @@ Result<Assignors> assignorsOf(const Config& config, const Assignors& own) {
   if (own.empty() || config.has(key::partitionAssignmentStrategy.name)) {
     KLAMM_TRY_ASSIGN(assignors, namedAssignors(config, own));
   }
-  if (assignors.empty()) KLAMM_TRY(strategyError("is empty: use " + builtInAssignorNames()));
   std::set<std::string> names;
   for (const auto& one : assignors) {
     if (!names.emplace(one->name()).second)
@@ -87,7 +86,7 @@ Status checkProtocol(const Config& config, const GroupSettings& group, const Ass
     problems.add(Error(ErrorCode::InvalidGroupId, "group.id is empty: name a group, or do not set it"));
   if (settings.group.instanceId && !isLegalName(*settings.group.instanceId))
     problems.add("group.instance.id must be a name of up to 249 ASCII letters, digits, '.', '_' and '-'");
-  if (settings.group.heartbeatInterval >= settings.group.sessionTimeout)
+  if (settings.hasGroup && settings.group.heartbeatInterval >= settings.group.sessionTimeout)
     problems.add("heartbeat.interval.ms must be lower than session.timeout.ms");
   return problems.status();
 }

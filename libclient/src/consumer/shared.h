@@ -81,16 +81,9 @@ struct ConsumerShared : SharedSignals {
     errors.push_back(std::move(raised));
     notify();
   }
-  /// Removes and returns the oldest error that still applies, if any.
-  [[nodiscard]] Error takeError() KLAMM_REQUIRES(mutex) {
-    while (!errors.empty()) {
-      RaisedError raised = std::move(errors.front());
-      errors.pop_front();
-      if (!raised.partition || subscriptions.partitions().find(*raised.partition, raised.incarnation) != nullptr)
-        return std::move(raised.error);
-    }
-    return {};
-  }
+  /// Removes and returns the oldest error that still applies, if any. As in Java, one error names all the partitions or
+  /// topics that have the same problem.
+  [[nodiscard]] Error takeError() KLAMM_REQUIRES(mutex);
 };
 
 /// The result of something the application waits for.

@@ -335,7 +335,7 @@ Scheduler::Next Scheduler::fail(PendingRecord& pending, const Outcome& outcome, 
   const bool mayRetry = outcome.verdict == detail::Verdict::Failed;
   if (mayRetry && !assignment.stage->isRetry() && pending.attempts < options_.retry.attempts) {
     const ExponentialBackoff backoff{options_.retry.backoff, options_.retry.maxBackoff};
-    return retryAfter(pending, std::min(backoff.after(pending.attempts, random_), backoff.limit), now);
+    return retryAfter(pending, backoff.after(pending.attempts, random_), now);
   }
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Failed);
   const Stage* retry = mayRetry ? assignment.stage->next.get() : nullptr;

@@ -15,7 +15,7 @@ Error recordError(const Completion& completion, std::int32_t index) {
   // The broker returns one code per batch. If several records are invalid, we cannot tell which one it applies to.
   const ErrorCode code = completion.recordErrors.size() == 1 ? completion.error.code() : ErrorCode::InvalidRecord;
   if (at != completion.recordErrors.end()) return {code, at->second};
-  return {completion.error.code(), "another record of the same batch is not valid"};
+  return ErrorCode::BatchRejected;
 }
 
 /// Never throws, so every callback runs even if there is no memory for the error details.

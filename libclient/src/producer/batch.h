@@ -104,8 +104,7 @@ struct Batch {
   std::uint64_t number = 0;  ///< index among the partition's sequenced batches
   ProducerIdentity encodedIdentity = {};
   std::int32_t encodedSequence = record::kNoSequence;
-  bool sequenceReset = false;  ///< an epoch bump has given it a new sequence
-  bool maybeWritten = false;   ///< an earlier attempt of this sequence may have been stored
+  bool maybeWritten = false;  ///< an earlier attempt of this sequence may have been stored
   /// If this is a part of a grown batch that may have been stored, the last sequence of that batch.
   std::optional<std::int32_t> wholeEnd = {};
   std::int32_t shift = 0;   ///< how far this part's sequence was lowered, to take the place of a rejected part

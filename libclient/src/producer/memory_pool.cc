@@ -95,14 +95,14 @@ Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
   self.wake = &wake;
   self.since = systemClock().now();
   waiters_.push_back(&self);
-  const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || closed_; };
+  const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || !mayWait_; };
   for (TimePoint now = self.since; !ended() && now < deadline; now = systemClock().now()) {
     if (!wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
   }
   if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
   if (self.granted) return {};
   withdraw(self);
-  if (closed_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
+  if (!mayWait_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
   return fail(ErrorCode::BufferExhausted,
               fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes));
 }
@@ -143,8 +143,16 @@ record::BatchMemory MemoryPool::lend(Chunk chunk) {
 }
 
 void MemoryPool::close() {
+  {
+    const MutexLock lock(mutex_);
+    closed_ = true;
+  }
+  endWaits();
+}
+
+void MemoryPool::endWaits() {
   const MutexLock lock(mutex_);
-  closed_ = true;
+  mayWait_ = false;
   for (Waiter* waiter : waiters_) {
     if (waiter->wake != nullptr) waiter->wake->notifyAll();
   }

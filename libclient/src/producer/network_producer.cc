@@ -59,6 +59,8 @@ Error forkedChildError(std::string_view call) {
       .asFatal();
 }
 
+Error closedEarly() { return {ErrorCode::Closed, "the producer was closed before the record was acknowledged"}; }
+
 std::string nextClientId() {
   static std::atomic<int> count = 0;  // as in Java, keeps producers distinct in broker logs and quotas
   return fmt::format("producer-{}", count.fetch_add(1, std::memory_order_relaxed) + 1);
@@ -182,7 +184,8 @@ Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& ca
   if (!error) error = std::move(refusal);
   if (transactions_ != nullptr) {
     const bool paused = accumulator_.pauseCount() != pauses;
-    if (!paused && transactions_->onRecordFailed(error, false)) error = error.asFatal();
+    const bool isClosing = error.code() == ErrorCode::Closed;  // close() must still be able to abort
+    if (!paused && !isClosing && transactions_->onRecordFailed(error, false)) error = error.asFatal();
     driveOrDefer();  // a commit may have counted the batch that was refused
     if (paused) return transactions_->sendError();
   }
@@ -268,8 +271,7 @@ Result<Topic*> NetworkProducer::findTopic(std::string_view name, std::int32_t pa
     client_->metadata().requestUpdate("a record's topic was denied");
     if (known->receivedAt <= since) return nullptr;  // the permission may have come since then
   }
-  if (error != ErrorCode::None && !isRetriable(error))
-    return fail(client::errorAbout(error, fmt::format("topic '{}'", name)));
+  if (client::refusesTopic(error)) return fail(client::topicError(error, name));
   if (known != nullptr && error == ErrorCode::None && partition >= 0)
     partitionLog_.fail(client::StallLog::Subject(name, partition), ErrorCode::UnknownTopicOrPartition, clock_.now());
   if (known != nullptr) client_->metadata().requestUpdate("a record's topic or partition is unknown");
@@ -287,6 +289,8 @@ Result<Topic*> NetworkProducer::awaitTopic(std::string_view name, std::int32_t p
       return fail(ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name));
     if (client_->loop().runsHere()) return fail(cannotWaitFor(name));
     Result<client::Snapshot> next = client::awaitUpdate(metadata, snapshot->version, deadline);
+    if (closing_.load(std::memory_order_acquire))
+      return fail(ErrorCode::Closed, "the producer was closed while the call waited for metadata");
     if (next) {
       snapshot = *std::move(next);
       continue;
@@ -303,6 +307,8 @@ std::string NetworkProducer::describeMissingTopic(std::string_view name, std::in
   const client::TopicMetadata* known = snapshot->topic(name);
   if (known != nullptr && known->error == ErrorCode::UnknownTopicOrPartition)
     return fmt::format("topic '{}' does not exist (waited {} ms for it)", name, waited);
+  if (known != nullptr && known->error != ErrorCode::None)
+    return fmt::format("cannot look up topic '{}': {} (waited {} ms)", name, Error(known->error).message(), waited);
   if (table != nullptr) {
     return fmt::format("topic '{}' has no partition {}: its partition count is {} (waited {} ms)", name, partition,
                        table->queues.size(), waited);
@@ -453,21 +459,36 @@ Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const 
   return transact(TransactionCall::SendOffsets, std::make_shared<const GroupOffsets>(GroupOffsets{offsets, group}));
 }
 
+Error NetworkProducer::beginClose(Millis timeout) {
+  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  closing_.store(true, std::memory_order_release);
+  accumulator_.pool().endWaits();  // closing would not wait for these records
+  if (timeout == Millis(0) && client_->loop().runsHere()) sender_.stop(closedEarly());  // it drives after a callback
+  return {};
+}
+
+/// Limits what close() does after the records. A commit may still succeed until its transaction expires.
+Duration NetworkProducer::lastRequestTimeout() const {
+  const bool commits = transactions_ != nullptr && transactions_->isCommitting();
+  return commits ? std::max<Duration>(settings_.requestTimeout, settings_.transactionTimeout)
+                 : settings_.requestTimeout;
+}
+
 Error NetworkProducer::close(Millis timeout) {
   if (!home_.isHere()) return {};  // an exiting child must not send its parent's records
-  closing_.store(true, std::memory_order_release);
-  if (client_->loop().runsHere()) return {};
+  if (Error error = beginClose(timeout)) return error;
+  if (client_->loop().runsHere()) return std::exchange(isClosedByCallback_, true) ? Error() : closeAsync(Millis(0), {});
   {
     const MutexLock lock(closeMutex_);
     if (closed_) return {};
   }
   accumulator_.suspendLinger();
-  const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
+  const TimePoint deadline = after(clock_.now(), timeout);
   const std::uint64_t next = accumulator_.outstanding().cut();
   driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
   accumulator_.outstanding().waitForOlderThan(next, deadline);
-  const TimePoint lastDeadline = std::min(deadline, clock_.now() + settings_.requestTimeout);
+  const TimePoint lastDeadline = std::min(deadline, clock_.now() + lastRequestTimeout());
   if (transactions_ != nullptr) transactions_->close(lastDeadline);
   sender_.sendLastRequests(lastDeadline);
   sender_.lastRequests().waitForOlderThan(sender_.lastRequests().cut(), lastDeadline);
@@ -491,7 +512,7 @@ void NetworkProducer::onClientFailure(const Error& error) {
 void NetworkProducer::abortRecords() {
   if (!accumulator_.outstanding().empty())
     client_->log().warn("closing the producer with unacknowledged records, which will fail");
-  const Error error(ErrorCode::Closed, "the producer was closed before the record was acknowledged");
+  const Error error = closedEarly();
   sender_.abort(error);
   dropQueued(error);
   waits_.recheck();

@@ -155,6 +155,8 @@ class NetworkProducer final : public detail::ProducerBackend {
                                     const std::shared_ptr<const GroupOffsets>& offsets = {});
   void startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
                             const DoneCallback& done);
+  [[nodiscard]] Error beginClose(Millis timeout);
+  [[nodiscard]] Duration lastRequestTimeout() const;
   void closeAfterRecords(TimePoint deadline);
 
   const HomeProcess home_;
@@ -182,8 +184,9 @@ class NetworkProducer final : public detail::ProducerBackend {
   std::atomic<std::uint64_t> unbatchedErrors_ = 0;  ///< records that failed before they were in a batch
   std::atomic<bool> closing_ = false;
   std::atomic<bool> failed_ = false;
-  Error failure_;     ///< constant once failed_ is set
-  Mutex closeMutex_;  ///< held during end(), but not while close() waits for records
+  bool isClosedByCallback_ = false;  ///< I/O thread only
+  Error failure_;                    ///< constant once failed_ is set
+  Mutex closeMutex_;                 ///< held during end(), but not while close() waits for records
   bool closed_ KLAMM_GUARDED_BY(closeMutex_) = false;
 };
 

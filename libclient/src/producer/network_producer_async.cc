@@ -101,7 +101,7 @@ Error NetworkProducer::takeDenial(std::string_view topic) {
   const auto last = refused_.find(std::this_thread::get_id());
   if (last == refused_.end() || last->second.topic != topic || known->receivedAt <= last->second.refusedAt) return {};
   refused_.erase(last);  // the next record asks again
-  return client::errorAbout(known->error, fmt::format("topic '{}'", topic));
+  return client::topicError(known->error, topic);
 }
 
 void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then) {
@@ -294,8 +294,8 @@ Error NetworkProducer::closeAsync(Millis timeout, DoneCallback callback) {
   const DoneCallback closed = [callback = std::move(callback)](const Error&) {
     if (callback) callback({});  // however the producer ends, it is closed
   };
-  const TimePoint deadline = after(clock_.now(), std::max(timeout, Millis(0)));
-  closing_.store(true, std::memory_order_release);
+  if (Error error = beginClose(timeout)) return error;
+  const TimePoint deadline = after(clock_.now(), timeout);
   const Error ended = callbacks_.track(closed, client_->log(), [&](const DoneCallback&) {
     afterRecords(deadline, [this, deadline](bool) { closeAfterRecords(deadline); });
   });
@@ -310,7 +310,7 @@ void NetworkProducer::closeAfterRecords(TimePoint deadline) {
     abortRecords();
     afterRecords(TimePoint::max(), [this](bool) { callbacks_.failAll(ErrorCode::Closed); });
   };
-  deadline = std::min(deadline, clock_.now() + settings_.requestTimeout);
+  deadline = std::min(deadline, clock_.now() + lastRequestTimeout());
   sender_.sendLastRequests(deadline);
   if (!sender_.lastRequests().empty())
     return waits_.add({[this] { return sender_.lastRequests().empty(); }, deadline, finish});

@@ -35,11 +35,12 @@ namespace klamm::producer {
 ///
 /// A request has at most one batch per partition. Each broker gets up to max.in.flight.requests.per.connection
 /// requests; RequestWindow further limits small ones. A request takes along the batches that linger for its broker,
-/// except during a burst of full batches.
+/// except during a burst of full batches. Batches stay queued until their leader is connected, since it may change.
 ///
 /// A partition's batches are sent in record order, and a retry goes ahead of newer batches. With idempotence, the
 /// broker rejects a batch that overtakes another, and an acknowledgement is held until all earlier batches of its
-/// partition have a result. With one request in flight, no batch can overtake.
+/// partition have a result. With one request in flight, no batch can overtake. A failure then also pauses the sender
+/// until its callbacks have run, because they may close the producer to leave no gap.
 ///
 /// A grown batch must be as safe as one of batch.size; sender_splits.cc has the rules for that.
 ///
@@ -62,6 +63,8 @@ class Sender {
     RequestLimit limit = {};
     BrokerFlow flow = {};
     TimePoint lastDrained;
+    TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
+    Error connectFailure = {};  ///< of the last attempt
     TimePoint burstEnds = TimePoint::min();  ///< a request before this time belongs to the same burst as the last
     std::vector<OpenBatches*> ready = {};
     std::vector<OpenBatches*> lingering = {};  ///< the other queues that it leads, unless they are empty or blocked
@@ -85,9 +88,8 @@ class Sender {
     TimePoint sentAt = {};
     std::size_t waiters = 0;  ///< the sum of Batch::waiters
     std::size_t smallInFlight =
-        0;  ///< small requests in flight when this was sent, including itself; 0 if it is not small
-    bool opensConnection = false;
-    bool unsent = false;                  ///< there was no memory to send it; tick() retries its batches
+        0;                ///< small requests in flight when this was sent, including itself; 0 if it is not small
+    bool unsent = false;  ///< there was no memory to send it; tick() retries its batches
     std::atomic<bool> isWritten = false;  ///< a connection has taken its bytes; the driver sets this without the lock
 
     [[nodiscard]] std::size_t bytes() const noexcept {
@@ -111,8 +113,10 @@ class Sender {
     std::string metadataUpdate = {};                      ///< if not empty, refresh the metadata for this reason
     std::vector<std::shared_ptr<Request>> requests = {};  ///< encode and send these in order; from drain() only
     std::vector<Lookup> lookups = {};                     ///< send these; from drain() only
+    std::vector<client::NodeId> connects = {};            ///< wait for these connections; from drain() only
     bool needsProducerId = false;                         ///< send InitProducerId; from drain() only
     Completions completions = {};                         ///< run these callbacks in order; never from drain()
+    bool pauses = false;                                  ///< call resume() after them
   };
 
   /// Uses `network` only to read the status of connections.
@@ -125,6 +129,7 @@ class Sender {
   void tick(Actions& actions);
   /// Completes or requeues the request's batches.
   void onResponse(Request& request, const Result<protocol::ProduceResponse>& result, Actions& actions);
+  void onConnectEnded(client::NodeId id, const Error& error, Actions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
   void onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
   void onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result, Actions& actions);
@@ -139,6 +144,11 @@ class Sender {
   bool applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
   /// Fails all current and future batches, whether in flight or not.
   void abort(const Error& error, Actions& actions);
+  /// Like abort(), but leaves the callbacks to the next tick().
+  void stop(const Error& error) {
+    if (!fatal_) fatal_ = error;
+  }
+  void resume() noexcept { isPaused_ = false; }
   /// Stops the sender after the client has failed, and returns the result of one more batch. Unlike abort(), it
   /// allocates nothing and works after an event has thrown. Events therefore keep a batch in its request or queue until
   /// they have taken its callbacks.
@@ -190,8 +200,8 @@ class Sender {
   /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
   [[nodiscard]] bool mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const;
   [[nodiscard]] bool isMuted(const OpenBatches& queue) const;
-  [[nodiscard]] std::size_t inFlightLimit(const client::ConnectionStatus& status, TimePoint now, TimePoint& next) const;
-  void markOpening(Request& request);
+  /// Asks for a connection, unless an attempt is under way or must wait. Returns when to ask again.
+  [[nodiscard]] TimePoint connect(Node& node, const client::ConnectionStatus& status, TimePoint now, Actions& actions);
   void markSlow(Node& node, bool sent, TimePoint now);
   [[nodiscard]] bool wantsProducerId(TimePoint now, TimePoint& next);
 
@@ -215,6 +225,7 @@ class Sender {
   /// Ends the batch and takes its callbacks.
   [[nodiscard]] Completion finishWith(Batch& batch, Error error) noexcept;
   void retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& actions);
+  [[nodiscard]] static bool hasNewerLeader(const Batch& batch) noexcept;
   void requeue(std::unique_ptr<Batch>&& batch);
   void expire(TimePoint now, Actions& actions);
   void expireQueue(OpenBatches& queue, TimePoint now, Actions& actions);
@@ -222,6 +233,9 @@ class Sender {
   /// Fails the first batch and takes it out of the queue.
   std::unique_ptr<Batch> failFirst(OpenBatches& queue, Error error, Actions& actions) KLAMM_REQUIRES(queue.lock);
   void dropAborted(Actions& actions);
+  /// Returns true if the queue's first batch must fail, because its transaction will be aborted.
+  [[nodiscard]] bool dropsFirst(const OpenBatches& queue) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] bool dropsAny() const;
   /// Fails the batches of the active queues.
   void failQueued(const Error& error, Actions& actions);
   void failAll(const Error& error, Actions& actions);
@@ -273,6 +287,7 @@ class Sender {
   SendPermit permit_;
   SendMetrics metrics_{settings_.metricsWindow};
   std::optional<Error> fatal_;
+  bool isPaused_ = false;
   bool awaitsProducerId_ = false;
   Error idFailure_;  ///< the last InitProducerId error; cleared on success
   std::int32_t idAttempts_ = 0;

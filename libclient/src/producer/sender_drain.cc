@@ -53,7 +53,7 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   activeNodes_.clear();
   if (settings_.idempotent && !fatal_) idempotence_.settle();
   refreshActive();
-  if (!fatal_) {
+  if (!fatal_ && !isPaused_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
     const bool hurry = accumulator_.skipsLinger();
     for (OpenBatches* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
@@ -63,7 +63,7 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
     }
   }
   if (!active_.empty() || !inFlight_.empty()) next = std::min(next, nextSweep_);
-  if ((fatal_ || permit_.dropWith) && !active_.empty()) next = now;  // tick() fails the newly queued batches
+  if (fatal_ ? !active_.empty() : dropsAny()) next = now;  // tick() fails the newly queued batches
   // This comes last, because waiting for the queues' locks any earlier would hide races with send().
   if (Simulation::current() != nullptr) checkIdleQueues();
   return next;
@@ -93,7 +93,7 @@ void Sender::checkIdleQueues() {
 bool Sender::isInTransaction(OpenBatches& queue) {
   if (!permit_.identity.valid()) return false;
   if (permit_.v2 || stateOf(queue).transaction == permit_.transaction) return true;
-  if (!transactions_->addPartition({queue.topic.name, queue.partition})) return false;
+  if (permit_.dropWith || !transactions_->addPartition({queue.topic.name, queue.partition})) return false;
   stateOf(queue).transaction = permit_.transaction;
   return true;
 }
@@ -147,17 +147,25 @@ bool Sender::isMuted(const OpenBatches& queue) const {
   return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
 
-std::size_t Sender::inFlightLimit(const client::ConnectionStatus& status, TimePoint now, TimePoint& next) const {
-  if (status.throttledUntil > now) {
-    next = std::min(next, status.throttledUntil);
-    return 0;
+TimePoint Sender::connect(Node& node, const client::ConnectionStatus& status, TimePoint now, Actions& actions) {
+  if (const TimePoint due = std::max(status.retryAt, node.connectAt); due > now) return due;
+  actions.connects.push_back(node.id);
+  return node.connectAt = TimePoint::max();
+}
+
+void Sender::onConnectEnded(client::NodeId id, const Error& error, Actions& actions) {
+  Node& node = *nodes_.at(id);
+  const TimePoint now = clock_.now();
+  const client::ConnectionStatus status = network_.status(id, client::Channel::General);
+  // An unknown broker fails at once, and has no reconnect backoff.
+  node.connectAt = status.ready || status.retryAt > now ? now : now + settings_.retryBackoff;
+  if (!error || error.code() == ErrorCode::Closed) return;
+  node.connectFailure = error;
+  actions.metadataUpdate = "a leader cannot be reached";
+  for (OpenBatches* queue : node.ready) {
+    actions.topicsInUse.insert(&queue->topic);
+    sends_.fail(subjectOf(*queue), error, now, {.node = id});
   }
-  if (status.ready) return settings_.maxInFlight;
-  if (status.retryAt > now) {
-    next = std::min(next, status.retryAt);
-    return 0;
-  }
-  return 1;  // one request opens the connection; other batches stay queued in case the leader changes
 }
 
 std::set<client::NodeId> Sender::recentBrokers() const {
@@ -172,14 +180,16 @@ std::set<client::NodeId> Sender::recentBrokers() const {
 TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   TimePoint next = TimePoint::max();
   const client::ConnectionStatus status = network_.status(node.id, client::Channel::General);
-  const std::size_t limit = inFlightLimit(status, now, next);
+  if (!status.ready) next = connect(node, status, now, actions);
+  if (status.ready && node.connectFailure) node.connectFailure = {};
+  if (status.throttledUntil > now) next = std::min(next, status.throttledUntil);
+  const std::size_t limit = status.ready && status.throttledUntil <= now ? settings_.maxInFlight : 0;
   bool sent = false;
   while (node.inFlight < limit) {
     makeRoom(inFlight_, 1);
     makeRoom(actions.requests, 1);
     auto request = nextRequest(node, now, next);
     if (request == nullptr) break;
-    if (!status.ready) markOpening(*request);
     sent = true;
     node.lastDrained = now;
     node.burstEnds = now + kBurstGap;
@@ -194,15 +204,8 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
   return next;
 }
 
-/// Java sends only on a ready connection. So the wait for one must cost no retry, nor the order that retries=0 gives.
-void Sender::markOpening(Request& request) {
-  request.opensConnection = true;
-  if (settings_.retries > 0) return;
-  for (const auto& batch : request.batches) stateOf(batch->queue).isLastAlone = true;
-}
-
 void Sender::markSlow(Node& node, bool sent, TimePoint now) {
-  if (settings_.availabilityTimeout == Duration::zero()) return;
+  if (settings_.availabilityTimeout == Duration::zero() || !settings_.adaptivePartitioning) return;
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
   for (OpenBatches* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
 }
@@ -279,7 +282,7 @@ bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now
 }
 
 bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) const {
-  if (queue.batches.empty()) return false;
+  if (queue.batches.empty() || dropsFirst(queue)) return false;
   const Batch& first = *queue.batches.front();
   if (first.is(BatchState::Compressing)) return false;  // the compressing thread will drive again
   const bool lingers = linger == Linger::Respect && first.waiters == 0 && queue.readyTime() > now;

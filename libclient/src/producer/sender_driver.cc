@@ -62,6 +62,7 @@ void SenderDriver::driveOnce() {
   }
   drained_.requests.clear();
   for (; !drained_.lookups.empty(); drained_.lookups.pop_back()) lookUp(drained_.lookups.back());
+  for (; !drained_.connects.empty(); drained_.connects.pop_back()) connect(drained_.connects.back());
   if (drained_.needsProducerId) requestProducerId();
   drained_.needsProducerId = false;
   if (transactions_ != nullptr) next = std::min(next, transactions_->drive());
@@ -80,6 +81,10 @@ void SenderDriver::handle(Event&& event) {
     throw;
   }
   for (Completion& completion : actions.completions) runCallbacks(completion);
+  if (actions.pauses) {
+    const MutexLock lock(mutex_);
+    sender_.resume();
+  }
   drive();
 }
 
@@ -143,6 +148,16 @@ void SenderDriver::onResponse(Sender::Request& request, const Result<ProduceResp
   });
 }
 
+void SenderDriver::connect(client::NodeId broker) {
+  network_.awaitConnection(broker, client::Channel::General, settings_.requestTimeout,
+                           [this, broker](const Error& error) {
+                             handle([&](Sender::Actions& actions) {
+                               const MutexLock lock(mutex_);
+                               sender_.onConnectEnded(broker, error, actions);
+                             });
+                           });
+}
+
 void SenderDriver::requestProducerId() {
   protocol::InitProducerIdRequest request;
   request.transactionalId = std::nullopt;
@@ -161,7 +176,7 @@ void SenderDriver::sendLastRequests(TimePoint deadline) noexcept {
   try {
     const std::uint64_t generation = lastRequests_.begin();  // a concurrent close() must wait for the requests too
     std::set<client::NodeId> brokers;
-    if (!hasSentLastRequests_.exchange(true) && clock_.now() < deadline) {
+    if (clock_.now() < deadline && !hasSentLastRequests_.exchange(true)) {
       const MutexLock lock(mutex_);
       brokers = sender_.recentBrokers();
     }
@@ -246,6 +261,11 @@ void SenderDriver::abort(const Error& error) {
     const MutexLock lock(mutex_);
     sender_.abort(error, actions);
   });
+}
+
+void SenderDriver::stop(const Error& error) {
+  const MutexLock lock(mutex_);
+  sender_.stop(error);
 }
 
 void SenderDriver::onMetadata(const client::ClusterSnapshot& snapshot) {

@@ -50,6 +50,8 @@ class SenderDriver {
   void onMetadata(const client::ClusterSnapshot& snapshot);
   void applyTopic(Topic& topic, const client::ClusterSnapshot& snapshot);
   void abort(const Error& error);
+  /// Sends nothing more. Unlike abort(), it runs no callback, so a callback may call it.
+  void stop(const Error& error) KLAMM_EXCLUDES(mutex_);
   [[nodiscard]] SendReport metrics() const;
 
  private:
@@ -61,6 +63,7 @@ class SenderDriver {
   void submit(const std::shared_ptr<Sender::Request>& request);
   void encodeAndSend(const std::shared_ptr<Sender::Request>& request);
   void onResponse(Sender::Request& request, const Result<protocol::ProduceResponse>& result);
+  void connect(client::NodeId broker);
   void requestProducerId();
   void sendLastRequest(client::NodeId broker, TimePoint deadline);
   void lookUp(const Sender::Lookup& lookup);

@@ -21,10 +21,6 @@ namespace {
 
 using protocol::ProduceResponse;
 
-/// Maximum number of leader changes after which a batch is retried without backoff. The limit prevents a busy loop of
-/// redirects.
-constexpr std::int32_t kMovesWithoutBackoff = 3;
-
 /// Treats a malformed response like a lost one. In both cases we do not know what the broker wrote.
 Error transportError(const Error& error) {
   switch (error.code()) {
@@ -107,7 +103,8 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
     const bool mayHaveMoved = error.code() != ErrorCode::Closed;  // a timeout may also mean a new leader
     if (mayHaveMoved) actions.metadataUpdate = "a Produce request got no response";
     for (auto& batch : request.batches) {
-      if ((request.opensConnection && !request.isWritten) || client::isAuthenticationFailure(error))
+      // An attempt that was never written is free. But retries=0 promises order, and a later batch may have passed it.
+      if ((!request.isWritten && settings_.retries > 0) || client::isAuthenticationFailure(error))
         ++batch->unsentAttempts;
       settleBatch(std::move(batch), {}, error, actions);
     }
@@ -240,7 +237,10 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
   if (!retriable && client::storedAfter(code) == client::Stored::NotThisTime)
     idempotence_.passOnSequence(stateOf(queue).sequences, *batch);
-  failBatch(*batch, describe(*batch, error), retriable, actions);
+  // In a transaction that has failed, this code only means that an earlier batch has left a gap.
+  const Error dropped =
+      transactions_ != nullptr && code == ErrorCode::OutOfOrderSequenceNumber ? transactions_->dropError() : Error();
+  failBatch(*batch, dropped ? dropped : describe(*batch, error), retriable, actions);
   actions.completions.back().recordErrors = std::move(recordErrors);
 }
 
@@ -294,6 +294,7 @@ void Sender::failBatch(Batch& batch, Error error, bool maybeWritten, Actions& ac
   }
   Completion& one = actions.completions.emplace_back();
   one = finishWith(batch, std::move(error));
+  if (settings_.maxInFlight == 1) actions.pauses = isPaused_ = true;
 }
 
 Completion Sender::finishWith(Batch& batch, Error error) noexcept {
@@ -309,13 +310,20 @@ Completion Sender::finishWith(Batch& batch, Error error) noexcept {
 }
 
 Error Sender::describe(const Batch& batch, const Error& error) const {
-  return client::errorAbout(withAdviceForOldBrokers(error, settings_),
-                            fmt::format("{}-{}", batch.queue.topic.name, batch.queue.partition));
+  const std::string& topic = batch.queue.topic.name;
+  return client::withTopic(
+      client::errorAbout(withAdviceForOldBrokers(error, settings_), fmt::format("{}-{}", topic, batch.queue.partition)),
+      topic);
 }
 
 Duration Sender::backoff(std::int32_t attempts) {
   const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
   return backoff.after(static_cast<std::uint32_t>(attempts), random_);
+}
+
+/// Such a batch needs no backoff (KIP-951).
+bool Sender::hasNewerLeader(const Batch& batch) noexcept {
+  return stateOf(batch.queue).leaderEpoch > batch.attemptedLeaderEpoch;
 }
 
 void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& actions) {
@@ -327,10 +335,7 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
   batch->lastFailure = error;
   if (error.code() != ErrorCode::OutOfOrderSequenceNumber)  // that is only the result of an earlier batch's failure
     sends_.fail(subjectOf(batch->queue), error, clock_.now(), {.node = stateOf(batch->queue).leader});
-  // Skip the backoff if we already know a newer leader (KIP-951).
-  const bool leaderChanged = stateOf(batch->queue).leaderEpoch > batch->attemptedLeaderEpoch &&
-                             batch->attemptedLeaderEpoch >= 0 && batch->attempts <= kMovesWithoutBackoff;
-  batch->retryAt = leaderChanged ? clock_.now() : clock_.now() + backoff(batch->attempts);
+  batch->retryAt = hasNewerLeader(*batch) ? clock_.now() : clock_.now() + backoff(batch->attempts);
   // Retry quickly. ConcurrentTransactions means that the previous transaction is still ending, and the batches sent
   // after the rejected one then get OutOfOrderSequenceNumber.
   if (transactions_ != nullptr &&
@@ -388,6 +393,9 @@ Error Sender::expiredError(const Batch& batch) const {
                   batch.recordCount(), batch.queue.topic.name, batch.queue.partition,
                   std::chrono::duration_cast<Millis>(settings_.deliveryTimeout).count());
   Error cause = batch.lastFailure ? batch.lastFailure : idFailure_;
+  if (const auto node = nodes_.find(stateOf(batch.queue).leader);
+      node != nodes_.end() && node->second && node->second->connectFailure)
+    cause = node->second->connectFailure;
   if (!cause && transactions_ != nullptr) cause = transactions_->lastFailure();
   if (stateOf(batch.queue).leader < 0) context.append("; the partition has no leader");
   if (cause) context.append("; last failure: ").append(cause.message());
@@ -418,7 +426,22 @@ std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Action
 void Sender::dropAborted(Actions& actions) {
   refreshActive();
   if (!permit_.dropWith) return;
-  failQueued(permit_.dropWith, actions);
+  for (OpenBatches* queue : active_) {
+    const SpinGuard guard(queue->lock);
+    while (dropsFirst(*queue)) failFirst(*queue, permit_.dropWith, actions);
+  }
+}
+
+bool Sender::dropsFirst(const OpenBatches& queue) const {
+  if (!permit_.dropWith || queue.batches.empty()) return false;
+  return !permit_.identity.valid() || !queue.batches.front()->hasSequence();
+}
+
+bool Sender::dropsAny() const {
+  return permit_.dropWith && std::ranges::any_of(active_, [this](OpenBatches* queue) {
+           const SpinGuard guard(queue->lock);
+           return dropsFirst(*queue);
+         });
 }
 
 void Sender::failQueued(const Error& error, Actions& actions) {
@@ -447,7 +470,7 @@ void Sender::failAll(const Error& error, Actions& actions) {
 }
 
 void Sender::abort(const Error& error, Actions& actions) {
-  if (!fatal_) fatal_ = error;
+  stop(error);
   failAll(error, actions);
   releaseHeld(actions);
 }
@@ -491,13 +514,17 @@ std::set<client::NodeId> Sender::nearNodes(const client::ClusterSnapshot& snapsh
 void Sender::onMetadata(const client::ClusterSnapshot& snapshot, Actions& actions) {
   if (Simulation::current() != nullptr) checkIdleQueues();
   for (Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
-    if (snapshot.topic(topic->name) == nullptr && topic->hasBatches())
+    const client::TopicMetadata* known = snapshot.topic(topic->name);
+    if (known == nullptr && topic->hasBatches())
       actions.topicsInUse.insert(topic);  // it only looked idle, because it has needed no new batch
     else if (snapshot.version >= topic->metadataVersion && withPartitions(snapshot, topic->name) == nullptr)
-      topic->withdraw(snapshot.version);
+      topic->withdraw(snapshot.version, /*forgetsLeaders=*/known != nullptr && isRetriable(known->error));
     if (!applyTopic(*topic, snapshot)) continue;
     for (const auto& queue : topic->queues) {  // so that a missed mark cannot stall a queue permanently
       const SpinGuard guard(queue->lock);
+      for (auto at = queue->batches.begin(); at != queue->batches.end() && (*at)->inRetry(); ++at) {
+        if (hasNewerLeader(**at)) (*at)->retryAt = clock_.now();
+      }
       accumulator_.markChanged(*queue);
     }
   }

@@ -113,7 +113,7 @@ bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch
   if (error == ErrorCode::UnknownProducerId) {
     // Retry without an epoch bump if the broker did not know its log start offset (-1) or the batch was already
     // renumbered.
-    if (logStartOffset != -1 && !batch.sequenceReset && current) requestBump(partition);
+    if (logStartOffset != -1 && current) requestBump(partition);
     return true;
   }
   if (error == ErrorCode::OutOfOrderSequenceNumber) {
@@ -124,7 +124,7 @@ bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch
       if (current) requestBump(partition);
     } else if (!partition.unresolved) {
       // If this is not the next sequence, an earlier batch failed and will be retried first.
-      if (batch.sequenceReset || !partition.isNext(batch.baseSequence)) return true;
+      if (!partition.isNext(batch.baseSequence)) return true;
       if (current) requestBump(partition);
     } else if (*partition.unresolved == batch.baseSequence && current) {
       requestBump(partition);  // this batch directly follows the unresolved batch, which therefore was not written
@@ -268,7 +268,6 @@ void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
     KLAMM_CHECK(!batch->onWire());
     batch->identity = identity_;
     batch->baseSequence = partition.next;
-    batch->sequenceReset = true;
     batch->maybeWritten = false;
     batch->wholeEnd.reset();
     batch->shift = 0;

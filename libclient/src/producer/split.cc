@@ -37,7 +37,6 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
     order += span;
     part->identity = whole.identity;
     part->lastFailure = whole.lastFailure;
-    part->sequenceReset = whole.sequenceReset;
     part->maybeWritten = whole.maybeWritten;
     if (whole.maybeWritten && (whole.isGrown || whole.wholeEnd)) part->wholeEnd = whole.lastSequence();
     if (whole.hasSequence()) {

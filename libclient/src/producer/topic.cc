@@ -47,10 +47,13 @@ bool Topic::hasBatches() const noexcept {
   return std::ranges::any_of(queues, [](const auto& queue) { return queue->readyAt.load() != OpenBatches::kNever; });
 }
 
-void Topic::withdraw(std::uint64_t version) noexcept {
+void Topic::withdraw(std::uint64_t version, bool forgetsLeaders) noexcept {
   metadataVersion = version;
   applied = nullptr;
   currentTable = nullptr;
+  if (!forgetsLeaders) return;
+  for (PartitionSendState& state : sendStates) state.leader = -1;
+  for (const auto& queue : queues) queue->hints.broker.store(nullptr);
 }
 
 std::span<const std::int32_t> Topic::available(const PartitionTable& current, std::vector<std::int32_t>& spare) const {

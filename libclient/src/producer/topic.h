@@ -122,9 +122,8 @@ struct Topic {
   /// Updates partitions and leaders. Requires the sender's lock. `nearNodes` are the brokers in the producer's rack.
   void apply(const client::TopicMetadata& metadata, std::uint64_t version,
              const std::set<client::NodeId>& nearNodes = {});
-  /// Clears `currentTable`. The batches keep their partitions and leaders. Requires the sender's lock and the I/O
-  /// thread.
-  void withdraw(std::uint64_t version) noexcept;
+  /// Clears `currentTable`. The batches keep their partitions. Requires the sender's lock and the I/O thread.
+  void withdraw(std::uint64_t version, bool forgetsLeaders) noexcept;
 };
 
 /// Every topic that was ever sent to. Topics and queues live as long as the producer.

@@ -86,14 +86,15 @@ Error TransactionCore::call(TransactionCall call, std::shared_ptr<const GroupOff
     if (offsets == nullptr ||
         (offsets->offsets == offsets_->offsets && offsets->group.groupId == offsets_->group.groupId))
       return {};
-    return notAllowed(nameOf(call), "an earlier call with other offsets timed out; repeat it or abort");
+    if (!result_) return notAllowed(nameOf(call), "an earlier call with other offsets timed out; repeat it or abort");
   }
+  if (call_ == TransactionCall::SendOffsets && result_) static_cast<void>(takeResult());  // the state has any failure
   if (Error error = checkCall(call)) return error;
   kTransactionStates.move(state_, targetOf(call));
   call_ = call;
   offsets_ = std::move(offsets);
   result_.reset();
-  if (call == TransactionCall::Begin || (offsets_ != nullptr && offsets_->offsets.empty())) finishCall({});
+  if (call == TransactionCall::Begin) finishCall({});
   return {};
 }
 
@@ -143,7 +144,12 @@ Error TransactionCore::dropError() const {
 }
 
 SendPermit TransactionCore::permit(TimePoint now) {
-  if (Error error = dropError()) return {.dropWith = std::move(error)};
+  if (Error error = dropError()) {
+    // In v1, the abort marker fences no late copy of a batch, and the next transaction would commit that copy. Only a
+    // retry that succeeds makes it a duplicate.
+    const bool retries = !v2_ && state_ != State::Fatal;
+    return {.dropWith = std::move(error), .identity = retries ? identity_ : ProducerIdentity(), .transaction = number_};
+  }
   if (needsFeatures_ || needsEpoch_) return {};
   if (now < pause_.endsAt()) {
     permitRetryAt_ = pause_.endsAt();
@@ -186,6 +192,7 @@ void TransactionCore::requireAbort(const Error& cause) {
     error_ = cause;
   else
     error_ = Error(ErrorCode::TransactionAbortable, cause.message());
+  error_ = error_.withDetails({.topics = cause.details().topics, .cause = cause.code()});
   finishCall(error_);
   kTransactionStates.move(state_, State::Abortable);
 }
@@ -259,10 +266,12 @@ void TransactionCore::onResponse(const TransactionResponse& response, TimePoint 
   }
   transaction_.addUncertain |= extendsTransaction(kind) && error.retriable();
   const bool mayStartLater = !transaction_.started && transaction_.taintsEpoch;
-  // Give up on such a request after delivery.timeout.ms or during an abort. A deleted topic causes retriable errors
-  // forever, which would otherwise block the abort.
-  const bool abandoned = extendsTransaction(kind) && (now - attempt_.startedAt >= settings_.deliveryTimeout ||
-                                                      (state_ == State::Aborting && !mayStartLater));
+  // Give up on such a request after delivery.timeout.ms, unless its call still waits, or during an abort. A deleted
+  // topic causes retriable errors forever, which would otherwise block the abort.
+  const bool isAwaited = call_ == TransactionCall::SendOffsets && !result_;
+  const Duration limit = std::max(settings_.deliveryTimeout, isAwaited ? settings_.maxBlock : Duration::zero());
+  const bool abandoned =
+      extendsTransaction(kind) && (now - attempt_.startedAt >= limit || (state_ == State::Aborting && !mayStartLater));
   if (error.retriable() && !abandoned) {
     attempt_.lastFailure = error;
     const auto backoff = error.code() == ErrorCode::ConcurrentTransactions

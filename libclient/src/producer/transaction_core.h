@@ -92,7 +92,7 @@ struct TransactionResponse {
 /// type.
 struct SendPermit {
   Error dropWith = {};             ///< if set, fail the batches with this error
-  ProducerIdentity identity = {};  ///< if invalid, wait
+  ProducerIdentity identity = {};  ///< if invalid, wait; if valid beside `dropWith`, finish the batches that were sent
   bool v2 = false;
   std::uint64_t transaction = 0;  ///< counts from 1
 };

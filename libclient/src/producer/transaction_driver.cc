@@ -58,6 +58,7 @@ Error TransactionDriver::call(TransactionCall call, std::shared_ptr<const GroupO
 }
 
 std::optional<Error> TransactionDriver::beginCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets) {
+  if (offsets != nullptr && offsets->offsets.empty()) return Error();  // as in Java, in any state
   const MutexLock lock(mutex_);
   if (inCall_)
     return Error(ErrorCode::IllegalState,
@@ -90,6 +91,11 @@ void TransactionDriver::beginClose() {
 bool TransactionDriver::inTransaction() const {
   const MutexLock lock(mutex_);
   return core_.inTransaction();
+}
+
+bool TransactionDriver::isCommitting() const {
+  const MutexLock lock(mutex_);
+  return core_.state() == TransactionState::Committing;
 }
 
 void TransactionDriver::close(TimePoint deadline) {

@@ -39,6 +39,7 @@ class TransactionDriver {
   [[nodiscard]] Error endCall(TransactionCall call);
   void beginClose();
   [[nodiscard]] bool inTransaction() const;
+  [[nodiscard]] bool isCommitting() const KLAMM_EXCLUDES(mutex_);
 
   /// Sends the next request, if any. Returns when to call it again.
   [[nodiscard]] TimePoint drive();

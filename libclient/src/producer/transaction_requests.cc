@@ -33,7 +33,7 @@ class PartitionResults {
   void add(std::string_view topic, std::int32_t partition, ErrorCode code) {
     ++count_;
     if (severity(code) > severity(worst_.code()))
-      worst_ = client::errorAbout(code, fmt::format("{}-{}", topic, partition));
+      worst_ = client::withTopic(client::errorAbout(code, fmt::format("{}-{}", topic, partition)), topic);
   }
   [[nodiscard]] Error worst(std::size_t expected) const {
     return !worst_ && count_ < expected ? unusable("a partition is missing") : worst_;

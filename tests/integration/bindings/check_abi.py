@@ -95,6 +95,13 @@ def mistakes(facts):
             yield f"klamm_errors.h needs KLAMM_{name} = {code}, as in errors.def"
 
 
+def coming_node():
+    """The project keeps the version of its last release until the next one is made."""
+    major, minor = re.search(r"project\(klamm VERSION (\d+)\.(\d+)", (ROOT / "CMakeLists.txt").read_text()).groups()
+    is_released = f"\n## {major}.{minor}.0 - " in (ROOT / "CHANGELOG.md").read_text()
+    return f"KLAMM_{major}.{int(minor) + is_released}"
+
+
 def breaks(recorded, facts):
     for name, value in recorded.items():
         if facts.get(name) != value:
@@ -104,7 +111,7 @@ def breaks(recorded, facts):
         struct = name.split(".")[0]
         if any(old.startswith(f"{struct}.") for old in fields) and f"{struct}.struct_size" not in fields:
             yield f"{struct} cannot grow, because it has no struct_size"
-    node = "KLAMM_" + re.search(r"project\(klamm VERSION (\d+\.\d+)", (ROOT / "CMakeLists.txt").read_text())[1]
+    node = coming_node()
     for name in sorted(named("symbol", facts) - named("symbol", recorded)):
         if facts[f"symbol {name}"] != node:
             yield f"{name} is new, so it belongs in the node {node} of klamm.map"

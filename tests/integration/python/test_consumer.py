@@ -160,3 +160,27 @@ def test_the_transform_loop_reads_no_positions_after_an_empty_poll(kafka, member
             with pytest.raises(ZeroDivisionError):  # the polls before the reset's commit are empty
                 klamm.consume_transform_produce(consumer, producer, lambda record: 1 / 0)
             assert len(reads) == 1
+
+
+def test_errors_name_the_partitions_and_topics_to_recover(member):
+    with klamm.Consumer(member | {"auto.offset.reset": "none", "enable.auto.commit": False}) as consumer:
+        consumer.assign([T0])
+        for offset, position, divergent in (None, None, []), (99, 99, []), (klamm.OffsetAndMetadata(98, "", 0), 98, [10]):
+            if offset:
+                consumer.seek(T0, offset)
+            with pytest.raises(errors.InvalidOffsetError) as raised:
+                consumer.poll()
+            assert raised.value.partitions == {T0: position}
+            assert [one.offset for one in raised.value.divergent_offsets.values()] == divergent
+        with pytest.raises(errors.InvalidTopicError) as raised:
+            consumer.end_offsets([("a b", 0)])
+        assert raised.value.invalid_topics == {"a b"}
+
+
+def test_a_loop_that_commits_each_record_runs_the_callbacks(member):
+    results = []
+    with klamm.Consumer(member | {"enable.auto.commit": False}, ["t"]) as consumer:
+        for record in itertools.islice(consumer, 6):
+            consumer.committed([T0])  # waits for the last commit
+            consumer.commit_async(on_commit=lambda _, error: results.append(error))
+            assert len(results) >= record.offset - 1

@@ -1,6 +1,7 @@
 // Regression tests for client bugs on multi-broker clusters. Each replays the triggering events in virtual time.
 
 #include <gtest/gtest.h>
+#include <klamm/admin.h>
 #include <klamm/consumer.h>
 #include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
@@ -15,6 +16,7 @@
 #include <utility>
 #include <vector>
 
+#include "protocol/01_fetch.h"
 #include "sim/clients/fake_broker/cluster.h"
 #include "sim/core/world.h"
 
@@ -808,7 +810,7 @@ TEST_F(ClientCases, AMemberKeepsItsIdAndPartitionsAfterAnUnexpectedError) {
     for (const protocol::ApiKey api : {Heartbeat, JoinGroup, SyncGroup, FindCoordinator}) {
       SCOPED_TRACE(protocol::apiInfo(api).name);
       errors_ = 0;
-      cluster_->denials[api] = ErrorCode::UnknownServerError;
+      cluster_->denials[api] = api == JoinGroup ? ErrorCode::IllegalGeneration : ErrorCode::UnknownServerError;
       if (api == JoinGroup || api == SyncGroup) consumer.enforceRebalance();
       if (api == FindCoordinator) cluster_->moveCoordinator();
       const std::uint64_t before = requests();
@@ -865,6 +867,198 @@ TEST_F(ClientCases, NoHandlerStartsAfterTheMachineHasSleptUntilAHeartbeatSucceed
       world_.in(4s, [&] { cluster_->broker(1).link().heal(); });
     });
     EXPECT_GE(starts.at(1) - starts.at(0), 4s);
+  });
+}
+
+TEST_F(ClientCases, ASendOutlastsAnUnexpectedErrorInItsTopicsMetadata) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    cluster_->denials[protocol::ApiKey::Metadata] = ErrorCode::InvalidReplicationFactor;
+    world_.in(1s, [&] { cluster_->denials.clear(); });
+    TextProducer producer(config());
+    Error error;
+    EXPECT_LT(deliver(producer, "t", error), 3);
+    EXPECT_FALSE(error) << error;
+  });
+}
+
+TEST_F(ClientCases, CloseFailsASendThatWaitsForMemory) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"buffer.memory", "1000"}, {"batch.size", "1000"}}));
+    Error error;
+    deliver(producer, "t", error);
+    cluster_->freeze(1);
+    world_.in(10s, [&] { cluster_->thaw(1); });
+    world_.start("closer", [&] {
+      world_.sleep(1s);
+      producer.close();
+    });
+    const TimePoint began = world_.now();
+    producer.send({.topic = "t", .value = std::string(700, 'x')}, nullptr);
+    producer.send({.topic = "t", .value = std::string(700, 'x')}, [&](const auto&, const Error& why) { error = why; });
+    EXPECT_LT(world_.now() - began, 2s);
+    EXPECT_EQ(error.code(), ErrorCode::Closed);
+    world_.sleep(20s);
+  });
+}
+
+TEST_F(ClientCases, CloseWaitsForACommitThatOutlastsTheRequestTimeout) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(
+        config({{"transactional.id", "x"}, {"request.timeout.ms", "1000"}, {"max.block.ms", "2000"}}));
+    producer.initTransactions();
+    producer.beginTransaction();
+    Error error;
+    deliver(producer, "t", error);
+    cluster_->freeze(1);
+    world_.in(10s, [&] { cluster_->thaw(1); });
+    const TimePoint began = world_.now();
+    EXPECT_THROW(producer.commitTransaction(), TimeoutException);
+    producer.close();
+    EXPECT_TRUE(world_.now() - began >= 10s && world_.now() - began < 15s);
+  });
+}
+
+TEST_F(ClientCases, AnOffsetLookupReportsADeniedTopicOrAFailedHandshakeAtOnce) {
+  start();
+  play([&] {
+    cluster_->denials[protocol::ApiKey::Metadata] = ErrorCode::TopicAuthorizationFailed;
+    try {
+      ADD_FAILURE() << TextConsumer(config()).endOffsets({{"a", 0}, {"b", 0}}).size();
+    } catch (const KafkaException& e) {
+      EXPECT_EQ(TopicAuthorizationException(e.error()).unauthorizedTopics(), (std::set<std::string>{"a", "b"}));
+    }
+    cluster_->failHandshakes(ErrorCode::TlsFailed);
+    EXPECT_THROW((void)TextConsumer(config()).endOffsets({{"a", 0}}), SslAuthenticationException);
+  });
+}
+
+TEST_F(ClientCases, APatternJoinsWithoutAMatchAndUsesNoOldMetadata) {
+  start();
+  cluster_->createTopic("other", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"group.id", "g"}}));
+    consumer.subscribePattern("t.*");
+    readFor(consumer, 10s);
+    EXPECT_NE(consumer.groupMetadata().memberId, "");
+    cluster_->addPartitions("other", 2);
+    cluster_->createTopic("u", 1);
+    fill("u");
+    EXPECT_EQ(consumer.partitionsFor("other").size(), 3U);
+    consumer.subscribePattern("u.*");
+    EXPECT_EQ(readFor(consumer, 10s).size(), 1U);
+  });
+}
+
+TEST_F(ClientCases, EveryCommitRunsTheCallbacksOfEarlierOnes) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    int callbacks = 0;
+    TextConsumer consumer(config({{"group.id", "g"}}));
+    const OffsetMap offsets{{{"t", 0}, {0}}};
+    const auto commit = [&] { consumer.commitAsync(offsets, [&](const auto&, const Error&) { ++callbacks; }); };
+    commit();
+    consumer.commitSync(OffsetMap());
+    EXPECT_EQ(callbacks, 1);
+    commit();
+    world_.sleep(1s);
+    commit();
+    EXPECT_EQ(callbacks, 2);
+    cluster_->denials[protocol::ApiKey::OffsetCommit] = ErrorCode::GroupAuthorizationFailed;
+    EXPECT_THROW(consumer.commitSync(offsets), GroupAuthorizationException);
+    EXPECT_EQ(callbacks, 3);
+  });
+}
+
+TEST_F(ClientCases, LookupsAndTheLastCommitBackOffAndCloseEndsAfterTheRequestTimeout) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(config({{"group.id", "g"}, {"request.timeout.ms", "5000"}}));
+    cluster_->denials[protocol::ApiKey::Metadata] = ErrorCode::LeaderNotAvailable;
+    EXPECT_THROW((void)consumer.partitionsFor("t", 5s), TimeoutException);
+    EXPECT_LT(requests(), 20U);
+    cluster_->denials = {{protocol::ApiKey::OffsetCommit, ErrorCode::CoordinatorLoadInProgress}};
+    consumer.assign({{"t", 0}});
+    (void)consumer.position({"t", 0});
+    const std::uint64_t before = requests();
+    const TimePoint began = world_.now();
+    consumer.close(1min);
+    EXPECT_LT(world_.now() - began, 6s);
+    EXPECT_LT(requests() - before, 15U);
+  });
+}
+
+TEST_F(ClientCases, CloseWaitsForTheListenersCommitAndEndsASessionWhoseFetchIsHeld) {
+  struct Committer final : RebalanceListener {
+    void onPartitionsAssigned(const TopicPartitions&) override {}
+    void onPartitionsRevoked(const TopicPartitions&) override {
+      consumer->commitAsync([this](const auto&, const Error& error) { result = error; });
+    }
+    TextConsumer* consumer = nullptr;
+    Error result = ErrorCode::IllegalState;
+  };
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  int closedSessions = 0;
+  play([&] {
+    TextConsumer consumer(config({{"group.id", "g"}, {"enable.auto.commit", "false"}}));
+    const auto listener = std::make_shared<Committer>();
+    listener->consumer = &consumer;
+    consumer.subscribe({"t"}, listener);
+    readFor(consumer, 10s);
+    cluster_->onRequest = [&](const Request& request) {
+      if (request.api() == protocol::ApiKey::Fetch && request.body<protocol::FetchRequest>()->sessionEpoch == -1)
+        ++closedSessions;
+    };
+    cluster_->broker(1).link().cut();
+    world_.in(2s, [&] { cluster_->broker(1).link().heal(); });
+    consumer.close({.groupMembershipOperation = GroupMembershipOperation::RemainInGroup});
+    EXPECT_FALSE(listener->result) << listener->result;
+    EXPECT_EQ(closedSessions, 1);
+  });
+}
+
+TEST_F(ClientCases, AConsumerThatDoesNotSubscribeNeedsNoValidGroupSettings) {
+  start();
+  play([&] {
+    EXPECT_NO_THROW(TextConsumer(config({{"session.timeout.ms", "1000"}})));
+    std::optional<TextConsumer> consumer;
+    ASSERT_NO_THROW(consumer.emplace(config({{"group.id", "g"}, {"partition.assignment.strategy", ""}})));
+    EXPECT_THROW(consumer->subscribe({"t"}), IllegalStateException);
+  });
+}
+
+TEST_F(ClientCases, AnAdminOutlivesItsBootstrapBrokerAndHasAnIdOfItsOwn) {
+  start();
+  play([&] {
+    const std::string all = cluster_->bootstrap();
+    Admin admin(config({{"bootstrap.servers", all.substr(0, all.find(','))}}));
+    EXPECT_NE(admin.metrics().front().tags, Admin(config()).metrics().front().tags);
+    world_.sleep(1s);
+    cluster_->crash(1);
+    auto topics = admin.listTopics();
+    world_.sleep(2min);
+    EXPECT_NO_THROW(topics.get());
+  });
+}
+
+TEST_F(ClientCases, WithAcksZeroACloseInACallbackLeavesTheLastRequestToTheNextClose) {
+  start({.brokers = 1});
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"acks", "0"}}));
+    producer.send({.topic = "t"}, [&](const auto&, const Error&) { producer.close(); });
+    world_.sleep(1s);
+    const std::uint64_t before = requests();
+    producer.close();
+    EXPECT_EQ(requests(), before + 1);
   });
 }
 

@@ -18,7 +18,10 @@ using klamm::test::VirtualLoop;
 
 class FakeClient final : public client::Client {
  public:
-  explicit FakeClient(bool toControllers = false) { settings_.toControllers = toControllers; }
+  explicit FakeClient(bool toControllers = false, std::int32_t retries = INT32_MAX) {
+    settings_.toControllers = toControllers;
+    settings_.retries = retries;
+  }
   [[nodiscard]] const client::ClientSettings& settings() const override { return settings_; }
   [[nodiscard]] const Log& log() const override { return log_; }
   [[nodiscard]] VirtualLoop& loop() override { return loop_; }
@@ -47,8 +50,8 @@ class FakeClient final : public client::Client {
 class NetworkAdminTest : public ::testing::Test {
  protected:
   NetworkAdminTest() { connect(false); }
-  void connect(bool toControllers) {
-    auto client = std::make_unique<FakeClient>(toControllers);
+  void connect(bool toControllers, std::int32_t retries = INT32_MAX) {
+    auto client = std::make_unique<FakeClient>(toControllers, retries);
     client_ = client.get();
     admin_.emplace(std::move(client), std::chrono::seconds(60));
   }

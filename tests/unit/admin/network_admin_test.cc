@@ -401,7 +401,7 @@ TEST_F(NetworkAdminTest, DescribesClassicGroupAfterCoordinatorMoves) {
   protocol::ConsumerGroupDescribeResponse notHere;
   notHere.groups.emplace_back().errorCode = ErrorCode::GroupIdNotFound;
   network().take<protocol::ConsumerGroupDescribeRequest>().respond(notHere);
-  run();
+  giveCoordinator(1);
   protocol::DescribeGroupsResponse moved;
   moved.groups.emplace_back().errorCode = ErrorCode::NotCoordinator;
   network().take<protocol::DescribeGroupsRequest>().respond(moved);
@@ -440,7 +440,7 @@ TEST_F(NetworkAdminTest, RemovesAllMembersByInstanceIdOrMemberIdWithAShortenedRe
   protocol::ConsumerGroupDescribeResponse described;
   described.groups.emplace_back().members = {{.memberId = "m1"}, {.memberId = "m2", .instanceId = "static"}};
   network().take<protocol::ConsumerGroupDescribeRequest>().respond(described);
-  run();
+  giveCoordinator(1);
   network().take<protocol::LeaveGroupRequest>().respond({.errorCode = ErrorCode::NotCoordinator});
   client_->loop().advance(Millis(130));
   giveCoordinator(2);
@@ -545,6 +545,69 @@ TEST_F(NetworkAdminTest, ListOffsetsQueriesLeadersAndFollowsLeaderChange) {
   third.respond(offset(1, ErrorCode::None, 7));
   EXPECT_EQ(result.at({"t", 0}).value.offset, 42);
   EXPECT_EQ(result.at({"t", 1}).value.offset, 7);
+}
+
+TEST_F(NetworkAdminTest, EachCallLooksUpItsCoordinatorAndOmitsDeniedTopics) {
+  for (const client::NodeId coordinator : {1, 2}) {
+    Outcomes<std::string, OffsetMap> result;
+    admin_->listConsumerGroupOffsets({{"g", std::nullopt}}, {}, [&](auto outcomes) { result = std::move(outcomes); });
+    giveCoordinator(coordinator);
+    protocol::OffsetFetchResponse response;
+    response.groups.emplace_back().topics = {
+        {.name = "a", .partitions = {{.errorCode = ErrorCode::TopicAuthorizationFailed}}},
+        {.name = "b", .partitions = {{.committedOffset = 1}}}};
+    auto request = network().take<protocol::OffsetFetchRequest>();
+    EXPECT_EQ(request.node, coordinator);
+    request.respond(response);
+    EXPECT_EQ(result.at("g").value.size(), 1U);
+  }
+}
+
+TEST_F(NetworkAdminTest, AlteringOffsetsIsRetriedWhileTheGroupRebalances) {
+  const auto result = std::make_shared<std::string>();
+  admin_->alterConsumerGroupOffsets("g", {{{"t", 0}, {1}}}, {},
+                                    [result](auto all) { *result = shown(all.at({"t", 0})); });
+  for (const ErrorCode code : {ErrorCode::RebalanceInProgress, ErrorCode::None}) {
+    giveCoordinator(1);
+    network().take<protocol::OffsetCommitRequest>().respond(
+        {.topics = {{.name = "t", .partitions = {{.errorCode = code}}}}});
+    client_->loop().advance(Millis(130));
+  }
+  EXPECT_EQ(*result, "ok");
+}
+
+TEST_F(NetworkAdminTest, ASilentLeaderDelaysNoRetryAtAnotherAndRetriesAreCounted) {
+  connect(false, /*retries=*/1);
+  admin_->listOffsets({{{"t", 0}, {}}, {{"t", 1}, {}}}, {}, [](auto) {});
+  const protocol::MetadataResponse leaders{
+      .topics = {
+          {.name = "t", .partitions = {{.partitionIndex = 0, .leaderId = 2}, {.partitionIndex = 1, .leaderId = 1}}}}};
+  const protocol::ListOffsetsResponse refusal{
+      .topics = {{.name = "t", .partitions = {{.errorCode = ErrorCode::OffsetNotAvailable}}}}};
+  network().take<protocol::MetadataRequest>().respond(leaders);
+  const auto silent = network().take<protocol::ListOffsetsRequest>();
+  network().take<protocol::ListOffsetsRequest>().respond(refusal);
+  client_->loop().advance(Millis(130));
+  network().take<protocol::MetadataRequest>().respond(leaders);
+  network().take<protocol::ListOffsetsRequest>().respond(refusal);
+  client_->loop().advance(Millis(1000));
+  EXPECT_TRUE(network().pending().empty());
+}
+
+TEST_F(NetworkAdminTest, AnUnsentOrThrottledAttemptUsesNoRetry) {
+  connect(false, /*retries=*/0);
+  const auto error = std::make_shared<Error>();
+  admin_->createTopics({{.name = "a"}}, {.timeout = Millis(1100)}, [error](auto all) { *error = all.at("a").error; });
+  giveMetadata();
+  network().disconnect(2, client::Channel::General, ErrorCode::NetworkException);
+  auto throttled = created("a", ErrorCode::ThrottlingQuotaExceeded);
+  for (const int time : {700, 200}) {
+    client_->loop().advance(Millis(500));
+    giveMetadata();
+    throttled.throttleTimeMs = time;
+    network().take<protocol::CreateTopicsRequest>().respond(throttled);
+  }
+  EXPECT_EQ(ThrottlingQuotaExceededException(*error).throttleTimeMs(), 200);
 }
 
 }  // namespace

@@ -204,5 +204,18 @@ TEST_F(NetworkAdminTest, BootstrapControllersServeOnlySupportedCalls) {
   EXPECT_EQ(topics, "UNSUPPORTED_ENDPOINT_TYPE");
 }
 
+TEST_F(NetworkAdminTest, AVoterChangeLooksForTheNewControllerAndReportsADenial) {
+  connect(true);
+  const auto result = std::make_shared<std::string>();
+  admin_->removeRaftVoter(5, "JEXY6aqzQY-32P5TStzaFg", {}, [result](auto outcome) { *result = shown(outcome); });
+  run();
+  network().take<protocol::DescribeClusterRequest>().respond(
+      {.controllerId = 1, .brokers = {{.brokerId = 1, .host = "h", .port = 1}}});
+  network().take<protocol::RemoveRaftVoterRequest>().respond({.errorCode = ErrorCode::NotLeaderOrFollower});
+  client_->loop().advance(Millis(130));
+  network().take<protocol::DescribeClusterRequest>().respond({.errorCode = ErrorCode::ClusterAuthorizationFailed});
+  EXPECT_EQ(*result, "CLUSTER_AUTHORIZATION_FAILED");
+}
+
 }  // namespace
 }  // namespace klamm::admin

@@ -45,6 +45,7 @@ TEST_F(AdminTransactionsTest, FencingFollowsTheCoordinatorAndWaitsForTheAbort) {
   respondOn<protocol::InitProducerIdRequest>(1, {.errorCode = ErrorCode::NotCoordinator});
   giveCoordinator(2);
   respondOn<protocol::InitProducerIdRequest>(2, {.errorCode = ErrorCode::ConcurrentTransactions});
+  giveCoordinator(2);
   respondOn<protocol::InitProducerIdRequest>(2, {.producerId = 7});
   EXPECT_EQ(result_, "ok");
 }

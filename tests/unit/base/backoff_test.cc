@@ -17,7 +17,7 @@ TEST(Backoff, DoublesUpToItsLimitAndHas20PercentJitter) {
                             backoff.after(static_cast<std::uint32_t>(failures), *random))
                             .count();
       EXPECT_GE(wait, expected * 800);
-      EXPECT_LE(wait, expected * 1200);
+      EXPECT_LE(wait, std::min(expected * 1200, 1'000'000));
     }
   }
 }

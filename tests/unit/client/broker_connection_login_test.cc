@@ -130,5 +130,27 @@ TEST_F(Login, IsRenewedAfterTheMachineHasSlept) {
   onlyRequest(connection, ApiKey::SaslHandshake);
 }
 
+TEST_F(Login, TheBrokerConfirmsItsIdentityAfterwards) {
+  client_->setClusterId("c");
+  send(1, "a");
+  FakeConnection& connection = logIn();
+  const auto check = onlyRequest(connection, ApiKey::ApiVersions);
+  ASSERT_FALSE(HasFailure());
+  EXPECT_EQ(identityIn(check), "c 1");
+  connection.respond(check, versionsOf({{3, 0, 13}, {17, 0, 1}, {36, 0, 2}}));
+  connection.respond(onlyRequest(connection, ApiKey::Metadata), MetadataResponse());
+  loop_.advance(10s);
+  send(1, "b");
+  finishLogin(connection, {});
+  onlyRequest(connection, ApiKey::Metadata);
+}
+
+TEST_F(Login, TheSetupTimeoutCoversTheVersions) {
+  send(1, "a");
+  transport_.last().open();
+  loop_.advance(13s);
+  EXPECT_EQ(ended_, Ended{"a NETWORK_EXCEPTION"});
+}
+
 }  // namespace
 }  // namespace klamm::client

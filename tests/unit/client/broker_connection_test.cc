@@ -218,10 +218,15 @@ TEST_F(NetworkClientTest, TriesNextResolvedAddressAfterFailure) {
   send(1, "b");
   loop_.advance(std::chrono::seconds(2));
   FakeConnection& good = negotiate();
+  good.respond(good.takeRequest(), MetadataResponse());
   good.drop(ErrorCode::NetworkException);
   send(1, "c");
   loop_.advance(std::chrono::seconds(2));
   EXPECT_EQ(transport_.lastOptions.firstAddress, 0U) << "should keep using an address that worked";
+  negotiate().drop(ErrorCode::NetworkException);
+  send(1, "d");
+  loop_.advance(std::chrono::seconds(2));
+  EXPECT_EQ(transport_.lastOptions.firstAddress, 1U) << "the last one answered only ApiVersions";
 }
 
 TEST_F(NetworkClientTest, BacksOffBeforeReconnecting) {

@@ -117,8 +117,8 @@ TEST_F(Checked, ReportsAllProblemsInOneError) {
               {"'a:b'", "batch.size=${env:KLAMM_TEST_UNSET} is invalid", "message.timeout.ms", "partitioner=crc",
                "acks must be all", "PLAIN needs a user name", "ssl.ca.location: cannot read /no/ca.pem"});
   Error error;
-  EXPECT_FALSE(detail::makeConsumerBackend({{"enable.auto.commit", true}, {"session.timeout.ms", 1}}, error));
-  expectLines(error.context(), {"bootstrap.servers is missing", "enable.auto.commit", "heartbeat.interval.ms"});
+  EXPECT_FALSE(detail::makeConsumerBackend({{"group.id", ""}, {"session.timeout.ms", 1}}, error));
+  expectLines(error.context(), {"bootstrap.servers is missing", "group.id is empty", "heartbeat.interval.ms"});
 }
 
 TEST_F(Checked, NeverPrintsAnExpandedValue) {

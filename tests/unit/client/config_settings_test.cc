@@ -367,5 +367,10 @@ TEST(Wiring, MaximumDurationMeansNoLimit) {
   EXPECT_EQ(after(TimePoint(), Millis::min()), TimePoint(-kNoLimit));
 }
 
+TEST(ClientSettings, AnAdminsDefaultTimeoutIsAtLeastItsRequestTimeout) {
+  const Config config{{"bootstrap.servers", "a:1"}, {"request.timeout.ms", "70000"}};
+  EXPECT_EQ(client::clientSettings(config, ClientKind::Admin, "").value().apiTimeout, Millis(70'000));
+}
+
 }  // namespace
 }  // namespace klamm

@@ -401,7 +401,7 @@ class CoordinatorDriverTest : public ::testing::Test {
 
 using Results = std::vector<std::string>;
 
-TEST_F(CoordinatorDriverTest, SharesOneLookupBetweenCallersAndCachesResult) {
+TEST_F(CoordinatorDriverTest, SharesOneLookupBetweenCallersAndRemembersTheResult) {
   find("g");
   find("g");
   auto request = network_.take<FindCoordinatorRequest>();
@@ -410,11 +410,10 @@ TEST_F(CoordinatorDriverTest, SharesOneLookupBetweenCallersAndCachesResult) {
   request.respond(at(3));
   EXPECT_EQ(results_, (Results{"3", "3"}));
   EXPECT_EQ(network_.nodes().at(3).host, "host");
-  find("g");
-  EXPECT_EQ(results_.size(), 3U);
   finder_.markUnknown(CoordinatorType::Group, "g", 2);  // ignored, because node 2 is not the coordinator
   EXPECT_EQ(finder_.known(CoordinatorType::Group, "g"), 3);
   finder_.markUnknown(CoordinatorType::Group, "g", 3);
+  EXPECT_FALSE(finder_.known(CoordinatorType::Group, "g"));
   find("g");
   network_.take<FindCoordinatorRequest>().respond(at(4));
   EXPECT_EQ(results_.back(), "4");
@@ -468,6 +467,50 @@ TEST_F(CoordinatorDriverTest, GivesUpOnPermanentErrors) {
   finder_.shutDown();
   find("g");
   EXPECT_EQ(results_.back(), "CLOSED");
+}
+
+TEST_F(MetadataCoreTest, TheBackoffGrowsUntilALeaderChanges) {
+  const auto waitAfter = [&](std::int32_t epoch) {
+    MetadataResponse response = clusterOf({1});
+    addTopic(response, "t", kIdA, {{1, epoch}});
+    EXPECT_TRUE(poll());
+    respond(response);
+    core_.requestUpdate();
+    const TimePoint before = std::exchange(now_, core_.nextAttempt());
+    return now_ - before;
+  };
+  core_.touch("t", now_);
+  for (int i = 0; i < 6; ++i) waitAfter(1);
+  EXPECT_GE(waitAfter(1), Millis(800));
+  EXPECT_LE(waitAfter(2), Millis(120));
+}
+
+TEST_F(MetadataCoreTest, ALeaderThatIsNotListedIsNoLeader) {
+  MetadataResponse response = clusterOf({1});
+  addTopic(response, "t", kIdA, {{2, 0}});
+  know(response);
+  EXPECT_EQ(core_.snapshot()->partition("t", 0)->leader, -1);
+}
+
+TEST_F(MetadataCoreTest, TheRebootstrapTriggerCountsFromTheRequest) {
+  core_.requestUpdate();
+  ASSERT_TRUE(poll());
+  EXPECT_EQ(core_.onFailure(now_ + settings_.rebootstrapTrigger, *random_), MetadataCore::Outcome::Rebootstrap);
+}
+
+TEST_F(MetadataDriverTest, AHintThatIsIgnoredChangesNoAddress) {
+  metadata_.applyHints({{"unknown", 0, 1, 1}}, {{1, "old", 1}});
+  EXPECT_FALSE(network_.node(1));
+}
+
+TEST_F(MetadataCoreTest, AcceptsALowerEpochOnceAfterARebootstrap) {
+  for (const auto& [epoch, expected] : {std::pair(7, 7), std::pair(2, 2), std::pair(1, 2)}) {
+    if (epoch == 2) core_.forgetEpochs();
+    MetadataResponse response = clusterOf({1});
+    addTopic(response, "t", kIdA, {{1, epoch}});
+    know(response);
+    EXPECT_EQ(core_.snapshot()->partition("t", 0)->leaderEpoch, expected);
+  }
 }
 
 }  // namespace

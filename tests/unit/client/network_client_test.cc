@@ -368,5 +368,54 @@ TEST_F(NetworkClientTest, ACallForAnyNodeLeavesOneThatThrottlesOnceAnotherIsRead
   EXPECT_EQ(spare.unread(), 1U);
 }
 
+TEST_F(NodeHealthTest, OnlyTheLossOfAllConnectionsCountsAsARebootstrap) {
+  int rebootstraps = 0;
+  client_->onRebootstrap([&] { ++rebootstraps; });
+  general_->drop(ErrorCode::NetworkException);
+  send(1, "refused");
+  loop_.advance(Millis(100));
+  transport_.last().drop(ErrorCode::NetworkException);
+  for (const int expected : {0, 1}) {
+    if (expected == 1) fetch_->drop(ErrorCode::NetworkException);
+    client_->retain({{.id = 1, .host = "one", .port = 1}});
+    send(kAnyNode, "any");
+    EXPECT_EQ(rebootstraps, expected);
+  }
+}
+
+TEST_F(NetworkClientTest, ARequestThatOutlastsTheIdleTimeCausesNoBusyLoop) {
+  settings_.connectionsMaxIdle = Millis(1000);
+  send(1, "a");
+  negotiate();
+  loop_.advance(Millis(1100));
+  EXPECT_GT(loop_.nextTimer() - loop_.now(), Millis(10));
+}
+
+TEST_F(NetworkClientTest, ACallForAnyNodeTakesTheFirstConnectionThatIsReady) {
+  send(1, "frozen");
+  send(kAnyNode, "any");
+  client_->connect(2, Channel::General);
+  loop_.runPosted();
+  EXPECT_EQ(negotiate().unread(), 1U);
+}
+
+TEST_F(NetworkClientTest, ACallForAnyNodePrefersANodeThatServesFetches) {
+  for (NodeId id = 3; id < 50; ++id) client_->learn({{.id = id, .host = "other", .port = id}});
+  client_->connect(2, Channel::Fetch);
+  loop_.runPosted();
+  negotiate();
+  send(kAnyNode, "any");
+  EXPECT_EQ(transport_.last().to, (net::Endpoint{"two", 2}));
+}
+
+TEST_F(NodeHealthTest, ACoordinatorKeepsAnAddressThatTheMetadataDoesNotList) {
+  client_->learnCoordinator({.id = 1, .host = "alias", .port = 1});
+  FakeConnection& coordinator = open(Channel::Coordinator);
+  EXPECT_EQ(coordinator.to, (net::Endpoint{"alias", 1}));
+  client_->learn({{.id = 1, .host = "one", .port = 1}});
+  loop_.runPosted();
+  EXPECT_FALSE(coordinator.isClosed() || general_->isClosed());
+}
+
 }  // namespace
 }  // namespace klamm::client

@@ -60,6 +60,7 @@ TEST(Reaction, DependsOnApiAsInJava) {
       {ApiKey::Produce, ErrorCode::MessageTooLarge, Reaction::Fail},
       {ApiKey::Fetch, ErrorCode::OffsetOutOfRange, Reaction::ResetOffset},
       {ApiKey::Fetch, ErrorCode::CorruptMessage, Reaction::Fail},
+      {ApiKey::Fetch, ErrorCode::UnsupportedCompressionType, Reaction::Fail},
       {ApiKey::Fetch, ErrorCode::UnknownLeaderEpoch, Reaction::RefreshMetadata},
       {ApiKey::Fetch, ErrorCode::OffsetNotAvailable, Reaction::RefreshMetadata},
       {ApiKey::ListOffsets, ErrorCode::UnsupportedForMessageFormat, Reaction::Accept},

@@ -265,7 +265,7 @@ TEST_F(ClassicMembershipTest, RediscoversCoordinatorAfterItMoves) {
   EXPECT_TRUE(actions.needsCoordinator);
   EXPECT_TRUE(takeEvents().empty()) << "the membership should not be affected";
   member_->coordinatorFound(now_);
-  now_ += 3s;
+  now_ += 100ms;
   (void)expect<HeartbeatRequest>();
 }
 
@@ -438,7 +438,6 @@ TEST_F(ClassicMembershipTest, AChangeDuringSyncGroupStartsAnotherRebalance) {
   for (const int partitions : {5, 0, 2})
     ASSERT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", partitions}}), now_); }), rejoins)
         << partitions;
-  ASSERT_EQ(eventsAfter([&] { member_->rebalance(""); }), rejoins);
   ASSERT_EQ(eventsAfter([&] { subscribe({"t", "u"}); }), rejoins);
   EXPECT_EQ(eventsAfter([&] { member_->clusterChanged(clusterOf({{"t", 2}, {"unrelated", 1}}), now_); }),
             std::vector{Kind::Assign});
@@ -513,6 +512,7 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
   release();
   (void)expect<JoinGroupRequest>();
   member_->onResponse(heartbeat, GroupResponse(HeartbeatResponse{.errorCode = ErrorCode::RebalanceInProgress}), now_);
+  member_->rebalance("");
   member_->commitRefused(ErrorCode::RebalanceInProgress, 1, now_);
   respond(joined("me", "other", 2));
   (void)expect<SyncGroupRequest>();
@@ -523,6 +523,16 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
 
 TEST(MembershipStates, MatchTheChart) {
   EXPECT_TRUE(klamm::test::chartMatches(ClassicMembership::kStates, "libclient/src/consumer/group/classic.h"));
+}
+
+TEST_F(ClassicMembershipTest, AHeartbeatOfAnEarlierMembershipFencesNobody) {
+  becomeStable();
+  now_ += 3s;
+  (void)expect<HeartbeatRequest>();
+  member_->leave("", GroupMembershipOperation::Default);
+  respondWithError<HeartbeatResponse>(ErrorCode::FencedInstanceId);
+  (void)poll();
+  EXPECT_TRUE(takeEvents().empty());
 }
 
 }  // namespace

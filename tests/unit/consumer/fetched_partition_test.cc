@@ -226,5 +226,12 @@ TEST(FetchedPartition, RejectsInvalidOffsets) {
   }
 }
 
+TEST(FetchedPartition, ABatchWithoutAnEpochInheritsNone) {
+  auto fetched =
+      FetchedPartition::arrive(source(), joined({makeBatch({}), makeBatch({.baseOffset = 1, .leaderEpoch = -1})}));
+  offsetsOf(*fetched);
+  EXPECT_EQ(fetched->epoch(), std::nullopt);
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -22,7 +22,8 @@ class FetcherTest : public ::testing::Test {
     auto topic = std::make_shared<client::TopicMetadata>();
     topic->name = "t";
     topic->id = Uuid{1, 2};
-    for (int i = 0; i < 4; ++i) topic->partitions.push_back({.partition = i, .leader = i % 2 + 1, .leaderEpoch = 3});
+    for (int i = 0; i < 4; ++i)
+      topic->partitions.push_back({.partition = i, .leader = i % 2 + 1, .leaderEpoch = 3, .replicas = {1, 2, 3}});
     cluster_.topics["t"] = topic;
     cluster_.nodes = {{1, {1, "one", 1, {}}}, {2, {2, "two", 2, {}}}, {3, {3, "three", 3, {}}}};
     settings_.partitionMaxBytes = 1000;

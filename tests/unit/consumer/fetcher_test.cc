@@ -507,5 +507,17 @@ TEST(PartitionPhases, MatchTheChart) {
       klamm::test::chartMatches(PartitionState::kPhases, "libclient/src/consumer/subscription/partition_state.h"));
 }
 
+TEST_F(FetcherTest, DoesNotFetchFromAPreferredReplicaThatWasReassigned) {
+  auto topic = std::make_shared<client::TopicMetadata>(*cluster_.topics["t"]);
+  topic->partitions[0].replicas = {1, 2};
+  cluster_.topics["t"] = topic;
+  assign({{"t", 0}});
+  (void)plan();
+  auto preferred = data(0);
+  preferred.preferredReadReplica = 3;
+  respond(1, {preferred});
+  EXPECT_TRUE(plan().empty());
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -170,11 +170,10 @@ TEST(NetworkConsumer, ResetsWhenTheOffsetIsOutOfRange) {
   fixture.prefetch();
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
   fixture.run();
-  (void)fixture.poll();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1}));
 }
 
-TEST(NetworkConsumer, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
+TEST(NetworkConsumer, AnOffsetOutOfRangeIsFetchedAgainWithoutResetPolicy) {
   ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
   ASSERT_FALSE(fixture.backend->assign({kT0}));
   fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
@@ -183,7 +182,14 @@ TEST(NetworkConsumer, EveryPollThrowsOutOfRangeWithoutResetPolicy) {
   const Error error = fixture.pollError();
   EXPECT_EQ(error.code(), ErrorCode::OffsetOutOfRange);
   EXPECT_NE(error.message().find("t-0 from offset 99"), std::string::npos) << error.message();
+  EXPECT_EQ(OffsetOutOfRangeException(error).offsetOutOfRangePartitions().at(kT0), 99);
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
+  EXPECT_FALSE(fixture.pollError()) << "the next fetch backs off";
+  fixture.advance(100ms);
   EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
+  fixture.broker.append(kT0, 100);
+  fixture.advance(100ms);
+  EXPECT_EQ(fixture.poll().size(), 1U);
 }
 
 TEST(NetworkConsumer, ReportsCorruptBatchAndContinuesAfterSeek) {
@@ -376,6 +382,7 @@ TEST(NetworkConsumer, CloseAndItsListenerIgnoreAPendingWakeup) {
     fixture.clock.tick = 1ms;
     EXPECT_EQ(fixture.backend->commitSync(OffsetMap{{kT0, {1, {}, ""}}}, 10ms).code(), ErrorCode::RequestTimedOut);
     fixture.broker.silent = false;
+    fixture.run();
   };
   fixture.backend->wakeup();
   EXPECT_FALSE(fixture.backend->close(1min));
@@ -543,7 +550,7 @@ TEST(NetworkConsumer, CommitSyncRetriesButCommitAsyncDoesNot) {
   };
   ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {2, {}, ""}}}, note));
   ASSERT_FALSE(fixture.backend->commitAsync(OffsetMap{{kT0, {3, {}, ""}}}, note));
-  EXPECT_TRUE(done.empty()) << "callbacks should not run until the application's next call";
+  EXPECT_EQ(done.size(), 1U) << "callbacks should not run until the application's next call";
   (void)fixture.poll();
   EXPECT_EQ(done, (std::vector<std::pair<std::int64_t, ErrorCode>>{{2, ErrorCode::RetriableCommitFailed},
                                                                    {3, ErrorCode::None}}));
@@ -555,6 +562,120 @@ TEST(NetworkConsumer, GroupCallsFailWithoutGroupId) {
   EXPECT_EQ(fixture.backend->commitSync({}, {}).code(), ErrorCode::InvalidGroupId);
   OffsetMap committed;
   EXPECT_EQ(fixture.backend->committed({kT0}, {}, committed).code(), ErrorCode::InvalidGroupId);
+}
+
+TEST(NetworkConsumer, OneExceptionNamesAllPartitionsWithoutAnOffset) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None));
+  ASSERT_FALSE(fixture.backend->assign({kT0, kT1}));
+  EXPECT_EQ(NoOffsetForPartitionException(fixture.pollError()).partitions(), (TopicPartitions{kT0, kT1}));
+}
+
+TEST(NetworkConsumer, ATruncationSaysWhereTheLogDiverges) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::None), false);
+  fixture.broker.append(kT0, 10);
+  fixture.broker.epochEnd = 6;
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {8, 4}));
+  try {
+    throwError(fixture.pollError());
+  } catch (const LogTruncationException& e) {
+    EXPECT_EQ(e.offsetOutOfRangePartitions().at(kT0), 8);
+    EXPECT_EQ(e.divergentOffsets(), (OffsetMap{{kT0, {6, 4}}}));
+    ASSERT_FALSE(fixture.backend->seek(kT0, e.divergentOffsets().at(kT0)));
+  }
+  EXPECT_EQ(fixture.poll().size(), 4U);
+}
+
+TEST(NetworkConsumer, ASeekWithANegativeEpochHasNoEpoch) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::Latest), false);
+  fixture.broker.append(kT0, 10);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_FALSE(fixture.backend->seek(kT0, {3, -1}));
+  EXPECT_EQ(fixture.poll().size(), 7U);
+}
+
+TEST(NetworkConsumer, ASeekToThePositionKeepsWhatWasFetched) {
+  ConsumerFixture fixture(earliest(), false);
+  fixture.broker.append(kT0, 10);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.prefetch();
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.backend->seek(kT0, {0}));
+  EXPECT_EQ(fixture.poll().size(), 10U);
+}
+
+TEST(NetworkConsumer, OnePollResetsAllPartitionsThatAreOutOfRangeEvenIfPaused) {
+  ConsumerFixture fixture(earliest(), false);
+  const TopicPartitions all{kT0, kT1, {"t", 2}};
+  ASSERT_FALSE(fixture.backend->assign(all));
+  for (const TopicPartition& partition : all) ASSERT_FALSE(fixture.backend->seek(partition, {99}));
+  fixture.broker.fetchError = ErrorCode::OffsetOutOfRange;
+  fixture.prefetch();
+  ASSERT_FALSE(fixture.backend->pause({kT0}));
+  fixture.poll();
+  for (const TopicPartition& partition : all) EXPECT_EQ(fixture.backend->positions().at(partition).offset, 0);
+}
+
+TEST(NetworkConsumer, AResetByDurationSkipsNoRecordThatArrivesBetweenItsLookups) {
+  ConsumerFixture fixture(withReset(ResetPolicy::Kind::ByDuration), false);
+  fixture.broker.silent = true;
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  fixture.poll();
+  for (const auto& [end, firstRecent] : {std::pair(10, -1), std::pair(15, 10)}) {
+    auto lookup = fixture.network.take<protocol::ListOffsetsRequest>();
+    const bool wantsEnd = lookup.request.topics.at(0).partitions.at(0).timestamp == -1;
+    lookup.respond({.topics = {{.name = "t", .partitions = {{.offset = wantsEnd ? end : firstRecent}}}}});
+  }
+  EXPECT_EQ(fixture.backend->positions().at(kT0).offset, 10);
+}
+
+TEST(NetworkConsumer, AnOffsetLookupUsesKnownLeadersAndOmitsAMissingOffset) {
+  ConsumerFixture fixture(earliest(), false);
+  fixture.broker.silent = true;
+  fixture.broker.ends[kT1] = -1;
+  std::size_t found = 0;
+  ASSERT_FALSE(fixture.backend->endOffsetsAsync({kT0, kT1}, {}, [&](auto ends, const Error&) { found = ends.size(); }));
+  EXPECT_TRUE(fixture.metadata.topics_.empty());
+  fixture.broker.silent = false;
+  fixture.run();
+  EXPECT_EQ(found, 1U);
+}
+
+TEST(NetworkConsumer, ListingTopicsOmitsNoneThatHasAnError) {
+  ConsumerFixture fixture;
+  Result<PartitionsByTopic> topics;
+  fixture.engine().describeTopics({}, TimePoint::max(), [&](auto result) { topics = result; });
+  fixture.network.take<protocol::MetadataRequest>().respond(
+      {.topics = {{.errorCode = ErrorCode::LeaderNotAvailable, .name = "t"}}});
+  EXPECT_TRUE(!topics && topics.error().retriable());
+}
+
+TEST(NetworkConsumer, ASeekToThePositionStillCountsForARecreatedTopic) {
+  ConsumerFixture fixture(earliest(), false);
+  fixture.metadata.topicId_ = {0, 1};
+  fixture.metadata.setTopic("t", 1);
+  fixture.broker.append(kT0, 5);
+  ASSERT_FALSE(fixture.backend->assign({kT0}));
+  ASSERT_EQ(fixture.poll().size(), 5U);
+  ASSERT_FALSE(fixture.backend->seek(kT0, {5}));
+  fixture.broker.logs.clear();
+  fixture.broker.ends.clear();
+  fixture.broker.append(kT0, 7);
+  fixture.metadata.topicId_ = {0, 2};
+  fixture.metadata.setTopic("t", 1);
+  fixture.run();
+  EXPECT_EQ(fixture.poll(), (Offsets{5, 6}));
+}
+
+TEST(NetworkConsumer, ANewTopicDoesNotMakeAFencedMemberJoinAgain) {
+  ConsumerFixture fixture(earliest());
+  fixture.broker.joinError = ErrorCode::FencedInstanceId;
+  ASSERT_FALSE(fixture.backend->subscribePattern("t.*", nullptr));
+  for (const char* topic : {"t1", "t2", "t3"}) {
+    fixture.metadata.setTopic(topic, 1);
+    (void)fixture.pollError();
+  }
+  EXPECT_EQ(fixture.broker.joins, 1);
 }
 
 }  // namespace

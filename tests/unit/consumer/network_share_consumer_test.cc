@@ -95,8 +95,8 @@ TEST_F(ShareConsumerTest, RejectsABatchWithAWrongChecksumAndReleasesATruncatedOn
   deliver(joined({makeBatch({}), bad, makeBatch({.baseOffset = 3}), makeBatch({.baseOffset = 4}).slice(0, 30)}),
           {{0, 4, 1}});
   for (const char* expected : {"0", "CORRUPT_MESSAGE", "3", "CORRUPT_MESSAGE", ""}) EXPECT_EQ(poll(), expected);
-  EXPECT_EQ(confirm(), "epoch 1, accept 0-0, reject 1-2");
-  EXPECT_EQ(confirm(), "epoch 2, accept 3-3, release 4-4");
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-0") << "the application had not heard of the damage yet";
+  EXPECT_EQ(confirm(), "epoch 2, reject 1-2, accept 3-3, release 4-4");
 }
 
 TEST_F(ShareConsumerTest, ABatchThatTheFetchSizeCutOffAfterAGapIsNoDamage) {
@@ -424,6 +424,26 @@ TEST_F(ShareConsumerTest, NeedsAGroupAndRefusesTheKeysOfConsumerGroups) {
 
 TEST_F(ShareConsumerTest, TheStatesOfARecordMatchTheChart) {
   EXPECT_TRUE(test::chartMatches(AcquiredPartition::kStates, "libclient/src/consumer/share/acquired_partition.h"));
+}
+
+TEST_F(ShareConsumerTest, WithARecordLimitABusyBrokerMissesItsTurn) {
+  start(Config().set("share.acquire.mode", "record_limit"));
+  assign({0, 1});
+  auto first = network.take<Fetch>();
+  auto slow = network.take<Fetch>();
+  first.respond({});
+  poll();
+  EXPECT_EQ(network.pending().size(), 1U);
+  slow.respond({});
+}
+
+TEST_F(ShareConsumerTest, ADeniedTopicCausesNoStormOfRefreshesAndExceptions) {
+  start();
+  assign({0});
+  const int before = metadata.updatesRequested;
+  metadata.setError("t", ErrorCode::TopicAuthorizationFailed);
+  EXPECT_EQ(poll(), "TOPIC_AUTHORIZATION_FAILED");
+  EXPECT_EQ(metadata.updatesRequested, before);
 }
 
 }  // namespace

@@ -257,5 +257,29 @@ TEST(Close, LogsFailedFinalAutoCommit) {
   EXPECT_NE(lines.find("the final positions were not committed"), std::string::npos) << lines;
 }
 
+TEST(CommitOrder, ALookupsBackoffDelaysNoCommit) {
+  ConsumerFixture fixture(byHand());
+  fixture.engine().lookUpCommitted({{kT1}, fixture.clock.now() + 1min, [](auto) {}});
+  fixture.network.take<protocol::OffsetFetchRequest>().respond({.errorCode = ErrorCode::UnstableOffsetCommit});
+  ASSERT_FALSE(fixture.backend->commitAsync(at(1), {}));
+  EXPECT_EQ(fixture.broker.commits.size(), 1U);
+}
+
+TEST(CommitOrder, ATimeoutOfZeroStillSendsTheCommit) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->commitSync(at(1), {}));
+  EXPECT_EQ(fixture.backend->commitSync(at(2), 0ms).code(), ErrorCode::RequestTimedOut);
+  EXPECT_EQ(fixture.broker.committed.at(kT0).offset, 2);
+}
+
+TEST(CommitOrder, AFencedMembersCommitsSaySo) {
+  ConsumerFixture fixture(byHand());
+  ASSERT_FALSE(fixture.backend->subscribe({"t"}, nullptr));
+  fixture.poll();
+  fixture.broker.commitErrors = {ErrorCode::FencedInstanceId};
+  ASSERT_FALSE(fixture.backend->commitAsync(at(1), {}));
+  EXPECT_EQ(fixture.backend->commitSync(at(2), {}).code(), ErrorCode::FencedInstanceId);
+}
+
 }  // namespace
 }  // namespace klamm::consumer

@@ -298,6 +298,7 @@ TEST(AssignedLayout, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown) {
   const AssignedLayout layout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/true);
   EXPECT_FALSE(layout.differsFrom(clusterWith({3, 1})));
   EXPECT_FALSE(layout.differsFrom(clusterWith({1, 2}, /*down=*/2)));
+  EXPECT_FALSE(AssignedLayout(clusterWith({1, 2}, /*down=*/2), {"t"}, true).differsFrom(clusterWith({1, 2})));
   EXPECT_TRUE(layout.differsFrom(clusterWith({2, 3})));
   EXPECT_FALSE(AssignedLayout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/false).differsFrom(clusterWith({2, 3})));
 }

@@ -252,6 +252,7 @@ TEST_F(ProducerApi, SendFailsAfterMaxBlockWhenMemoryIsExhausted) {
   for (int i = 0; i < 3; ++i)
     sent.push_back(producer.send({.topic = "t", .partition = 0, .value = std::string(700, 'x')}));
   EXPECT_THROW(sent[2].get(), BufferExhaustedException);
+  static_assert(std::is_base_of_v<TimeoutException, BufferExhaustedException>);
   producer.close(0ms);
 }
 
@@ -415,6 +416,25 @@ TEST(MakeProducer, InvalidConfigurationThrowsConfigException) {
   using Texts = Producer<std::string, std::string>;
   EXPECT_THROW(Texts{Config()}, ConfigException) << "should require bootstrap.servers";
   EXPECT_THROW(Texts({{"bootstrap.servers", "a:1"}, {"transactional.id", "x"}, {"acks", "1"}}), ConfigException);
+}
+
+TEST_F(ProducerApi, CloseInACallbackSendsNoFurtherRecord) {
+  settings.maxInFlight = 1;
+  settings.batchSize = 1000;
+  auto producer = start();
+  client->network().hold = true;
+  const ProducerRecord<std::string, std::string> record{.topic = "t", .partition = 0, .value = std::string(700, 'x')};
+  producer.send(record, [&](const auto&, const Error&) { producer.close(0ms); });
+  SendFuture second = producer.send(record);
+  client->network().respondToHeld();
+  EXPECT_THROW(second.get(), IllegalStateException);
+  EXPECT_EQ(client->network().requests, 1U);
+}
+
+TEST_F(ProducerApi, ANegativeTimeoutDoesNotClose) {
+  auto producer = start();
+  EXPECT_THROW(producer.close(-1ms), IllegalArgumentException);
+  EXPECT_NO_THROW(producer.send({.topic = "t"}, nullptr));
 }
 
 }  // namespace

@@ -478,5 +478,21 @@ TEST_F(IdempotentSender, RejectsNegativeProducerId) {
   EXPECT_EQ(next().producerId, 1);
 }
 
+TEST_F(IdempotentSender, ARenumberedBatchCanBumpTheEpochAgain) {
+  startIdempotent();
+  send("b");
+  send("c");
+  Taken b = take(), c = take();
+  refuse(std::move(b), ErrorCode::OutOfOrderSequenceNumber);
+  refuse(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
+  advance(1s);
+  succeed(take());
+  refuse(take(), ErrorCode::OutOfOrderSequenceNumber);
+  advance(1s);
+  const SentBatch again = next();
+  EXPECT_EQ(again.epoch, 2);
+  EXPECT_EQ(again.sequence, 0);
+}
+
 }  // namespace
 }  // namespace klamm::producer

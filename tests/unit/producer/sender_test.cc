@@ -172,15 +172,15 @@ TEST_F(Sender, MaxRequestSizeLimitsTheSumOfAllBatches) {
   EXPECT_EQ(batchCounts, (std::vector<std::size_t>{3, 3, 1}));
 }
 
-TEST_F(Sender, SendsOnlyOneRequestUntilBrokerIsReady) {
+TEST_F(Sender, ABatchFollowsANewLeaderWhileTheOldOneIsConnecting) {
   startPlain();
   network.setReady(1, false);
   send("a");
   send("b");
-  EXPECT_EQ(waiting(), 1U);
-  network.setReady(1, true);
-  succeed(take());
-  EXPECT_EQ(next().values, Strings{"b"});
+  metadata.setTopic("t", {2}, 1);
+  ASSERT_EQ(waiting(), 2U);
+  network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
+  EXPECT_EQ(next().values, (Strings{"a", "b"}));
 }
 
 TEST_F(Sender, WaitsForTheReconnectBackoffAndForThrottling) {
@@ -429,9 +429,9 @@ TEST_F(Sender, DoesNotSendBatchThatExpiredWhileConnecting) {
   send("a");
   advance(settings.deliveryTimeout);
   EXPECT_EQ(results, Strings{"a!REQUEST_TIMED_OUT"});
-  auto request = take();
-  EXPECT_TRUE(request.request.topicData.empty());
-  request.respond({});
+  network.setReady(1, true);
+  network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
+  EXPECT_EQ(waiting(), 0U);
 }
 
 TEST_F(Sender, SplitsBatchRejectedAsTooLarge) {
@@ -512,7 +512,7 @@ TEST_F(Sender, InvalidRecordFailsEveryRecordInItsBatch) {
   auto response = responseFor(request, ErrorCode::InvalidRecord);
   response.responses[0].partitionResponses[0].recordErrors = {{.batchIndex = 1, .batchIndexErrorMessage = "no key"}};
   request.respond(response);
-  EXPECT_EQ(results, (Strings{"good!INVALID_RECORD", "bad!INVALID_RECORD"}));
+  EXPECT_EQ(results, (Strings{"good!BATCH_REJECTED", "bad!INVALID_RECORD"}));
 }
 
 TEST_F(Sender, SingleInvalidRecordGetsTheBatchErrorCode) {
@@ -593,6 +593,56 @@ TEST_F(Sender, CallbackMaySendAndThrow) {
   auto response = responseFor(request, ErrorCode::None);
   request.respond(response);
   EXPECT_EQ(next().values, Strings{"from the callback"});
+}
+
+TEST_F(Sender, ABrokerThatRefusesConnectionsIsAvoidedOnlyWithAdaptivePartitioning) {
+  settings.availabilityTimeout = 1s;
+  for (const bool isAdaptive : {true, false}) {
+    settings.adaptivePartitioning = isAdaptive;
+    TearDown();
+    sender.reset();
+    startPlain();
+    network.setReady(1, false);
+    send("a");
+    for (int i = 0; i < 8; ++i) {
+      network.disconnect(1, client::Channel::General, ErrorCode::NetworkException);
+      advance(200ms);
+    }
+    EXPECT_EQ(lastAppended.queue->hints.slow, isAdaptive);
+  }
+}
+
+TEST_F(Sender, ANewLeaderEndsABackoffThatHasBegun) {
+  startPlain({1});
+  send("a");
+  refuse(take(), ErrorCode::NotLeaderOrFollower);
+  metadata.setTopic("t", {2}, 1);
+  EXPECT_EQ(waiting(), 1U);
+}
+
+TEST_F(Sender, ABatchUsesNoRetriesWhileItsTopicIsUnknown) {
+  startPlain();
+  send("a");
+  refuse(take(), ErrorCode::UnknownTopicOrPartition);
+  metadata.setError("t", ErrorCode::UnknownTopicOrPartition);
+  advance(5s);
+  EXPECT_EQ(waiting(), 0U);
+  metadata.setTopic("t", {1});
+  EXPECT_EQ(next().values, Strings{"a"});
+}
+
+TEST_F(Sender, WithOneRequestInFlightNothingIsSentBeforeTheCallbacksOfAFailure) {
+  settings.maxInFlight = 1;
+  startPlain();
+  SendCallback callback = [&](const RecordMetadata&, const Error&) {
+    send("b");  // as another thread could
+    EXPECT_EQ(waiting(), 0U);
+  };
+  TimePoint deadline = clock.now();
+  ASSERT_TRUE(accumulator->append(*accumulator->topics().find("t"), 0, {.topic = "t"}, callback, deadline));
+  sender->drive();
+  refuse(take(), ErrorCode::InvalidRecord);
+  EXPECT_EQ(next().values, Strings{"b"});
 }
 
 }  // namespace

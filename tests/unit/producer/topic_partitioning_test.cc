@@ -186,6 +186,7 @@ TEST(RoundRobinPartitioner, CyclesThroughPartitionsThatHaveALeader) {
   const std::int32_t available[] = {0, 2};
   const PartitionContext context{.topic = "t", .partitionCount = 3, .available = available};
   EXPECT_EQ(partitioner.partition(context), 0);
+  EXPECT_EQ(partitioner.partition({.topic = "u", .partitionCount = 3}), 0) << "each topic has its own turns";
   EXPECT_EQ(partitioner.partition(context), 2);
   EXPECT_EQ(partitioner.partition(context), 0);
 }

@@ -2,6 +2,7 @@
 // out, and the test repeats it to get the result.
 
 #include <gmock/gmock.h>
+#include <klamm/exceptions.h>
 
 #include "protocol/18_api_versions.h"
 #include "protocol/24_add_partitions_to_txn.h"
@@ -394,9 +395,8 @@ TEST_F(Transactions, V1AddsAGroupOnceAndSendsItsMetadata) {
   open(1);
   EXPECT_EQ(sendOffsets(), kPending);
   network.take<protocol::AddOffsetsToTxnRequest>().respond({});
+  EXPECT_EQ(sendOffsets(4), ErrorCode::IllegalState) << "a call with different offsets is under way";
   EXPECT_EQ(respondToOffsets(), "v4 to 20: 4 member instance");
-  EXPECT_EQ(sendOffsets(4), ErrorCode::IllegalState) << "the pending result belongs to a call with different offsets";
-  EXPECT_EQ(sendOffsets(), kOk);
   EXPECT_EQ(sendOffsets(4), kPending);
   respondToOffsets(ErrorCode::IllegalGeneration);
   EXPECT_EQ(sendOffsets(4), ErrorCode::CommitFailed);
@@ -538,6 +538,48 @@ TEST_F(Transactions, RestartsItsSequencesOnlyIfTheBrokerDeletedItsRecords) {
   send("d");
   forget(take(), 0);
   EXPECT_EQ(call(Call::Commit), ErrorCode::UnsupportedVersion);
+}
+
+TEST_F(Transactions, V1AbortsOnlyAfterTheRetryOfABatchThatMayStillArrive) {
+  open(1);
+  produce(true);
+  send("late");
+  take().fail(ErrorCode::RequestTimedOut);
+  append("unsent");
+  EXPECT_EQ(call(Call::Abort), kPending);
+  advance(1s);
+  EXPECT_EQ(respondToProduce(), "7/5/1");
+  EXPECT_EQ(respondToEnd(), "v4 to 10: abort epoch 5");
+  EXPECT_THAT(results, ::testing::Contains("unsent!TRANSACTION_ABORTED"));
+}
+
+TEST_F(Transactions, TheBatchAfterARejectedOneIsAbortable) {
+  open(2);
+  produce();
+  send("b");
+  send("c");
+  Taken b = take(), c = take();
+  refuse(std::move(b), ErrorCode::InvalidRecord);
+  refuse(std::move(c), ErrorCode::OutOfOrderSequenceNumber);
+  advance(0ms);
+  EXPECT_EQ(results.back(), "c!TRANSACTION_ABORTABLE");
+}
+
+TEST_F(Transactions, SendingNoOffsetsNeedsNoTransaction) {
+  create();
+  EXPECT_FALSE(transactions->call(Call::SendOffsets, std::make_shared<GroupOffsets>()));
+}
+
+TEST_F(Transactions, OffsetsAreRetriedForMaxBlockAndAFailureNamesItsCause) {
+  settings.deliveryTimeout = 1s;
+  open(2);
+  EXPECT_EQ(sendOffsets(), kPending);
+  settings.maxBlock = 10s;
+  advance(2s);
+  respondToOffsets(ErrorCode::CoordinatorLoadInProgress);
+  advance(1s);
+  respondToOffsets(ErrorCode::GroupAuthorizationFailed);
+  EXPECT_EQ(transactions->sendError().details().cause, ErrorCode::GroupAuthorizationFailed);
 }
 
 }  // namespace

@@ -26,7 +26,7 @@
 
 namespace klamm {
 
-/// Receives the result of a commit. Runs inside poll(), commitSync() or close() on the application's thread.
+/// Receives the result of a commit. Runs inside poll(), a later commit or close() on the application's thread.
 using CommitCallback = std::function<void(const OffsetMap&, const Error&)>;
 
 /// Receives the result of an offset lookup, which is empty on error. Runs on the consumer's I/O thread.

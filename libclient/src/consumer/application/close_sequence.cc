@@ -62,12 +62,11 @@ void CloseSequence::run(TimePoint until) {
 TimePoint CloseSequence::dueAt(const ConsumerShared& shared) const {
   if (shared.failed) return kNow;
   const bool isRequesting = request_ && !request_->result;
-  if (step_ == Step::AwaitCommit && isRequesting) return deadline_ + kResultGracePeriod;
-  const bool waits =
-      (step_ == Step::AwaitAllCommits && shared.commitsInFlight > 0) ||
-      (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.commitsDone.empty()) ||
-      (step_ == Step::AwaitLeave && isRequesting);
-  return waits ? deadline_ : kNow;
+  if (step_ == Step::AwaitCommit && isRequesting) return requestDeadline() + kResultGracePeriod;
+  if (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.commitsDone.empty()) return deadline_;
+  const bool waits = ((step_ == Step::AwaitAllCommits || step_ == Step::Leave) && shared.commitsInFlight > 0) ||
+                     (step_ == Step::AwaitLeave && isRequesting);
+  return waits ? requestDeadline() : kNow;
 }
 
 /// Each case moves on first, so that a step that throws is not repeated.
@@ -95,7 +94,8 @@ void CloseSequence::runStep() {
       return startLeave();
     case Step::AwaitLeave:
       kStates.move(step_, Step::Stop);
-      if (takeRequestError()) link_.log().warn("closing the consumer: timed out leaving the group");
+      if (takeRequestError())
+        link_.log().warn("closing the consumer: timed out leaving the group or closing the fetch sessions");
       return;
     case Step::Open:
     case Step::Stop:
@@ -105,6 +105,7 @@ void CloseSequence::runStep() {
 }
 
 void CloseSequence::startFinalCommit() {
+  restartRequestTimeout();
   if (!settings_.autoCommit || abandonsRecords_) return;
   OffsetMap offsets;
   {
@@ -113,10 +114,12 @@ void CloseSequence::startFinalCommit() {
     if (shared_.subscriptions.isByGroup() && shared_.groupMetadata.generationId < 0) return;
     offsets = shared_.subscriptions.allConsumed();
   }
-  if (!offsets.empty()) request_ = commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline_});
+  if (!offsets.empty())
+    request_ = commits_.startAwaited({.offsets = std::move(offsets), .deadline = requestDeadline()});
 }
 
 void CloseSequence::awaitToken() {
+  restartRequestTimeout();  // for the listener's commits
   if (blocks_ || !reconciler_.isExtended() || shared_.failed || link_.now() >= deadline_)
     kStates.move(step_, Step::Leave);
   else
@@ -125,6 +128,7 @@ void CloseSequence::awaitToken() {
 
 void CloseSequence::startLeave() {
   KLAMM_CHECK(!request_);
+  restartRequestTimeout();
   auto left = std::make_shared<Awaited<void>>();
   link_.call([operation = operation_, done = link_.completing(left)](Engine& engine) {
     engine.close(operation, [done] { done({}); });

@@ -1,6 +1,7 @@
 #pragma once
 // The steps of closing. close() waits between them; after closeAsync(), poll() performs them.
 
+#include <algorithm>
 #include <cstdint>
 #include <exception>
 #include <memory>
@@ -20,7 +21,7 @@ namespace klamm::consumer {
 ///     AwaitAllCommits -> Notify            runs the callbacks of the application's commits
 ///     Notify          -> AwaitToken        tells the listener
 ///     AwaitToken      -> Leave             the listener's RevocationTokens are released, or close() blocks
-///     Leave           -> AwaitLeave        starts to leave the group and to close the fetch sessions
+///     Leave           -> AwaitLeave        after the listener's commits, leaves the group and the fetch sessions
 ///     AwaitLeave      -> Stop              logs a timeout
 ///     Stop            -> Closed            stops the I/O thread, and fails the calls that remain
 ///
@@ -81,6 +82,8 @@ class CloseSequence {
   [[nodiscard]] bool abandonsRecords() const noexcept { return abandonsRecords_; }
 
  private:
+  [[nodiscard]] TimePoint requestDeadline() const noexcept { return std::min(deadline_, requestsEndAt_); }
+  void restartRequestTimeout() { requestsEndAt_ = link_.now() + settings_.group.requestTimeout; }
   void runStep();
   void startFinalCommit();
   void awaitToken();
@@ -98,6 +101,7 @@ class CloseSequence {
   Step step_ = Step::Open;
   GroupMembershipOperation operation_ = {};
   TimePoint deadline_ = kNever;
+  TimePoint requestsEndAt_ = kNever;
   bool abandonsRecords_ = false;
   bool blocks_ = false;                     ///< close() has been called
   bool isRunning_ = false;                  ///< run() is on the stack, and may have called the application

@@ -85,6 +85,20 @@ void CommitSender::startAutomatic(OffsetMap offsets, TimePoint now) {
          }});
 }
 
+Error CommitSender::awaitAll(TimePoint deadline) {
+  for (;;) {
+    std::uint64_t seen = 0;
+    {
+      const MutexLock lock(shared_.mutex);
+      if (shared_.commitsInFlight == 0) return {};
+      seen = shared_.changes;
+    }
+    if (link_.now() >= deadline)
+      return link_.withCause({ErrorCode::RequestTimedOut, "earlier commits did not finish in time"});
+    if (Error error = link_.waitForChange(seen, deadline)) return error;
+  }
+}
+
 void CommitSender::runCallbacks() {
   for (;;) {
     CommitDone done;

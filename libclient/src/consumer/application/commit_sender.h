@@ -21,6 +21,8 @@ class CommitSender {
   [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaited(OffsetCommits::Commit commit);
   /// Starts a commit whose failure is only logged.
   void startAutomatic(OffsetMap offsets, TimePoint now);
+  /// Waits until no commit is under way. wakeup() interrupts it.
+  [[nodiscard]] Error awaitAll(TimePoint deadline);
   /// Runs the callbacks of the commits that have finished.
   void runCallbacks();
   /// Tells the observer that no commit will follow.

@@ -60,7 +60,9 @@ LogQuery timeQuery(const OffsetTargets& times) {
 void storeFound(OffsetMap found, OffsetMap& to) { to = std::move(found); }
 
 void storeFound(const FoundOffsets& found, std::map<TopicPartition, std::int64_t>& to) {
-  for (const auto& [partition, offset] : found) to[partition] = offset.offset;
+  for (const auto& [partition, offset] : found) {
+    if (offset.offset >= 0) to[partition] = offset.offset;
+  }
 }
 
 void storeFound(const FoundOffsets& found, std::map<TopicPartition, std::optional<OffsetAndTimestamp>>& to) {

@@ -83,11 +83,17 @@ Error NetworkConsumer::needGroup() const {
                "configuration");
 }
 
+Error NetworkConsumer::checkSubscribable() const {
+  if (settings_.group.protocol == GroupProtocol::Classic && settings_.assignors.empty())
+    return Error(ErrorCode::IllegalState, "cannot subscribe, because partition.assignment.strategy is empty");
+  return needGroup();
+}
+
 Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (topics.empty()) return unsubscribe();
-  if (Error error = needGroup()) return error;
+  if (Error error = checkSubscribable()) return error;
   for (const std::string& topic : topics) {
     if (topic.find_first_not_of(" \t\r\n") == std::string::npos)
       return Error(ErrorCode::IllegalArgument, "topic collection to subscribe to cannot contain null or empty topic");
@@ -108,7 +114,7 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
 Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<RebalanceListener> listener) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  if (Error error = needGroup()) return error;
+  if (Error error = checkSubscribable()) return error;
   if (regex.empty()) return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
   {
     const MutexLock lock(shared_->mutex);

@@ -176,9 +176,11 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
   [[nodiscard]] Error needGroup() const;
+  [[nodiscard]] Error checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
   [[nodiscard]] Error commitNow(OffsetMap offsets, TimePoint deadline);
+  [[nodiscard]] Error runCommitCallbacks();
   [[nodiscard]] Error reset(const TopicPartitions& partitions, ResetPolicy::Kind kind);
   [[nodiscard]] Error setPaused(const TopicPartitions& partitions, bool paused);
   /// Runs an offset lookup. `to` is either the map to fill, which blocks, or a callback.

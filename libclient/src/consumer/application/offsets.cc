@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/backoff.h"
 #include "client/cause.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
@@ -47,22 +48,27 @@ Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
   return {};
 }
 
+Error NetworkConsumer::runCommitCallbacks() {
+  commits_.runCallbacks();
+  return closing_.isClosed() ? Error(ErrorCode::Closed, "a commit callback has closed the consumer") : Error();
+}
+
 Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
   if (Error error = prepareCommit(offsets)) return error;
-  commits_.runCallbacks();
-  if (closing_.isClosed()) return Error(ErrorCode::Closed, "a commit callback has closed the consumer");
-  if (offsets->empty()) return {};
-  if (Error error = commitNow(std::move(*offsets), deadline)) return error;
-  commits_.runCallbacks();
-  return {};
+  if (Error error = runCommitCallbacks()) return error;
+  Error error = offsets->empty() ? commits_.awaitAll(deadline) : commitNow(std::move(*offsets), deadline);
+  if (error.code() != ErrorCode::Wakeup) commits_.runCallbacks();  // a callback's exception would swallow the wakeup
+  return error;
 }
 
 Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  // Callbacks that commit again must not nest.
+  if (Error error = depth_ == 1 ? runCommitCallbacks() : Error()) return error;
   if (Error error = prepareCommit(offsets)) return error;
   auto due = std::make_shared<CommitDone>(CommitDone{std::move(callback), *offsets, {}});
   auto done = [shared = shared_.get(), due](const Error& error) {
@@ -97,12 +103,15 @@ Error NetworkConsumer::seek(const TopicPartition& partition, OffsetAndMetadata t
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   if (to.offset < 0) return Error(ErrorCode::IllegalArgument, "seek offset must not be a negative number");
+  if (to.leaderEpoch.value_or(0) < 0) to.leaderEpoch.reset();
   const auto cluster = thread_->metadata().snapshot();
   const client::PartitionMetadata* known = cluster->partition(partition.topic, partition.partition);
   const MutexLock lock(shared_->mutex);
   PartitionState* state = shared_->subscriptions.partitions().edit(partition);
   if (state == nullptr) return notAssigned(partition);
-  shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch});
+  // Inside a deserializer, the position is not up to date.
+  shared_->subscriptions.seek(*state, {to.offset, to.leaderEpoch, known == nullptr ? -1 : known->leaderEpoch},
+                              /*mayContinue=*/!draining_);
   unfinished_.noteSeek(partition);
   shared_->notify();  // the caller may be a deserializer, whose poll() is about to wait
   return {};
@@ -238,7 +247,8 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
   const Guard guard(*this);
   if (guard.error()) return guard.error();
   const TimePoint deadline = deadlineOf(timeout);
-  for (;;) {
+  const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
+  for (std::int64_t attempts = 1;; ++attempts) {
     auto found = link_.call<PartitionsByTopic>(
         deadline + kResultGracePeriod,
         [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
@@ -247,7 +257,7 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
       return {};
     }
     if (!found.error().retriable()) return found.error();
-    const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + settings_.group.retryBackoff);
+    const TimePoint again = std::min<TimePoint>(deadline, clock_.now() + backoff.after(attempts));
     for (std::uint64_t seen = 0; clock_.now() < again;) {
       if (Error error = link_.waitForChange(seen, again)) return error;
     }

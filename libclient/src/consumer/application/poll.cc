@@ -195,7 +195,9 @@ NetworkConsumer::NextFetched NetworkConsumer::nextFetched(FetchBuffer::iterator 
   for (; from != shared_->fetched.end(); ++from) {
     const FetchedSource& source = (*from)->source();
     const PartitionState* state = shared_->subscriptions.partitions().find(source.partition, source.incarnation);
-    if (state == nullptr || !state->paused) return {.at = from, .isStale = state == nullptr};
+    if (state == nullptr) return {.at = from, .isStale = true};
+    // A reset to the end must not wait for resume(), because it would skip the records of the pause.
+    if (!state->paused || ((*from)->isBrokerError() && state->bufferedBytes == 0)) return {.at = from};
   }
   return {.at = from};
 }
@@ -315,7 +317,6 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, const detail::Po
     } else if (!status) {
       if (!out.partitions.empty()) break;
       error = damage(taken, status.error());
-      if (!error) break;
     } else if (again && out.partitions.size() > partitions) {
       detail::PartitionRun last = std::move(out.partitions.back());
       out.partitions.pop_back();
@@ -341,9 +342,11 @@ Error NetworkConsumer::damage(const FetchedPartition& fetched, Error error) {
       subscriptions.requestReset(*state, resetsToEarliest_ ? ResetPolicy{ResetPolicy::Kind::Earliest, {}}
                                                            : subscriptions.defaultReset(*state));
       error = {};
-    } else if (error.code() == ErrorCode::TopicAuthorizationFailed) {  // report once; the next fetch will fail again
-      const Position position = state->position;
-      subscriptions.startAt(*state, position, false);
+    } else if (fetched.isBrokerError()) {  // it may pass, so the next poll fetches again
+      const TimePoint retryAt = state->retryAt;
+      subscriptions.startAt(*state, Position(state->position), false);
+      subscriptions.suspend(*state);
+      state->retryAt = retryAt;
     } else {
       return error;  // it stays buffered, so every poll fails until the application seeks
     }

@@ -116,7 +116,7 @@ bool FetchedPartition::hides(const record::RecordBatchView& batch) {
 
 void FetchedPartition::closeBatch() {
   position_ = std::max(position_, header_.nextOffset());
-  if (header_.partitionLeaderEpoch >= 0) epoch_ = header_.partitionLeaderEpoch;
+  epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
   records_ = {};
   inBatch_ = false;
 }
@@ -201,7 +201,7 @@ bool FetchedPartition::takeRun(std::size_t limit, detail::FetchedRecords& out, d
   out.count += static_cast<std::size_t>(run.count);
   position_ = passed.lastOffset + 1;
   bytesTaken_ += passed.bytes;
-  if (header_.partitionLeaderEpoch >= 0) epoch_ = header_.partitionLeaderEpoch;
+  epoch_ = header_.partitionLeaderEpoch >= 0 ? std::optional(header_.partitionLeaderEpoch) : std::nullopt;
   return isWhole;
 }
 

@@ -74,6 +74,8 @@ class FetchedPartition {
   /// Returns false if fetching must stop until the application has handled arrivalError().
   [[nodiscard]] bool sound() const noexcept { return !error_; }
   [[nodiscard]] const Error& arrivalError() const noexcept { return error_; }
+  /// Returns true if it holds only an error code from the response.
+  [[nodiscard]] bool isBrokerError() const noexcept { return isBrokerError_; }
 
   /// Skips the records before `offset`. Call it before take().
   void beginAt(std::int64_t offset) noexcept { position_ = std::max(position_, offset); }

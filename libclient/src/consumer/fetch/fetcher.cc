@@ -217,9 +217,12 @@ void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions
 void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
   FetchedSource source{result.name, result.incarnation, result.fetchOffset, false, false, {}};
   state.blocked = true;
-  buffer.push_back(FetchedPartition::broken(
-      std::move(source), client::errorAbout(result.error, "fetching " + result.name->toString() + " from offset " +
-                                                              std::to_string(result.fetchOffset))));
+  Error error = client::errorAbout(
+      result.error, "fetching " + result.name->toString() + " from offset " + std::to_string(result.fetchOffset));
+  if (result.error == ErrorCode::OffsetOutOfRange)
+    error = error.withDetails({.positions = {{*result.name, result.fetchOffset}}});
+  buffer.push_back(
+      FetchedPartition::broken(std::move(source), client::withTopic(std::move(error), result.name->topic)));
 }
 
 bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
@@ -249,7 +252,7 @@ std::vector<Fetcher::Request> Fetcher::closeSessions() {
   std::vector<Request> requests;
   for (auto& [node, broker] : brokers_) {
     const FetchSession session = std::exchange(broker.session, {});
-    if (session.id() == 0 || broker.inFlight) continue;
+    if (session.id() == 0) continue;
     Request request;
     request.node = node;
     request.body.minBytes = 0;

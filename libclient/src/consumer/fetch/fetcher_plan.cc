@@ -15,8 +15,8 @@ namespace {
 constexpr Millis kCatchUpDelay{10};
 
 bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMetadata& partition, client::NodeId node) {
-  const auto& offline = partition.offlineReplicas;
-  return cluster.node(node) != nullptr && std::find(offline.begin(), offline.end(), node) == offline.end();
+  return cluster.node(node) != nullptr && std::ranges::count(partition.replicas, node) > 0 &&
+         std::ranges::count(partition.offlineReplicas, node) == 0;
 }
 
 }  // namespace

@@ -82,22 +82,17 @@ void ClassicMembership::leave(const std::string& reason, GroupMembershipOperatio
 }
 
 void ClassicMembership::rebalance(const std::string& reason) {
-  if (state_ != State::Out) rejoin(reason.empty() ? "rebalance enforced by user" : reason);
+  rejoin(reason.empty() ? "rebalance enforced by user" : reason);
 }
 
+/// A member that is already joining takes part in that rebalance. Joining again would start another one.
 void ClassicMembership::rejoin(const std::string& reason) {
-  if (rebalancing()) rejoinAgain_ = true;
   if (state_ != State::Stable) return;
   GroupEvent event{.kind = GroupEvent::Kind::Reconcile, .revokesAll = !isCooperative_};
   std::copy_if(owned_.begin(), owned_.end(), std::back_inserter(event.revoked),
                [this](const TopicPartition& one) { return !isCooperative_ || !topics_.contains(one.topic); });
   for (const TopicPartition& partition : event.revoked) owned_.erase(partition);
   release(std::move(event), reason);
-}
-
-/// A member that is already joining takes part in that rebalance. Joining again would start another one.
-void ClassicMembership::followRebalance(const std::string& reason) {
-  if (state_ == State::Stable) rejoin(reason);
 }
 
 void ClassicMembership::release(GroupEvent event, const std::string& reason) {
@@ -109,6 +104,7 @@ void ClassicMembership::release(GroupEvent event, const std::string& reason) {
 
 void ClassicMembership::forgetGeneration() {
   generation_ = -1;
+  heartbeat_.end();  // its response is about the old generation
   leads_ = false;
   owned_.clear();
 }
@@ -164,7 +160,7 @@ void ClassicMembership::commitRefused(ErrorCode code, std::int32_t generation, T
   if (reaction == Reaction::Fence)
     fence(client::errorAbout(code, "group.instance.id " + settings_.instanceId.value_or("")));
   else if (reaction == Reaction::Rejoin)
-    followRebalance("offset commit failed since group is already rebalancing");
+    rejoin("offset commit failed since group is already rebalancing");
   else if (!rebalancing())  // otherwise the join may have overtaken the commit, and its response decides
     loseGeneration(reaction == Reaction::LoseMember,
                    "encountered " + std::string(errorName(code)) + " from OFFSET_COMMIT response");
@@ -217,13 +213,9 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
   const Reaction reaction = client::reactionTo(ApiKey::JoinGroup, code);
   switch (reaction) {
     case Reaction::LoseMember:
-    case Reaction::LoseGeneration: {
-      const bool hadNone = reaction == Reaction::LoseMember ? memberId_.empty() : generation_ < 0;
-      if (hadNone) backOff(now);  // an identical request would fail again
-      loseGeneration(reaction == Reaction::LoseMember,
-                     "encountered " + std::string(errorName(code)) + " from JOIN_GROUP response");
-      return;
-    }
+      if (memberId_.empty()) backOff(now);  // an identical request would fail again
+      return loseGeneration(/*resetMemberId=*/true,
+                            "encountered " + std::string(errorName(code)) + " from JOIN_GROUP response");
     case Reaction::FindCoordinator:
       loseCoordinator();
       [[fallthrough]];
@@ -247,6 +239,7 @@ void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint 
   failures_ = 0;
   memberId_ = response.memberId;
   generation_ = response.generationId;
+  heartbeat_.end();
   hasRejoined_ = false;
   chosen_ = *chosen;
   lastHeard_ = now;
@@ -342,7 +335,6 @@ void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
   joinedTopics_ = topics_;
   checksOwners_ = settings_.instanceId && memberId_.empty();
   hasRejoined_ = true;
-  rejoinAgain_ = false;
   mayJoin_ = false;
   const Duration timeout = std::max(settings_.requestTimeout, settings_.maxPollInterval + kJoinLapse);
   actions.requests.push_back({std::move(join), step_.begin(), timeout});
@@ -404,7 +396,7 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   GroupEvent event = adopt(std::move(*share));
   if (!event.revoked.empty()) return release(std::move(event), "need to revoke partitions and re-join");
   emit(std::move(event));
-  if (std::exchange(rejoinAgain_, false) || joinedTopics_ != topics_)
+  if (joinedTopics_ != topics_)
     rejoin("the subscription has changed");
   else if (leads_ && cluster_)
     clusterChanged(cluster_, now);  // it may have changed while the group synchronised
@@ -501,7 +493,7 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       return;
     case Reaction::Rejoin:
       lastHeard_ = now;
-      followRebalance("group is already rebalancing");
+      rejoin("group is already rebalancing");
       return;
     case Reaction::LoseGeneration:
     case Reaction::LoseMember:
@@ -511,7 +503,8 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       }
       return;
     case Reaction::FindCoordinator:
-      return loseCoordinator();
+      loseCoordinator();
+      [[fallthrough]];
     case Reaction::Retry:
       nextHeartbeat_ = now + settings_.retryBackoff;
       return;

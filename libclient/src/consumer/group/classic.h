@@ -101,11 +101,8 @@ class ClassicMembership final : public Membership {
     return state_ == State::Stable || state_ == State::Releasing || !owned_.empty();
   }
   [[nodiscard]] bool heartbeats() const noexcept { return hasGeneration() && !hasRejoined_; }
-  [[nodiscard]] bool wantsToJoin() const noexcept {
-    return state_ == State::Joining && !step_.isOpen() && (!topics_.empty() || !memberId_.empty());
-  }
+  [[nodiscard]] bool wantsToJoin() const noexcept { return state_ == State::Joining && !step_.isOpen(); }
   void rejoin(const std::string& reason);
-  void followRebalance(const std::string& reason);
   /// Hands the application an event that it must apply before the member joins again.
   void release(GroupEvent event, const std::string& reason);
   void loseGeneration(bool resetMemberId, const std::string& reason);
@@ -148,7 +145,6 @@ class ClassicMembership final : public Membership {
   std::string rejoinReason_;
   bool mayJoin_ = false;       ///< a poll has allowed the next JoinGroup
   bool hasRejoined_ = false;   ///< a JoinGroup was sent after the one that gave the generation
-  bool rejoinAgain_ = false;   ///< something changed while joining
   bool checksOwners_ = false;  ///< the assignment may be that of an earlier process
 
   // Leader only.

@@ -59,13 +59,24 @@ Result<MemberAssignments> AssignorTask::run() const {
 
 AssignedLayout::AssignedLayout(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics,
                                bool watchesRacks)
-    : watchesRacks_(watchesRacks), nodes_(cluster.nodes) {
+    : watchesRacks_(watchesRacks) {
   for (const std::string& topic : topics) topics_[topic] = partitionRacks(cluster, topic);
 }
 
+bool AssignedLayout::areAmong(const Racks& racks, const Racks& other) {
+  return std::ranges::all_of(racks, [&](const auto& replica) {
+    const auto matches = [&](const auto& one) {
+      return one.second ? one.second == replica.second : one.first == replica.first;
+    };
+    return !replica.second || std::ranges::any_of(other, matches);
+  });
+}
+
 bool AssignedLayout::differsFrom(const client::ClusterSnapshot& cluster) const {
-  return std::any_of(topics_.begin(), topics_.end(),
-                     [&](const auto& topic) { return partitionRacks(cluster, topic.first) != topic.second; });
+  const auto areSame = [](const Racks& a, const Racks& b) { return areAmong(a, b) && areAmong(b, a); };
+  return std::any_of(topics_.begin(), topics_.end(), [&](const auto& topic) {
+    return !std::ranges::equal(partitionRacks(cluster, topic.first), topic.second, areSame);
+  });
 }
 
 auto AssignedLayout::partitionRacks(const client::ClusterSnapshot& cluster, const std::string& topic) const
@@ -75,8 +86,7 @@ auto AssignedLayout::partitionRacks(const client::ClusterSnapshot& cluster, cons
   for (std::size_t i = 0; watchesRacks_ && i < racks.size(); ++i) {
     for (const client::NodeId replica : known->partitions[i].replicas) {
       const Node* node = cluster.node(replica);
-      if (const auto before = nodes_.find(replica); node == nullptr && before != nodes_.end()) node = &before->second;
-      if (node != nullptr && node->rack) racks[i].insert(*node->rack);
+      if (node == nullptr || node->rack) racks[i][replica] = node == nullptr ? std::nullopt : node->rack;
     }
   }
   return racks;

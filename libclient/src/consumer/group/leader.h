@@ -5,6 +5,7 @@
 
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -35,16 +36,18 @@ class AssignedLayout {
   AssignedLayout(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics, bool watchesRacks);
 
   /// Returns true if a topic has appeared, disappeared or grown, or if a partition has moved to other racks. A broker
-  /// that is merely down changes nothing.
+  /// that goes down or returns changes nothing.
   [[nodiscard]] bool differsFrom(const client::ClusterSnapshot& cluster) const;
 
  private:
-  using Racks = std::set<std::string>;
+  /// The racks of a partition's replicas. That of a broker that is down is unknown.
+  using Racks = std::map<client::NodeId, std::optional<std::string>>;
+  /// Returns true if `other` has each known rack of `racks`, or cannot tell.
+  [[nodiscard]] static bool areAmong(const Racks& racks, const Racks& other);
   [[nodiscard]] std::vector<Racks> partitionRacks(const client::ClusterSnapshot& cluster,
                                                   const std::string& topic) const;
 
   bool watchesRacks_ = false;
-  std::map<client::NodeId, Node> nodes_;
   std::map<std::string, std::vector<Racks>> topics_;
 };
 

@@ -156,6 +156,8 @@ class Membership {
   [[nodiscard]] virtual std::set<std::string> groupTopics() const { return {}; }
   /// Returns the ids of the topics that the broker has assigned.
   [[nodiscard]] virtual std::vector<Uuid> topicIds() const { return {}; }
+  /// Returns why a subscribed member is out of the group, if it is.
+  [[nodiscard]] const Error& failure() const noexcept { return failed_; }
   [[nodiscard]] virtual std::string_view stateName() const noexcept = 0;
   /// Returns true if the member needs allowJoin() to continue.
   [[nodiscard]] virtual bool awaitsPoll() const noexcept = 0;

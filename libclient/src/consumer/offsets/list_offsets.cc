@@ -11,6 +11,12 @@ namespace {
 
 constexpr protocol::ApiKey kListOffsets = protocol::ApiKey::ListOffsets;
 
+/// Keeps the first error, which names all the topics that have its code.
+void addFailure(Error& first, const Error& error, const std::string& topic) {
+  if (!first) first = error;
+  if (first.code() == error.code()) first = client::withTopic(first, topic);
+}
+
 }  // namespace
 
 std::vector<LeaderQuery> queriesByLeader(const OffsetTargets& targets, const client::ClusterSnapshot& cluster,
@@ -64,8 +70,31 @@ void OffsetQueries::start(OffsetTargets targets, TimePoint deadline, Done done, 
   queries_.push_back(std::move(query));
 }
 
-void OffsetQueries::addTopics(std::set<std::string>& topics) const {
+void OffsetQueries::clusterChanged(const client::ClusterSnapshot& cluster) {
   for (const auto& query : queries_) {
+    query->retryAt = {};
+    for (const auto& [partition, timestamp] : query->open) {
+      const client::TopicMetadata* topic = cluster.topic(partition.topic);
+      if (topic == nullptr || !client::refusesTopic(topic->error)) continue;
+      addFailure(query->failed, client::topicError(topic->error, topic->name), topic->name);
+    }
+  }
+}
+
+void OffsetQueries::fail(const Error& error) {
+  for (const auto& query : queries_) {
+    if (query->needsMetadata) query->failed = error;
+  }
+}
+
+void OffsetQueries::addTopics(std::set<std::string>& topics) {
+  for (const auto& query : queries_) {
+    const auto hasLeader = [cluster = metadata_.snapshot()](const auto& target) {
+      const client::PartitionMetadata* known = cluster->partition(target.first.topic, target.first.partition);
+      return known != nullptr && known->leader >= 0;
+    };
+    query->needsMetadata = query->needsMetadata || !std::ranges::all_of(query->open, hasLeader);
+    if (!query->needsMetadata) continue;
     for (const auto& [partition, timestamp] : query->open) topics.insert(partition.topic);
   }
 }
@@ -122,6 +151,7 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
   --query->inFlight;
   const TimePoint now = clock_.now();
   if (!response) {
+    query->needsMetadata = true;
     for (const auto& [partition, timestamp] : query->open) stalls_.fail(partition, response.error(), now);
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))
       query->failed = response.error();
@@ -138,9 +168,10 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
         query->open.erase(open);
       } else if (client::isRetriableFailure(reaction)) {
         stalls_.fail(partition, found.error, now);
+        query->needsMetadata = true;
         metadata_.requestUpdate(errorName(found.error));
       } else {
-        query->failed = client::errorAbout(found.error, "the offsets of " + partition.toString());
+        addFailure(query->failed, client::partitionError(found.error, "the offsets of", partition), partition.topic);
       }
     }
   }

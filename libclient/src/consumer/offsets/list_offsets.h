@@ -69,12 +69,12 @@ class OffsetQueries {
 
   void start(OffsetTargets targets, TimePoint deadline, Done done, TimePoint notBefore = {});
   [[nodiscard]] TimePoint run(TimePoint now);
-  /// Retries the queries that were waiting for a leader.
-  void clusterChanged() {
-    for (const auto& query : queries_) query->retryAt = {};
-  }
-  /// Adds the topics of pending queries.
-  void addTopics(std::set<std::string>& topics) const;
+  /// Retries the queries that were waiting for a leader, unless their topic is denied or invalid.
+  void clusterChanged(const client::ClusterSnapshot& cluster);
+  /// Makes the next run() fail the queries that need metadata.
+  void fail(const Error& error);
+  /// Adds the topics of the queries that the known leaders could not answer.
+  void addTopics(std::set<std::string>& topics);
 
  private:
   struct Query {
@@ -83,6 +83,7 @@ class OffsetQueries {
     TimePoint deadline = {};
     TimePoint retryAt = {};
     std::size_t inFlight = 0;
+    bool needsMetadata = false;
     Error failed = {};
     Done done = {};
   };

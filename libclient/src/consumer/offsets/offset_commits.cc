@@ -52,7 +52,7 @@ Status addCommitted(const Topics& topics, OffsetMap& offsets) {
     for (const auto& partition : topic.partitions) {
       const TopicPartition name{topic.name, partition.partitionIndex};
       if (partition.errorCode != ErrorCode::None)
-        return klamm::fail(client::errorAbout(partition.errorCode, "committed offset of " + name.toString()));
+        return klamm::fail(client::partitionError(partition.errorCode, "committed offset of", name));
       if (partition.committedOffset < 0) continue;
       OffsetAndMetadata& offset = offsets[name];
       offset.offset = partition.committedOffset;
@@ -109,8 +109,9 @@ Error commitError(const OffsetCommits::Commit& commit, const protocol::OffsetCom
   for (const auto& topic : response.topics) {
     for (const auto& partition : topic.partitions) {
       if (partition.errorCode == ErrorCode::None) continue;
-      Error error = client::errorAbout(partition.errorCode, "committing " + nameOf(commit, topic.name, topic.topicId) +
-                                                                "-" + std::to_string(partition.partitionIndex));
+      const TopicPartition name{nameOf(commit, topic.name, topic.topicId), partition.partitionIndex};
+      Error error = client::partitionError(partition.errorCode, "committing", name);
+      if (error.code() == first.code()) first = client::withTopic(std::move(first), name.topic);
       // Report an error about one topic only if there is no other, since other errors affect the whole group.
       const bool isOutranked = first.code() == ErrorCode::TopicAuthorizationFailed ||
                                (isUnknownTopic(first.code()) && error.code() != ErrorCode::TopicAuthorizationFailed);
@@ -153,6 +154,9 @@ void OffsetCommits::commit(Commit commit) {
     commit.awaitsCheckUntil =
         commit.givesUpOnDeletedTopics ? clock_.now() + settings_.requestTimeout : TimePoint::max();
   commits_.push_back(std::make_shared<Commit>(std::move(commit)));
+  // As in Java, a timeout of 0 still allows one attempt.
+  const TimePoint now = clock_.now();
+  if (const auto node = coordinator_.node(); node && commits_.back()->deadline <= now) sendQueued(*node, now);
 }
 
 void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<Lookup>(std::move(lookup))); }
@@ -200,11 +204,22 @@ bool OffsetCommits::expire(TimePoint now) {
 TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
   TimePoint next = unsettled_ ? unsettled_->deadline : TimePoint::max();
   for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
-  if (!commits_.empty() && commits_.front()->awaitsCheckUntil > now)
-    next = std::min(next, commits_.front()->awaitsCheckUntil);
-  for (const LookupPtr& lookup : lookups_) next = std::min(next, lookup->deadline);
+  const auto wantBy = [&](TimePoint when) { next = when > now ? std::min(next, when) : next; };
+  if (!commits_.empty()) {
+    wantBy(commits_.front()->awaitsCheckUntil);
+    wantBy(commits_.front()->retry.at);
+  }
+  for (const LookupPtr& lookup : lookups_) {
+    next = std::min(next, lookup->deadline);
+    wantBy(lookup->retry.at);
+  }
   for (const LookupPtr& lookup : sentLookups_) next = std::min(next, lookup->deadline);
   return next;
+}
+
+bool OffsetCommits::isAnyDue(TimePoint now) const {
+  if (!commits_.empty()) return commits_.front()->retry.at <= now || *commits_.front()->abandoned;
+  return std::ranges::any_of(lookups_, [now](const LookupPtr& one) { return one->retry.at <= now; });
 }
 
 TimePoint OffsetCommits::run(TimePoint now) {
@@ -212,11 +227,9 @@ TimePoint OffsetCommits::run(TimePoint now) {
   }
   if (commits_.empty() && lookups_.empty()) {
     if (!unsettled_ && sentLookups_.empty()) lastRefusal_ = {};
-  } else if (retryAt_ > now) {
-    return std::min(nextDeadline(now), retryAt_);
   } else if (const auto node = coordinator_.node()) {
     sendQueued(*node, now);
-  } else {
+  } else if (isAnyDue(now)) {
     coordinator_.need(now);
     const TimePoint again = failWithoutCoordinator(now);
     return std::min(nextDeadline(now), again);
@@ -273,18 +286,24 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const
 void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
   while (!commits_.empty()) {
     if (unsettled_ && !*unsettled_->abandoned) return;  // lookups wait too, because they must see earlier commits
-    if (awaitsCheck(*commits_.front(), now)) return;
+    if (!isAnyDue(now) || awaitsCheck(*commits_.front(), now)) return;
     const CommitPtr commit = std::move(commits_.front());
     commits_.pop_front();
     sendCommit(node, commit);
   }
-  for (const LookupPtr& lookup : std::exchange(lookups_, {})) sendLookup(node, lookup);
+  for (const LookupPtr& lookup : std::exchange(lookups_, {})) {
+    if (lookup->retry.at <= now)
+      sendLookup(node, lookup);
+    else
+      lookups_.push_back(lookup);
+  }
 }
 
 Error OffsetCommits::memberError(const Commit& commit) const {
   if (*commit.abandoned) return Error(ErrorCode::Cancelled, "the caller stopped waiting");
   // With epochs, the coordinator decides, as it does for Java.
   if (commit.committer == Committer::Outsider || settings_.hasEpochs) return {};
+  if (Error fenced = hooks_.failure()) return fenced;
   if (!hooks_.rebalancing() && hooks_.member().generationId < 0)
     return Error(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
   if (hooks_.rebalancing() || commit.committer == Committer::Joiner) return rebalanceError();
@@ -336,8 +355,10 @@ void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commi
   hooks_.changed();
 }
 
+void OffsetCommits::backOff(Retry& retry) const { retry.at = clock_.now() + settings_.backoff.after(++retry.failures); }
+
 void OffsetCommits::retry(const CommitPtr& commit) {
-  retryAt_ = clock_.now() + settings_.retryBackoff;
+  backOff(commit->retry);
   commits_.push_front(commit);  // later commits were blocked, so order is preserved
 }
 
@@ -400,7 +421,7 @@ void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& looku
   } else if (const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetFetch, offsets.error().code());
              client::isRetriableFailure(reaction)) {
     if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
-    retryAt_ = clock_.now() + settings_.retryBackoff;
+    backOff(lookup->retry);
     lookups_.push_front(lookup);
   } else {
     if (client::isAuthenticationFailure(offsets.error())) coordinator_.wrong(node);  // it cannot tell us of a move

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "base/backoff.h"
 #include "base/clock.h"
 #include "base/lifetime.h"
 #include "base/result.h"
@@ -48,7 +49,7 @@ class OffsetCommits {
     std::string groupId = {};
     std::optional<std::string> instanceId = {};
     Duration requestTimeout = std::chrono::seconds(30);
-    Duration retryBackoff = std::chrono::milliseconds(100);
+    ExponentialBackoff backoff = {Millis(100), Millis(1000)};
     bool hasEpochs = false;  ///< group.protocol is consumer
   };
   /// The consumer's place in its group at the time of a commit.
@@ -56,6 +57,11 @@ class OffsetCommits {
     Outsider,  ///< it assigns partitions manually
     Joiner,    ///< it has subscribed, but has no assignment
     Owner,
+  };
+  /// Each operation has its own backoff, so that a failing lookup delays no commit.
+  struct Retry {
+    int failures = 0;
+    TimePoint at = {};
   };
   struct Commit {
     OffsetMap offsets = {};
@@ -71,16 +77,19 @@ class OffsetCommits {
     /// Set when the caller stops waiting. The commit is then neither sent nor retried.
     std::shared_ptr<std::atomic<bool>> abandoned = std::make_shared<std::atomic<bool>>(false);
     std::function<void(const Error&)> done = {};
+    Retry retry = {};
   };
   struct Lookup {
     TopicPartitions partitions = {};
     TimePoint deadline = {};
     std::function<void(Result<OffsetMap>)> done = {};
+    Retry retry = {};
   };
   /// Callbacks into the membership and the positions.
   struct Hooks {
     std::function<ConsumerGroupMetadata()> member = {};
     std::function<bool()> rebalancing = {};
+    std::function<Error()> failure = {};  ///< see Membership::failure()
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
     /// See SubscriptionState::fateOf().
     std::function<OffsetFate(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> fate = {};
@@ -109,6 +118,8 @@ class OffsetCommits {
   /// Fails the operations whose deadline has passed. Returns true if there were any.
   [[nodiscard]] bool expire(TimePoint now);
   [[nodiscard]] TimePoint nextDeadline(TimePoint now) const;
+  /// Returns true if the next operation is not in its backoff.
+  [[nodiscard]] bool isAnyDue(TimePoint now) const;
   void sendQueued(client::NodeId node, TimePoint now);
   /// Fails the commits that must not wait for a coordinator. Returns when to check again.
   [[nodiscard]] TimePoint failWithoutCoordinator(TimePoint now);
@@ -118,6 +129,7 @@ class OffsetCommits {
   void onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                         Result<protocol::OffsetCommitResponse> response);
   void commitRefused(const CommitPtr& commit, std::int32_t generation, const Error& error, client::Reaction reaction);
+  void backOff(Retry& retry) const;
   void retry(const CommitPtr& commit);
   void sendLookup(client::NodeId node, const LookupPtr& lookup);
   void onLookupResponse(client::NodeId node, const LookupPtr& lookup, Result<protocol::OffsetFetchResponse> response);
@@ -136,8 +148,7 @@ class OffsetCommits {
   std::deque<LookupPtr> lookups_;
   std::vector<LookupPtr> sentLookups_;
   CommitPtr unsettled_;  ///< the retriable commit in flight; it blocks later commits until it is abandoned
-  TimePoint retryAt_ = {};
-  Error lastRefusal_;  ///< the error in the coordinator's last response; it explains a timeout
+  Error lastRefusal_;    ///< the error in the coordinator's last response; it explains a timeout
   Lifetime lifetime_;
 };
 

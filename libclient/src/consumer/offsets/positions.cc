@@ -7,14 +7,30 @@
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
 #include "protocol/field_versions.h"
+#include "protocol/special_timestamps.h"
 
 namespace klamm::consumer {
 namespace {
 
 using Phase = PartitionState::Phase;
 
-std::string recreated(const TopicPartition& partition) {
-  return "the topic of " + partition.toString() + " was deleted and created again; seek to continue";
+bool needsEndFirst(const PartitionState& state) noexcept {
+  return state.resetTo.kind == ResetPolicy::Kind::ByDuration && !state.endAtReset;
+}
+
+Error outOfRange(const PartitionState& state) {
+  const std::string name = state.name->toString();
+  const std::string why = state.isOutOfRange ? name + " does not have offset " + std::to_string(state.position.offset)
+                                             : "the topic of " + name + " was deleted and created again";
+  return Error(ErrorCode::OffsetOutOfRange, why + "; seek to continue")
+      .withDetails({.positions = {{*state.name, state.position.offset}}});
+}
+
+Error truncation(const PartitionState& state, OffsetMap divergentOffsets) {
+  const std::int64_t offset = state.position.offset;
+  return Error(ErrorCode::OffsetOutOfRange,
+               "the log of " + state.name->toString() + " was truncated below offset " + std::to_string(offset))
+      .withDetails({.positions = {{*state.name, offset}}, .divergentOffsets = std::move(divergentOffsets)});
 }
 
 }  // namespace
@@ -113,7 +129,8 @@ void Positions::startWithoutCommit(PartitionState& state) {
     return noteMetadata(state, *metadata_.snapshot());
   }
   raise(state, Error(ErrorCode::NoOffsetForPartition,
-                     state.name->toString() + " has no committed offset, and auto.offset.reset is none"));
+                     state.name->toString() + " has no committed offset, and auto.offset.reset is none")
+                   .withDetails({.positions = {{*state.name, -1}}}));
 }
 
 void Positions::lookUpCommitted(TimePoint now) {
@@ -181,10 +198,11 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
       const TopicPartition& partition = *state.name;
       if (state.resetTo.kind == ResetPolicy::Kind::None) {
         state.log.lastBatch.reset();  // the seek that answers this error is meant for the new topic
-        raise(state, Error(ErrorCode::OffsetOutOfRange, recreated(partition)));
+        raise(state, outOfRange(state));
         continue;
       }
-      targets[partition] = state.resetTo.timestamp(clock_.wallMillis());
+      targets[partition] =
+          needsEndFirst(state) ? protocol::kLatestTimestamp : state.resetTo.timestamp(clock_.wallMillis());
       pending[partition] = {partition, state.incarnation, -1};
     }
     if (targets.empty()) return;
@@ -241,17 +259,18 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   if (found.error != ErrorCode::None) {
     retryLater({pending}, found.error, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
-      raise(*state, client::errorAbout(found.error, "resetting the offset of " + pending.partition.toString()));
-  } else if (found.offset >= 0) {
+      raise(*state, client::partitionError(found.error, "resetting the offset of", pending.partition));
+  } else if (found.offset >= 0 && needsEndFirst(*state)) {
+    state->endAtReset = found.offset;
+  } else if (const std::int64_t offset = found.offset >= 0 ? found.offset : state->endAtReset.value_or(-1);
+             offset >= 0) {
     stalls_.succeed(pending.partition, now);
-    logReset(*state, found.offset);
+    logReset(*state, offset);
     // Ignore the response's epoch: it is the one in which the record was written, and a later leader would reject a
     // fetch that uses it.
-    subscriptions.startAt(*state, {found.offset, {}, leaderEpoch(pending.partition)}, false);
+    subscriptions.startAt(*state, {offset, {}, leaderEpoch(pending.partition)}, false);
     subscriptions.noteReset(*state);
     if (!state->readFrom.isZero()) state->tieToTopic();
-  } else if (state->resetTo.kind == ResetPolicy::Kind::ByDuration) {  // no record is recent enough, so start at the end
-    subscriptions.requestReset(*state, {ResetPolicy::Kind::Latest, {}});
   } else {
     retryLater({pending}, ErrorCode::OffsetNotAvailable, now);
   }
@@ -261,7 +280,7 @@ void Positions::logReset(const PartitionState& state, std::int64_t offset) const
   const TopicPartition& partition = *state.name;
   const char* place = "the first record within the duration";
   if (state.resetTo.kind == ResetPolicy::Kind::Earliest) place = "the start of its log";
-  if (state.resetTo.kind == ResetPolicy::Kind::Latest) place = "the end of its log";
+  if (state.resetTo.kind == ResetPolicy::Kind::Latest || offset == state.endAtReset) place = "the end of its log";
   if (!state.isOutOfRange)
     return log_.info("{}-{} starts at offset {}, {}", partition.topic, partition.partition, offset, place);
   log_.warn(
@@ -387,9 +406,8 @@ void Positions::validated(const std::vector<Pending>& requested,
           refresh = true;
           if (end != ends.end() &&
               !client::isRetriableFailure(protocol::ApiKey::OffsetForLeaderEpoch, end->second.errorCode)) {
-            shared_.raise(
-                {client::errorAbout(end->second.errorCode, "checking the position of " + one.partition.toString()),
-                 one.partition, one.incarnation});
+            shared_.raise({client::partitionError(end->second.errorCode, "checking the position of", one.partition),
+                           one.partition, one.incarnation});
           }
           continue;
         }
@@ -416,9 +434,8 @@ void Positions::applyValidation(const Pending& pending,
   }
   // The log was truncated below the position, so records that we read are gone.
   if (subscriptions.defaultReset(*state).kind == ResetPolicy::Kind::None) {
-    raise(*state, Error(ErrorCode::OffsetOutOfRange, "the log of " + pending.partition.toString() +
-                                                         " was truncated below offset " +
-                                                         std::to_string(state->position.offset)));
+    raise(*state, truncation(*state, undefined ? OffsetMap()
+                                               : OffsetMap{{pending.partition, {end.endOffset, end.leaderEpoch}}}));
   } else if (undefined) {
     state->isOutOfRange = true;
     subscriptions.requestReset(*state, subscriptions.defaultReset(*state));

@@ -147,8 +147,8 @@ void TopicChecks::checked(const Check& check, const Result<protocol::FetchRespon
         const Error& error = isThere.error();
         stalls_.fail(check.partition, error, clock_.now(), {.node = check.leader});
         if (response ? !client::isRetriableFailure(protocol::ApiKey::Fetch, error.code()) : needsReport(error)) {
-          shared_.raise({client::errorAbout(error, "checking the position of " + check.partition.toString()),
-                         check.partition, check.incarnation});
+          shared_.raise({client::partitionError(error, "checking the position of", check.partition), check.partition,
+                         check.incarnation});
         }
       } else if (*isThere) {
         log_.warn("keeping the position in {}: the last batch that was read is still there",

@@ -59,7 +59,7 @@ std::size_t AcquiredPartition::open(std::size_t records, std::size_t maxBytes) {
       throw;
     }
   }
-  if (batches_.rest().empty()) skipTo(INT64_MAX, kGap);
+  if (batches_.rest().empty() && !damage_) skipTo(INT64_MAX, kGap);
   return bytes;
 }
 
@@ -154,10 +154,15 @@ void AcquiredPartition::noteDamage(const Error& error, AcknowledgeType outcome) 
       Error(error.code(), fmt::format("reading {} at offset {}: {}; the batch's records are {}",
                                       acquisition_->name.toString(), ranges_.back().firstOffset, client::causeOf(error),
                                       outcome == AcknowledgeType::Reject ? "rejected" : "released"));
-  skipTo(end, outcome);
+  damageEnd_ = end;
+  damageOutcome_ = outcome;
 }
 
-Error AcquiredPartition::takeDamage() { return std::exchange(damage_, {}); }
+/// The outcome applies only now. A member that closes earlier must not reject records without telling anyone.
+Error AcquiredPartition::takeDamage() {
+  if (damage_) skipTo(damageEnd_, damageOutcome_);
+  return std::exchange(damage_, {});
+}
 
 // ---- delivery -------------------------------------------------------------------------------------------------------
 

@@ -115,6 +115,8 @@ class AcquiredPartition {
   record::BatchReader batches_;
   std::vector<Range> ranges_;  ///< the acquired offsets that open() has not reached; the lowest range is the last
   Error damage_;
+  std::int64_t damageEnd_ = 0;
+  AcknowledgeType damageOutcome_ = AcknowledgeType::Release;
 
   std::vector<OpenBatch> opened_;
   std::vector<Entry> entries_;  ///< ascending

@@ -164,11 +164,13 @@ void ShareEngine::awaitPoll() {
 void ShareEngine::clusterChanged(const client::ClusterSnapshot& cluster) {
   needsRouting_ = true;
   run();
+  // A worker that sleeps after each exception would otherwise always find the next one, and never its records.
+  const bool reportsDenial = wantsRecords_ || membership_.assignment().empty();
   for (const std::string& name : membership_.topics()) {
     const client::TopicMetadata* topic = cluster.topic(name);
     const ErrorCode code = topic == nullptr ? ErrorCode::None : topic->error;
-    if (code == ErrorCode::InvalidTopicException || code == ErrorCode::TopicAuthorizationFailed)
-      shared_.raise(client::errorAbout(code, "topic '" + name + "'"));
+    if (code == ErrorCode::TopicAuthorizationFailed && !reportsDenial) continue;
+    if (client::refusesTopic(code)) shared_.raise(client::topicError(code, name));
   }
 }
 
@@ -177,9 +179,14 @@ void ShareEngine::route(TimePoint now) {
   std::map<client::NodeId, SharePartitions> byLeader;
   std::string names;
   bool isComplete = true;
+  // A denied topic has no id. Each refresh would make a poll throw, and the other topics would starve.
+  const bool isAnyDenied = std::ranges::any_of(membership_.topics(), [&](const std::string& name) {
+    const client::TopicMetadata* topic = cluster->topic(name);
+    return topic != nullptr && topic->error == ErrorCode::TopicAuthorizationFailed;
+  });
   for (const SharePartitionId& id : membership_.assignment()) {
     const client::TopicMetadata* topic = cluster->topic(id.topic);
-    isComplete = isComplete && topic != nullptr;
+    isComplete = isComplete && (topic != nullptr || isAnyDenied);
     if (topic == nullptr || !membership_.topics().contains(topic->name)) continue;
     const TopicPartition name{topic->name, id.partition};
     names.append(" ").append(name.toString());
@@ -209,7 +216,7 @@ client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
   client::NodeId chosen = -1;
   for (const auto& [node, session] : sessions_) {
     if (session.isAcquiring()) return node;
-    if (session.assigned().empty() || session.retryAt() > now) continue;
+    if (session.isBusy() || session.assigned().empty() || session.retryAt() > now) continue;
     if (chosen < 0 || (chosen <= lastAcquiring_ && node > lastAcquiring_)) chosen = node;
   }
   return chosen;
@@ -277,7 +284,8 @@ void ShareEngine::reportFetch(client::NodeId node, const Error& error, const Sha
   for (const auto& [name, why] : results.fetchErrors) {
     failed.insert(name);
     fetchLog_.fail(name, why, now, {.node = node});
-    if (isLastingShareError(why.code())) shared_.raise(client::errorAbout(why, "fetching topic '" + name.topic + "'"));
+    if (isLastingShareError(why.code()))
+      shared_.raise(client::withTopic(client::errorAbout(why, "fetching topic '" + name.topic + "'"), name.topic));
   }
   if (!error && fetchLog_.isEmpty()) return;
   for (const auto& [id, name] : sessions_.at(node).assigned()) {
@@ -331,7 +339,7 @@ void ShareEngine::publish(ShareResults& results, bool endsFetch) {
     if (one.error) {
       explain(one);
       acknowledgeLog_.fail(name, one.error, now, {.node = one.acquisition->node});
-      one.error = client::errorAbout(one.error, "acknowledging records of " + name.toString());
+      one.error = client::partitionError(one.error, "acknowledging records of", name);
       failures += one.size();
     } else {
       acknowledgeLog_.succeed(name, now);
@@ -361,8 +369,7 @@ void ShareEngine::finishCommits(TimePoint now) {
       continue;
     }
     for (const TopicPartition& name : commit->pending)
-      commit->results[name] =
-          client::errorAbout(ErrorCode::RequestTimedOut, "acknowledging records of " + name.toString());
+      commit->results[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
     if (commit->done) std::exchange(commit->done, nullptr)({});
   }
   std::erase_if(commits_, [](const auto& commit) { return !commit->done; });

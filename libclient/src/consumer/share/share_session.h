@@ -60,6 +60,7 @@ class ShareSession {
 
   [[nodiscard]] const SharePartitions& assigned() const noexcept { return assigned_; }
   [[nodiscard]] bool isClosed() const noexcept { return epoch_ == 0 && !isBusy_; }
+  [[nodiscard]] bool isBusy() const noexcept { return isBusy_; }
   [[nodiscard]] bool isAcquiring() const noexcept { return isBusy_ && sentFor_ == Goal::Records; }
   /// Returns the end of the backoff that delays the next request. It may be in the past.
   [[nodiscard]] TimePoint retryAt() const noexcept { return queued_.empty() ? fetchAt_ : acknowledgeAt_; }

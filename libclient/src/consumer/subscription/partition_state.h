@@ -79,9 +79,11 @@ struct PartitionState {
   std::int32_t grownLimit = 0;  ///< replaces max.partition.fetch.bytes if it is larger; see FetchGrowth
   TimePoint adaptedAt = {};     ///< when a response last decided grownLimit
   ResetPolicy resetTo = {};
+  /// Where by_duration starts if no record is recent enough. It is looked up first, so that no new record is skipped.
+  std::optional<std::int64_t> endAtReset = {};
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
-  bool blocked = false;       ///< damaged data is buffered; fetching stops until the application seeks
+  bool blocked = false;       ///< damaged data or an error is buffered, so nothing more is fetched
   bool looksUp = false;       ///< a lookup or check is pending
   bool leaves = false;        ///< its topic was unsubscribed, so the group is about to revoke it
   bool isRevoked = false;     ///< the application is giving it up, and must get no more of its records

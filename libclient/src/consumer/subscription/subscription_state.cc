@@ -28,6 +28,15 @@ bool isFromDeletedTopic(const PartitionState& state, std::int64_t offset) noexce
          !state.log.wasFetched(offset - 1);
 }
 
+/// Returns true if a seek can keep the buffered records and the request in flight. An application that seeks before
+/// each short poll would otherwise never get a record.
+bool continuesAt(const PartitionState& state, const Position& to) noexcept {
+  if (to.offset != state.position.offset || state.paused || state.blocked || state.isInDoubt) return false;
+  const bool hasSameEpoch = to.offsetEpoch == state.position.offsetEpoch;
+  if (state.phase == Phase::AwaitValidation) return hasSameEpoch && state.looksUp;
+  return state.phase == Phase::Fetching && (hasSameEpoch || !to.offsetEpoch);
+}
+
 Status exclusive(const char* wanted) {
   return klamm::fail(
       ErrorCode::IllegalState,
@@ -187,6 +196,7 @@ void SubscriptionState::jump(PartitionState& state) {
   state.bufferedBytes = 0;
   state.grownLimit = 0;
   state.blocked = false;
+  state.endAtReset.reset();
   state.retryAt = {};
 }
 
@@ -206,12 +216,17 @@ void SubscriptionState::markLeaving() {
   }
 }
 
-void SubscriptionState::seek(PartitionState& state, const Position& to) {
+void SubscriptionState::seek(PartitionState& state, const Position& to, bool mayContinue) {
+  const bool continues = mayContinue && continuesAt(state, to);
   // A loop that owns the offsets seeks only to a record that it has polled, or just past one.
   const bool wasRead =
       holdsResets_ ? state.log.wasFetched(to.offset - 1) : to.offsetEpoch && state.log.wasFetched(to.offset);
   const bool rewinds = !state.readFrom.isZero() && wasRead;
   if (!rewinds) untie(state);
+  if (continues) {
+    state.position.offsetEpoch = to.offsetEpoch;
+    return;
+  }
   const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.isInDoubt;
   if (!isDeleted)
     startAt(state, to, to.offsetEpoch.has_value());
@@ -352,6 +367,8 @@ void SubscriptionState::awaitEpoch(const TopicPartition& partition, std::int32_t
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
   KLAMM_CHECK(state.position.offset <= next && !state.isInDoubt);
+  if (next > state.position.offset && state.log.topicId == state.topicId)
+    state.readFrom = state.topicId;                                               // a seek has kept these records
   if (epoch || next > state.position.offset) state.position.offsetEpoch = epoch;  // formats v0 and v1 have none
   state.position.offset = next;
 }

@@ -103,7 +103,8 @@ class SubscriptionState {
   void startAtCommit(PartitionState& state, const Position& committed);
   /// The application's seeks. They take effect at its next demand(). A seek that has a leader epoch and returns to a
   /// fetched record stays with that record's topic. Any other seek applies to whichever topic the next fetch finds.
-  void seek(PartitionState& state, const Position& to);
+  /// With `mayContinue`, a seek to the current position keeps what was fetched, unless the partition is paused.
+  void seek(PartitionState& state, const Position& to, bool mayContinue = false);
   void seek(PartitionState& state, ResetPolicy::Kind to);
   void requestReset(PartitionState& state, const ResetPolicy& policy);
   /// Discards the buffered records and those in flight, but keeps the position.

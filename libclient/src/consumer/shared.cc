@@ -1,0 +1,45 @@
+#include "consumer/shared.h"
+
+#include <klamm/exceptions.h>
+
+namespace klamm::consumer {
+namespace {
+
+bool namesSubjects(const Error& error) noexcept {
+  return !error.details().positions.empty() || !error.details().topics.empty();
+}
+
+bool isSameProblem(const Error& a, const Error& b) noexcept {
+  return a.code() == b.code() && namesSubjects(a) && namesSubjects(b) &&
+         a.details().divergentOffsets.has_value() == b.details().divergentOffsets.has_value();
+}
+
+void addSubjects(ErrorDetails& to, ErrorDetails from) {
+  to.positions.merge(from.positions);
+  to.topics.merge(from.topics);
+  if (to.divergentOffsets && from.divergentOffsets) to.divergentOffsets->merge(*from.divergentOffsets);
+}
+
+}  // namespace
+
+Error ConsumerShared::takeError() {
+  std::erase_if(errors, [&partitions = subscriptions.partitions()](const RaisedError& one) {
+    return one.partition && partitions.find(*one.partition, one.incarnation) == nullptr;
+  });
+  if (errors.empty()) return {};
+  const Error& oldest = errors.front().error;
+  ErrorDetails details = oldest.details();
+  for (const RaisedError& one : errors) {
+    if (isSameProblem(oldest, one.error)) addSubjects(details, one.error.details());
+  }
+  const std::size_t subjects = details.positions.size() + details.topics.size();
+  Error error = oldest;
+  if (subjects > 1)
+    error = Error(oldest.code(), oldest.context() + "; likewise for " + std::to_string(subjects - 1) + " more")
+                .withDetails(std::move(details));
+  errors.pop_front();
+  std::erase_if(errors, [&](const RaisedError& one) { return isSameProblem(error, one.error); });
+  return error;
+}
+
+}  // namespace klamm::consumer
