@@ -46,11 +46,12 @@ std::vector<std::int32_t> leadersOf(ViewConsumer& consumer, const std::string& t
 /// One offset lookup, whose response may arrive after the search has ended. Threading: one thread.
 class OffsetLookup {
  public:
-  [[nodiscard]] auto callback() {
+  [[nodiscard]] auto callback(std::size_t partitions) {
     const auto promise = std::make_shared<std::promise<Response>>();
     response_ = promise->get_future();
-    return [promise](const auto& found, const Error& error) {
+    return [promise, partitions](const auto& found, const Error& error) {
       Response response{{}, error};
+      if (!error && found.size() != partitions) response.error = ErrorCode::OffsetNotAvailable;
       for (const auto& [partition, offset] : found) response.offsets.push_back(numberOf(offset));
       promise->set_value(std::move(response));
     };
@@ -89,8 +90,8 @@ struct LeaderLookups {
   bool advance(TopicReader& reader, const Search& search, Millis timeout) {
     ViewConsumer& consumer = reader.consumer(search.isReadCommitted);
     if (!begin.isStarted()) {
-      consumer.beginningOffsetsAsync(partitions, begin.callback(), timeout);
-      reader.consumer(false).endOffsetsAsync(partitions, highWatermark.callback(), timeout);
+      consumer.beginningOffsetsAsync(partitions, begin.callback(partitions.size()), timeout);
+      reader.consumer(false).endOffsetsAsync(partitions, highWatermark.callback(partitions.size()), timeout);
       return false;
     }
     for (const OffsetLookup* lookup : {&begin, &highWatermark, &lastStable, &since, &until}) {
@@ -101,7 +102,7 @@ struct LeaderLookups {
       return false;
     }
     if (search.isReadCommitted && !lastStable.isStarted()) {
-      consumer.endOffsetsAsync(partitions, lastStable.callback(), timeout);
+      consumer.endOffsetsAsync(partitions, lastStable.callback(partitions.size()), timeout);
       return false;
     }
     const auto hasCursor = [&](const TopicPartition& one) { return search.from.contains(one.partition); };
@@ -109,7 +110,7 @@ struct LeaderLookups {
       if (!time || lookup.isStarted()) return false;
       ViewConsumer::Offsets times;
       for (const TopicPartition& one : partitions) times[one] = std::max<std::int64_t>(*time, 0);
-      consumer.offsetsForTimesAsync(times, lookup.callback(), timeout);
+      consumer.offsetsForTimesAsync(times, lookup.callback(partitions.size()), timeout);
       return true;
     };
     if (starts(until, search.until)) return false;

@@ -39,7 +39,7 @@ class ConsumerGroupMetadata:
 
 class ConsumerBackend(Backend):
     kind = "consumer"
-    timeout_keys = ("default.api.timeout.ms", "max.poll.interval.ms", "retry.backoff.ms")
+    timeout_keys = ("default.api.timeout.ms", "max.poll.interval.ms", "retry.backoff.ms", "retry.backoff.max.ms")
 
     def __init__(
         self, config: Config, token_callback: TokenCallback | None, blocks: bool, decoder: Decoder | None

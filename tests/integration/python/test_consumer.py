@@ -165,7 +165,8 @@ def test_the_transform_loop_reads_no_positions_after_an_empty_poll(kafka, member
 def test_errors_name_the_partitions_and_topics_to_recover(member):
     with klamm.Consumer(member | {"auto.offset.reset": "none", "enable.auto.commit": False}) as consumer:
         consumer.assign([T0])
-        for offset, position, divergent in (None, None, []), (99, 99, []), (klamm.OffsetAndMetadata(98, "", 0), 98, [10]):
+        with_epoch = klamm.OffsetAndMetadata(98, "", 0)
+        for offset, position, divergent in (None, None, []), (99, 99, []), (with_epoch, 98, [10]):
             if offset:
                 consumer.seek(T0, offset)
             with pytest.raises(errors.InvalidOffsetError) as raised:

@@ -629,13 +629,13 @@ TEST(NetworkConsumer, AResetByDurationSkipsNoRecordThatArrivesBetweenItsLookups)
   EXPECT_EQ(fixture.backend->positions().at(kT0).offset, 10);
 }
 
-TEST(NetworkConsumer, AnOffsetLookupUsesKnownLeadersAndOmitsAMissingOffset) {
+TEST(NetworkConsumer, AnOffsetLookupRefreshesItsTopicAndOmitsAMissingOffset) {
   ConsumerFixture fixture(earliest(), false);
   fixture.broker.silent = true;
   fixture.broker.ends[kT1] = -1;
   std::size_t found = 0;
   ASSERT_FALSE(fixture.backend->endOffsetsAsync({kT0, kT1}, {}, [&](auto ends, const Error&) { found = ends.size(); }));
-  EXPECT_TRUE(fixture.metadata.topics_.empty());
+  EXPECT_EQ(fixture.metadata.topics_, std::vector<std::string>{"t"});
   fixture.broker.silent = false;
   fixture.run();
   EXPECT_EQ(found, 1U);

@@ -82,19 +82,11 @@ void OffsetQueries::clusterChanged(const client::ClusterSnapshot& cluster) {
 }
 
 void OffsetQueries::fail(const Error& error) {
-  for (const auto& query : queries_) {
-    if (query->needsMetadata) query->failed = error;
-  }
+  for (const auto& query : queries_) query->failed = error;
 }
 
-void OffsetQueries::addTopics(std::set<std::string>& topics) {
+void OffsetQueries::addTopics(std::set<std::string>& topics) const {
   for (const auto& query : queries_) {
-    const auto hasLeader = [cluster = metadata_.snapshot()](const auto& target) {
-      const client::PartitionMetadata* known = cluster->partition(target.first.topic, target.first.partition);
-      return known != nullptr && known->leader >= 0;
-    };
-    query->needsMetadata = query->needsMetadata || !std::ranges::all_of(query->open, hasLeader);
-    if (!query->needsMetadata) continue;
     for (const auto& [partition, timestamp] : query->open) topics.insert(partition.topic);
   }
 }
@@ -151,7 +143,6 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
   --query->inFlight;
   const TimePoint now = clock_.now();
   if (!response) {
-    query->needsMetadata = true;
     for (const auto& [partition, timestamp] : query->open) stalls_.fail(partition, response.error(), now);
     if (!client::isRetriableFailure(kListOffsets, response.error().code()))
       query->failed = response.error();
@@ -168,7 +159,6 @@ void OffsetQueries::onResponse(const std::shared_ptr<Query>& query, Result<proto
         query->open.erase(open);
       } else if (client::isRetriableFailure(reaction)) {
         stalls_.fail(partition, found.error, now);
-        query->needsMetadata = true;
         metadata_.requestUpdate(errorName(found.error));
       } else {
         addFailure(query->failed, client::partitionError(found.error, "the offsets of", partition), partition.topic);

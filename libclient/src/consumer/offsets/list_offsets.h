@@ -71,10 +71,10 @@ class OffsetQueries {
   [[nodiscard]] TimePoint run(TimePoint now);
   /// Retries the queries that were waiting for a leader, unless their topic is denied or invalid.
   void clusterChanged(const client::ClusterSnapshot& cluster);
-  /// Makes the next run() fail the queries that need metadata.
+  /// Makes the next run() fail all queries.
   void fail(const Error& error);
-  /// Adds the topics of the queries that the known leaders could not answer.
-  void addTopics(std::set<std::string>& topics);
+  /// Adds the topics of pending queries.
+  void addTopics(std::set<std::string>& topics) const;
 
  private:
   struct Query {
@@ -83,7 +83,6 @@ class OffsetQueries {
     TimePoint deadline = {};
     TimePoint retryAt = {};
     std::size_t inFlight = 0;
-    bool needsMetadata = false;
     Error failed = {};
     Done done = {};
   };

@@ -148,7 +148,7 @@ class Broker final : public Server {
   std::vector<ChannelPtr> channels_;
   std::vector<std::shared_ptr<FetchWait>> fetches_;
   std::vector<std::shared_ptr<Unreplicated>> unreplicated_;
-  FetchSessions sessions_;
+  FetchSessions sessions_{id_};
   std::uint64_t requests_ = 0;
 };
 

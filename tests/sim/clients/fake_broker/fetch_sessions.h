@@ -31,6 +31,9 @@ struct FetchSession {
 /// Threading: only the simulation's thread.
 class FetchSessions {
  public:
+  /// Kafka's ids are random, so a client whose brokers trade addresses never finds its id in the other one.
+  explicit FetchSessions(int broker) : lastId_(broker << 24) {}
+
   struct Opened {
     ErrorCode error = ErrorCode::None;
     std::shared_ptr<FetchSession> session = {};
@@ -43,7 +46,7 @@ class FetchSessions {
 
  private:
   std::map<std::int32_t, std::shared_ptr<FetchSession>> sessions_;
-  std::int32_t lastId_ = 0;
+  std::int32_t lastId_;
 };
 
 }  // namespace klamm::sim
