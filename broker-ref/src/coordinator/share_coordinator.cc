@@ -3,12 +3,20 @@
 #include "coordinator/replica_partition_writer.h"
 
 namespace klamm::broker::coordinator {
+namespace {
+
+ShareShard::Config shareShardConfig(const config::BrokerConfig& config) {
+  return {.commitTimeout = Millis(config.number("share.coordinator.write.timeout.ms")),
+          .loadChunkBytes = static_cast<std::size_t>(config.number("share.coordinator.load.buffer.size")),
+          .updatesPerSnapshot =
+              static_cast<std::size_t>(config.number("share.coordinator.snapshot.update.records.per.snapshot"))};
+}
+
+}  // namespace
 
 ShareCoordinator::ShareCoordinator(std::int32_t brokerId, const config::BrokerConfig& config, ReplicaManager& replicas,
                                    net::Loop& loop, Random& random, const Log& log)
-    : config_{Millis(config.number("share.coordinator.write.timeout.ms")),
-              static_cast<std::size_t>(config.number("share.coordinator.load.buffer.size")),
-              static_cast<std::size_t>(config.number("share.coordinator.snapshot.update.records.per.snapshot"))},
+    : config_(shareShardConfig(config)),
       replicas_(replicas),
       loop_(loop),
       host_(brokerId, config_, std::make_unique<ReplicaPartitionWriter>(std::string(ShareShard::kTopic), replicas),
@@ -21,15 +29,15 @@ void ShareCoordinator::deleteRecords(std::int32_t partition, std::int64_t offset
   const TopicPartition name{std::string(ShareShard::kTopic), partition};
   const Partition* replica = replicas_.find(name);
   if (replica == nullptr) return;
-  const auto cut = [this, partition, offset, id = replica->topicId(),
-                    epoch = replica->leaderEpoch()](const Status& synced) {
-    const Partition* same = replicas_.find(id, partition);
-    // After a failure, the next pruning deletes these records too.
-    if (synced && same != nullptr && same->leaderEpoch() == epoch)
-      (void)replicas_.deleteRecords(same->topicPartition(), offset);
+  const Uuid topicId = replica->topicId();
+  const std::int32_t leaderEpoch = replica->leaderEpoch();
+  const auto onSynced = [this, partition, offset, topicId, leaderEpoch](const Status& synced) {
+    const Partition* current = replicas_.find(topicId, partition);
+    if (!synced || current == nullptr || current->leaderEpoch() != leaderEpoch) return;
+    (void)replicas_.deleteRecords(current->topicPartition(), offset);  // after a failure, the next pruning does it
   };
-  (void)loop_.post(
-      lifetime_.guard(std::function<void()>([this, name, cut] { replicas_.flush(name, lifetime_.guard(cut)); })));
+  const std::function<void()> sync = [this, name, onSynced] { replicas_.flush(name, lifetime_.guard(onSynced)); };
+  (void)loop_.post(lifetime_.guard(sync));
 }
 
 }  // namespace klamm::broker::coordinator

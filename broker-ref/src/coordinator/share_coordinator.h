@@ -17,7 +17,10 @@ class ShareCoordinator {
                    Random& random, const Log& log);
 
   /// See ShardHost.
-  void onImage(const std::shared_ptr<const image::ClusterImage>& image) { host_.onImage(*(config_.image = image)); }
+  void onImage(const std::shared_ptr<const image::ClusterImage>& image) {
+    config_.image = image;
+    host_.onImage(*image);
+  }
   void close() { host_.close(); }
 
   /// Serves one partition of a request. Responds once all the state that it read is committed.
@@ -28,7 +31,8 @@ class ShareCoordinator {
     if (error != ErrorCode::None) return respond({.errorCode = error});
     host_.run(*runtime, [&](ShareShard& shard, Moment now) {
       ShareShard::Step step;
-      step.reply(std::move(respond), shard.handle(key, data, now, step));
+      StateResult<Request> result = shard.handle(key, data, now, step);
+      step.reply(std::move(respond), std::move(result));
       return step;
     });
     if (runtime->shard().needsPruning())

@@ -28,11 +28,13 @@ std::vector<share::PartitionId> sharePartitionsOf(const server::Dispatch& dispat
   const auto request = shareRequestIn(dispatch);
   if (request.shareSessionEpoch <= 0 || !request.groupId || !request.memberId) return {};
   const auto& groups = dispatch.broker.shares->sessions();
-  if (!groups.contains(*request.groupId) || !groups.at(*request.groupId).sessions().contains(*request.memberId))
-    return {};
+  const auto group = groups.find(*request.groupId);
+  if (group == groups.end()) return {};
+  const auto session = group->second.sessions().find(*request.memberId);
+  if (session == group->second.sessions().end()) return {};
   const auto forgotten = coordinator::flattened(request.forgottenTopicsData);
   std::vector<share::PartitionId> partitions;
-  for (const auto& [id, isNew] : groups.at(*request.groupId).sessions().at(*request.memberId)->partitions)
+  for (const share::PartitionId& id : session->second->partitions)
     if (!std::binary_search(forgotten.begin(), forgotten.end(), id)) partitions.push_back(id);
   return partitions;
 }
@@ -56,8 +58,8 @@ Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode e
   std::map<share::PartitionId, bool> acknowledges;
   for (const share::PartitionId& id : sharePartitionsOf(dispatch)) acknowledges[id] = false;
   for (const auto& topic : request.topics)
-    for (const auto& one : topic.partitions)
-      acknowledges[{topic.topicId, one.partitionIndex}] = !one.acknowledgementBatches.empty();
+    for (const auto& partition : topic.partitions)
+      acknowledges[{topic.topicId, partition.partitionIndex}] = !partition.acknowledgementBatches.empty();
   protocol::ShareFetchResponse response;
   for (const auto& [id, hasAny] : acknowledges) {
     if (response.responses.empty() || response.responses.back().topicId != id.topic)

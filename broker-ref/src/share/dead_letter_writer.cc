@@ -1,5 +1,6 @@
 #include "share/dead_letter_writer.h"
 
+#include "base/check.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 #include "controller/control.h"
@@ -12,61 +13,78 @@ namespace {
 
 constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
 
-/// Reads records in ascending order, and decompresses each batch once.
-struct Originals {
+constexpr char kEnableDeadLetters[] = "errors.deadletterqueue.group.enable";
+constexpr Millis kCreationTimeout{5'000};
+
+/// Reads the original records in ascending order, and decompresses each batch once.
+class OriginalReader {
+ public:
   /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
-  record::RecordView at(std::int64_t offset) {
+  record::RecordView read(log::PartitionLog& log, std::int64_t offset) {
     if (offset < log.logStartOffset()) return {};
-    if (offset >= batchEnd) {
-      (void)log.forEachBatch(offset, [this](const record::RecordBatchView& batch) {
-        batchEnd = batch.header().lastOffset() + 1;
-        records = batch.records(kMaxDecompressed).value_or(record::RecordReader());
-        current.offset = batch.header().isControl() ? INT64_MAX : -1;
-        return Status(fail(ErrorCode::Cancelled));
-      });
+    if (offset >= batchEnd_) openBatch(log, offset);
+    while (current_.offset < offset) {
+      if (!records_.next(current_)) current_.offset = INT64_MAX;
     }
-    while (current.offset < offset)
-      if (!records.next(current)) current.offset = INT64_MAX;
-    return current.offset == offset ? current : record::RecordView();
+    return current_.offset == offset ? current_ : record::RecordView();
   }
 
-  log::PartitionLog& log;
-  std::int64_t batchEnd = 0;
-  record::RecordReader records = {};
-  record::RecordView current{.offset = -1};
+ private:
+  void openBatch(log::PartitionLog& log, std::int64_t offset) {
+    (void)log.forEachBatch(offset, [this](const record::RecordBatchView& batch) {
+      batchEnd_ = batch.header().lastOffset() + 1;
+      records_ = batch.records(kMaxDecompressed).value_or(record::RecordReader());
+      current_.offset = batch.header().isControl() ? INT64_MAX : -1;
+      return Status(fail(ErrorCode::Cancelled));  // one batch is enough
+    });
+  }
+
+  std::int64_t batchEnd_ = 0;
+  record::RecordReader records_;
+  record::RecordView current_{.offset = -1};
 };
+
+ErrorCode errorOfProduce(const Result<protocol::ProduceResponse>& response) {
+  if (!response || response->responses.empty() || response->responses[0].partitionResponses.empty())
+    return ErrorCode::NetworkException;
+  return response->responses[0].partitionResponses[0].errorCode;
+}
 
 }  // namespace
 
 Result<const image::TopicImage*> DeadLetterWriter::findTopic() {
-  constexpr char kEnable[] = "errors.deadletterqueue.group.enable";
   const image::ClusterImage& image = *environment_.image;
   const controller::ConfigView view(environment_.config, image, environment_.brokerId);
   const std::string& name = settings_.deadLetterTopic;
   KLAMM_TRY(controller::checkTopicName(name));
-  if (name.starts_with("__") ||
-      !name.starts_with(view.brokerConfig("errors.deadletterqueue.topic.name.prefix").value.value_or("")))
+  const std::string prefix = view.brokerConfig("errors.deadletterqueue.topic.name.prefix").value.value_or("");
+  if (name.starts_with("__") || !name.starts_with(prefix))
     return fail(ErrorCode::InvalidConfig, "its name does not start with errors.deadletterqueue.topic.name.prefix");
   if (const image::TopicImage* topic = image.topic(name); topic != nullptr && !topic->partitions.empty()) {
     if (lowerCase(view.topicText("errors.deadletterqueue.group.enable", image.topicConfigs(name))) == "true")
       return topic;
-    return fail(ErrorCode::InvalidConfig, fmt::format("it needs {}=true", kEnable));
+    return fail(ErrorCode::InvalidConfig, fmt::format("it needs {}=true", kEnableDeadLetters));
   }
   if (view.brokerConfig("errors.deadletterqueue.auto.create.topics.enable").value != "true")
     return fail(ErrorCode::InvalidConfig, "it does not exist");
-  if (environment_.loop.now() >= nextCreation_) {
-    nextCreation_ = environment_.loop.now() + Millis(5'000);
-    protocol::CreateTopicsRequest request{.timeoutMs = 5'000};
-    request.topics.push_back({name, -1, -1, {}, {{kEnable, "true"}, {"message.timestamp.type", "CreateTime"}}});
-    environment_.createTopics(std::move(request));
-  }
+  if (environment_.loop.now() >= nextCreation_) createTopic();
   return fail(ErrorCode::UnknownTopicOrPartition, "it could not be created");
+}
+
+void DeadLetterWriter::createTopic() {
+  nextCreation_ = environment_.loop.now() + kCreationTimeout;
+  protocol::CreateTopicsRequest request{.timeoutMs = static_cast<std::int32_t>(kCreationTimeout.count())};
+  request.topics.push_back({.name = settings_.deadLetterTopic,
+                            .numPartitions = -1,
+                            .replicationFactor = -1,
+                            .configs = {{kEnableDeadLetters, "true"}, {"message.timestamp.type", "CreateTime"}}});
+  environment_.createTopics(std::move(request));
 }
 
 Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBytes) {
   const TimePoint until = environment_.loop.now() + coordinator::kTurn;
   const std::string partition = std::to_string(key_.partition.index);
-  Originals originals{source.log()};
+  OriginalReader originals;
   record::BatchBuilder builder;
   bool hasKeys = false;
   for (const DeadLetters& letters : letters_) {
@@ -81,11 +99,13 @@ Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBy
                                 {"__dlq.errors.group", asBytes(key_.group.text())},
                                 {"__dlq.errors.delivery.count", asBytes(deliveries)},
                                 {"__dlq.errors.message", asBytes(cause)}};
-      record::RecordView copy = settings_.copiesDeadLetters ? originals.at(offset) : record::RecordView();
+      record::RecordView copy;
+      if (settings_.copiesDeadLetters) copy = originals.read(source.log(), offset);
       if (record::BatchHeader::kSize + record::maxRecordSize(copy.key, copy.value, headers) > maxBytes) copy = {};
       const bool fits = builder.hasRoomFor(record::maxRecordSize(copy.key, copy.value, headers), maxBytes);
       // A compacted topic rejects a whole batch for one record without a key.
-      if (!builder.empty() && (!fits || hasKeys != copy.key.has_value() || environment_.loop.now() >= until)) {
+      const bool mayJoin = fits && hasKeys == copy.key.has_value();
+      if (!builder.empty() && (!mayJoin || environment_.loop.now() >= until)) {
         batchEnd_ = offset;
         return builder.close({});
       }
@@ -95,6 +115,10 @@ Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBy
     }
   }
   return builder.close({});
+}
+
+void DeadLetterWriter::attempt() {
+  if (const Status sent = send(); !sent) finish(sent.error());
 }
 
 Status DeadLetterWriter::send() {
@@ -107,25 +131,31 @@ Status DeadLetterWriter::send() {
   KLAMM_TRY_ASSIGN(const Buffer batch, buildBatch(*source, static_cast<std::size_t>(maxBytes)));
   const auto index = static_cast<std::int32_t>(key_.partition.index % std::ssize(topic->partitions));
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
-  const auto timeout = static_cast<std::int32_t>(environment_.config.number("share.coordinator.write.timeout.ms"));
   if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
-  if (leader == environment_.brokerId) {
-    environment_.replicas.append({topic->name, index}, batch, {.timeout = Millis(timeout), .topicId = topic->id},
-                                 lifetime_.guard([this](const log::AppendResult& result) { finish(result.error); }));
-    return {};
-  }
-  protocol::ProduceRequest request{.acks = -1, .timeoutMs = timeout};
-  request.topicData.push_back({topic->name, topic->id, {{index, Parts(batch)}}});
-  const auto take = [this](const Result<protocol::ProduceResponse>& response) {
-    const bool isAnswered =
-        response && !response->responses.empty() && !response->responses[0].partitionResponses.empty();
-    finish(isAnswered ? response->responses[0].partitionResponses[0].errorCode : ErrorCode::NetworkException);
-  };
-  environment_.send(leader, client::Channel::General, std::move(request), lifetime_.guard(take));
+  produce(*topic, index, leader, batch);
   return {};
 }
 
+void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t partition, std::int32_t leader,
+                               const Buffer& batch) {
+  const auto timeout = static_cast<std::int32_t>(environment_.config.number("share.coordinator.write.timeout.ms"));
+  if (leader == environment_.brokerId) {
+    const auto onAppended = [this](const log::AppendResult& result) { finish(result.error); };
+    environment_.replicas.append({topic.name, partition}, batch, {.timeout = Millis(timeout), .topicId = topic.id},
+                                 lifetime_.guard(onAppended));
+    return;
+  }
+  protocol::ProduceRequest request{.acks = -1, .timeoutMs = timeout};
+  request.topicData.push_back(
+      {.name = topic.name, .topicId = topic.id, .partitionData = {{.index = partition, .records = Parts(batch)}}});
+  const auto onResponse = [this](const Result<protocol::ProduceResponse>& response) {
+    finish(errorOfProduce(response));
+  };
+  environment_.send(leader, client::Channel::General, std::move(request), lifetime_.guard(onResponse));
+}
+
 void DeadLetterWriter::finish(const Error& error) {
+  KLAMM_CHECK(batchEnd_ > letters_.front().first);  // or the writer would never end
   const TimePoint now = environment_.loop.now();
   if (error.retriable() && now < deadline_) return attempts_.runBy(now + kRetryDelay);
   if (error) {
@@ -134,10 +164,17 @@ void DeadLetterWriter::finish(const Error& error) {
         shortened(key_.toString()), letters_.front().first, batchEnd_ - 1, shortened(settings_.deadLetterTopic),
         error.message());
   } else {
-    deadline_ = now + kPatience;
+    deadline_ = now + kRetryTimeout;
   }
   std::erase_if(letters_, [this](const DeadLetters& letters) { return letters.end <= batchEnd_; });
-  if (letters_.empty()) return (void)environment_.loop.post(lifetime_.guard([this] { std::exchange(done_, {})(); }));
+  if (letters_.empty()) {
+    const auto callDone = [this] {
+      const std::function<void()> done = std::move(done_);  // it may destroy the writer
+      done();
+    };
+    (void)environment_.loop.post(lifetime_.guard(callDone));
+    return;
+  }
   letters_.front().first = std::max(letters_.front().first, batchEnd_);
   attempts_.post();
 }

@@ -22,25 +22,28 @@ class DeadLetterWriter {
   }
 
  private:
-  static constexpr Millis kPatience{30'000};
+  static constexpr Millis kRetryTimeout{30'000};
 
+  void attempt();
+  /// Sends the next batch. finish() follows, unless it returns an error.
   [[nodiscard]] Status send();
   [[nodiscard]] Result<const image::TopicImage*> findTopic();
+  void createTopic();
   /// Lowers batchEnd_ to the first letter that it leaves out.
   [[nodiscard]] Result<Buffer> buildBatch(Partition& source, std::size_t maxBytes);
+  void produce(const image::TopicImage& topic, std::int32_t partition, std::int32_t leader, const Buffer& batch);
+  /// Retries the batch, or goes on with the letters after it.
   void finish(const Error& error);
 
   const Environment& environment_;
   const ShareKey& key_;
   const ShareSettings& settings_;
   std::vector<DeadLetters> letters_;  ///< those that remain, ascending
-  std::int64_t batchEnd_ = 0;
+  std::int64_t batchEnd_ = 0;         ///< the offset after the last letter of the current batch
   std::function<void()> done_;
-  TimePoint deadline_ = environment_.loop.now() + kPatience;
+  TimePoint deadline_ = environment_.loop.now() + kRetryTimeout;
   TimePoint nextCreation_ = {};
-  Deferred attempts_{environment_.loop, [this] {
-                       if (const Status sent = send(); !sent) finish(sent.error());
-                     }};
+  Deferred attempts_{environment_.loop, [this] { attempt(); }};
   Lifetime lifetime_;
 };
 

@@ -1,57 +1,85 @@
 #include "share/persister.h"
 
+#include <list>
+
 namespace klamm::broker::share {
+namespace {
+
+constexpr Millis kStateRetryTimeout{10'000};
+
+/// Returns the broker that coordinates a share partition, or -1. `stateTopic` may be null.
+std::int32_t coordinatorOf(const ShareKey& key, const image::TopicImage* stateTopic) {
+  if (stateTopic == nullptr || stateTopic->partitions.empty()) return -1;
+  const auto shards = static_cast<std::int32_t>(stateTopic->partitions.size());
+  const auto shard = static_cast<std::size_t>(coordinator::shardOf(key.toString(), shards));
+  return stateTopic->partitions[shard].leader;
+}
+
+}  // namespace
 
 template <class Request>
 void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
   // A deletion has no epoch. If it were retried, it could remove the state that another group coordinator has created.
-  const Millis retryFor(std::is_same_v<Request, coordinator::DeleteState> ? 0 : 10'000);
+  constexpr bool kMayRetry = !std::is_same_v<Request, coordinator::DeleteState>;
   const TimePoint now = environment_.loop.now();
+  const TimePoint deadline = kMayRetry ? now + kStateRetryTimeout : now;
   data.partition = key.partition.index;
-  queued_.emplace(now, std::make_shared<Call>(Call{key, std::move(data), std::move(done), now + retryFor}));
+  Call call{.key = key, .data = std::move(data), .done = std::move(done), .deadline = deadline};
+  queued_.emplace(now, std::make_shared<Call>(std::move(call)));
   flusher_.post();
 }
 
 template <class Request>
 void StateQueue<Request>::flush() {
   const auto image = environment_.image;
-  const image::TopicImage* topic = image->topic(coordinator::ShareShard::kTopic);
-  if (topic == nullptr) environment_.createStateTopic();
-  const auto shards = static_cast<std::int32_t>(topic == nullptr ? 0 : topic->partitions.size());
-  std::map<std::pair<std::int32_t, std::string_view>, Calls> remote;
+  const image::TopicImage* stateTopic = image->topic(coordinator::ShareShard::kTopic);
+  if (stateTopic == nullptr) environment_.createStateTopic();
+  std::map<std::pair<std::int32_t, std::string_view>, Calls> remote;  // by broker and group
   const TimePoint now = environment_.loop.now();
   while (!queued_.empty() && queued_.begin()->first <= now && environment_.loop.now() < now + coordinator::kTurn) {
-    const auto call = std::move(queued_.extract(queued_.begin()).mapped());
-    const std::int32_t broker =
-        shards == 0
-            ? -1
-            : topic->partitions[static_cast<std::size_t>(coordinator::shardOf(call->key.toString(), shards))].leader;
-    if (broker == environment_.brokerId || broker < 0)  // without a leader, this broker responds with NotCoordinator
-      local_.serve<Request>(call->key, call->data,
-                            lifetime_.guard([this, call = call](const Outcome& outcome) { finish(call, outcome); }));
-    else
+    const std::shared_ptr<Call> call = queued_.begin()->second;
+    queued_.erase(queued_.begin());
+    const std::int32_t broker = coordinatorOf(call->key, stateTopic);
+    if (broker == environment_.brokerId || broker < 0) {  // without a leader, this broker responds with NotCoordinator
+      const auto onOutcome = [this, call = call](const Outcome& outcome) { finish(call, outcome); };
+      local_.serve<Request>(call->key, call->data, lifetime_.guard(onOutcome));
+    } else {
       remote[{broker, call->key.group.text()}].push_back(call);
+    }
   }
-  for (const auto& [to, calls] : remote) sendTo(to.first, calls);
+  for (const auto& [destination, calls] : remote) sendTo(destination.first, calls);
   if (!queued_.empty()) flusher_.runBy(queued_.begin()->first);
 }
 
 template <class Request>
 void StateQueue<Request>::sendTo(std::int32_t broker, const Calls& calls) {
   Request request{.groupId = calls.front()->key.group.text()};
-  for (const auto& call : calls) request.topics.push_back({call->key.partition.topic, {call->data}});
-  const auto take = [this, calls = calls](const Result<typename Request::Response>& response) {
-    std::multimap<PartitionId, const Outcome*> outcomes;
-    for (std::size_t i = 0; response && i < response->results.size(); ++i)
-      for (const Outcome& one : response->results[i].partitions)
-        outcomes.emplace(PartitionId{response->results[i].topicId, one.partition}, &one);
-    for (const auto& call : calls) {
-      const auto [first, end] = outcomes.equal_range(call->key.partition);
-      finish(call,
-             first == end ? Outcome{.errorCode = ErrorCode::NetworkException} : *outcomes.extract(first).mapped());
-    }
+  for (const auto& call : calls)
+    request.topics.push_back({.topicId = call->key.partition.topic, .partitions = {call->data}});
+  const auto onResult = [this, calls = calls](const Result<Response>& response) {
+    if (response)
+      onResponse(calls, *response);
+    else
+      onResponse(calls, Response());
   };
-  environment_.send(broker, client::Channel::Coordinator, std::move(request), lifetime_.guard(take));
+  environment_.send(broker, client::Channel::Coordinator, std::move(request), lifetime_.guard(onResult));
+}
+
+template <class Request>
+void StateQueue<Request>::onResponse(const Calls& calls, const Response& response) {
+  std::map<PartitionId, std::list<const Outcome*>> outcomes;  // two calls may have the same partition
+  for (const auto& topic : response.results) {
+    for (const Outcome& outcome : topic.partitions) outcomes[{topic.topicId, outcome.partition}].push_back(&outcome);
+  }
+  for (const auto& call : calls) {
+    auto& remaining = outcomes[call->key.partition];
+    if (remaining.empty()) {
+      finish(call, {.errorCode = ErrorCode::NetworkException});
+    } else {
+      finish(call, *remaining.front());
+      remaining.pop_front();
+    }
+  }
 }
 
 template <class Request>

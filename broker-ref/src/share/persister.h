@@ -2,7 +2,6 @@
 // Sends requests to the share coordinators.
 
 #include <map>
-#include <tuple>
 #include <vector>
 
 #include "share/environment.h"
@@ -32,10 +31,14 @@ class StateQueue {
     Done done;
     TimePoint deadline;
   };
+  using Response = typename Request::Response;
   using Calls = std::vector<std::shared_ptr<Call>>;
 
+  /// Sends the calls that are due, for at most one turn of the loop.
   void flush();
   void sendTo(std::int32_t broker, const Calls& calls);
+  void onResponse(const Calls& calls, const Response& response);
+  /// Passes the outcome on, or queues the call again.
   void finish(const std::shared_ptr<Call>& call, const Outcome& outcome);
 
   const Environment& environment_;

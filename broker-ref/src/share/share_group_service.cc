@@ -1,5 +1,6 @@
 #include "share/share_group_service.h"
 
+#include "base/check.h"
 #include "protocol/02_list_offsets.h"
 #include "protocol/special_timestamps.h"
 
@@ -8,33 +9,40 @@ namespace klamm::broker::share {
 struct ShareGroupService::Job {
   Change change;
   coordinator::Respond<Status> done;
-  std::uint64_t term = 0;  ///< of the shard when the change began
-  std::size_t open = 1;
+  std::uint64_t term = 0;   ///< of the shard when the change began
+  std::size_t pending = 0;  ///< the partitions without a result
   ErrorCode error = ErrorCode::None;
 };
 
-Result<const coordinator::ShareGroup*> ShareGroupService::find(const std::string& groupId) {
+Result<ShareGroupService::Runtime*> ShareGroupService::findShard(const std::string& groupId) {
   Runtime* runtime = nullptr;
   if (const ErrorCode error = shards_.find(groupId, runtime); error != ErrorCode::None) return fail(error);
+  return runtime;
+}
+
+Result<const coordinator::ShareGroup*> ShareGroupService::find(const std::string& groupId) {
+  KLAMM_TRY_ASSIGN(Runtime* const runtime, findShard(groupId));
   return runtime->shard().shares().find(groupId);
 }
 
 void ShareGroupService::heartbeat(const std::shared_ptr<coordinator::ShareHeartbeat>& call) {
   const std::string& groupId = call->request.groupId;
   // A member that joined during a reset or a deletion would lose its progress.
-  if (call->request.memberEpoch == 0 && changing_.contains(groupId) && changing_[groupId] != Change::Kind::Initialize)
+  const auto running = changing_.find(groupId);
+  const bool admitsMembers = running == changing_.end() || running->second == Change::Kind::Initialize;
+  if (call->request.memberEpoch == 0 && !admitsMembers)
     return call->respond({.errorCode = ErrorCode::CoordinatorLoadInProgress});
-  Runtime* runtime = nullptr;
-  if (const ErrorCode error = shards_.find(groupId, runtime); error != ErrorCode::None)
-    return call->respond({.errorCode = error});
-  shards_.run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
+  const Result<Runtime*> runtime = findShard(groupId);
+  if (!runtime) return call->respond({.errorCode = runtime.error().code()});
+  shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
     coordinator::Step step;
     shard.shares().heartbeat(call, now, step);
     return step;
   });
   const auto group = find(groupId);
   if (!group || changing_.contains(groupId)) return;
-  Change missing{Change::Kind::Initialize, groupId, (*group)->uninitialized(*environment_.image)};
+  Change missing{
+      .kind = Change::Kind::Initialize, .groupId = groupId, .partitions = (*group)->uninitialized(*environment_.image)};
   if (!missing.partitions.empty()) change(std::move(missing), [](const Status&) {});  // the next heartbeat retries
 }
 
@@ -46,86 +54,119 @@ void ShareGroupService::addTopic(const Uuid& topicId, Change& deletion) const {
 }
 
 void ShareGroupService::deleteGroup(const coordinator::ShareGroup& group, coordinator::Respond<Status> done) {
-  Change deletion{Change::Kind::DeleteGroup, group.id().text()};
+  Change deletion{.kind = Change::Kind::DeleteGroup, .groupId = group.id().text()};
   for (const auto& [id, topic] : group.topicsWithState()) addTopic(id, deletion);
   change(std::move(deletion), std::move(done));
 }
 
 void ShareGroupService::change(Change change, coordinator::Respond<Status> done) {
-  if (changing_.emplace(change.groupId, change.kind).second)
-    return store(std::make_shared<Job>(Job{std::move(change), std::move(done)}), false);
-  const auto group = find(change.groupId);
-  done(fail(group && !(*group)->members().empty() ? ErrorCode::NonEmptyGroup : ErrorCode::CoordinatorLoadInProgress));
+  if (changing_.contains(change.groupId)) {
+    const auto group = find(change.groupId);
+    const bool hasMembers = group && !(*group)->members().empty();
+    return done(fail(hasMembers ? ErrorCode::NonEmptyGroup : ErrorCode::CoordinatorLoadInProgress));
+  }
+  changing_[change.groupId] = change.kind;
+  storeBeginning(std::make_shared<Job>(Job{.change = std::move(change), .done = std::move(done)}));
 }
 
-void ShareGroupService::store(const std::shared_ptr<Job>& job, bool isEnd) {
-  Runtime* runtime = nullptr;
-  if (const ErrorCode error = shards_.find(job->change.groupId, runtime); error != ErrorCode::None)
-    return finish(*job, fail(error));
-  if (std::exchange(job->term, runtime->term()) != runtime->term() && isEnd)
-    return finish(*job, fail(ErrorCode::NotCoordinator));
-  const auto next = [this, job = job, isEnd](const Status& stored) {
-    stored && !isEnd ? carryOut(job) : finish(*job, stored);
+void ShareGroupService::storeBeginning(const std::shared_ptr<Job>& job) {
+  const Result<Runtime*> runtime = findShard(job->change.groupId);
+  if (!runtime) return finish(*job, fail(runtime.error()));
+  job->term = (*runtime)->term();
+  const auto onStored = [this, job = job](const Status& stored) {
+    if (!stored) return finish(*job, stored);
+    changePartitions(job);
   };
-  shards_.run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
+  shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
     coordinator::Step step;
-    step.reply<Status>(lifetime_.guard(next),
-                       isEnd ? shard.shares().finish(job->change, step) : shard.shares().begin(job->change, step));
+    const Status begun = shard.shares().begin(job->change, step);
+    step.reply<Status>(lifetime_.guard(onStored), begun);
     return step;
   });
 }
 
-void ShareGroupService::carryOut(const std::shared_ptr<Job>& job) {
-  const auto take = [this, job](const auto& result) {
+void ShareGroupService::changePartitions(const std::shared_ptr<Job>& job) {
+  job->pending = job->change.partitions.size();
+  if (job->pending == 0) return storeEnd(job);
+  const auto onResult = [this, job](const auto& result) {
+    KLAMM_CHECK(job->pending > 0);
     if (result.errorCode != ErrorCode::None) job->error = coordinator::coordinatorError(result.errorCode);
-    if (--job->open == 0) job->error == ErrorCode::None ? store(job, true) : finish(*job, fail(job->error));
+    --job->pending;
+    if (job->pending > 0) return;
+    if (job->error != ErrorCode::None) return finish(*job, fail(job->error));
+    storeEnd(job);
   };
   const coordinator::SharedId group = job->change.groupId;
-  job->open = job->change.partitions.size();
-  if (job->open == 0) return store(job, true);
   for (const auto& [id, offset] : job->change.partitions) {
+    const ShareKey key{.group = group, .partition = id};
     if (job->change.deletes())
-      persister_.deletions.send({group, id}, {}, take);
+      persister_.deletions.send(key, {}, onResult);
     else
-      persister_.initializations.send({group, id}, {.stateEpoch = job->change.stateEpoch, .startOffset = offset}, take);
+      persister_.initializations.send(key, {.stateEpoch = job->change.stateEpoch, .startOffset = offset}, onResult);
   }
 }
 
+void ShareGroupService::storeEnd(const std::shared_ptr<Job>& job) {
+  const Result<Runtime*> runtime = findShard(job->change.groupId);
+  if (!runtime) return finish(*job, fail(runtime.error()));
+  if ((*runtime)->term() != job->term) return finish(*job, fail(ErrorCode::NotCoordinator));
+  const auto onStored = [this, job = job](const Status& stored) { finish(*job, stored); };
+  shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
+    coordinator::Step step;
+    const Status finished = shard.shares().finish(job->change, step);
+    step.reply<Status>(lifetime_.guard(onStored), finished);
+    return step;
+  });
+}
+
 void ShareGroupService::finish(Job& job, const Status& status) {
+  KLAMM_CHECK(changing_.contains(job.change.groupId));
   changing_.erase(job.change.groupId);
   job.done(status);
 }
 
 void ShareGroupService::describeOffsets(const ShareKey& key, const std::function<void(Offsets)>& done) {
   persister_.summaries.send(key, {}, [this, id = key.partition, done](const auto& state) {
-    if (state.errorCode != ErrorCode::None) return done({id.index, -1, 0, -1, state.errorCode});
-    if (state.startOffset < 0 || state.deliveryCompleteCount < 0)
-      return done({id.index, state.startOffset, state.leaderEpoch});
-    findEndOffset(id, [id, state, done](ErrorCode error, std::int64_t end) {
-      const std::int64_t lag = std::max(end, state.startOffset) - state.startOffset - state.deliveryCompleteCount;
-      done({id.index, state.startOffset, state.leaderEpoch,
-            error == ErrorCode::None ? std::max<std::int64_t>(lag, 0) : -1, error});
+    if (state.errorCode != ErrorCode::None)
+      return done({.partitionIndex = id.index, .startOffset = -1, .lag = -1, .errorCode = state.errorCode});
+    const Offsets stored{
+        .partitionIndex = id.index, .startOffset = state.startOffset, .leaderEpoch = state.leaderEpoch, .lag = -1};
+    if (state.startOffset < 0 || state.deliveryCompleteCount < 0) return done(stored);
+    findEndOffset(id, [stored, finished = state.deliveryCompleteCount, done](const Result<std::int64_t>& end) {
+      Offsets offsets = stored;
+      if (end) {
+        const std::int64_t afterStart = std::max(*end, stored.startOffset) - stored.startOffset;
+        offsets.lag = std::max<std::int64_t>(afterStart - finished, 0);
+      } else {
+        offsets.errorCode = end.error().code();
+      }
+      done(offsets);
     });
   });
 }
 
-void ShareGroupService::findEndOffset(const PartitionId& id, const std::function<void(ErrorCode, std::int64_t)>& done) {
+void ShareGroupService::findEndOffset(const PartitionId& id, const EndOffsetCallback& done) {
   const image::TopicImage* topic = environment_.image->topic(id.topic);
-  if (topic == nullptr) return done(ErrorCode::UnknownTopicOrPartition, -1);
+  if (topic == nullptr) return done(fail(ErrorCode::UnknownTopicOrPartition));
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(id.index)].leader;
   if (leader == environment_.brokerId) {
     const auto end = environment_.replicas.listOffset({topic->name, id.index}, protocol::kLatestTimestamp,
                                                       IsolationLevel::ReadUncommitted, {});
-    return end ? done(ErrorCode::None, end->offset) : done(end.error().code(), -1);
+    if (!end) return done(fail(end.error()));
+    return done(end->offset);
   }
   protocol::ListOffsetsRequest request{.replicaId = -1};
-  request.topics.push_back({topic->name, {{id.index, -1, protocol::kLatestTimestamp}}});
-  environment_.send(leader, client::Channel::Fetch, std::move(request),
-                    [done = done](const Result<protocol::ListOffsetsResponse>& response) {
-                      if (!response || response->topics.empty() || response->topics[0].partitions.empty())
-                        return done(ErrorCode::LeaderNotAvailable, -1);
-                      done(response->topics[0].partitions[0].errorCode, response->topics[0].partitions[0].offset);
-                    });
+  request.topics.push_back({.name = topic->name});
+  request.topics.back().partitions.push_back(
+      {.partitionIndex = id.index, .currentLeaderEpoch = -1, .timestamp = protocol::kLatestTimestamp});
+  const auto onResponse = [done = done](const Result<protocol::ListOffsetsResponse>& response) {
+    if (!response || response->topics.empty() || response->topics[0].partitions.empty())
+      return done(fail(ErrorCode::LeaderNotAvailable));
+    const auto& partition = response->topics[0].partitions[0];
+    if (partition.errorCode != ErrorCode::None) return done(fail(partition.errorCode));
+    done(partition.offset);
+  };
+  environment_.send(leader, client::Channel::Fetch, std::move(request), onResponse);
 }
 
 }  // namespace klamm::broker::share

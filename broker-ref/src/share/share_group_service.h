@@ -33,13 +33,17 @@ class ShareGroupService {
 
  private:
   using Runtime = coordinator::ShardRuntime<coordinator::GroupShard>;
+  using EndOffsetCallback = std::function<void(const Result<std::int64_t>&)>;
   struct Job;
 
-  /// Stores the beginning or the end of the change in its group, and continues once that is committed.
-  void store(const std::shared_ptr<Job>& job, bool isEnd);
-  void carryOut(const std::shared_ptr<Job>& job);
+  /// Returns the shard that has the group, or a coordinator's error.
+  [[nodiscard]] Result<Runtime*> findShard(const std::string& groupId);
+  // A change has these three steps. Each starts the next one once it is committed.
+  void storeBeginning(const std::shared_ptr<Job>& job);
+  void changePartitions(const std::shared_ptr<Job>& job);
+  void storeEnd(const std::shared_ptr<Job>& job);
   void finish(Job& job, const Status& status);
-  void findEndOffset(const PartitionId& id, const std::function<void(ErrorCode, std::int64_t)>& done);
+  void findEndOffset(const PartitionId& id, const EndOffsetCallback& done);
 
   Persister& persister_;
   const Environment& environment_ = persister_.environment;

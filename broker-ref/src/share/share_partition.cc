@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "log/segment.h"
 
 namespace klamm::broker::share {
@@ -10,14 +11,45 @@ namespace {
 /// One fetch takes no more of a producer's batch, so that the state always fits into one record.
 constexpr std::int64_t kMaxBatchRecords = 10'000;
 
+/// Locks are not stored, so any other number means Available.
+RecordState loadedState(std::int8_t number) {
+  const RecordState state{number};
+  const bool hasOutcome = state >= RecordState::Acknowledged && state <= RecordState::Archived;
+  return hasOutcome ? state : RecordState::Available;
+}
+
 }  // namespace
 
+/// One call of acquire() while it runs.
+struct SharePartition::Acquisition {
+  const AcquireRequest& request;
+  Millis now;
+  std::int64_t maxRecords;  ///< what both the request and the window allow
+  std::int64_t count = 0;
+  std::vector<Acquired> ranges = {};
+
+  /// The ranges of two batches stay separate, so that a client can tell the batches apart.
+  void add(OffsetRange offsets, std::int16_t deliveries, bool continuesBatch) {
+    count += offsets.end - offsets.first;
+    const bool extendsLast =
+        continuesBatch && ranges.back().lastOffset + 1 == offsets.first && ranges.back().deliveryCount == deliveries;
+    if (extendsLast)
+      ranges.back().lastOffset = offsets.end - 1;
+    else
+      ranges.push_back({.firstOffset = offsets.first, .lastOffset = offsets.end - 1, .deliveryCount = deliveries});
+  }
+};
+
+// --- ranges ----------------------------------------------------------------------------------------------------------
+
 std::int64_t SharePartition::endOf(Ranges::const_iterator range) const {
-  return ++range == ranges_.end() ? INT64_MAX : range->first;
+  const auto next = std::next(range);
+  return next == ranges_.end() ? INT64_MAX : next->first;
 }
 
 std::int64_t SharePartition::nextStart() const {
-  return std::ranges::find_if(ranges_, [](const auto& one) { return !one.second.isDone(); })->first;
+  const auto isOpen = [](const auto& range) { return !range.second.isDone(); };
+  return std::ranges::find_if(ranges_, isOpen)->first;
 }
 
 SharePartition::Ranges::iterator SharePartition::rangeAt(std::int64_t offset) {
@@ -26,29 +58,48 @@ SharePartition::Ranges::iterator SharePartition::rangeAt(std::int64_t offset) {
 
 SharePartition::Ranges::iterator SharePartition::split(std::int64_t offset) {
   const auto range = rangeAt(offset);
-  return range->first >= offset ? range : ranges_.emplace_hint(std::next(range), offset, range->second);
+  if (range->first >= offset) return range;
+  return ranges_.emplace_hint(std::next(range), offset, range->second);
 }
 
 template <class Visit>
-void SharePartition::forEachIn(std::int64_t first, std::int64_t end, Visit visit) {
-  if (first >= end) return;
-  for (auto range = split(first), last = split(end); range != last; ++range) visit(range->second);
+void SharePartition::forEachIn(OffsetRange offsets, Visit visit) {
+  if (offsets.empty()) return;
+  const auto first = split(offsets.first);
+  const auto end = split(offsets.end);
+  for (auto range = first; range != end; ++range) visit(range->second);
 }
+
+void SharePartition::checkInvariants() const {
+  KLAMM_CHECK(isFree(ranges_.rbegin()->second));  // the searches stop at this range
+  for (const auto& [first, range] : ranges_) {
+    KLAMM_CHECK(range.change <= lastChange_);
+    KLAMM_CHECK(first >= firstFree_ || !isFree(range));
+    if (range.state != RecordState::Acquired) continue;
+    KLAMM_CHECK(range.change <= lastStored_);  // or the next write would store a lock
+    KLAMM_CHECK(range.deliveries > 0 && range.lockedUntil >= nextExpiry_);
+    KLAMM_CHECK(range.batch.first <= first && first < range.batch.end);
+  }
+}
+
+// --- loading ---------------------------------------------------------------------------------------------------------
 
 SharePartition::SharePartition(const ShareSettings& settings, const StoredState& stored, std::int64_t startOffset)
     : settings_(settings), stateEpoch_(stored.stateEpoch), storedStart_(stored.startOffset) {
-  ranges_[std::clamp<std::int64_t>(startOffset, 0, log::kMaxOffset)] = {};
+  ranges_.emplace(std::clamp<std::int64_t>(startOffset, 0, log::kMaxOffset), Range());
   for (const auto& batch : stored.stateBatches) {
-    const std::int64_t first = std::max(batch.firstOffset, start());
-    const std::int64_t end = std::min(batch.lastOffset, log::kMaxOffset) + 1;
-    const RecordState state{batch.deliveryState};
-    const bool isSettled = state >= RecordState::Acknowledged && state <= RecordState::Archived;
-    const auto count = std::clamp<std::int16_t>(batch.deliveryCount, 0, INT16_MAX - 1);
-    forEachIn(first, end, [&](Range& range) {
-      range = {isSettled ? state : RecordState::Available, count, first, end - first, count < settings_.deliveryLimit};
-    });
+    const OffsetRange offsets{.first = std::max(batch.firstOffset, start()),
+                              .end = std::min(batch.lastOffset, log::kMaxOffset) + 1};
+    const auto deliveries = std::clamp<std::int16_t>(batch.deliveryCount, 0, INT16_MAX - 1);
+    const Range loaded{.state = loadedState(batch.deliveryState),
+                       .deliveries = deliveries,
+                       .batch = offsets,
+                       // The cause is not stored. Below the limit, it must have been a rejection.
+                       .wasRejected = deliveries < settings_.deliveryLimit};
+    forEachIn(offsets, [&](Range& range) { range = loaded; });
   }
   if (nextStart() > storedStart_) ++lastChange_;
+  checkInvariants();
 }
 
 bool SharePartition::continues(const StoredState& stored) const {
@@ -57,92 +108,133 @@ bool SharePartition::continues(const StoredState& stored) const {
 
 // --- acquiring -------------------------------------------------------------------------------------------------------
 
-std::pair<std::int64_t, std::int64_t> SharePartition::nextOffsets(std::int64_t maxRecords) {
+OffsetRange SharePartition::nextOffsets(std::int64_t maxRecords) {
   if (storedStart_ < 0) return {};  // the next leader would choose a later start, and skip these records
   auto range = rangeAt(firstFree_);
   while (!isFree(range->second)) ++range;
-  std::int64_t end = firstFree_ = range->first;
-  for (; range->first != tail() && maxRecords > 0; ++range) {
+  firstFree_ = range->first;
+
+  OffsetRange offsets{.first = firstFree_, .end = firstFree_};
+  std::int64_t missing = maxRecords;
+  for (; range->first != tail() && missing > 0; ++range) {
     if (!isFree(range->second)) continue;
-    const std::int64_t count = std::min(maxRecords, endOf(range) - range->first);
-    maxRecords -= count;
-    end = std::max(range->first + count, range->second.batchFirst + range->second.batchSize);
+    const std::int64_t count = std::min(missing, endOf(range) - range->first);
+    missing -= count;
+    offsets.end = std::max(range->first + count, range->second.batch.end);
   }
-  const std::int64_t fresh = std::min(maxRecords, settings_.maxLocks - (tail() - nextStart()));
-  return {firstFree_, fresh > 0 ? tail() + fresh : end};
+  const std::int64_t newRecords = std::min(missing, roomInWindow());
+  if (newRecords > 0) offsets.end = tail() + newRecords;
+  return offsets;
 }
 
-void SharePartition::discard(std::int64_t first, std::int64_t end, bool endsLocks) {
-  forEachIn(first, end, [&](Range& range) {
-    if (range.state == RecordState::Available || (endsLocks && range.state == RecordState::Acquired))
-      settle(range, kGap);
+void SharePartition::skip(OffsetRange offsets) {
+  forEachIn(offsets, [this](Range& range) {
+    if (range.state == RecordState::Available) applyOutcome(range, kGap);
   });
 }
 
-std::vector<Acquired> SharePartition::acquire(const Demand& demand, std::span<const LogBatch> batches, Millis now) {
-  const std::int64_t room = settings_.maxLocks - (tail() - nextStart());
-  const std::int64_t end = std::min(batches.back().end, room > 0 ? INT64_MAX : tail());
-  Demand allowed = demand;
-  if (room > 0) allowed.maxRecords = std::min(demand.maxRecords, room);
-  std::int64_t next = firstFree_;
-  for (const LogBatch& batch : batches) {
-    discard(next, std::min(batch.isAborted ? batch.end : batch.first, end));
-    next = batch.end;
-  }
+void SharePartition::skipDeleted(std::int64_t logStartOffset) {
+  forEachIn({.first = 0, .end = logStartOffset}, [this](Range& range) {
+    if (range.state == RecordState::Available || range.state == RecordState::Acquired) applyOutcome(range, kGap);
+  });
+}
 
-  std::vector<Acquired> out;
-  std::int64_t taken = 0;
-  for (auto range = rangeAt(firstFree_); range->first < end && taken < allowed.maxRecords; ++range) {
-    if (!isFree(range->second)) continue;
-    if (const std::int64_t first = range->first; range->second.batchSize == 0) {  // ends it with a batch of the log
-      const std::int64_t wanted =
-          std::clamp<std::int64_t>(demand.isRecordLimit ? INT64_MAX : demand.batchSize, 1, allowed.maxRecords - taken);
-      const LogBatch& last = *std::ranges::lower_bound(batches, std::min(first + wanted, end), {}, &LogBatch::end);
-      split(std::min({last.end, endOf(range), first + kMaxBatchRecords}));
-      range->second.batchSize = endOf(range) - first;
-      range->second.batchFirst = first;
-    }
-    const std::int64_t batchEnd = std::min(end, range->second.batchFirst + range->second.batchSize);
-    if (!acquireBatch(range, batchEnd, allowed, now, taken, out)) break;
+void SharePartition::skipGapsAndAborted(std::span<const LogBatch> batches, std::int64_t end) {
+  std::int64_t previousEnd = firstFree_;
+  for (const LogBatch& batch : batches) {
+    const std::int64_t firstToDeliver = batch.isAborted ? batch.end : batch.first;
+    skip({.first = previousEnd, .end = std::min(firstToDeliver, end)});
+    previousEnd = batch.end;
   }
-  return out;
+}
+
+std::vector<Acquired> SharePartition::acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
+                                              Millis now) {
+  Acquisition acquisition{.request = request, .now = now, .maxRecords = request.maxRecords};
+  std::int64_t end = batches.back().end;
+  if (const std::int64_t room = roomInWindow(); room > 0)
+    acquisition.maxRecords = std::min(request.maxRecords, room);
+  else
+    end = std::min(end, tail());  // a full window admits no new batch
+  skipGapsAndAborted(batches, end);
+
+  for (auto range = rangeAt(firstFree_); range->first < end && acquisition.count < acquisition.maxRecords; ++range) {
+    if (!isFree(range->second)) continue;
+    if (range->second.batch.empty()) {
+      const std::int64_t missing = acquisition.maxRecords - acquisition.count;
+      const std::int64_t size =
+          request.isRecordLimit ? missing : std::clamp<std::int64_t>(request.batchSize, 1, missing);
+      formBatch(range, std::min(range->first + size, end), batches);
+    }
+    const std::int64_t batchEnd = std::min(end, range->second.batch.end);
+    if (hasLateRecords(range, batchEnd)) {  // such a batch is not delivered with another
+      if (acquisition.count == 0) acquireBatch(range, batchEnd, acquisition);
+      break;
+    }
+    acquireBatch(range, batchEnd, acquisition);
+  }
+  return std::move(acquisition.ranges);
+}
+
+void SharePartition::formBatch(Ranges::iterator range, std::int64_t wantedEnd, std::span<const LogBatch> batches) {
+  const std::int64_t first = range->first;
+  const LogBatch& last = *std::ranges::lower_bound(batches, wantedEnd, {}, &LogBatch::end);
+  const std::int64_t end = std::min({last.end, endOf(range), first + kMaxBatchRecords});
+  split(end);
+  range->second.batch = {.first = first, .end = end};
+}
+
+std::int64_t SharePartition::lateFrom() const { return std::max<std::int64_t>(2, (settings_.deliveryLimit + 1) / 2); }
+
+bool SharePartition::hasLateRecords(Ranges::const_iterator range, std::int64_t end) const {
+  const auto isLate = [this](const auto& other) {
+    return isFree(other.second) && other.second.deliveries >= lateFrom();
+  };
+  return std::any_of(range, ranges_.lower_bound(end), isLate);
+}
+
+bool SharePartition::isLastDelivery(const Range& range) const {
+  return settings_.deliveryLimit > 2 && range.deliveries >= settings_.deliveryLimit - 1;
+}
+
+std::int64_t SharePartition::lateDeliverySize(const Range& range) const {
+  const std::int64_t halvings = std::min(range.deliveries - lateFrom() + 1, settings_.deliveryLimit);
+  const std::int64_t batchSize = range.batch.end - range.batch.first;
+  return std::max<std::int64_t>(batchSize >> halvings, 1);
 }
 
 /// A record that crashes its consumer uses up the deliveries of its neighbours too. So late deliveries halve each time,
 /// and the last one has a single record.
-bool SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, const Demand& demand, Millis now,
-                                  std::int64_t& taken, std::vector<Acquired>& out) {
-  const std::int64_t limit = settings_.deliveryLimit;
-  const std::int64_t late = std::max<std::int64_t>(2, (limit + 1) / 2);
-  const bool isLate = std::any_of(range, ranges_.lower_bound(end),
-                                  [&](const auto& one) { return isFree(one.second) && one.second.deliveries >= late; });
-  if (isLate && taken > 0) return false;
-  std::int64_t most = demand.isRecordLimit ? demand.maxRecords : INT64_MAX;
-  std::int64_t part = 0;  // as in Kafka, the first late record sets it, and it binds only if it is not reached yet
-  for (const std::size_t earlier = out.size(); range->first < end; ++range) {
+void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition) {
+  const std::int64_t countBefore = acquisition.count;
+  std::int64_t limit = acquisition.request.isRecordLimit ? acquisition.maxRecords : INT64_MAX;
+  bool hasSeenLate = false;
+  for (; range->first < end; ++range) {
     auto& [first, records] = *range;
     if (!isFree(records)) continue;
-    if (limit > 2 && records.deliveries >= limit - 1) most = 1;
-    if (records.deliveries >= late && part == 0) {
-      part = std::max<std::int64_t>(records.batchSize >> std::min(records.deliveries - late + 1, limit), 1);
-      if (part > taken) most = std::min(most, part);
+    if (isLastDelivery(records)) limit = 1;
+    if (records.deliveries >= lateFrom() && !hasSeenLate) {
+      // As in Kafka, only the first late record sets a limit, and only one that the fetch has not reached yet.
+      hasSeenLate = true;
+      const std::int64_t size = lateDeliverySize(records);
+      if (size > acquisition.count) limit = std::min(limit, size);
     }
-    const std::int64_t count = std::min(std::min(endOf(range), end) - first, most - taken);
-    if (count <= 0) break;
+    const std::int64_t available = std::min(endOf(range), end) - first;
+    const std::int64_t count = std::min(available, limit - acquisition.count);
+    if (count <= 0) return;
+
     split(first + count);
     kRecordStates.move(records.state, RecordState::Acquired);
-    records.member = demand.member;
+    records.member = acquisition.request.member;
     ++records.deliveries;
-    lock(records, now);
-    if (out.size() == earlier || out.back().lastOffset + 1 != first || out.back().deliveryCount != records.deliveries)
-      out.push_back({first, first, records.deliveries});
-    out.back().lastOffset = first + count - 1;
-    taken += count;
+    lock(records, acquisition.now);
+    const bool continuesBatch = acquisition.count > countBefore;
+    acquisition.add({.first = first, .end = first + count}, records.deliveries, continuesBatch);
   }
-  return !isLate;
 }
 
 void SharePartition::lock(Range& range, Millis now) {
+  KLAMM_CHECK(range.state == RecordState::Acquired);
   range.lockedUntil = now + settings_.lockDuration;
   nextExpiry_ = std::min(nextExpiry_, range.lockedUntil);
 }
@@ -154,66 +246,85 @@ Status SharePartition::check(const std::string& member, const Acknowledgement& b
   if (batch.lastOffset >= tail() && start() != tail())
     return fail(ErrorCode::InvalidRequest, "The acknowledgement goes past the records that were delivered.");
   for (auto range = rangeAt(batch.firstOffset); range->first <= batch.lastOffset; ++range) {
-    if (range->second.state != RecordState::Acquired || range->second.member != member)
+    if (!range->second.isHeldBy(member))
       return fail(ErrorCode::InvalidRecordState, "The member does not hold the record's lock, which may have expired.");
   }
-  if (settings_.allowsRenewal || std::ranges::count(batch.acknowledgeTypes, kRenew) == 0) return {};
-  return fail(ErrorCode::InvalidRecordState, "The group has share.renew.acknowledge.enable=false.");
+  if (!settings_.allowsRenewal && std::ranges::count(batch.acknowledgeTypes, kRenew) > 0)
+    return fail(ErrorCode::InvalidRecordState, "The group has share.renew.acknowledge.enable=false.");
+  return {};
 }
 
 Status SharePartition::acknowledge(const std::string& member, std::span<const Acknowledgement> batches, Millis now) {
   expireLocks(now);
-  std::int64_t previous = -1;
+  std::int64_t previousLast = -1;
   for (const Acknowledgement& batch : batches) {
     KLAMM_TRY(check(member, batch));
-    if (std::exchange(previous, batch.lastOffset) >= std::max(batch.firstOffset, start()))
+    if (previousLast >= std::max(batch.firstOffset, start()))
       return fail(ErrorCode::InvalidRecordState, "The request acknowledges a record twice.");
+    previousLast = batch.lastOffset;
   }
-  for (const Acknowledgement& batch : batches) {
-    const auto& codes = batch.acknowledgeTypes;
-    for (auto run = codes.begin(), after = run; run != codes.end(); run = after) {
-      after = std::find_if(run, codes.end(), [&](std::int8_t code) { return code != *run; });
-      forEachIn(batch.firstOffset + (run - codes.begin()), batch.lastOffset + 1 - (codes.end() - after),
-                [&](Range& range) { *run == kRenew ? lock(range, now) : settle(range, *run); });
-    }
-  }
+  for (const Acknowledgement& batch : batches)
+    forEachRun(batch, [&](OffsetRange offsets, std::int8_t code) { apply(offsets, code, now); });
   return {};
 }
 
-void SharePartition::settle(Range& range, std::int8_t code) {
-  RecordState next = code == kGap || settings_.deadLetterTopic.empty() ? RecordState::Archived : RecordState::Archiving;
-  if (code == kAccept) next = RecordState::Acknowledged;
-  if (code == kRelease && range.deliveries < settings_.deliveryLimit) next = RecordState::Available;
-  kRecordStates.move(range.state, next);
+void SharePartition::apply(OffsetRange offsets, std::int8_t code, Millis now) {
+  forEachIn(offsets, [&](Range& range) {
+    if (code == kRenew)
+      lock(range, now);
+    else
+      applyOutcome(range, code);
+  });
+}
+
+RecordState SharePartition::stateAfter(const Range& range, std::int8_t code) const {
+  if (code == kAccept) return RecordState::Acknowledged;
+  if (code == kRelease && range.deliveries < settings_.deliveryLimit) return RecordState::Available;
+  const bool needsDeadLetter = code != kGap && !settings_.deadLetterTopic.empty();
+  return needsDeadLetter ? RecordState::Archiving : RecordState::Archived;
+}
+
+void SharePartition::applyOutcome(Range& range, std::int8_t code) {
+  kRecordStates.move(range.state, stateAfter(range, code));
   range.wasRejected = code == kReject;
-  range.change = ++lastChange_;
+  ++lastChange_;
+  range.change = lastChange_;
 }
 
 void SharePartition::release(const std::string& member) {
   for (auto& [first, range] : ranges_)
-    if (range.state == RecordState::Acquired && range.member == member) settle(range, kRelease);
+    if (range.isHeldBy(member)) applyOutcome(range, kRelease);
 }
 
 Millis SharePartition::expireLocks(Millis now) {
   if (now < nextExpiry_) return nextExpiry_;
   nextExpiry_ = Millis::max();
   for (auto& [first, range] : ranges_) {
-    if (range.state == RecordState::Acquired && range.lockedUntil <= now) settle(range, kRelease);
-    if (range.state == RecordState::Acquired) nextExpiry_ = std::min(nextExpiry_, range.lockedUntil);
+    if (range.state != RecordState::Acquired) continue;
+    if (range.lockedUntil <= now)
+      applyOutcome(range, kRelease);
+    else
+      nextExpiry_ = std::min(nextExpiry_, range.lockedUntil);
   }
   return nextExpiry_;
 }
 
 std::vector<DeadLetters> SharePartition::deadLetters() const {
   std::vector<DeadLetters> due;
-  for (auto range = ranges_.begin(); range != ranges_.end(); ++range)
-    if (range->second.state == RecordState::Archiving && range->second.change <= lastStored_)
-      due.push_back({range->first, endOf(range), range->second.deliveries, range->second.wasRejected});
+  for (auto range = ranges_.begin(); range != ranges_.end(); ++range) {
+    const auto& [first, records] = *range;
+    if (records.state != RecordState::Archiving || records.change > lastStored_) continue;
+    due.push_back(
+        {.first = first, .end = endOf(range), .deliveries = records.deliveries, .wereRejected = records.wasRejected});
+  }
   return due;
 }
 
 void SharePartition::finishArchiving(const DeadLetters& letters) {
-  forEachIn(letters.first, letters.end, [this](Range& range) { settle(range, kGap); });
+  forEachIn({.first = letters.first, .end = letters.end}, [this](Range& range) {
+    KLAMM_CHECK(range.state == RecordState::Archiving);
+    applyOutcome(range, kGap);
+  });
 }
 
 // --- storing ---------------------------------------------------------------------------------------------------------
@@ -224,18 +335,24 @@ SharePartition::Write SharePartition::pendingWrite() const {
   for (auto range = ranges_.find(write.startOffset); range != ranges_.end(); ++range) {
     const auto& [first, records] = *range;
     if (records.isDone()) done += endOf(range) - first;
-    if (records.change > lastStored_)
-      write.stateBatches.push_back(
-          {first, endOf(range) - 1, static_cast<std::int8_t>(records.state), records.deliveries});
+    if (records.change <= lastStored_) continue;
+    write.stateBatches.push_back({.firstOffset = first,
+                                  .lastOffset = endOf(range) - 1,
+                                  .deliveryState = static_cast<std::int8_t>(records.state),
+                                  .deliveryCount = records.deliveries});
   }
   write.deliveryCompleteCount = static_cast<std::int32_t>(std::min<std::int64_t>(done, INT32_MAX));
   return write;
 }
 
 void SharePartition::onStored(std::uint64_t change) {
+  KLAMM_CHECK(lastStored_ <= change && change <= lastChange_);
   lastStored_ = change;
-  while (ranges_.begin()->second.isDone() && ranges_.begin()->second.change <= change) ranges_.erase(ranges_.begin());
-  firstFree_ = storedStart_ = start();
+  const auto isObsolete = [change](const Range& range) { return range.isDone() && range.change <= change; };
+  while (isObsolete(ranges_.begin()->second)) ranges_.erase(ranges_.begin());
+  storedStart_ = start();
+  firstFree_ = start();
+  checkInvariants();
 }
 
 }  // namespace klamm::broker::share

@@ -7,9 +7,9 @@
 #include <vector>
 
 #include "base/state_table.h"
-#include "protocol/78_share_fetch.h"
 #include "protocol/84_read_share_group_state.h"
 #include "protocol/85_write_share_group_state.h"
+#include "share/acknowledgements.h"
 #include "share/share_settings.h"
 
 namespace klamm::broker::share {
@@ -27,12 +27,8 @@ inline constexpr StateTable<RecordState, 5> kRecordStates(
      {RecordState::Archiving, "Archiving", {RecordState::Archived}},
      {RecordState::Archived, "Archived", {}}});
 
-/// The values of Acknowledgement::acknowledgeTypes.
-enum AcknowledgeCode : std::int8_t { kGap, kAccept, kRelease, kReject, kRenew };
-using Acknowledgement = protocol::ShareFetchRequest::AcknowledgementBatch;
 using Acquired = protocol::ShareFetchResponse::AcquiredRecords;
 
-/// A batch in the log. In this file, `end` is always the offset after the last one.
 struct LogBatch {
   std::int64_t first = 0;
   std::int64_t end = 0;
@@ -42,7 +38,7 @@ struct LogBatch {
 };
 
 /// What a fetch still wants.
-struct Demand {
+struct AcquireRequest {
   std::string member = {};
   std::int64_t maxRecords = 0;
   std::int64_t batchSize = 0;
@@ -75,12 +71,15 @@ class SharePartition {
   /// Returns false if the stored state has been reset since.
   [[nodiscard]] bool continues(const StoredState& stored) const;
 
-  /// Returns the offsets [first, end) that a fetch should read. They are equal if it can acquire nothing.
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> nextOffsets(std::int64_t maxRecords);
+  /// Returns the offsets that a fetch should read. The range is empty if it can acquire nothing.
+  [[nodiscard]] OffsetRange nextOffsets(std::int64_t maxRecords);
   /// Takes the batches at nextOffsets(), at least one. Archives the aborted ones, and the offsets between batches.
-  [[nodiscard]] std::vector<Acquired> acquire(const Demand& demand, std::span<const LogBatch> batches, Millis now);
-  /// Archives the available offsets in [first, end), which have nothing to deliver, and perhaps the acquired ones.
-  void discard(std::int64_t first, std::int64_t end, bool endsLocks = false);
+  [[nodiscard]] std::vector<Acquired> acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
+                                              Millis now);
+  /// Archives the available offsets in a range that has nothing to deliver.
+  void skip(OffsetRange offsets);
+  /// Archives the available and the acquired offsets before the start of the log.
+  void skipDeleted(std::int64_t logStartOffset);
   /// Applies all of the acknowledgements or none. They must be well formed, and ascending.
   [[nodiscard]] Status acknowledge(const std::string& member, std::span<const Acknowledgement> batches, Millis now);
   void release(const std::string& member);
@@ -102,39 +101,61 @@ class SharePartition {
   struct Range {
     RecordState state = RecordState::Available;
     std::int16_t deliveries = 0;
-    // The records that were first acquired together also come again together. The size is 0 until then.
-    std::int64_t batchFirst = -1;
-    std::int64_t batchSize = 0;
+    /// The records that were first acquired together. They also come again together. Empty until then.
+    OffsetRange batch = {};
     bool wasRejected = false;
-    std::uint64_t change = 0;
+    std::uint64_t change = 0;  ///< the last one
     std::string member = {};
     Millis lockedUntil = {};
 
     [[nodiscard]] bool isDone() const noexcept {
       return state == RecordState::Acknowledged || state == RecordState::Archived;
     }
+    [[nodiscard]] bool isHeldBy(const std::string& memberId) const noexcept {
+      return state == RecordState::Acquired && member == memberId;
+    }
   };
   using Ranges = std::map<std::int64_t, Range>;
+  struct Acquisition;
 
   [[nodiscard]] std::int64_t start() const { return ranges_.begin()->first; }
   /// Returns the start offset once all changes are stored.
   [[nodiscard]] std::int64_t nextStart() const;
+  /// Returns the first offset of the last range.
   [[nodiscard]] std::int64_t tail() const { return ranges_.rbegin()->first; }
+  /// Returns how many offsets after tail() the window admits. It may be negative.
+  [[nodiscard]] std::int64_t roomInWindow() const { return settings_.maxLocks - (tail() - nextStart()); }
   [[nodiscard]] std::int64_t endOf(Ranges::const_iterator range) const;
   [[nodiscard]] bool isFree(const Range& range) const {
     return range.state == RecordState::Available && range.change <= lastStored_;
   }
   /// Returns the range that contains `offset`, or else the first one.
   [[nodiscard]] Ranges::iterator rangeAt(std::int64_t offset);
+  /// Lets a range begin at `offset`, and returns it. Returns the first range for an offset before it.
   Ranges::iterator split(std::int64_t offset);
+  /// Splits the ranges at both ends of `offsets`, and visits those in between.
   template <class Visit>
-  void forEachIn(std::int64_t first, std::int64_t end, Visit visit);
-  /// Acquires from one batch, from `range` on, and adds to `taken`. Returns false if the fetch must end with it.
-  bool acquireBatch(Ranges::iterator range, std::int64_t end, const Demand& demand, Millis now, std::int64_t& taken,
-                    std::vector<Acquired>& out);
-  [[nodiscard]] Status check(const std::string& member, const Acknowledgement& batch);
+  void forEachIn(OffsetRange offsets, Visit visit);
+  void checkInvariants() const;
+
+  void skipGapsAndAborted(std::span<const LogBatch> batches, std::int64_t end);
+  /// Makes a batch of the new records from `range` on, up to the end of the log batch that reaches `wantedEnd`.
+  void formBatch(Ranges::iterator range, std::int64_t wantedEnd, std::span<const LogBatch> batches);
+  /// Returns after how many deliveries a record is late, which means that it may be crashing its consumers.
+  [[nodiscard]] std::int64_t lateFrom() const;
+  [[nodiscard]] bool hasLateRecords(Ranges::const_iterator range, std::int64_t end) const;
+  [[nodiscard]] bool isLastDelivery(const Range& range) const;
+  /// Returns how many records of its batch a late range may be delivered with, including its own.
+  [[nodiscard]] std::int64_t lateDeliverySize(const Range& range) const;
+  /// Acquires the free records of one batch, from `range` up to `end`.
+  void acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition);
   void lock(Range& range, Millis now);
-  void settle(Range& range, std::int8_t code);
+
+  [[nodiscard]] Status check(const std::string& member, const Acknowledgement& batch);
+  void apply(OffsetRange offsets, std::int8_t code, Millis now);
+  [[nodiscard]] RecordState stateAfter(const Range& range, std::int8_t code) const;
+  /// Makes a change. `code` is any but kRenew.
+  void applyOutcome(Range& range, std::int8_t code);
 
   const ShareSettings& settings_;
   std::int32_t stateEpoch_;
@@ -142,8 +163,8 @@ class SharePartition {
   Ranges ranges_;
   std::uint64_t lastChange_ = 0;
   std::uint64_t lastStored_ = 0;
-  std::int64_t firstFree_ = 0;         ///< a lower bound
-  Millis nextExpiry_ = Millis::max();  ///< a lower bound
+  std::int64_t firstFree_ = 0;         ///< no earlier range is free
+  Millis nextExpiry_ = Millis::max();  ///< no lock expires earlier
 };
 
 }  // namespace klamm::broker::share

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "base/time_text.h"
 #include "protocol/special_timestamps.h"
 
@@ -19,34 +20,58 @@ struct Waker final : PartitionListener {
 };
 
 void markAborted(log::PartitionLog& log, std::vector<LogBatch>& batches) {
-  for (const log::AbortedTransaction& aborted :
-       log.abortedTransactions(std::max(batches.front().first, log.logStartOffset()), batches.back().end)) {
+  const std::int64_t first = std::max(batches.front().first, log.logStartOffset());
+  for (const log::AbortedTransaction& aborted : log.abortedTransactions(first, batches.back().end)) {
     auto batch = std::ranges::upper_bound(batches, aborted.firstOffset, {}, &LogBatch::end);
-    for (; batch != batches.end() && batch->first < aborted.lastOffset; ++batch)
-      batch->isAborted |= batch->producerId == aborted.producerId;
+    for (; batch != batches.end() && batch->first < aborted.lastOffset; ++batch) {
+      if (batch->producerId == aborted.producerId) batch->isAborted = true;
+    }
   }
 }
 
-/// Returns the batches in `all` that have acquired records.
+LogBatch logBatchOf(const record::BatchHeader& header) {
+  const bool isInTransaction = header.isTransactional() && !header.isControl();
+  return {.first = header.baseOffset,
+          .end = header.lastOffset() + 1,
+          .bytes = header.sizeInBytes(),
+          .producerId = isInTransaction ? header.producerId : -1};
+}
+
+Part sliceOfPart(const Part& part, std::uint64_t from, std::uint64_t end) {
+  if (const auto* file = std::get_if<FileRange>(&part)) return FileRange{file->file, file->offset + from, end - from};
+  return std::get<Buffer>(part).slice(from, end - from);
+}
+
+bool hasAcquiredRecords(const LogBatch& batch, const std::vector<Acquired>& acquired) {
+  const auto next = std::ranges::lower_bound(acquired, batch.first, {}, &Acquired::lastOffset);
+  return next != acquired.end() && next->firstOffset < batch.end;
+}
+
+/// Returns the batches in `all` that have acquired records. Neighbours share one part.
 Parts acquiredBatches(const Part& all, const std::vector<LogBatch>& batches, const std::vector<Acquired>& acquired) {
   Parts parts;
   std::uint64_t from = 0;
   std::uint64_t position = 0;
-  const auto add = [&] {
-    const auto* file = std::get_if<FileRange>(&all);
-    parts.add(file ? Part(FileRange{file->file, file->offset + from, position - from})
-                   : Part(std::get<Buffer>(all).slice(from, position - from)));
-  };
   for (const LogBatch& batch : batches) {
-    const auto next = std::ranges::lower_bound(acquired, batch.first, {}, &Acquired::lastOffset);
-    if (next == acquired.end() || next->firstOffset >= batch.end) {
-      add();
+    if (!hasAcquiredRecords(batch, acquired)) {
+      parts.add(sliceOfPart(all, from, position));
       from = position + batch.bytes;
     }
     position += batch.bytes;
   }
-  add();
+  parts.add(sliceOfPart(all, from, position));
   return parts;
+}
+
+/// Returns why a driver stops after the share coordinator has responded with `error`, or no error if it may retry.
+Error lastingFailure(ErrorCode error) {
+  if (error == ErrorCode::FencedLeaderEpoch || error == ErrorCode::FencedStateEpoch)
+    return ErrorCode::NotLeaderOrFollower;
+  if (isRetriable(error)) return {};
+  if (error == ErrorCode::InvalidRequest)
+    return {ErrorCode::UnknownServerError,
+            "The share group has no state for this partition. Resetting its offsets creates it."};
+  return {ErrorCode::UnknownServerError, fmt::format("The share coordinator responded with {}.", errorName(error))};
 }
 
 }  // namespace
@@ -58,7 +83,8 @@ SharePartitionDriver::SharePartitionDriver(Persister& persister, ShareKey key, c
       settings_(settings),
       leaderEpoch_(leader.leaderEpoch()),
       progress_(progress) {
-  leader.addListener(listener_ = std::make_shared<Waker>(lifetime_.guard([this] { progress_.post(); })));
+  listener_ = std::make_shared<Waker>(lifetime_.guard([this] { progress_.post(); }));
+  leader.addListener(listener_);
   drive();
 }
 
@@ -70,8 +96,8 @@ const Error& SharePartitionDriver::failure() {
   const Partition* partition = replica();
   // After a reassignment, the same broker may lead in the next epoch. Nobody else can have served the group then.
   if (partition != nullptr && partition->checkLeader(leaderEpoch_ + 1) == ErrorCode::None) ++leaderEpoch_;
-  if (!failure_ && (partition == nullptr || partition->checkLeader(leaderEpoch_) != ErrorCode::None))
-    forget(failure_ = ErrorCode::NotLeaderOrFollower);
+  const bool leads = partition != nullptr && partition->checkLeader(leaderEpoch_) == ErrorCode::None;
+  if (!failure_ && !leads) stop(ErrorCode::NotLeaderOrFollower);
   return failure_;
 }
 
@@ -86,45 +112,55 @@ std::int64_t SharePartitionDriver::readableEnd() const {
   return settings_.readsCommitted ? replica()->lastStableOffset() : replica()->highWatermark();
 }
 
-std::pair<std::int64_t, std::int64_t> SharePartitionDriver::nextOffsets(std::int64_t maxRecords) {
+OffsetRange SharePartitionDriver::nextOffsets(std::int64_t maxRecords) {
+  KLAMM_CHECK(!failure_);
   if (environment_.loop.now() >= confirmedAt_ + kVerifyInterval) verify();
   if (mustRead_) return {};
   if (const std::int64_t logStart = replica()->logStartOffset(); core_->nextOffsets(1).first < logStart) {
-    core_->discard(0, logStart, true);  // a lock down there would keep the window from reaching the log
+    core_->skipDeleted(logStart);  // a lock down there would keep the window from reaching the log
     drive();
   }
-  const auto [first, end] = core_->nextOffsets(maxRecords);
-  return {first, std::min(end, readableEnd())};
+  const OffsetRange offsets = core_->nextOffsets(maxRecords);
+  return {.first = offsets.first, .end = std::min(offsets.end, readableEnd())};
 }
 
 std::int64_t SharePartitionDriver::availableBytes() {
-  const auto [first, end] = nextOffsets(1);
-  if (first >= end) return 0;
-  const auto read = replica()->log().read(first, INT32_MAX, readableEnd(), true);
+  const OffsetRange offsets = nextOffsets(1);
+  if (offsets.empty()) return 0;
+  const auto read = replica()->log().read(offsets.first, INT32_MAX, readableEnd(), /*minOneMessage=*/true);
   return read ? static_cast<std::int64_t>(read->records.size()) : INT32_MAX;  // the fetch then reports the error
 }
 
-Status SharePartitionDriver::fetch(Demand& demand, std::int64_t& maxBytes, bool minOneBatch, FetchedShare& out) {
-  const auto wanted = nextOffsets(demand.maxRecords);
-  if (wanted.first >= wanted.second) return {};
-  log::PartitionLog& log = replica()->log();
-  std::vector<LogBatch> batches;
-  const auto takes = [&, room = maxBytes, end = readableEnd()](const record::BatchHeader& header) mutable {
-    room -= static_cast<std::int64_t>(header.sizeInBytes());
-    if (batches.empty()) core_->discard(wanted.first, std::min(header.baseOffset, end));  // compacted away
-    if (header.lastOffset() >= end || (room < 0 && !(minOneBatch && batches.empty()))) return false;
-    if (!batches.empty() && batches.back().end >= wanted.second) return false;
-    const std::int64_t producerId = header.isTransactional() && !header.isControl() ? header.producerId : -1;
-    batches.push_back({header.baseOffset, header.lastOffset() + 1, header.sizeInBytes(), producerId});
+Result<Part> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& budget, std::vector<LogBatch>& batches) {
+  const std::int64_t end = readableEnd();
+  std::int64_t bytes = 0;
+  const auto takes = [&](const record::BatchHeader& header) {
+    const bool isFirst = batches.empty();
+    if (isFirst) core_->skip({.first = wanted.first, .end = std::min(header.baseOffset, end)});  // compacted away
+    bytes += static_cast<std::int64_t>(header.sizeInBytes());
+    const bool fits = bytes <= budget.maxBytes || (isFirst && budget.isEmpty);
+    const bool isWanted = isFirst || batches.back().end < wanted.end;
+    if (header.lastOffset() >= end || !fits || !isWanted) return false;
+    batches.push_back(logBatchOf(header));
     return true;
   };
-  KLAMM_TRY_ASSIGN(const Part all, log.readWhile(wanted.first, takes));
+  return replica()->log().readWhile(wanted.first, takes);
+}
+
+Status SharePartitionDriver::fetch(FetchBudget& budget, FetchedShare& out) {
+  const OffsetRange wanted = nextOffsets(budget.request.maxRecords);
+  if (wanted.empty()) return {};
+  std::vector<LogBatch> batches;
+  KLAMM_TRY_ASSIGN(const Part all, read(wanted, budget, batches));
   if (!batches.empty()) {
-    if (settings_.readsCommitted) markAborted(log, batches);
-    out.acquiredRecords = core_->acquire(demand, batches, lockTime());
+    if (settings_.readsCommitted) markAborted(replica()->log(), batches);
+    out.acquiredRecords = core_->acquire(budget.request, batches, lockTime());
     out.records = acquiredBatches(all, batches, out.acquiredRecords);
-    maxBytes -= static_cast<std::int64_t>(out.records->size());
-    for (const Acquired& range : out.acquiredRecords) demand.maxRecords -= range.lastOffset - range.firstOffset + 1;
+    budget.maxBytes -= static_cast<std::int64_t>(out.records->size());
+    for (const Acquired& range : out.acquiredRecords) {
+      budget.request.maxRecords -= range.lastOffset - range.firstOffset + 1;
+      budget.isEmpty = false;
+    }
   }
   drive();
   return {};
@@ -145,44 +181,73 @@ void SharePartitionDriver::release(const std::string& member) {
 // --- the coordinator -------------------------------------------------------------------------------------------------
 
 void SharePartitionDriver::verify() {
-  if (!std::exchange(mustRead_, true)) drive();
+  if (mustRead_) return;
+  mustRead_ = true;
+  drive();
 }
 
 void SharePartitionDriver::whenStored(Stored done) {
   if (!core_ || core_->isStored()) return done(failure_);
-  waiting_.emplace_back(core_->lastChange(), std::move(done));
+  waiting_.push_back({.change = core_->lastChange(), .done = std::move(done)});
 }
 
 void SharePartitionDriver::drive() {
   if (failure()) return;
-  const TimePoint now = environment_.loop.now();
-  const Millis expiry = core_ ? core_->expireLocks(lockTime()) : Millis::max();
-  if (expiry != Millis::max()) timer_.runBy(now + (expiry - lockTime()));
-  if (const auto due = core_ && !deadLetters_ ? core_->deadLetters() : std::vector<DeadLetters>(); !due.empty()) {
-    deadLetters_.emplace(environment_, key_, settings_, due, [this, due] {
-      for (const DeadLetters& letters : due) core_->finishArchiving(letters);
-      deadLetters_.reset();
-      drive();
-    });
+  KLAMM_CHECK(core_ || (mustRead_ && !deadLetters_ && waiting_.empty()));
+  if (core_) {
+    expireLocks();
+    if (!deadLetters_) writeDeadLetters();
   }
-  if (isInFlight_ || (!mustRead_ && core_->isStored())) return;
-  if (now < retryAt_) return timer_.runBy(retryAt_);
+  callCoordinator();
+}
+
+void SharePartitionDriver::expireLocks() {
+  const Millis now = lockTime();
+  const Millis next = core_->expireLocks(now);
+  if (next != Millis::max()) timer_.runBy(environment_.loop.now() + (next - now));
+}
+
+void SharePartitionDriver::writeDeadLetters() {
+  const std::vector<DeadLetters> due = core_->deadLetters();
+  if (due.empty()) return;
+  const auto onDone = [this, due] {
+    for (const DeadLetters& letters : due) core_->finishArchiving(letters);
+    deadLetters_.reset();
+    drive();
+  };
+  deadLetters_.emplace(environment_, key_, settings_, due, onDone);
+}
+
+void SharePartitionDriver::callCoordinator() {
+  const bool isDue = mustRead_ || !core_->isStored();
+  if (isInFlight_ || !isDue) return;
+  if (environment_.loop.now() < retryAt_) return timer_.runBy(retryAt_);
   isInFlight_ = true;
   if (mustRead_)
-    return persister_.reads.send(key_, {.leaderEpoch = leaderEpoch_},
-                                 lifetime_.guard([this](const auto& stored) { onRead(stored); }));
+    readState();
+  else
+    writeState();
+}
+
+void SharePartitionDriver::readState() {
+  const auto onResult = [this](const SharePartition::StoredState& stored) { onRead(stored); };
+  persister_.reads.send(key_, {.leaderEpoch = leaderEpoch_}, lifetime_.guard(onResult));
+}
+
+void SharePartitionDriver::writeState() {
   SharePartition::Write write = core_->pendingWrite();
   write.leaderEpoch = leaderEpoch_;
-  const auto take = [this, change = core_->lastChange()](const auto& result) { onWritten(change, result.errorCode); };
-  persister_.writes.send(key_, std::move(write), lifetime_.guard(take));
+  const std::uint64_t change = core_->lastChange();
+  const auto onResult = [this, change](const auto& result) { onWritten(change, result.errorCode); };
+  persister_.writes.send(key_, std::move(write), lifetime_.guard(onResult));
 }
 
 Result<std::int64_t> SharePartitionDriver::chooseStartOffset() const {
-  const std::string& reset = settings_.offsetReset;
+  const std::string_view reset = settings_.offsetReset;
   if (reset == "earliest") return replica()->logStartOffset();
-  const auto age = parseIsoDuration(std::string_view(reset).substr(reset.find(':') + 1));
-  const std::int64_t timestamp = age ? std::max<std::int64_t>(0, environment_.loop.clock().wallMillis() - age->count())
-                                     : protocol::kLatestTimestamp;
+  std::int64_t timestamp = protocol::kLatestTimestamp;
+  if (const auto age = parseIsoDuration(reset.substr(reset.find(':') + 1)))  // as in by_duration:PT1H
+    timestamp = std::max<std::int64_t>(0, environment_.loop.clock().wallMillis() - age->count());
   KLAMM_TRY_ASSIGN(const ListedOffset found,
                    environment_.replicas.listOffset(replica()->topicPartition(), timestamp,
                                                     IsolationLevel::ReadUncommitted, leaderEpoch_));
@@ -190,11 +255,14 @@ Result<std::int64_t> SharePartitionDriver::chooseStartOffset() const {
 }
 
 void SharePartitionDriver::onRead(const SharePartition::StoredState& stored) {
-  if (!conclude(stored.errorCode)) return drive();
+  if (!endRequest(stored.errorCode)) return drive();
   if (!core_ || !core_->continues(stored)) {
     forget(ErrorCode::NotLeaderOrFollower);
     const Result<std::int64_t> start = stored.startOffset == -1 ? chooseStartOffset() : stored.startOffset;
-    if (!start) return timer_.runBy(retryAt_ = confirmedAt_ + kRetryDelay);  // a new leader does not know the end yet
+    if (!start) {  // a new leader does not know the end of its log yet
+      retryLater();
+      return drive();
+    }
     core_.emplace(settings_, stored, *start);
     isStarting_ = stored.startOffset < 0;
   }
@@ -203,7 +271,7 @@ void SharePartitionDriver::onRead(const SharePartition::StoredState& stored) {
 }
 
 void SharePartitionDriver::onWritten(std::uint64_t change, ErrorCode error) {
-  if (conclude(error)) {
+  if (endRequest(error)) {
     core_->onStored(change);
     isStarting_ = false;
     notify(change, {});
@@ -211,7 +279,8 @@ void SharePartitionDriver::onWritten(std::uint64_t change, ErrorCode error) {
   drive();
 }
 
-bool SharePartitionDriver::conclude(ErrorCode error) {
+bool SharePartitionDriver::endRequest(ErrorCode error) {
+  KLAMM_CHECK(isInFlight_);
   isInFlight_ = false;
   progress_.post();
   if (failure()) return false;
@@ -219,23 +288,24 @@ bool SharePartitionDriver::conclude(ErrorCode error) {
     confirmedAt_ = environment_.loop.now();
     return true;
   }
-  mustRead_ = true;
-  retryAt_ = environment_.loop.now() + kRetryDelay;
-  if (error == ErrorCode::FencedLeaderEpoch || error == ErrorCode::FencedStateEpoch)
-    forget(failure_ = ErrorCode::NotLeaderOrFollower);
-  else if (isRetriable(error))
-    notify(UINT64_MAX, error);
-  else if (error == ErrorCode::InvalidRequest)
-    forget(failure_ = Error(ErrorCode::UnknownServerError,
-                            "The share group has no state for this partition. Resetting its offsets creates it."));
+  retryLater();
+  if (Error lasting = lastingFailure(error))
+    stop(std::move(lasting));
   else
-    forget(failure_ = Error(ErrorCode::UnknownServerError,
-                            fmt::format("The share coordinator responded with {}.", errorName(error))));
+    notify(UINT64_MAX, error);
   return false;
 }
 
+void SharePartitionDriver::retryLater() {
+  mustRead_ = true;
+  retryAt_ = environment_.loop.now() + kRetryDelay;
+}
+
 void SharePartitionDriver::notify(std::uint64_t upTo, const Error& error) {
-  for (; !waiting_.empty() && waiting_.front().first <= upTo; waiting_.pop_front()) waiting_.front().second(error);
+  while (!waiting_.empty() && waiting_.front().change <= upTo) {
+    waiting_.front().done(error);
+    waiting_.pop_front();
+  }
 }
 
 void SharePartitionDriver::forget(const Error& error) {
@@ -243,6 +313,11 @@ void SharePartitionDriver::forget(const Error& error) {
   core_.reset();
   notify(UINT64_MAX, error);
   progress_.post();
+}
+
+void SharePartitionDriver::stop(Error error) {
+  failure_ = std::move(error);
+  forget(failure_);
 }
 
 }  // namespace klamm::broker::share

@@ -10,6 +10,15 @@ namespace klamm::broker::share {
 
 using FetchedShare = protocol::ShareFetchResponse::PartitionData;
 
+/// What a ShareFetch response may still take from its next partition.
+struct FetchBudget {
+  AcquireRequest request = {};
+  std::int64_t maxBytes = 0;
+  bool isEmpty = true;  ///< the response has no records yet, so its first batch may exceed maxBytes
+
+  [[nodiscard]] bool isUsedUp() const noexcept { return request.maxRecords <= 0 || maxBytes <= 0; }
+};
+
 /// Serves until the leader changes. It has at most one request to the share coordinator in flight, and a write carries
 /// all the changes so far. Threading: the loop.
 class SharePartitionDriver {
@@ -33,8 +42,8 @@ class SharePartitionDriver {
 
   /// Returns the size of the records that a fetch could read.
   [[nodiscard]] std::int64_t availableBytes();
-  /// Acquires records, and subtracts them from `demand` and `maxBytes`. With `minOneBatch`, may exceed `maxBytes`.
-  [[nodiscard]] Status fetch(Demand& demand, std::int64_t& maxBytes, bool minOneBatch, FetchedShare& out);
+  /// Acquires records, and subtracts them from the budget.
+  [[nodiscard]] Status fetch(FetchBudget& budget, FetchedShare& out);
   [[nodiscard]] Status acknowledge(const std::string& member, std::span<const Acknowledgement> batches);
   void release(const std::string& member);
   /// Calls `done` once the changes so far are stored, or an attempt has failed. They may still be stored after that.
@@ -48,15 +57,32 @@ class SharePartitionDriver {
   }
   [[nodiscard]] Millis lockTime() const;
   [[nodiscard]] std::int64_t readableEnd() const;
-  [[nodiscard]] std::pair<std::int64_t, std::int64_t> nextOffsets(std::int64_t maxRecords);
+  [[nodiscard]] OffsetRange nextOffsets(std::int64_t maxRecords);
+  /// Reads the batches that have the wanted offsets, and lists them in `batches`.
+  [[nodiscard]] Result<Part> read(OffsetRange wanted, const FetchBudget& budget, std::vector<LogBatch>& batches);
+  void expireLocks();
+  void writeDeadLetters();
+  /// Sends the next request to the share coordinator, if one is due.
+  void callCoordinator();
+  void readState();
+  void writeState();
   [[nodiscard]] Result<std::int64_t> chooseStartOffset() const;
   void onRead(const SharePartition::StoredState& stored);
   void onWritten(std::uint64_t change, ErrorCode error);
   /// Ends a request to the coordinator. Returns true if it succeeded.
-  [[nodiscard]] bool conclude(ErrorCode error);
+  [[nodiscard]] bool endRequest(ErrorCode error);
+  void retryLater();
+  /// Calls those who wait for the changes up to `upTo`.
   void notify(std::uint64_t upTo, const Error& error);
   /// Drops the state, and fails those who wait for it.
   void forget(const Error& error);
+  /// Also sets failure().
+  void stop(Error error);
+
+  struct Waiter {
+    std::uint64_t change = 0;
+    Stored done = {};
+  };
 
   Persister& persister_;
   const Environment& environment_ = persister_.environment;
@@ -67,7 +93,7 @@ class SharePartitionDriver {
   std::shared_ptr<PartitionListener> listener_;
   std::optional<SharePartition> core_;
   std::optional<DeadLetterWriter> deadLetters_;
-  std::deque<std::pair<std::uint64_t, Stored>> waiting_;
+  std::deque<Waiter> waiting_;  ///< ascending
   Error failure_;
   bool mustRead_ = true;
   bool isStarting_ = false;  ///< the start offset is not stored yet

@@ -5,7 +5,8 @@
 namespace klamm::broker::share {
 
 void ShareServices::onImage(const std::shared_ptr<const image::ClusterImage>& image) {
-  coordinator_.onImage(environment_.image = image);
+  environment_.image = image;
+  coordinator_.onImage(image);
   for (auto& [id, group] : sessions_) group.refresh();
 }
 
@@ -15,6 +16,10 @@ void ShareServices::close() {
   if (PeerClient* peers = std::exchange(environment_.peers, nullptr)) peers->close();
   sessions_.clear();
   coordinator_.close();
+}
+
+void ShareServices::dropUnusedGroups() {
+  std::erase_if(sessions_, [](const auto& group) { return group.second.isUnused(); });
 }
 
 bool ShareServices::isEnabled() const { return environment_.image->featureLevel(image::kShareVersion) > 0; }
@@ -29,7 +34,7 @@ std::function<void()> ShareServices::serve(const std::shared_ptr<ShareCall>& cal
   ShareSessions& group = sessions_.try_emplace(groupId, persister_, groupId, sessionCount_, collector_).first->second;
   group.serve(call);
   return [&group, weak = std::weak_ptr(call)] {
-    const auto waiting = weak.lock();
+    const auto waiting = weak.lock();  // the group lives as long as it has calls
     if (waiting == nullptr) return;
     waiting->session.reset();
     waiting->deadline = {};

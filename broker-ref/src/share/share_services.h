@@ -30,14 +30,15 @@ class ShareServices {
   [[nodiscard]] std::map<std::string, ShareSessions>& sessions() noexcept { return sessions_; }
 
  private:
+  void dropUnusedGroups();
+
   Environment environment_;
   coordinator::ShareCoordinator coordinator_;
   Persister persister_{environment_, coordinator_};
   ShareGroupService groups_;
   std::size_t sessionCount_ = 0;
   std::map<std::string, ShareSessions> sessions_;
-  Deferred collector_{environment_.loop,
-                      [this] { std::erase_if(sessions_, [](const auto& one) { return one.second.isUnused(); }); }};
+  Deferred collector_{environment_.loop, [this] { dropUnusedGroups(); }};
   Lifetime lifetime_;
 };
 

@@ -2,56 +2,131 @@
 
 #include <algorithm>
 
+#include "base/check.h"
+
 namespace klamm::broker::share {
 namespace {
 
 constexpr std::int32_t kOpeningEpoch = 0;
 constexpr std::int32_t kClosingEpoch = -1;
+constexpr std::int8_t kRecordLimitMode = 1;
 /// The most partitions in a session, and the most entries in a request.
 constexpr std::size_t kMaxSessionPartitions = 10'000;
 constexpr std::size_t kMaxRequestEntries = 200'000;
 /// How long past its own limit a fetch waits for state that is being read.
 constexpr Millis kLoadingGrace{500};
 
-[[nodiscard]] bool isWellFormed(std::span<const Acknowledgement> batches, bool mayRenew) {
-  const auto isKnown = [mayRenew](std::int8_t code) { return code >= kGap && code <= (mayRenew ? kRenew : kReject); };
-  std::int64_t previous = -1;
-  for (const auto& [first, last, codes, tags] : batches) {
-    if (first < std::exchange(previous, last) || first > last || codes.empty()) return false;
-    if ((codes.size() > 1 && last - (std::ssize(codes) - 1) != first) || !std::ranges::all_of(codes, isKnown))
-      return false;
-  }
-  return true;
-}
-
 [[nodiscard]] bool isAcceptable(const protocol::ShareFetchRequest& request) {
   std::size_t partitions = 0;
-  std::size_t entries = 0;
+  std::size_t acknowledgements = 0;
   for (const auto& topic : request.topics) {
     partitions += topic.partitions.size();
-    for (const auto& partition : topic.partitions) entries += partition.acknowledgementBatches.size();
+    for (const auto& partition : topic.partitions) acknowledgements += partition.acknowledgementBatches.size();
   }
-  if (entries > 0 && request.shareSessionEpoch == kOpeningEpoch) return false;
-  for (const auto& topic : request.forgottenTopicsData) entries += topic.partitions.size();
-  const bool hasLimits = (request.maxWaitMs | request.minBytes | request.maxBytes | request.maxRecords) != 0;
-  return partitions <= kMaxSessionPartitions && entries <= kMaxRequestEntries && !(request.isRenewAck && hasLimits);
+  std::size_t forgotten = 0;
+  for (const auto& topic : request.forgottenTopicsData) forgotten += topic.partitions.size();
+  if (partitions > kMaxSessionPartitions || acknowledgements + forgotten > kMaxRequestEntries) return false;
+  if (request.shareSessionEpoch == kOpeningEpoch && acknowledgements > 0) return false;
+  const bool hasLimits =
+      request.maxWaitMs != 0 || request.minBytes != 0 || request.maxBytes != 0 || request.maxRecords != 0;
+  return !(request.isRenewAck && hasLimits);
 }
 
-void report(const Error& error, ErrorCode& code, std::optional<std::string>& message) {
-  code = error.code();
-  if (error) message = error.context().empty() ? std::string(errorSentence(code)) : error.context();
+void updatePartitions(const protocol::ShareFetchRequest& request, ShareSession& session) {
+  for (const auto& topic : request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const PartitionId id{topic.topicId, partition.partitionIndex};
+      if (session.partitions.contains(id)) continue;
+      session.partitions.insert(id);
+      session.unconfirmed.insert(id);
+    }
+  }
+  if (request.shareSessionEpoch == kOpeningEpoch) return;
+  for (const PartitionId& id : coordinator::flattened(request.forgottenTopicsData)) {
+    session.partitions.erase(id);
+    session.unconfirmed.erase(id);
+  }
+}
+
+std::string messageOf(const Error& error) {
+  return error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
+}
+
+void setFetchError(FetchedShare& result, const Error& error) {
+  result.errorCode = error.code();
+  result.errorMessage = messageOf(error);
+}
+
+void setAcknowledgeError(FetchedShare& result, const Error& error) {
+  result.acknowledgeErrorCode = error.code();
+  result.acknowledgeErrorMessage = messageOf(error);
+}
+
+/// Returns true if the partitions have the request's minBytes, or one has an error to report.
+[[nodiscard]] bool hasMinBytes(const ShareCall& call) {
+  std::int64_t bytes = 0;
+  for (const ShareCall::Source& source : call.sources) {
+    if (source.driver->failure()) return true;
+    bytes += source.driver->availableBytes();
+    if (bytes >= call.request.minBytes) return true;
+  }
+  return false;
+}
+
+/// Returns true if it has added records or an error to the call's results.
+[[nodiscard]] bool acquireFromSources(ShareCall& call) {
+  const auto& request = call.request;
+  FetchBudget budget{.request = {.member = *request.memberId,
+                                 .maxRecords = request.maxRecords,
+                                 .batchSize = request.batchSize,
+                                 .isRecordLimit = request.shareAcquireMode == kRecordLimitMode},
+                     .maxBytes = request.maxBytes};
+  bool hasResult = false;
+  for (const auto& [id, driver] : call.sources) {
+    FetchedShare fetched;
+    const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
+    if (status && fetched.acquiredRecords.empty()) continue;
+    hasResult = true;
+    FetchedShare& result = call.results[id];
+    if (!status) setFetchError(result, status.error());
+    result.acquiredRecords = std::move(fetched.acquiredRecords);
+    result.records = std::move(fetched.records);
+    if (budget.isUsedUp()) break;
+  }
+  return hasResult;
+}
+
+/// Notes which of the session's partitions the next response must list again.
+void confirmPartitions(const ShareCall& call, ShareSession& session) {
+  for (const auto& [id, result] : call.results) {
+    if (result.errorCode == ErrorCode::None)
+      session.unconfirmed.erase(id);
+    else if (session.partitions.contains(id))
+      session.unconfirmed.insert(id);
+  }
 }
 
 }  // namespace
 
 void ShareSessions::refresh() {
   settings_ = ShareSettings::of(groupId_.text(), environment_.config, *environment_.image);
-  for (const auto& [id, partition] : partitions_) partition->drive();
-  std::erase_if(partitions_, [](const auto& one) { return static_cast<bool>(one.second->failure()); });
+  for (const auto& [id, driver] : partitions_) driver->drive();
+  std::erase_if(partitions_, [](const auto& partition) { return static_cast<bool>(partition.second->failure()); });
   wake();
 }
 
 // --- sessions --------------------------------------------------------------------------------------------------------
+
+ErrorCode ShareSessions::openSession(const ShareCall& call) {
+  const std::string& member = *call.request.memberId;
+  total_ -= sessions_.erase(member);  // the member keeps its records
+  if (std::cmp_greater_equal(total_, environment_.config.number("group.share.max.share.sessions")))
+    return ErrorCode::ShareSessionLimitReached;
+  sessions_[member] = std::make_shared<ShareSession>(ShareSession{.connection = call.connection});
+  ++total_;
+  KLAMM_CHECK(sessions_.size() <= total_);
+  return ErrorCode::None;
+}
 
 ErrorCode ShareSessions::continueSession(ShareCall& call) {
   const auto& request = call.request;
@@ -60,44 +135,40 @@ ErrorCode ShareSessions::continueSession(ShareCall& call) {
   if (!isAcceptable(request)) return ErrorCode::InvalidRequest;
   if (call.connection.expired()) return ErrorCode::ShareSessionNotFound;  // a late request must not use the next one
   if (epoch == kOpeningEpoch) {
-    total_ -= sessions_.erase(*request.memberId);  // the member keeps its records
-    if (std::cmp_greater_equal(total_, environment_.config.number("group.share.max.share.sessions")))
-      return ErrorCode::ShareSessionLimitReached;
-    sessions_[*request.memberId] = std::make_shared<ShareSession>(ShareSession{call.connection});
-    ++total_;
+    if (const ErrorCode error = openSession(call); error != ErrorCode::None) return error;
   }
   const auto found = sessions_.find(*request.memberId);
   if (found == sessions_.end()) return ErrorCode::ShareSessionNotFound;
   if (epoch == kClosingEpoch) return ErrorCode::None;
+
   ShareSession& session = *found->second;
   if (epoch != session.epoch || session.partitions.size() > kMaxSessionPartitions)
     return ErrorCode::InvalidShareSessionEpoch;
-  session.epoch = epoch % INT32_MAX + 1;
+  session.epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   if (call.onlyAcknowledges) return ErrorCode::None;
   call.session = found->second;
-  for (const auto& topic : request.topics)
-    for (const auto& partition : topic.partitions)
-      session.partitions.try_emplace({topic.topicId, partition.partitionIndex}, true);
-  if (epoch != kOpeningEpoch)
-    for (const PartitionId& id : coordinator::flattened(request.forgottenTopicsData)) session.partitions.erase(id);
+  updatePartitions(request, session);
   return ErrorCode::None;
 }
 
 void ShareSessions::endSession(const std::string& member, ShareCall* waiter) {
-  for (const auto& [id, partition] : partitions_) {
-    partition->release(member);
+  KLAMM_CHECK(sessions_.contains(member) && total_ > 0);
+  for (const auto& [id, driver] : partitions_) {
+    driver->release(member);
     if (waiter == nullptr) continue;
     ++waiter->unstored;
-    partition->whenStored([waiter](const Error&) { --waiter->unstored; });
+    driver->whenStored([waiter](const Error&) { --waiter->unstored; });
   }
-  sessions_.erase(sessions_.find(member));
-  --total_;
+  total_ -= sessions_.erase(member);
   wake();
 }
 
 void ShareSessions::endOrphans() {
-  for (auto next = sessions_.begin(); next != sessions_.end();)
-    if (const auto& [member, session] = *next++; session->connection.expired()) endSession(member, nullptr);
+  std::vector<std::string> orphans;
+  for (const auto& [member, session] : sessions_) {
+    if (session->connection.expired()) orphans.push_back(member);
+  }
+  for (const std::string& member : orphans) endSession(member, nullptr);
 }
 
 // --- requests --------------------------------------------------------------------------------------------------------
@@ -108,102 +179,100 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
   call->deadline = environment_.loop.now() + Millis(std::max(0, request.maxWaitMs));
   call->error = continueSession(*call);
   if (call->error != ErrorCode::None) return wake();
-  for (const auto& topic : request.topics)
-    for (const auto& partition : topic.partitions)
-      if (const PartitionId id{topic.topicId, partition.partitionIndex};
-          !partition.acknowledgementBatches.empty() || (call->onlyAcknowledges && !find(*call, id, false)))
-        acknowledge(*call, id, partition.acknowledgementBatches);
+  acknowledgeAll(*call);
   if (request.shareSessionEpoch == kClosingEpoch) return endSession(*request.memberId, call.get());
   if (const auto session = call->session.lock(); session && !request.isRenewAck) addSources(*call, *session);
   if (call->unstored == 0) wake();
 }
 
-Result<std::shared_ptr<SharePartitionDriver>> ShareSessions::find(const ShareCall& call, const PartitionId& id,
-                                                                  bool mayLoad) {
+Result<ShareSessions::DriverPtr> ShareSessions::find(const ShareCall& call, const PartitionId& id) {
   const image::TopicImage* topic = environment_.image->topic(id.topic);
   if (topic == nullptr) return fail(ErrorCode::UnknownTopicId);
   if (!call.mayRead(topic->name)) return fail(ErrorCode::TopicAuthorizationFailed);
   if (id.index < 0 || id.index >= std::ssize(topic->partitions)) return fail(ErrorCode::UnknownTopicOrPartition);
   if (const auto found = partitions_.find(id); found != partitions_.end() && !found->second->failure())
     return found->second;
-  Partition* replica = environment_.replicas.find(id.topic, id.index);
+  const Partition* replica = environment_.replicas.find(id.topic, id.index);
   if (replica == nullptr || !replica->isLeader()) return fail(ErrorCode::NotLeaderOrFollower);
-  if (!mayLoad) return nullptr;
-  return partitions_[id] =
-             std::make_shared<SharePartitionDriver>(persister_, ShareKey{groupId_, id}, settings_, *replica, progress_);
+  return nullptr;
+}
+
+ShareSessions::DriverPtr ShareSessions::load(const PartitionId& id) {
+  Partition& leader = *environment_.replicas.find(id.topic, id.index);
+  auto driver =
+      std::make_shared<SharePartitionDriver>(persister_, ShareKey{groupId_, id}, settings_, leader, progress_);
+  partitions_[id] = driver;
+  return driver;
+}
+
+void ShareSessions::acknowledgeAll(ShareCall& call) {
+  for (const auto& topic : call.request.topics) {
+    for (const auto& partition : topic.partitions) {
+      const PartitionId id{topic.topicId, partition.partitionIndex};
+      // A ShareAcknowledge reports a partition that it cannot use, even if there is nothing to acknowledge.
+      const bool needsResult = !partition.acknowledgementBatches.empty() || (call.onlyAcknowledges && !find(call, id));
+      if (needsResult) acknowledge(call, id, partition.acknowledgementBatches);
+    }
+  }
 }
 
 void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches) {
+  FetchedShare& result = call.results[id];
+  const Result<DriverPtr> found = find(call, id);
+  const bool isTopicKnown = environment_.image->topic(id.topic) != nullptr;
+  if (isTopicKnown && !isWellFormed(batches, call.request.isRenewAck))
+    return setAcknowledgeError(result, ErrorCode::InvalidRequest);
+  if (!found) return setAcknowledgeError(result, found.error());
+  const DriverPtr& driver = *found;
+  if (driver == nullptr) return setAcknowledgeError(result, ErrorCode::UnknownTopicOrPartition);
+  if (const Status applied = driver->acknowledge(*call.request.memberId, batches); !applied)
+    return setAcknowledgeError(result, applied.error());
   ++call.unstored;
-  const auto done = [&call, &out = call.results[id]](const Error& error) {
-    if (error) report(error, out.acknowledgeErrorCode, out.acknowledgeErrorMessage);
+  driver->whenStored([&call, &result](const Error& error) {
+    if (error) setAcknowledgeError(result, error);
     --call.unstored;
-  };
-  const auto found = find(call, id, false);
-  if (environment_.image->topic(id.topic) != nullptr && !isWellFormed(batches, call.request.isRenewAck))
-    return done(ErrorCode::InvalidRequest);
-  if (!found) return done(found.error());
-  if (*found == nullptr) return done(ErrorCode::UnknownTopicOrPartition);
-  const Status applied = (*found)->acknowledge(*call.request.memberId, batches);
-  applied ? (*found)->whenStored(done) : done(applied.error());
+  });
 }
 
 void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
   const bool wantsRecords = call.request.maxRecords > 0 && call.request.maxBytes > 0;
-  for (const auto& [id, isNew] : session.partitions) {
-    const auto found = find(call, id, wantsRecords);
-    if (!found) report(found.error(), call.results[id].errorCode, call.results[id].errorMessage);
+  for (const PartitionId& id : session.partitions) {
+    const Result<DriverPtr> found = find(call, id);
+    if (!found) setFetchError(call.results[id], found.error());
     if (!found || !wantsRecords) continue;
-    call.sources.emplace_back(id, *found);
-    if (!isNew) continue;
-    call.results.try_emplace(id);
-    (*found)->verify();
+    const DriverPtr driver = *found != nullptr ? *found : load(id);
+    call.sources.push_back({.id = id, .driver = driver});
+    if (session.unconfirmed.contains(id)) {
+      call.results.try_emplace(id);
+      driver->verify();
+    }
   }
   if (call.sources.empty()) return;
   const auto first = call.sources.begin() + call.request.shareSessionEpoch % std::ssize(call.sources);
   std::rotate(call.sources.begin(), first, call.sources.end());
 }
 
-bool ShareSessions::fetch(ShareCall& call) {
-  const auto& request = call.request;
+bool ShareSessions::tryComplete(ShareCall& call) {
   const TimePoint now = environment_.loop.now();
-  if (call.error == ErrorCode::ShareSessionLimitReached) return now >= call.deadline;  // or the client would spin
+  const bool hasTimedOut = now >= call.deadline;
+  if (call.error == ErrorCode::ShareSessionLimitReached) return hasTimedOut;  // or the client would spin
   if (call.sources.empty() || call.session.expired()) return true;
-  std::int64_t missing = request.minBytes > 1 && now < call.deadline ? request.minBytes : 0;
-  for (const auto& [id, source] : call.sources)
-    if (missing > 0) missing -= source->failure() ? missing : source->availableBytes();
-  if (missing > 0) return false;
-
-  Demand demand{*request.memberId, request.maxRecords, request.batchSize, request.shareAcquireMode == 1};
-  std::int64_t maxBytes = request.maxBytes;
-  bool isComplete = false;
-  bool isLoading = false;
-  for (const auto& [id, source] : call.sources) {
-    FetchedShare got;
-    const Status read = source->failure() ? fail(source->failure())
-                                          : source->fetch(demand, maxBytes, maxBytes == request.maxBytes, got);
-    isLoading |= source->isLoading();
-    if (read && got.acquiredRecords.empty()) continue;
-    isComplete = true;
-    FetchedShare& out = call.results[id];
-    if (!read) report(read.error(), out.errorCode, out.errorMessage);
-    out.acquiredRecords = std::move(got.acquiredRecords);
-    out.records = std::move(got.records);
-    if (demand.maxRecords <= 0 || maxBytes <= 0) break;
-  }
-  return isComplete ||
-         (isLoading ? now >= call.deadline + kLoadingGrace : now >= call.deadline || request.minBytes <= 0);
+  if (call.request.minBytes > 1 && !hasTimedOut && !hasMinBytes(call)) return false;
+  if (acquireFromSources(call)) return true;
+  const auto isLoading = [](const ShareCall::Source& source) { return source.driver->isLoading(); };
+  if (std::ranges::any_of(call.sources, isLoading)) return now >= call.deadline + kLoadingGrace;
+  return hasTimedOut || call.request.minBytes <= 0;
 }
 
 void ShareSessions::respond(ShareCall& call) const {
+  KLAMM_CHECK(call.unstored == 0);  // the drivers' callbacks point into the call
+  if (const auto session = call.session.lock(); session && !call.sources.empty()) confirmPartitions(call, *session);
   protocol::ShareFetchResponse response{.errorCode = call.error};
   if (call.error == ErrorCode::None)
     response.acquisitionLockTimeoutMs = static_cast<std::int32_t>(settings_.lockDuration.count());
-  const auto session = call.sources.empty() ? nullptr : call.session.lock();
   for (auto& [id, result] : call.results) {
-    if (session && session->partitions.contains(id)) session->partitions[id] = result.errorCode != ErrorCode::None;
     if (response.responses.empty() || response.responses.back().topicId != id.topic)
-      response.responses.push_back({id.topic});
+      response.responses.push_back({.topicId = id.topic});
     result.partitionIndex = id.index;
     if (!result.records) result.records.emplace();
     response.responses.back().partitions.push_back(std::move(result));
@@ -216,13 +285,13 @@ void ShareSessions::drive() {
   std::vector<std::shared_ptr<ShareCall>> complete;
   for (auto& call : calls_) {
     if (call->unstored > 0) continue;
-    if (fetch(*call))
+    if (tryComplete(*call))
       complete.push_back(std::move(call));
     else
       progress_.runBy(now < call->deadline ? call->deadline : call->deadline + kLoadingGrace);
   }
   std::erase(calls_, nullptr);
-  if (sessions_.empty()) std::erase_if(partitions_, [](const auto& one) { return one.second->isIdle(); });
+  if (sessions_.empty()) std::erase_if(partitions_, [](const auto& partition) { return partition.second->isIdle(); });
   if (isUnused()) unused_.post();
   for (const auto& call : complete) respond(*call);  // last, because the connection may then serve its next request
 }

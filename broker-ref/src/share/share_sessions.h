@@ -1,8 +1,8 @@
 #pragma once
 // One share group on a leader: its members' sessions, their requests and the group's share partitions.
 
-#include <list>
 #include <map>
+#include <set>
 
 #include "share/share_partition_driver.h"
 
@@ -15,11 +15,18 @@ using ConnectionHook = std::weak_ptr<std::function<void()>>;
 struct ShareSession {
   ConnectionHook connection = {};
   std::int32_t epoch = 0;
-  std::map<PartitionId, bool> partitions = {};  ///< true: the next response lists it even without records
+  std::set<PartitionId> partitions = {};
+  std::set<PartitionId> unconfirmed = {};  ///< those that are new or had an error; the next response lists them
 };
 
 /// A ShareFetch while it is handled. A ShareAcknowledge takes the same form. Threading: the loop.
 struct ShareCall {
+  /// A partition that the request may acquire records from.
+  struct Source {
+    PartitionId id = {};
+    std::shared_ptr<SharePartitionDriver> driver = {};
+  };
+
   protocol::ShareFetchRequest request = {};  ///< with a group id and a member id
   bool onlyAcknowledges = false;
   std::function<bool(std::string_view topic)> mayRead = {};
@@ -30,7 +37,7 @@ struct ShareCall {
   TimePoint deadline = {};
   ErrorCode error = ErrorCode::None;
   std::weak_ptr<ShareSession> session = {};
-  std::vector<std::pair<PartitionId, std::shared_ptr<SharePartitionDriver>>> sources = {};
+  std::vector<Source> sources = {};
   std::map<PartitionId, FetchedShare> results = {};
   std::size_t unstored = 0;  ///< the partitions whose write it waits for
 };
@@ -58,15 +65,22 @@ class ShareSessions {
   }
 
  private:
+  using DriverPtr = std::shared_ptr<SharePartitionDriver>;
+
+  [[nodiscard]] ErrorCode openSession(const ShareCall& call);
+  /// Opens or finds the request's session, and applies its epoch and its changes of partitions.
   [[nodiscard]] ErrorCode continueSession(ShareCall& call);
+  /// Releases the member's records. `waiter`, which may be null, then waits until that is stored.
   void endSession(const std::string& member, ShareCall* waiter);
-  /// Checks the client's access and the leadership. Returns null if the partition is not loaded and may not be.
-  [[nodiscard]] Result<std::shared_ptr<SharePartitionDriver>> find(const ShareCall& call, const PartitionId& id,
-                                                                   bool mayLoad);
+  /// Checks the client's access and the leadership. Returns null if the partition is not loaded.
+  [[nodiscard]] Result<DriverPtr> find(const ShareCall& call, const PartitionId& id);
+  /// Call it only after find() has returned null.
+  [[nodiscard]] DriverPtr load(const PartitionId& id);
+  void acknowledgeAll(ShareCall& call);
   void acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches);
   void addSources(ShareCall& call, const ShareSession& session);
-  /// Returns true once the response is complete.
-  [[nodiscard]] bool fetch(ShareCall& call);
+  /// Acquires records if the time has come. Returns true once the response is complete.
+  [[nodiscard]] bool tryComplete(ShareCall& call);
   void respond(ShareCall& call) const;
   void drive();
 
@@ -78,7 +92,7 @@ class ShareSessions {
   ShareSettings settings_;
   Deferred progress_{environment_.loop, [this] { drive(); }};
   std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
-  std::map<PartitionId, std::shared_ptr<SharePartitionDriver>> partitions_;
+  std::map<PartitionId, DriverPtr> partitions_;
   std::vector<std::shared_ptr<ShareCall>> calls_;
 };
 

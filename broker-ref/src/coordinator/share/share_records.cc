@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <set>
-#include <tuple>
 
 #include "base/text.h"
 #include "protocol/records/share_snapshot_key.h"
@@ -25,6 +24,49 @@ To convertUpdate(const From& from) {
   return to;
 }
 
+/// Where batches overlap, the greater one of these applies.
+struct DeliveryProgress {
+  std::int16_t count = 0;
+  std::int8_t state = 0;
+  friend auto operator<=>(const DeliveryProgress&, const DeliveryProgress&) = default;
+};
+
+/// The first offset of a batch, or the one after its last.
+struct BatchEdge {
+  std::int64_t offset = 0;
+  bool begins = false;
+  DeliveryProgress progress = {};
+};
+
+std::vector<BatchEdge> sortedEdges(const std::vector<StateBatch>& batches, std::int64_t startOffset) {
+  std::vector<BatchEdge> edges;
+  for (const StateBatch& batch : batches) {
+    const std::int64_t first = std::max(batch.firstOffset, startOffset);
+    if (first > batch.lastOffset || batch.lastOffset == INT64_MAX) continue;
+    const DeliveryProgress progress{.count = batch.deliveryCount, .state = batch.deliveryState};
+    edges.push_back({.offset = first, .begins = true, .progress = progress});
+    edges.push_back({.offset = batch.lastOffset + 1, .begins = false, .progress = progress});
+  }
+  std::ranges::sort(edges, {}, &BatchEdge::offset);
+  return edges;
+}
+
+/// Appends a batch, or extends the last one.
+void appendOrExtend(std::vector<StateBatch>& batches, const StateBatch& next) {
+  const bool extendsLast = !batches.empty() && batches.back().lastOffset + 1 == next.firstOffset &&
+                           batches.back().deliveryState == next.deliveryState &&
+                           batches.back().deliveryCount == next.deliveryCount;
+  if (extendsLast)
+    batches.back().lastOffset = next.lastOffset;
+  else
+    batches.push_back(next);
+}
+
+Result<Buffer> encodeStateValue(const ShareState& value, bool isUpdate) {
+  if (isUpdate) return protocol::encodeVersioned(convertUpdate<protocol::ShareUpdateValue>(value), 0);
+  return protocol::encodeVersioned(value, 0);
+}
+
 }  // namespace
 
 std::string ShareKey::toString() const {
@@ -42,41 +84,35 @@ std::optional<ShareKey> ShareKey::parse(std::string_view text) {
 }
 
 std::vector<StateBatch> combineBatches(const std::vector<StateBatch>& batches, std::int64_t startOffset) {
-  using Rank = std::pair<std::int16_t, std::int8_t>;
-  std::vector<std::tuple<std::int64_t, bool, Rank>> edges;  // true: a batch begins at that offset
-  for (const StateBatch& batch : batches) {
-    const std::int64_t first = std::max(batch.firstOffset, startOffset);
-    if (first > batch.lastOffset || batch.lastOffset == INT64_MAX) continue;
-    edges.emplace_back(first, true, Rank(batch.deliveryCount, batch.deliveryState));
-    edges.emplace_back(batch.lastOffset + 1, false, Rank(batch.deliveryCount, batch.deliveryState));
-  }
-  std::sort(edges.begin(), edges.end());
-  std::vector<StateBatch> out;
-  std::multiset<Rank> open;
+  std::vector<StateBatch> combined;
+  std::multiset<DeliveryProgress> open;  // of the batches that contain `from`
   std::int64_t from = 0;
-  for (const auto& [offset, begins, rank] : edges) {
-    if (!open.empty() && offset > from) {
-      const Rank top = *open.rbegin();
-      if (out.empty() || out.back().lastOffset + 1 != from ||
-          Rank(out.back().deliveryCount, out.back().deliveryState) != top)
-        out.push_back({from, from, top.second, top.first});
-      out.back().lastOffset = offset - 1;
+  for (const BatchEdge& edge : sortedEdges(batches, startOffset)) {
+    if (!open.empty() && edge.offset > from) {
+      const DeliveryProgress& latest = *open.rbegin();
+      appendOrExtend(combined, {.firstOffset = from,
+                                .lastOffset = edge.offset - 1,
+                                .deliveryState = latest.state,
+                                .deliveryCount = latest.count});
     }
-    from = offset;
-    begins ? open.insert(rank) : open.erase(open.find(rank));
+    from = edge.offset;
+    if (edge.begins)
+      open.insert(edge.progress);
+    else
+      open.erase(open.find(edge.progress));
   }
-  return out;
+  return combined;
 }
 
 Result<EncodedRecord> serialize(const ShareStateRecord& record) {
-  const protocol::ShareSnapshotKey key{record.key.group.text(), record.key.partition.topic, record.key.partition.index};
+  const protocol::ShareSnapshotKey key{.groupId = record.key.group.text(),
+                                       .topicId = record.key.partition.topic,
+                                       .partition = record.key.partition.index};
   const std::int16_t type = record.isUpdate ? protocol::ShareUpdateKey::kApiKey : protocol::ShareSnapshotKey::kApiKey;
   EncodedRecord stored;
   KLAMM_TRY_ASSIGN(stored.key, protocol::encodeStored(protocol::asMessage(key), type, 0));  // both have the same fields
   if (!record.value) return stored;
-  KLAMM_TRY_ASSIGN(stored.value, record.isUpdate ? protocol::encodeVersioned(
-                                                       convertUpdate<protocol::ShareUpdateValue>(*record.value), 0)
-                                                 : protocol::encodeVersioned(*record.value, 0));
+  KLAMM_TRY_ASSIGN(stored.value, encodeStateValue(*record.value, record.isUpdate));
   return stored;
 }
 

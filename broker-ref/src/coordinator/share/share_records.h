@@ -34,7 +34,12 @@ struct ShareStateRecord {
 /// Each message has a struct of its own for the same four fields.
 template <class From, class To>
 void appendBatches(const std::vector<From>& from, std::vector<To>& to) {
-  for (const From& one : from) to.push_back({one.firstOffset, one.lastOffset, one.deliveryState, one.deliveryCount});
+  for (const From& batch : from) {
+    to.push_back({.firstOffset = batch.firstOffset,
+                  .lastOffset = batch.lastOffset,
+                  .deliveryState = batch.deliveryState,
+                  .deliveryCount = batch.deliveryCount});
+  }
 }
 
 /// Returns sorted batches from `startOffset` on that do not overlap. The higher delivery count wins, and then the later

@@ -1,7 +1,9 @@
 #include "coordinator/share/share_shard.h"
 
 #include <algorithm>
-#include <tuple>
+#include <utility>
+
+#include "base/check.h"
 
 namespace klamm::broker::coordinator {
 namespace {
@@ -16,19 +18,28 @@ void applyUpdate(const ShareState& update, ShareState& state) {
 
 ShareStateRecord nextSnapshot(const ShareKey& key, ShareState state, Moment now) {
   state.snapshotEpoch = state.snapshotEpoch % INT32_MAX + 1;
-  state.createTimestamp = state.writeTimestamp = now.wallMillis;
-  return {key, std::move(state)};
+  state.createTimestamp = now.wallMillis;
+  state.writeTimestamp = now.wallMillis;
+  return {.key = key, .value = std::move(state)};
+}
+
+ShareStateRecord tombstoneFor(const ShareKey& key) { return {.key = key, .value = std::nullopt}; }
+
+bool hasLessProgress(const ShareState& a, const ShareState& b) {
+  return std::pair(a.startOffset, a.deliveryCompleteCount) < std::pair(b.startOffset, b.deliveryCompleteCount);
 }
 
 }  // namespace
 
 ErrorCode ShareShard::check(const ShareKey& key, std::int32_t stateEpoch,
                             std::optional<std::int32_t> leaderEpoch) const {
+  if (key.partition.index < 0 || stateEpoch < 0) return ErrorCode::InvalidRequest;
   const auto found = entries_.find(key);
   const bool exists = found != entries_.end();
-  if (key.partition.index < 0 || stateEpoch < 0 || (leaderEpoch && (*leaderEpoch < 0 || !exists)))
-    return ErrorCode::InvalidRequest;
-  if (leaderEpoch && *leaderEpoch < found->second.state.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
+  if (leaderEpoch) {
+    if (*leaderEpoch < 0 || !exists) return ErrorCode::InvalidRequest;
+    if (*leaderEpoch < found->second.state.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
+  }
   if (exists && stateEpoch < found->second.state.stateEpoch) return ErrorCode::FencedStateEpoch;
   const image::TopicImage* topic = config_.image->topic(key.partition.topic);
   const bool isKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions);
@@ -49,7 +60,7 @@ StateResult<InitializeState> ShareShard::handle(const ShareKey& key, const Initi
 
 StateResult<ReadState> ShareShard::handle(const ShareKey& key, const ReadState::PartitionData& data, Moment now,
                                           Step& step) const {
-  const ErrorCode error = check(key, INT32_MAX, data.leaderEpoch);
+  const ErrorCode error = check(key, kAnyStateEpoch, data.leaderEpoch);
   if (error != ErrorCode::None) return {.errorCode = error};
   const ShareState& state = entries_.at(key).state;
   if (data.leaderEpoch != state.leaderEpoch)
@@ -76,7 +87,7 @@ StateResult<WriteState> ShareShard::handle(const ShareKey& key, const WriteState
 StateResult<DeleteState> ShareShard::handle(const ShareKey& key, const DeleteState::PartitionData&, Moment,
                                             Step& step) const {
   const ErrorCode error = check(key);
-  if (error == ErrorCode::None && entries_.contains(key)) step.records.push_back({key});
+  if (error == ErrorCode::None && entries_.contains(key)) step.records.push_back(tombstoneFor(key));
   return {.errorCode = error};
 }
 
@@ -93,23 +104,36 @@ StateResult<SummarizeState> ShareShard::handle(const ShareKey& key, const Summar
 
 void ShareShard::write(const ShareKey& key, ShareState update, Moment now, Step& step) const {
   const auto& [state, updates] = entries_.at(key);
-  // A late write must not take back any progress.
-  const auto progressOf = [](const ShareState& one) { return std::pair(one.startOffset, one.deliveryCompleteCount); };
-  std::tie(update.startOffset, update.deliveryCompleteCount) = std::max(progressOf(update), progressOf(state));
+  KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // check() has fenced older leaders
+  if (hasLessProgress(update, state)) {                  // a late write must not take any back
+    update.startOffset = state.startOffset;
+    update.deliveryCompleteCount = state.deliveryCompleteCount;
+  }
   update.snapshotEpoch = state.snapshotEpoch;
   update.stateBatches = combineBatches(update.stateBatches, update.startOffset);
-  if (updates < config_.updatesPerSnapshot) return step.records.push_back({key, std::move(update), true});
-  applyUpdate(update, *step.records.emplace_back(nextSnapshot(key, state, now)).value);
+  if (updates < config_.updatesPerSnapshot) {
+    step.records.push_back({.key = key, .value = std::move(update), .isUpdate = true});
+    return;
+  }
+  ShareStateRecord snapshot = nextSnapshot(key, state, now);
+  applyUpdate(update, *snapshot.value);
+  step.records.push_back(std::move(snapshot));
 }
 
 ShareShard::Step ShareShard::prune(std::int64_t logEndOffset, Moment now) {
   Step step{.atomic = false, .effects = {logEndOffset}};
   for (const auto& [key, entry] : entries_) {
     const bool exists = config_.image->topic(key.partition.topic) != nullptr;
-    step.records.push_back(exists ? nextSnapshot(key, entry.state, now) : ShareStateRecord{key});
+    step.records.push_back(exists ? nextSnapshot(key, entry.state, now) : tombstoneFor(key));
   }
   replayed_ = 0;
   return step;
+}
+
+ShareKey ShareShard::withKnownGroupId(ShareKey key) const {
+  const auto first = entries_.lower_bound({.group = key.group});
+  if (first != entries_.end() && first->first.group == key.group) key.group = first->first.group;
+  return key;
 }
 
 void ShareShard::replay(const ShareStateRecord& record, std::int64_t) {
@@ -117,10 +141,7 @@ void ShareShard::replay(const ShareStateRecord& record, std::int64_t) {
   if (!record.value) {
     entries_.erase(record.key);
   } else if (!record.isUpdate) {
-    // Each loaded record has its own copy of the group id, which may be long.
-    const auto first = entries_.lower_bound({record.key.group, {}});
-    const bool isKnown = first != entries_.end() && first->first.group == record.key.group;
-    entries_[{(isKnown ? first->first : record.key).group, record.key.partition}] = {*record.value};
+    entries_[withKnownGroupId(record.key)] = {.state = *record.value};
   } else if (const auto found = entries_.find(record.key); found != entries_.end()) {  // else a snapshot follows
     applyUpdate(*record.value, found->second.state);
     ++found->second.updates;

@@ -69,16 +69,20 @@ class ShareShard {
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
 
  private:
+  static constexpr std::int32_t kAnyStateEpoch = INT32_MAX;
+
   struct Entry {
     ShareState state = {};
     std::size_t updates = 0;  ///< since the last snapshot
   };
 
   /// Only a leader passes a `leaderEpoch`, and the state must then exist.
-  [[nodiscard]] ErrorCode check(const ShareKey& key, std::int32_t stateEpoch = INT32_MAX,
+  [[nodiscard]] ErrorCode check(const ShareKey& key, std::int32_t stateEpoch = kAnyStateEpoch,
                                 std::optional<std::int32_t> leaderEpoch = {}) const;
   /// Writes the update, or a snapshot that includes it.
   void write(const ShareKey& key, ShareState update, Moment now, Step& step) const;
+  /// Lets a key share its group id with the existing entries. Each loaded record has its own copy, which may be long.
+  [[nodiscard]] ShareKey withKnownGroupId(ShareKey key) const;
 
   const Config& config_;
   std::map<ShareKey, Entry> entries_;

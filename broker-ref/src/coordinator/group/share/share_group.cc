@@ -1,5 +1,7 @@
 #include "coordinator/group/share/share_group.h"
 
+#include "base/check.h"
+
 namespace klamm::broker::coordinator {
 
 void ShareGroup::apply(const ShareRecord& record) {
@@ -10,24 +12,35 @@ void ShareGroup::apply(const ShareRecord& record) {
   } else if (record.is<ShareTopics>()) {
     topicsWithState_ = record.valueOr(ShareTopics());
   } else if (!record.isTombstone() || members_.contains(record.name)) {
-    ShareMember& member = members_[record.name];
-    if (record.is<ShareTarget>()) member.target = record.valueOr(ShareTarget());
-    if (record.is<ShareAssignment>()) member.current = record.valueOr(ShareAssignment());
-    if (!record.is<ShareSubscription>()) return;
-    count(record.name, member.metadata, -1);
-    member.metadata = record.valueOr(ShareSubscription());
-    sortDistinct(member.metadata.subscribedTopicNames);
-    count(record.name, member.metadata, 1);
-    if (record.isTombstone()) members_.erase(record.name);
+    applyToMember(record);
   }
 }
 
-void ShareGroup::count(const std::string& memberId, const ShareSubscription& subscription, int change) {
+void ShareGroup::applyToMember(const ShareRecord& record) {
+  ShareMember& member = members_[record.name];
+  if (record.is<ShareTarget>()) {
+    member.target = record.valueOr(ShareTarget());
+  } else if (record.is<ShareAssignment>()) {
+    member.current = record.valueOr(ShareAssignment());
+  } else if (record.is<ShareSubscription>()) {
+    countSubscription(record.name, member.metadata, -1);
+    member.metadata = record.valueOr(ShareSubscription());
+    sortDistinct(member.metadata.subscribedTopicNames);
+    countSubscription(record.name, member.metadata, 1);
+    if (record.isTombstone()) members_.erase(record.name);
+  }
+  KLAMM_CHECK(!members_.empty() || (subscribers_.empty() && subscriptionsHash_ == 0));
+}
+
+void ShareGroup::countSubscription(const std::string& memberId, const ShareSubscription& subscription, int change) {
   const std::hash<std::string> hash;
-  const std::uint64_t member = hash(memberId) | 1;
+  const std::uint64_t memberHash = hash(memberId) | 1;  // an odd factor loses no bits
   for (const std::string& topic : subscription.subscribedTopicNames) {
-    if ((subscribers_[topic] += change) == 0) subscribers_.erase(topic);
-    subscriptionsHash_ ^= member * hash(topic);
+    int& subscribers = subscribers_[topic];
+    subscribers += change;
+    KLAMM_CHECK(subscribers >= 0);
+    if (subscribers == 0) subscribers_.erase(topic);
+    subscriptionsHash_ ^= memberHash * hash(topic);
   }
 }
 
@@ -51,9 +64,12 @@ StartOffsets ShareGroup::uninitialized(const image::ClusterImage& image) const {
 
 std::int64_t ShareGroup::metadataHash(const image::ClusterImage& image) const {
   std::uint64_t hash = subscriptionsHash_;
-  for (const auto& [name, members] : subscribers_)
-    if (const image::TopicImage* topic = image.topic(name))
-      hash += (std::hash<Uuid>()(topic->id) | 1) * (initialized(topic).size() + topic->partitions.size());
+  for (const auto& [name, members] : subscribers_) {
+    const image::TopicImage* topic = image.topic(name);
+    if (topic == nullptr) continue;
+    const std::uint64_t topicHash = std::hash<Uuid>()(topic->id) | 1;
+    hash += topicHash * (initialized(topic).size() + topic->partitions.size());
+  }
   return static_cast<std::int64_t>(hash);
 }
 

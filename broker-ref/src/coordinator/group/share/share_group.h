@@ -44,7 +44,9 @@ class ShareGroup {
   [[nodiscard]] std::int64_t metadataHash(const image::ClusterImage& image) const;
 
  private:
-  void count(const std::string& memberId, const ShareSubscription& subscription, int change);
+  void applyToMember(const ShareRecord& record);
+  /// Adds a subscription to the counts and the hash if `change` is 1, and removes it if that is -1.
+  void countSubscription(const std::string& memberId, const ShareSubscription& subscription, int change);
 
   SharedId groupId_;
   ShareEpoch epoch_{.epoch = 1};

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "base/check.h"
 #include "coordinator/group/share/simple_assignor.h"
 
 namespace klamm::broker::coordinator {
@@ -47,50 +48,65 @@ Status ShareProtocol::admit(const ShareHeartbeat& call, Step& step) {
     remove(group, request.memberId, "it left", step);
     return {};
   }
-  if (epoch != 0 && epoch != known->second.current.memberEpoch && epoch != known->second.current.previousMemberEpoch)
+  const ShareMember* member = isNew ? nullptr : &known->second;
+  if (epoch != 0 && epoch != member->current.memberEpoch && epoch != member->current.previousMemberEpoch)
     return fail(ErrorCode::FencedMemberEpoch, "The member has another epoch. It must rejoin.");
 
-  ShareSubscription metadata = isNew ? ShareSubscription{.rackId = std::nullopt} : known->second.metadata;
-  if (request.rackId) metadata.rackId = request.rackId;
-  metadata.clientId = call.info.clientId;
-  metadata.clientHost = call.info.clientHost;
-  if (const auto& topics = request.subscribedTopicNames) {
-    const auto isAdded = [&](const std::string& topic) { return !group.isSubscribedTo(topic); };
-    if (topics->size() > config_.maxMemberTopics ||
-        group.subscribedTopicCount() + static_cast<std::size_t>(std::ranges::count_if(*topics, isAdded)) >
-            config_.maxMemberTopics)
-      return fail(ErrorCode::GroupMaxSizeReached, "The group would subscribe to too many topics.");
-    sortDistinct(metadata.subscribedTopicNames = *topics);
-  }
+  KLAMM_TRY_ASSIGN(ShareSubscription subscription, subscriptionAfter(call, group, member));
   if (isNew) log_.info("share group {}: member {} joins", shown(request.groupId), shown(request.memberId));
-  if (isNew || metadata != known->second.metadata)
-    step.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(metadata)));
+  if (isNew || subscription != member->metadata)
+    step.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(subscription)));
   return {};
+}
+
+Result<ShareSubscription> ShareProtocol::subscriptionAfter(const ShareHeartbeat& call, const ShareGroup& group,
+                                                           const ShareMember* member) const {
+  ShareSubscription subscription = member != nullptr ? member->metadata : ShareSubscription{.rackId = std::nullopt};
+  if (call.request.rackId) subscription.rackId = call.request.rackId;
+  subscription.clientId = call.info.clientId;
+  subscription.clientHost = call.info.clientHost;
+  if (!call.request.subscribedTopicNames) return subscription;
+
+  const std::vector<std::string>& topics = *call.request.subscribedTopicNames;
+  const auto isAdded = [&](const std::string& topic) { return !group.isSubscribedTo(topic); };
+  const bool fits = topics.size() <= config_.maxMemberTopics &&
+                    group.subscribedTopicCount() + static_cast<std::size_t>(std::ranges::count_if(topics, isAdded)) <=
+                        config_.maxMemberTopics;
+  if (!fits) return fail(ErrorCode::GroupMaxSizeReached, "The group would subscribe to too many topics.");
+  subscription.subscribedTopicNames = topics;
+  sortDistinct(subscription.subscribedTopicNames);
+  return subscription;
 }
 
 void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
   step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) return next.reply(std::move(call->respond), {.errorCode = error});
-    const auto& request = call->request;
-    const ShareGroup& group = **find(request.groupId);
-    keepSession(group, request.memberId, later);
+    const ShareGroup& group = **find(call->request.groupId);
+    keepSession(group, call->request.memberId, later);
     if (group.metadataHash(*image_) != group.epoch().metadataHash) raiseEpoch(group, next);
     if (next.records.empty()) assign(group, later, next);
     if (next.records.empty()) advance(group, *call, next);
     if (!next.records.empty()) return converge(call, later, next);
-
-    const ShareAssignment& current = group.members().at(request.memberId).current;
-    const Millis interval = config_.shareHeartbeatInterval.of(*image_, request.groupId, "share.heartbeat.interval.ms");
-    protocol::ShareGroupHeartbeatResponse response{.memberId = request.memberId,
-                                                   .memberEpoch = current.memberEpoch,
-                                                   .heartbeatIntervalMs = static_cast<std::int32_t>(interval.count())};
-    // A client repeats its subscription after a failure, when it may have missed its assignment.
-    if (request.subscribedTopicNames || call->assignmentChanged) {
-      response.assignment = protocol::ShareGroupHeartbeatResponse::Assignment();
-      groupByTopic(flattened(current.assignedPartitions), response.assignment->topicPartitions);
-    }
+    auto response = responseTo(*call, group);
     next.reply(std::move(call->respond), std::move(response));
   });
+}
+
+protocol::ShareGroupHeartbeatResponse ShareProtocol::responseTo(const ShareHeartbeat& call,
+                                                                const ShareGroup& group) const {
+  const auto& request = call.request;
+  const ShareAssignment& current = group.members().at(request.memberId).current;
+  KLAMM_CHECK(current.memberEpoch == group.target().assignmentEpoch);
+  const Millis interval = config_.shareHeartbeatInterval.of(*image_, request.groupId, "share.heartbeat.interval.ms");
+  protocol::ShareGroupHeartbeatResponse response{.memberId = request.memberId,
+                                                 .memberEpoch = current.memberEpoch,
+                                                 .heartbeatIntervalMs = static_cast<std::int32_t>(interval.count())};
+  // A client repeats its subscription after a failure, when it may have missed its assignment.
+  if (request.subscribedTopicNames || call.assignmentChanged) {
+    response.assignment = protocol::ShareGroupHeartbeatResponse::Assignment();
+    groupByTopic(flattened(current.assignedPartitions), response.assignment->topicPartitions);
+  }
+  return response;
 }
 
 void ShareProtocol::onDeleted(const ShareGroup& group) {
@@ -100,9 +116,12 @@ void ShareProtocol::onDeleted(const ShareGroup& group) {
 
 std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, Step& step) const {
   const auto deleted = deletedEpochs_.find(shortHashOf(group));
-  const std::int32_t epoch = std::max(group.epoch().epoch, deleted == deletedEpochs_.end() ? 0 : deleted->second) + 1;
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{epoch, group.metadataHash(*image_)}));
-  if (group.members().empty()) step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{epoch}));
+  const std::int32_t deletedEpoch = deleted == deletedEpochs_.end() ? 0 : deleted->second;
+  const std::int32_t epoch = std::max(group.epoch().epoch, deletedEpoch) + 1;
+  const ShareEpoch raised{.epoch = epoch, .metadataHash = group.metadataHash(*image_)};
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, raised));
+  if (group.members().empty())
+    step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{.assignmentEpoch = epoch}));
   return epoch;
 }
 
@@ -111,28 +130,33 @@ void ShareProtocol::assign(const ShareGroup& group, Moment now, Step& step) cons
   const Millis interval =
       config_.shareAssignmentInterval.of(*image_, group.id().text(), "share.assignment.interval.ms");
   const std::int64_t last = group.target().assignmentTimestamp;
-  if (last <= now.wallMillis && last > now.wallMillis - interval.count()) return;
+  const bool isRecent = last <= now.wallMillis && last > now.wallMillis - interval.count();
+  if (isRecent) return;
+  const std::vector<Assignment> targets = assignShares(group, *image_);
+  KLAMM_CHECK(targets.size() == group.members().size());
   auto member = group.members().begin();
-  for (const Assignment& partitions : assignShares(group, *image_)) {
+  for (const Assignment& partitions : targets) {
     ShareTarget target;
     groupByTopic(partitions, target.topicPartitions);
     if (target != member->second.target) step.records.emplace_back(ShareRecord::of(group.id(), member->first, target));
     ++member;
   }
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{group.epoch().epoch, now.wallMillis}));
+  const ShareTargetEpoch computed{.assignmentEpoch = group.epoch().epoch, .assignmentTimestamp = now.wallMillis};
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, computed));
   step.atomic = false;  // if only some targets are stored, the epoch is not, so they are computed again
 }
 
 void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const {
   const ShareMember& member = group.members().at(call.request.memberId);
-  ShareAssignment next{group.target().assignmentEpoch, member.current.memberEpoch};
+  ShareAssignment next{.memberEpoch = group.target().assignmentEpoch,
+                       .previousMemberEpoch = member.current.memberEpoch};
   for (const auto& target : member.target.topicPartitions) {  // it may be older than the subscription
     const image::TopicImage* topic = image_->topic(target.topicId);
     if (topic != nullptr && std::ranges::binary_search(member.metadata.subscribedTopicNames, topic->name))
       next.assignedPartitions.push_back({target.topicId, target.partitions});
   }
   const bool changes = next.assignedPartitions != member.current.assignedPartitions;
-  call.assignmentChanged |= changes;
+  if (changes) call.assignmentChanged = true;
   if (changes || next.memberEpoch != member.current.memberEpoch)
     step.records.emplace_back(ShareRecord::of(group.id(), call.request.memberId, std::move(next)));
 }
@@ -144,7 +168,7 @@ void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId,
   step.records.emplace_back(ShareRecord::tombstone<ShareTarget>(group.id(), memberId));
   step.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
   // If the new epoch is lost, the stored hash must not match again when the same member returns without a target.
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{group.epoch().epoch}));
+  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{.epoch = group.epoch().epoch}));
   step.then = [this, &group](Step& next, ErrorCode error, Moment) {
     if (error == ErrorCode::None) raiseEpoch(group, next);
   };
@@ -172,11 +196,17 @@ protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(con
       .assignorName = "simple"};
   for (const auto& [id, member] : group.members()) {
     const ShareSubscription& metadata = member.metadata;
-    described.members.push_back({id, metadata.rackId, member.current.memberEpoch, metadata.clientId,
-                                 metadata.clientHost, metadata.subscribedTopicNames});
-    for (const auto& assigned : member.current.assignedPartitions)
+    described.members.push_back({.memberId = id,
+                                 .rackId = metadata.rackId,
+                                 .memberEpoch = member.current.memberEpoch,
+                                 .clientId = metadata.clientId,
+                                 .clientHost = metadata.clientHost,
+                                 .subscribedTopicNames = metadata.subscribedTopicNames});
+    auto& topics = described.members.back().assignment.topicPartitions;
+    for (const auto& assigned : member.current.assignedPartitions) {
       if (const image::TopicImage* topic = image_->topic(assigned.topicId))
-        described.members.back().assignment.topicPartitions.push_back({topic->id, topic->name, assigned.partitions});
+        topics.push_back({.topicId = topic->id, .topicName = topic->name, .partitions = assigned.partitions});
+    }
   }
   return described;
 }
@@ -195,10 +225,12 @@ Status ShareProtocol::begin(StateChange& change, Step& step) {
   bool fences = isReset;
   for (const auto& [partition, offset] : change.partitions) {
     ShareTopic& topic = topics[partition.topic];
-    if (change.deletes())
+    if (change.deletes()) {
       topic = {};
-    else
-      fences |= !topic.initializing.insert(partition.index).second;
+    } else {
+      if (topic.initializing.contains(partition.index)) fences = true;
+      topic.initializing.insert(partition.index);
+    }
   }
   change.stateEpoch = fences ? raiseEpoch(group, step) : group.epoch().epoch;
   store(group, std::move(topics), step);
@@ -217,9 +249,13 @@ Status ShareProtocol::finish(const StateChange& change, Step& step) {
   }
   ShareTopics topics = group->topicsWithState();
   for (const auto& [partition, offset] : change.partitions) {
-    topics[partition.topic].initializing.erase(partition.index);
-    topics[partition.topic].initialized.insert(partition.index);
-    if (change.deletes()) topics.erase(partition.topic);
+    if (change.deletes()) {
+      topics.erase(partition.topic);
+    } else {
+      ShareTopic& topic = topics[partition.topic];
+      topic.initializing.erase(partition.index);
+      topic.initialized.insert(partition.index);
+    }
   }
   store(*group, std::move(topics), step);
   return {};

@@ -55,12 +55,20 @@ class ShareProtocol {
   void onDeleted(const ShareGroup& group);
 
  private:
+  /// Checks a heartbeat, and writes what it changes about its member.
   [[nodiscard]] Status admit(const ShareHeartbeat& call, Step& step);
+  /// Returns the member's subscription after this heartbeat. `member` is null if it is new.
+  [[nodiscard]] Result<ShareSubscription> subscriptionAfter(const ShareHeartbeat& call, const ShareGroup& group,
+                                                            const ShareMember* member) const;
+  [[nodiscard]] protocol::ShareGroupHeartbeatResponse responseTo(const ShareHeartbeat& call,
+                                                                 const ShareGroup& group) const;
   /// Writes the next part that is out of date, and continues after its replay. Responds once there is none.
   void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step);
   /// Returns the new epoch.
   std::int32_t raiseEpoch(const ShareGroup& group, Step& step) const;
+  /// Computes the targets if they are out of date, at most once in share.assignment.interval.ms.
   void assign(const ShareGroup& group, Moment now, Step& step) const;
+  /// Gives a member its target.
   void advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const;
   void store(const ShareGroup& group, ShareTopics topics, Step& step) const;
   [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }

@@ -11,8 +11,8 @@ using Sharers = std::map<PartitionId, std::set<std::size_t>>;
 void sharePool(const std::vector<std::size_t>& members, const std::vector<Assignment>& previous, Sharers& pool) {
   const std::size_t perPartition = (members.size() + pool.size() - 1) / pool.size();
   const std::size_t perMember = perPartition * pool.size() / members.size();
-  std::size_t spare = perPartition * pool.size() % members.size();  // so many members get one more
-  std::set<std::pair<std::size_t, std::size_t>> byLoad;
+  std::size_t spare = perPartition * pool.size() % members.size();  // the members that get one more
+  std::set<std::pair<std::size_t, std::size_t>> byLoad;             // the number of its partitions, and the member
   for (const std::size_t member : members) {
     std::size_t load = 0;
     for (const PartitionId& partition : previous[member]) {
@@ -28,9 +28,11 @@ void sharePool(const std::vector<std::size_t>& members, const std::vector<Assign
   for (auto& [partition, sharers] : pool) {
     while (sharers.size() < perPartition) {
       auto least = byLoad.begin();
-      while (!sharers.insert(least->second).second) ++least;
-      byLoad.emplace(least->first + 1, least->second);
+      while (sharers.contains(least->second)) ++least;
+      const auto [load, member] = *least;
+      sharers.insert(member);
       byLoad.erase(least);
+      byLoad.emplace(load + 1, member);
     }
   }
 }

@@ -1,0 +1,41 @@
+#pragma once
+// The acknowledgements in a ShareFetch or ShareAcknowledge.
+
+#include <algorithm>
+#include <span>
+
+#include "protocol/78_share_fetch.h"
+
+namespace klamm::broker::share {
+
+/// In this folder, `end` is always the offset after the last one.
+struct OffsetRange {
+  std::int64_t first = 0;
+  std::int64_t end = 0;
+
+  [[nodiscard]] bool empty() const noexcept { return first >= end; }
+};
+
+/// The values of Acknowledgement::acknowledgeTypes.
+enum AcknowledgeCode : std::int8_t { kGap, kAccept, kRelease, kReject, kRenew };
+/// Has one code for all of its offsets, or one for each.
+using Acknowledgement = protocol::ShareFetchRequest::AcknowledgementBatch;
+
+/// Returns true if the batches ascend, and each has known codes for its offsets.
+[[nodiscard]] bool isWellFormed(std::span<const Acknowledgement> batches, bool mayRenew);
+
+/// Calls `visit` with each run of offsets that have the same code, and with that code.
+template <class Visit>
+void forEachRun(const Acknowledgement& batch, Visit visit) {
+  const auto& codes = batch.acknowledgeTypes;
+  OffsetRange offsets{.first = batch.firstOffset};
+  for (auto run = codes.begin(); run != codes.end();) {
+    const std::int8_t code = *run;
+    run = std::find_if(run, codes.end(), [code](std::int8_t other) { return other != code; });
+    offsets.end = batch.lastOffset + 1 - (codes.end() - run);
+    visit(offsets, code);
+    offsets.first = offsets.end;
+  }
+}
+
+}  // namespace klamm::broker::share
