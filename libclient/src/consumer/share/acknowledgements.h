@@ -46,8 +46,9 @@ struct OutcomeRange {
 
 /// Appends a range, or extends the last one.
 inline void appendOutcome(std::vector<OutcomeRange>& ranges, const OutcomeRange& range) {
-  if (!ranges.empty() && ranges.back().type == range.type && ranges.back().hasRecords == range.hasRecords &&
-      ranges.back().last == range.first - 1)
+  const bool extendsLast = !ranges.empty() && ranges.back().type == range.type &&
+                           ranges.back().hasRecords == range.hasRecords && ranges.back().last == range.first - 1;
+  if (extendsLast)
     ranges.back().last = range.last;
   else
     ranges.push_back(range);

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/bytes.h"
+#include "base/check.h"
 #include "client/cause.h"
 #include "consumer/fetch/fetched_partition.h"
 #include "record/message_set.h"
@@ -31,6 +32,16 @@ std::vector<AcquiredPartition::Range> disjointRanges(std::vector<AcquiredPartiti
   return ranges;
 }
 
+/// Checks the messages in the first `size` bytes.
+bool areMessagesIntact(const Buffer& messages, std::size_t size, bool checkCrcs) {
+  for (std::size_t at = 0; at < size;) {
+    const auto message = record::readMessage(messages.slice(at), checkCrcs).value_or(std::nullopt);
+    if (!message) return false;
+    at += message->sizeInBytes;
+  }
+  return true;
+}
+
 }  // namespace
 
 AcquiredPartition::AcquiredPartition(Acquisition acquisition, Buffer batches, std::vector<Range> ranges, bool checkCrcs)
@@ -49,8 +60,7 @@ std::size_t AcquiredPartition::open(std::size_t records, std::size_t maxBytes) {
     counts_ = {};
   }
   std::size_t bytes = 0;
-  while (!ranges_.empty() && !batches_.rest().empty() && !damage_ && count(State::Unread) < records &&
-         bytes < maxBytes) {
+  while (canOpen() && count(State::Unread) < records && bytes < maxBytes) {
     const record::BatchReader before = batches_;
     try {
       bytes += record::startsWithMessage(batches_.rest()) ? openMessages() : openBatch();
@@ -88,7 +98,7 @@ std::size_t AcquiredPartition::openBatch() {
     return 0;
   }
   auto records = batch->records(kMaxDecompressedBatch);
-  if (records) return index(header, std::move(*records));
+  if (records) return addEntries(header, std::move(*records));
   noteDamage(records.error(), AcknowledgeType::Release);  // another member may be able to read it
   return 0;
 }
@@ -98,34 +108,39 @@ std::size_t AcquiredPartition::openMessages() {
   auto converted = record::convertMessages(rest, checkCrcs_, kMaxDecompressedBatch);
   const std::size_t size = converted ? converted->header.sizeInBytes() : rest.size();
   batches_ = record::BatchReader(rest.slice(size));
-  for (std::size_t at = 0; converted && at < size;) {  // the conversion checks only inner messages
-    const auto message = record::readMessage(rest.slice(at), checkCrcs_).value_or(std::nullopt);
-    if (!message) converted = klamm::fail(ErrorCode::CorruptMessage, "a message has a wrong CRC");
-    at += message ? message->sizeInBytes : 0;
-  }
-  if (converted) return index(converted->header, {converted->header, std::move(converted->records)});
+  if (converted && !areMessagesIntact(rest, size, checkCrcs_))  // the conversion checks only inner messages
+    converted = klamm::fail(ErrorCode::CorruptMessage, "a message has a wrong CRC");
+  if (converted) return addEntries(converted->header, {converted->header, std::move(converted->records)});
   noteDamage(converted.error(), AcknowledgeType::Release);
   return 0;
 }
 
-std::size_t AcquiredPartition::index(const record::BatchHeader& header, record::RecordReader records) {
+std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, record::RecordReader records) {
   const record::RecordReader::Run passed = records.pass(ranges_.back().firstOffset, SIZE_MAX);
   const detail::RecordRun run = runOf(header, passed);
   const auto batch = static_cast<std::uint32_t>(opened_.size());
   const auto& bytes = records.bytes().owner();
   const bool sharesBytes = !opened_.empty() && opened_.back().owner->bytes == bytes;
-  opened_.push_back(
-      {run, sharesBytes ? opened_.back().owner : std::make_shared<const Memory>(Memory{bytes, acquisition_})});
+  auto owner = sharesBytes ? opened_.back().owner
+                           : std::make_shared<const Memory>(Memory{.bytes = bytes, .acquisition = acquisition_});
+  opened_.push_back({.run = run, .owner = std::move(owner)});
   const std::byte* at = run.first;
   for (std::int32_t i = 0; i < run.count; ++i) {
     const detail::RawRecord raw = detail::decodeRecord(run, at);
     if (!ranges_.empty() && ranges_.back().firstOffset < raw.offset) skipTo(raw.offset, kGap);
     if (ranges_.empty()) break;
     if (Range& range = ranges_.back(); range.firstOffset == raw.offset) {
-      const auto size = static_cast<std::uint32_t>(raw.end - at);
-      entries_.push_back({raw.offset, at, size, batch, range.deliveryCount, State::Unread, kGap});
+      KLAMM_CHECK(entries_.empty() || entries_.back().offset < raw.offset);  // find() relies on it
+      entries_.push_back({.offset = raw.offset,
+                          .at = at,
+                          .size = static_cast<std::uint32_t>(raw.end - at),
+                          .batch = batch,
+                          .deliveryCount = range.deliveryCount,
+                          .state = State::Unread,
+                          .outcome = kGap});
       ++counts_[static_cast<std::size_t>(State::Unread)];
-      if (range.firstOffset++ == range.lastOffset) ranges_.pop_back();
+      ++range.firstOffset;
+      if (range.firstOffset > range.lastOffset) ranges_.pop_back();
     }
     at = raw.end;
   }
@@ -139,7 +154,8 @@ std::size_t AcquiredPartition::index(const record::BatchHeader& header, record::
 void AcquiredPartition::skipTo(std::int64_t end, AcknowledgeType outcome) {
   while (!ranges_.empty() && ranges_.back().firstOffset < end) {
     Range& range = ranges_.back();
-    appendOutcome(recordless_, {range.firstOffset, std::min(range.lastOffset, end - 1), outcome, false});
+    const std::int64_t last = std::min(range.lastOffset, end - 1);
+    appendOutcome(recordless_, {.first = range.firstOffset, .last = last, .type = outcome, .hasRecords = false});
     range.firstOffset = end;
     if (range.lastOffset < end) ranges_.pop_back();
   }
@@ -166,18 +182,25 @@ Error AcquiredPartition::takeDamage() {
 
 // ---- delivery -------------------------------------------------------------------------------------------------------
 
+std::size_t AcquiredPartition::runLengthAt(std::size_t first) const noexcept {
+  std::size_t end = first + 1;
+  for (; end < entries_.size(); ++end) {
+    const Entry& last = entries_[end - 1];
+    const Entry& next = entries_[end];
+    const bool isAdjacent = next.batch == last.batch && next.at == last.at + last.size;
+    if (!isAdjacent || next.state != last.state || next.deliveryCount != last.deliveryCount) break;
+  }
+  return end - first;
+}
+
 bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::RecordDecoder* decoder) const {
-  const auto continuesRun = [state](const Entry& last, const Entry& next) {
-    return next.state == state && next.batch == last.batch && next.at == last.at + last.size &&
-           next.deliveryCount == last.deliveryCount;
-  };
   detail::PartitionRun added{.partition = {acquisition_, &acquisition_->name}, .firstRun = out.runs.size()};
   bool isWhole = true;
-  for (std::size_t i = 0; i < entries_.size() && isWhole; ++i) {
-    const Entry& first = entries_[i];
+  for (std::size_t next = 0; next < entries_.size() && isWhole;) {
+    const Entry& first = entries_[next];
+    const auto length = static_cast<std::int32_t>(runLengthAt(next));
+    next += static_cast<std::size_t>(length);
     if (first.state != state) continue;
-    std::int32_t length = 1;
-    for (; i + 1 < entries_.size() && continuesRun(entries_[i], entries_[i + 1]); ++i) ++length;
     const OpenBatch& batch = opened_[first.batch];
     if (out.owners.empty() || out.owners.back() != batch.owner) out.owners.push_back(batch.owner);
     detail::RecordRun run = batch.run;
@@ -197,6 +220,7 @@ bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::
 }
 
 std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcept {
+  KLAMM_CHECK(records <= count(state));
   std::size_t bytes = 0;
   for (auto entry = entries_.begin(); records > 0; ++entry) {
     if (entry->state != state) continue;
@@ -208,6 +232,7 @@ std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcep
 }
 
 void AcquiredPartition::releaseFirst(State state) noexcept {
+  KLAMM_CHECK(count(state) > 0);
   const auto first = std::ranges::find(entries_, state, &Entry::state);
   decide(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
 }
@@ -256,10 +281,12 @@ void AcquiredPartition::acceptDelivered() noexcept {
 
 void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out) {
   std::vector<OutcomeRange> ranges = recordless_;
-  for (std::size_t at = firstDecided_, left = count(State::Decided); left > 0; ++at) {
+  std::size_t left = count(State::Decided);
+  KLAMM_CHECK(left == 0 || firstDecided_ < entries_.size());
+  for (std::size_t at = firstDecided_; left > 0; ++at) {
     const Entry& entry = entries_[at];
     if (entry.state != State::Decided) continue;
-    appendOutcome(ranges, {entry.offset, entry.offset, entry.outcome});
+    appendOutcome(ranges, {.first = entry.offset, .last = entry.offset, .type = entry.outcome});
     --left;
   }
   if (ranges.empty()) return;
@@ -267,11 +294,12 @@ void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out)
   out.push_back({.acquisition = acquisition_, .ranges = std::move(ranges)});
   // Nothing can throw from here on.
   recordless_.clear();
-  for (std::size_t at = std::exchange(firstDecided_, SIZE_MAX); count(State::Decided) > 0; ++at) {
+  for (std::size_t at = firstDecided_; count(State::Decided) > 0; ++at) {
     Entry& entry = entries_[at];
     if (entry.state == State::Decided)
       move(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);
   }
+  firstDecided_ = SIZE_MAX;
 }
 
 void AcquiredPartition::onResult(const Acknowledgements& result) noexcept {

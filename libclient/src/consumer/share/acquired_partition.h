@@ -97,9 +97,15 @@ class AcquiredPartition {
     std::shared_ptr<const Memory> owner;
   };
 
+  [[nodiscard]] bool canOpen() const noexcept { return !ranges_.empty() && !batches_.rest().empty() && !damage_; }
+  // These three return the decompressed size of the batch.
   [[nodiscard]] std::size_t openBatch();
+  /// Opens a batch in one of the old message formats.
   [[nodiscard]] std::size_t openMessages();
-  [[nodiscard]] std::size_t index(const record::BatchHeader& header, record::RecordReader records);
+  /// Adds an entry for each acquired record.
+  [[nodiscard]] std::size_t addEntries(const record::BatchHeader& header, record::RecordReader records);
+  /// Returns how many entries from `first` on are adjacent in one batch, with the same state and delivery count.
+  [[nodiscard]] std::size_t runLengthAt(std::size_t first) const noexcept;
   /// Gives this outcome to the remaining acquired offsets below `end`.
   void skipTo(std::int64_t end, AcknowledgeType outcome);
   /// Gives up the acquired offsets before the next batch.

@@ -44,7 +44,8 @@ Error HeldRecords::take(std::size_t limit, detail::FetchedRecords& out, detail::
       if (decoder->isRecordBad) partition.releaseFirst(state);
       return {ErrorCode::SerializationFailed, "cannot deserialize a record"};
     }
-    if (Error damage = out.count == 0 ? partition.takeDamage() : Error()) return damage;
+    if (out.count > 0) continue;
+    if (Error damage = partition.takeDamage()) return damage;
   }
   deliver(state, out);
   return {};
@@ -61,11 +62,12 @@ void HeldRecords::deliver(State state, const detail::FetchedRecords& offered) no
 
 bool HeldRecords::acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                               AcknowledgeType type) noexcept {
-  for (std::size_t tried = 0; tried < partitions_.size(); ++tried, ++lastAcknowledged_) {
+  for (std::size_t tried = 0; tried < partitions_.size(); ++tried) {
     if (lastAcknowledged_ >= partitions_.size()) lastAcknowledged_ = 0;
     AcquiredPartition& candidate = partitions_[lastAcknowledged_];
     const TopicPartition& name = candidate.acquisition().name;
     if (name.partition == partition && name.topic == topic && candidate.acknowledge(offset, type)) return true;
+    ++lastAcknowledged_;
   }
   return false;
 }

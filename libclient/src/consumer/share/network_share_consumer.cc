@@ -197,7 +197,8 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   KLAMM_CHECK(!options.onlyTakes && options.maxRecords == SIZE_MAX);
   TimePoint now = clock_.now();
   const TimePoint deadline = after(now, timeout);
-  readyBy_ = std::min(readyBy_ > now ? readyBy_ : TimePoint::max(), after(now, options.readyWithin));
+  if (readyBy_ <= now) readyBy_ = TimePoint::max();
+  readyBy_ = std::min(readyBy_, after(now, options.readyWithin));
   if (isClosing) {
     runClose(deadline);
     return {};
@@ -206,7 +207,8 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   const std::stop_callback onStop(options.stop, [this] { shared_.wake.signal(); });
   while (!options.stop.stop_requested()) {
     if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
-    if (Error error = pollOnce(out, options); error || out.count > 0 || now >= deadline) return error;
+    if (Error error = pollOnce(out, options)) return error;
+    if (out.count > 0 || now >= deadline) return {};
     awaitWork(deadline);
     now = clock_.now();
     shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
@@ -220,19 +222,20 @@ Error NetworkShareConsumer::beginPoll(TimePoint now) {
   shared_.lastPoll.store(now.time_since_epoch().count(), std::memory_order_relaxed);
   {
     const MutexLock lock(shared_.mutex);
-    shared_.metrics.pollGap.add(now - std::exchange(pollBegunAt_, now).value_or(now), now);
+    shared_.metrics.pollGap.add(now - pollBegunAt_.value_or(now), now);
   }
+  pollBegunAt_ = now;
   wasSubscribed_ = !topics_.empty();
   if (Error error = takeError()) return error;
   takeResults();
   finishLastPoll();
   if (const std::size_t count = held_.count(RecordState::Delivered); count > 0) {
-    return {ErrorCode::IllegalState,
-            "all records must be acknowledged in explicit acknowledgement mode; the last "
-            "poll has " +
-                std::to_string(count) + " without an acknowledgement"};
+    return {ErrorCode::IllegalState, fmt::format("all records must be acknowledged in explicit acknowledgement mode; "
+                                                 "the last poll has {} without an acknowledgement",
+                                                 count)};
   }
-  return wasSubscribed_ ? Error() : Error(ErrorCode::IllegalState, "the consumer is not subscribed to any topics");
+  if (topics_.empty()) return {ErrorCode::IllegalState, "the consumer is not subscribed to any topics"};
+  return {};
 }
 
 Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::PollOptions& options) {
@@ -258,9 +261,12 @@ Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::Poll
   const bool isNew = held_.count(RecordState::Returning) == 0;
   const std::uint64_t bytesBefore = held_.bytesTaken();
   Error error = held_.take(static_cast<std::size_t>(settings_.maxPollRecords), out, decoder);
-  if (error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->isRecordBad &&
-      call.isInterrupted())
-    return shared_.wakeupRequested.exchange(false) ? Error(ErrorCode::Wakeup) : Error();
+  const bool decoderGaveUp =
+      error.code() == ErrorCode::SerializationFailed && decoder != nullptr && !decoder->isRecordBad;
+  if (decoderGaveUp && call.isInterrupted()) {
+    const bool wasWoken = shared_.wakeupRequested.exchange(false);
+    return wasWoken ? Error(ErrorCode::Wakeup) : Error();
+  }
   try {
     if (options.isAsync) unfinished_.track(out);
   } catch (...) {
@@ -331,12 +337,12 @@ void NetworkShareConsumer::submit(bool isPoll, const std::shared_ptr<ShareCommit
       shared_.needsJoin = false;
     }
     if (fetches) shared_.wantsRecords = true;
-    for (Acknowledgements& one : unsent_) {
-      one.mayJoinFetch = fetches;
-      one.retriesUntil = commit ? commit->deadline : clock_.now() + settings_.client.apiTimeout;
-      one.commit = commit;
-      shared_.metrics.acknowledgementsSent += one.size();
-      shared_.outgoing.push_back(std::move(one));
+    for (Acknowledgements& acknowledgements : unsent_) {
+      acknowledgements.mayJoinFetch = fetches;
+      acknowledgements.retriesUntil = commit ? commit->deadline : clock_.now() + settings_.client.apiTimeout;
+      acknowledgements.commit = commit;
+      shared_.metrics.acknowledgementsSent += acknowledgements.size();
+      shared_.outgoing.push_back(std::move(acknowledgements));
     }
     unsent_.clear();
   }
@@ -396,9 +402,9 @@ Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsC
   held_.takeAcknowledgements(unsent_);
   const auto commit = std::make_shared<ShareCommit>();
   commit->deadline = timeout ? after(clock_.now(), *timeout) : clock_.now() + settings_.client.apiTimeout;
-  for (const Acknowledgements& one : unsent_) {
-    commit->pending.insert(one.acquisition->name);
-    commit->results.try_emplace(one.acquisition->name);
+  for (const Acknowledgements& acknowledgements : unsent_) {
+    commit->pending.insert(acknowledgements.acquisition->name);
+    commit->results.try_emplace(acknowledgements.acquisition->name);
   }
   auto finish = [commit, callback = std::move(callback)](const Error& failure) {
     for (const TopicPartition& name : commit->pending) {
@@ -475,12 +481,15 @@ Error NetworkShareConsumer::beginClose(Millis timeout) {
 
 void NetworkShareConsumer::runClose(TimePoint until) {
   bool isClean = false;
-  for (;; awaitWork(until)) {
-    const TimePoint now = clock_.now();
-    const MutexLock lock(shared_.mutex);
-    isClean = shared_.hasClosed || shared_.failed;
-    if (dueAt() <= now) break;
-    if (now >= until) return;
+  for (;;) {
+    {
+      const TimePoint now = clock_.now();
+      const MutexLock lock(shared_.mutex);
+      isClean = shared_.hasClosed || shared_.failed;
+      if (dueAt() <= now) break;
+      if (now >= until) return;
+    }
+    awaitWork(until);
   }
   if (!isClean)
     client_->log().warn("closing the share consumer: timed out releasing its records and leaving the group");
@@ -507,7 +516,8 @@ Error NetworkShareConsumer::close(Millis timeout) {
 Error NetworkShareConsumer::closeAsync(Millis timeout, DoneCallback callback) {
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
-  if (Error error = beginClose(timeout); error || !callback) return error;
+  if (Error error = beginClose(timeout)) return error;
+  if (!callback) return {};
   if (isClosed_)
     callback({});
   else

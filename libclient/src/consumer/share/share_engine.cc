@@ -6,6 +6,7 @@
 #include <utility>
 #include <variant>
 
+#include "base/check.h"
 #include "client/cause.h"
 #include "consumer/needs_report.h"
 
@@ -46,11 +47,15 @@ ShareEngine::~ShareEngine() { client_.metadata().removeListener(metadataListener
 void ShareEngine::run() {
   if (shared_.failed) return;
   const TimePoint now = clock_.now();
-  if (std::exchange(isRunning_, true)) return wantBy(now);  // a request has failed at once
+  if (isRunning_) return runAgainBy(now);  // a request has failed at once
+  isRunning_ = true;
   wakeAt_ = TimePoint::max();
   step(now);
   isRunning_ = false;
-  if (wakeAt_ >= timerAt_) return;  // an early timer is cheaper than moving it for each fetch
+  if (wakeAt_ < timerAt_) armTimer();  // an early timer is cheaper than moving it for each fetch
+}
+
+void ShareEngine::armTimer() {
   if (timer_ != 0) client_.loop().cancel(timer_);
   timerAt_ = wakeAt_;
   timer_ = client_.loop().schedule(timerAt_, lifetime_.guard([this] {
@@ -88,16 +93,17 @@ void ShareEngine::takeRequests() {
 }
 
 void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
-  const bool sessionsAreClosed = std::ranges::all_of(sessions_, [](const auto& one) { return one.second.isClosed(); });
+  const auto isClosed = [](const auto& session) { return session.second.isClosed(); };
+  const bool sessionsAreClosed = std::ranges::all_of(sessions_, isClosed);
   if (sessionsAreClosed || now >= leaveBy)
     membership_.leave();
   else
-    wantBy(leaveBy);
+    runAgainBy(leaveBy);
   runMembership(now);
   if (!sessionsAreClosed) return;
   if (membership_.isLeaving()) {
     if (coordinator_.node()) return;
-    if (now < leaveBy && !coordinator_.isLookupFailing()) return wantBy(now + GroupCoordinatorLink::kWatchInterval);
+    if (now < leaveBy && !coordinator_.isLookupFailing()) return runAgainBy(now + GroupCoordinatorLink::kWatchInterval);
     client_.log().info("{}: cannot leave without a coordinator; the session will expire", group_);
   }
   const MutexLock lock(shared_.mutex);
@@ -110,7 +116,7 @@ void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
 void ShareEngine::runMembership(TimePoint now) {
   if (membership_.isActive() && !leaveBy_) {
     const TimePoint pollBy = shared_.polledAt() + settings_.maxPollInterval;
-    wantBy(pollBy);
+    runAgainBy(pollBy);
     if (now >= pollBy) {
       client_.log().warn(
           "leaving {}: poll() was not called within max.poll.interval.ms ({}); raise it, or lower "
@@ -120,7 +126,7 @@ void ShareEngine::runMembership(TimePoint now) {
       awaitPoll();
     }
   }
-  if (const TimePoint due = membership_.dueAt(); due > now) return wantBy(due);
+  if (const TimePoint due = membership_.dueAt(); due > now) return runAgainBy(due);
   coordinator_.need(now);
   if (const auto node = coordinator_.node()) sendHeartbeat(*node, now);
 }
@@ -174,19 +180,23 @@ void ShareEngine::clusterChanged(const client::ClusterSnapshot& cluster) {
   }
 }
 
+bool ShareEngine::isAnyTopicDenied(const client::ClusterSnapshot& cluster) const {
+  return std::ranges::any_of(membership_.topics(), [&](const std::string& name) {
+    const client::TopicMetadata* topic = cluster.topic(name);
+    return topic != nullptr && topic->error == ErrorCode::TopicAuthorizationFailed;
+  });
+}
+
 void ShareEngine::route(TimePoint now) {
   const client::Snapshot cluster = client_.metadata().snapshot();
   std::map<client::NodeId, SharePartitions> byLeader;
   std::string names;
   bool isComplete = true;
   // A denied topic has no id. Each refresh would make a poll throw, and the other topics would starve.
-  const bool isAnyDenied = std::ranges::any_of(membership_.topics(), [&](const std::string& name) {
-    const client::TopicMetadata* topic = cluster->topic(name);
-    return topic != nullptr && topic->error == ErrorCode::TopicAuthorizationFailed;
-  });
+  const bool isAnyDenied = isAnyTopicDenied(*cluster);
   for (const SharePartitionId& id : membership_.assignment()) {
     const client::TopicMetadata* topic = cluster->topic(id.topic);
-    isComplete = isComplete && (topic != nullptr || isAnyDenied);
+    if (topic == nullptr && !isAnyDenied) isComplete = false;
     if (topic == nullptr || !membership_.topics().contains(topic->name)) continue;
     const TopicPartition name{topic->name, id.partition};
     names.append(" ").append(name.toString());
@@ -202,10 +212,15 @@ void ShareEngine::route(TimePoint now) {
   for (auto& [node, session] : sessions_) session.assign(std::move(byLeader[node]));
   needsRouting_ = false;
   if (!isComplete) client_.metadata().requestUpdate("the leader of an assigned partition is unknown");
-  if (std::exchange(loggedAssignment_, names) != names)
+  reportAssignment(std::move(names));
+}
+
+void ShareEngine::reportAssignment(std::string names) {
+  if (names != loggedAssignment_)
     client_.log().info("{}: assigned:{}", group_, names.empty() ? " no partitions" : names);
-  const bool isNew =
-      std::exchange(routedAssignment_, membership_.assignmentVersion()) != membership_.assignmentVersion();
+  loggedAssignment_ = std::move(names);
+  const bool isNew = routedAssignment_ != membership_.assignmentVersion();
+  routedAssignment_ = membership_.assignmentVersion();
   const MutexLock lock(shared_.mutex);
   if (isNew && membership_.isActive()) ++shared_.metrics.rebalances;
 }
@@ -213,13 +228,15 @@ void ShareEngine::route(TimePoint now) {
 // ---- sessions -------------------------------------------------------------------------------------------------------
 
 client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
-  client::NodeId chosen = -1;
+  client::NodeId first = -1;
+  client::NodeId afterLast = -1;
   for (const auto& [node, session] : sessions_) {
     if (session.isAcquiring()) return node;
     if (session.isBusy() || session.assigned().empty() || session.retryAt() > now) continue;
-    if (chosen < 0 || (chosen <= lastAcquiring_ && node > lastAcquiring_)) chosen = node;
+    if (first < 0) first = node;
+    if (afterLast < 0 && node > lastAcquiring_) afterLast = node;
   }
-  return chosen;
+  return afterLast >= 0 ? afterLast : first;
 }
 
 void ShareEngine::runSessions(TimePoint now) {
@@ -237,7 +254,7 @@ void ShareEngine::runSessions(TimePoint now) {
     if (auto* fetch = std::get_if<protocol::ShareFetchRequest>(&request)) send(node, std::move(*fetch));
     if (auto* acknowledge = std::get_if<protocol::ShareAcknowledgeRequest>(&request))
       send(node, std::move(*acknowledge));
-    if (session.retryAt() > now) wantBy(session.retryAt());
+    if (session.retryAt() > now) runAgainBy(session.retryAt());
   }
 }
 
@@ -270,7 +287,7 @@ void ShareEngine::onResponse(client::NodeId node, TimePoint sentAt, Result<proto
     shared_.metrics.onFetch(results.bytes, throttleMs, sentAt, now);
   }
   reportFetch(node, error, results, now);
-  publish(results, wasAcquiring || !results.acquired.empty());
+  publish(results, /*endsFetch=*/wasAcquiring || !results.acquired.empty());
   if (!results.hints.empty()) client_.metadata().applyHints(results.hints, results.nodes);
 }
 
@@ -307,10 +324,11 @@ void ShareEngine::onResponse(client::NodeId node, TimePoint,
 
 void ShareEngine::enqueue(std::vector<Acknowledgements> outgoing) {
   ShareResults results;
-  for (Acknowledgements& one : outgoing) {
-    if (one.commit && (commits_.empty() || commits_.back() != one.commit)) commits_.push_back(one.commit);
-    ShareSession& session = sessions_.at(one.acquisition->node);
-    session.enqueue(std::move(one), results);
+  for (Acknowledgements& acknowledgements : outgoing) {
+    const auto& commit = acknowledgements.commit;
+    if (commit && (commits_.empty() || commits_.back() != commit)) commits_.push_back(commit);
+    ShareSession& session = sessions_.at(acknowledgements.acquisition->node);
+    session.enqueue(std::move(acknowledgements), results);
   }
   publish(results);
 }
@@ -330,24 +348,29 @@ void ShareEngine::explain(Acknowledgements& failed) const {
   }
 }
 
+void ShareEngine::complete(Acknowledgements& result, TimePoint now) {
+  const TopicPartition& name = result.acquisition->name;
+  if (result.error) {
+    explain(result);
+    acknowledgeLog_.fail(name, result.error, now, {.node = result.acquisition->node});
+    result.error = client::partitionError(result.error, "acknowledging records of", name);
+  } else {
+    acknowledgeLog_.succeed(name, now);
+  }
+  const std::shared_ptr<ShareCommit> commit = std::move(result.commit);
+  if (!commit || !commit->done) return;
+  KLAMM_CHECK(commit->pending.contains(name));  // each acknowledgement gets one result
+  commit->pending.erase(commit->pending.find(name));
+  if (result.error) commit->results[name] = result.error;
+}
+
 void ShareEngine::publish(ShareResults& results, bool endsFetch) {
   if (results.finished.empty() && !endsFetch) return;
   const TimePoint now = clock_.now();
   std::uint64_t failures = 0;
-  for (Acknowledgements& one : results.finished) {
-    const TopicPartition& name = one.acquisition->name;
-    if (one.error) {
-      explain(one);
-      acknowledgeLog_.fail(name, one.error, now, {.node = one.acquisition->node});
-      one.error = client::partitionError(one.error, "acknowledging records of", name);
-      failures += one.size();
-    } else {
-      acknowledgeLog_.succeed(name, now);
-    }
-    if (const auto commit = std::exchange(one.commit, nullptr); commit && commit->done) {
-      commit->pending.erase(commit->pending.find(name));
-      if (one.error) commit->results[name] = one.error;
-    }
+  for (Acknowledgements& result : results.finished) {
+    complete(result, now);
+    if (result.error) failures += result.size();
   }
   bool isAwaited = false;
   {
@@ -365,12 +388,13 @@ void ShareEngine::publish(ShareResults& results, bool endsFetch) {
 void ShareEngine::finishCommits(TimePoint now) {
   for (const auto& commit : commits_) {
     if (!commit->pending.empty() && now < commit->deadline) {
-      wantBy(commit->deadline);
+      runAgainBy(commit->deadline);
       continue;
     }
     for (const TopicPartition& name : commit->pending)
       commit->results[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
-    if (commit->done) std::exchange(commit->done, nullptr)({});
+    const DoneCallback done = std::exchange(commit->done, nullptr);
+    if (done) done({});
   }
   std::erase_if(commits_, [](const auto& commit) { return !commit->done; });
 }

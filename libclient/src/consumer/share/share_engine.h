@@ -36,9 +36,10 @@ class ShareEngine {
 
  private:
   void step(TimePoint now);
+  void armTimer();
   void takeRequests();
   void enqueue(std::vector<Acknowledgements> outgoing);
-  void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
+  void runAgainBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
   void runClose(TimePoint leaveBy, TimePoint now);
 
   void runMembership(TimePoint now);
@@ -49,6 +50,10 @@ class ShareEngine {
   /// Gives each session the assigned partitions that its broker leads.
   void route(TimePoint now);
 
+  [[nodiscard]] bool isAnyTopicDenied(const client::ClusterSnapshot& cluster) const;
+  /// Logs and counts a new assignment.
+  void reportAssignment(std::string names);
+
   void runSessions(TimePoint now);
   /// With record_limit, only one broker at a time may acquire records. Returns it, or -1.
   [[nodiscard]] client::NodeId acquiringNode(TimePoint now) const;
@@ -57,8 +62,10 @@ class ShareEngine {
   void onResponse(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response);
   void onResponse(client::NodeId node, TimePoint sentAt, const Result<protocol::ShareAcknowledgeResponse>& response);
   void reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now);
-  /// Hands results to the application.
+  /// Hands results to the application. `endsFetch` says that they answer its request for records.
   void publish(ShareResults& results, bool endsFetch = false);
+  /// Logs a result, and passes it to the commit that waits for it.
+  void complete(Acknowledgements& result, TimePoint now);
   void explain(Acknowledgements& failed) const;
   void finishCommits(TimePoint now);
 

@@ -52,8 +52,8 @@ struct ShareExchange : SharedSignals {
   /// Queues an error for poll() to throw, unless it is already queued.
   void raise(Error error) KLAMM_EXCLUDES(mutex) {
     const MutexLock lock(mutex);
-    const auto isSame = [&](const Error& one) {
-      return one.code() == error.code() && one.context() == error.context();
+    const auto isSame = [&](const Error& queued) {
+      return queued.code() == error.code() && queued.context() == error.context();
     };
     if (errors.size() == kMaxErrors || std::ranges::any_of(errors, isSame)) return;
     errors.push_back(std::move(error));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "base/check.h"
 #include "client/cause.h"
 #include "client/reaction.h"
 #include "consumer/needs_report.h"
@@ -45,17 +46,16 @@ TimePoint ShareMembership::dueAt() const noexcept {
 }
 
 ShareMembership::Heartbeat ShareMembership::heartbeat(TimePoint now) {
-  Request request;
-  request.groupId = settings_.groupId;
-  request.memberId = memberId_;
-  request.memberEpoch = isActive() ? epoch_ : -1;
-  if (isActive() && std::exchange(sendsAll_, false)) {
+  KLAMM_CHECK(!pending_.isOpen());
+  Request request{.groupId = settings_.groupId, .memberId = memberId_, .memberEpoch = isActive() ? epoch_ : -1};
+  if (isActive() && sendsAll_) {
+    sendsAll_ = false;
     request.rackId = settings_.rack;
     request.subscribedTopicNames.emplace(topics_.begin(), topics_.end());
     subscribedAt_ = now;
   }
   isKnown_ = isActive();
-  return {std::move(request), pending_.begin()};
+  return {.request = std::move(request), .ticket = pending_.begin()};
 }
 
 ShareMembership::Actions ShareMembership::onResponse(const PendingResponse::Ticket& ticket,
@@ -102,10 +102,12 @@ ShareMembership::Actions ShareMembership::onFailure(const Error& error, TimePoin
     return actions;
   }
   sendsAll_ = true;
-  retryAt_ = now + settings_.backoff.after(++failures_, random_);
+  ++failures_;
+  retryAt_ = now + settings_.backoff.after(failures_, random_);
   // A group that was deleted after it removed this member is not found. Joining creates it again.
   if (reaction == client::Reaction::LoseMember || (code == ErrorCode::GroupIdNotFound && epoch_ > 0)) {
-    if (std::exchange(epoch_, 0) > 0) actions.loss = error;
+    if (epoch_ > 0) actions.loss = error;
+    epoch_ = 0;
     assign({});
   } else if (code == ErrorCode::UnsupportedVersion) {
     actions.report = Error(code, "the cluster does not offer share groups; a share consumer needs " +

@@ -4,10 +4,14 @@
 #include <iterator>
 #include <optional>
 
+#include "base/check.h"
+
 namespace klamm::consumer {
 namespace {
 
 constexpr std::int32_t kClosingShareEpoch = -1;
+constexpr std::int8_t kBatchOptimizedMode = 0;
+constexpr std::int8_t kRecordLimitMode = 1;
 
 bool endsShareSession(ErrorCode code) {
   return code == ErrorCode::ShareSessionNotFound || code == ErrorCode::InvalidShareSessionEpoch ||
@@ -31,6 +35,16 @@ auto& shareTopicIn(Topics& topics, const Uuid& id) {
   return topics.back();
 }
 
+template <class Partition>
+void addBatches(std::vector<OutcomeRange>& ranges, Partition& partition) {
+  std::ranges::sort(ranges, {}, &OutcomeRange::first);
+  for (const OutcomeRange& range : ranges) {
+    partition.acknowledgementBatches.push_back({.firstOffset = range.first,
+                                                .lastOffset = range.last,
+                                                .acknowledgeTypes = {static_cast<std::int8_t>(range.type)}});
+  }
+}
+
 }  // namespace
 
 void ShareSession::assign(SharePartitions partitions) {
@@ -39,9 +53,13 @@ void ShareSession::assign(SharePartitions partitions) {
 }
 
 void ShareSession::enqueue(Acknowledgements acknowledgements, ShareResults& out) {
-  if (acknowledgements.acquisition->session == number_) return queued_.push_back(std::move(acknowledgements));
-  acknowledgements.error = ErrorCode::ShareSessionNotFound;
-  out.finished.push_back(std::move(acknowledgements));
+  KLAMM_CHECK(acknowledgements.acquisition->node == node_ && acknowledgements.acquisition->session <= number_);
+  if (acknowledgements.acquisition->session == number_) {
+    queued_.push_back(std::move(acknowledgements));
+  } else {
+    acknowledgements.error = ErrorCode::ShareSessionNotFound;
+    out.finished.push_back(std::move(acknowledgements));
+  }
 }
 
 void ShareSession::end(const Error& error, ShareResults& out) {
@@ -49,54 +67,55 @@ void ShareSession::end(const Error& error, ShareResults& out) {
   epoch_ = 0;
   inSession_.clear();
   isInSync_ = assigned_.empty();
-  for (auto& [id, one] : sent_) one.error = error;
+  for (auto& [id, acknowledgements] : sent_) acknowledgements.error = error;
   finishSent(out);
-  for (Acknowledgements& one : std::exchange(queued_, {})) enqueue(std::move(one), out);
+  for (Acknowledgements& acknowledgements : std::exchange(queued_, {})) enqueue(std::move(acknowledgements), out);
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
 ShareSession::Request ShareSession::next(Goal goal, TimePoint now) {
   if (isBusy_ || (!queued_.empty() && now < acknowledgeAt_)) return {};
-  const bool fetches = now >= fetchAt_ && (goal == Goal::Records || (goal == Goal::Partitions && !isInSync_));
+  const bool needsFetch = goal == Goal::Records || (goal == Goal::Partitions && !isInSync_);
   // A ShareFetch adds each partition that it names to the session, and cannot both renew and acquire.
-  const auto joinsFetch = [this](const Acknowledgements& one) {
-    return one.mayJoinFetch && !one.renews() && assigned_.contains(one.acquisition->id);
+  const auto joinsFetch = [this](const Acknowledgements& queued) {
+    return queued.mayJoinFetch && !queued.renews() && assigned_.contains(queued.acquisition->id);
   };
-  if (fetches && std::ranges::all_of(queued_, joinsFetch)) return fetch(goal);
+  if (needsFetch && now >= fetchAt_ && std::ranges::all_of(queued_, joinsFetch)) return fetch(goal);
   if (!queued_.empty() || (goal == Goal::Close && epoch_ > 0)) return acknowledge(goal);
   return {};
 }
 
+/// One wrong outcome fails all of its partition, so a call that waits gets a request to itself.
+void ShareSession::takeQueued() {
+  if (queued_.empty()) return;
+  KLAMM_CHECK(epoch_ > 0);  // only an open session has records
+  const ShareCommit* const commit = queued_.front().commit.get();
+  while (!queued_.empty() && queued_.front().commit.get() == commit) {
+    Acknowledgements& next = queued_.front();
+    next.error = ErrorCode::InvalidRecordState;  // as in Java, if the response omits the partition
+    const SharePartitionId id = next.acquisition->id;
+    sent_.emplace(id, std::move(next));
+    queued_.pop_front();
+  }
+}
+
 template <class Message>
 Message ShareSession::begin(const std::vector<SharePartitionId>& added) {
-  Message request;
-  request.groupId = settings_.groupId;
-  request.memberId = memberId_;
-  request.shareSessionEpoch = epoch_;
+  KLAMM_CHECK(!isBusy_ && sent_.empty());
+  takeQueued();
+  Message request{.groupId = settings_.groupId, .memberId = memberId_, .shareSessionEpoch = epoch_};
   std::map<SharePartitionId, std::vector<OutcomeRange>> outcomes;
-  for (const SharePartitionId& id : added) outcomes[id];
-  // One wrong outcome fails all of its partition, so a call that waits gets a request to itself.
-  const ShareCommit* const commit = queued_.empty() ? nullptr : queued_.front().commit.get();
-  for (; !queued_.empty() && queued_.front().commit.get() == commit; queued_.pop_front()) {
-    Acknowledgements& one = queued_.front();
-    const SharePartitionId id = one.acquisition->id;
+  for (const SharePartitionId& id : added) outcomes.try_emplace(id);
+  for (const auto& [id, acknowledgements] : sent_) {
     std::vector<OutcomeRange>& ranges = outcomes[id];
-    for (const OutcomeRange& range : one.ranges) appendOutcome(ranges, range);
-    request.isRenewAck = request.isRenewAck || one.renews();
-    one.error = ErrorCode::InvalidRecordState;  // as in Java, if the response omits the partition
-    sent_.emplace(id, std::move(one));
+    for (const OutcomeRange& range : acknowledgements.ranges) appendOutcome(ranges, range);
+    if (acknowledgements.renews()) request.isRenewAck = true;
   }
   for (auto& [id, ranges] : outcomes) {
-    auto& partition = shareTopicIn(request.topics, id.topic).partitions.emplace_back();
-    partition.partitionIndex = id.partition;
-    std::ranges::sort(ranges, {}, &OutcomeRange::first);
-    for (const OutcomeRange& range : ranges) {
-      auto& batch = partition.acknowledgementBatches.emplace_back();
-      batch.firstOffset = range.first;
-      batch.lastOffset = range.last;
-      batch.acknowledgeTypes.push_back(static_cast<std::int8_t>(range.type));
-    }
+    auto& partitions = shareTopicIn(request.topics, id.topic).partitions;
+    partitions.push_back({.partitionIndex = id.partition});
+    addBatches(ranges, partitions.back());
   }
   isBusy_ = true;
   return request;
@@ -105,7 +124,7 @@ Message ShareSession::begin(const std::vector<SharePartitionId>& added) {
 protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
   std::vector<SharePartitionId> added;
   std::vector<protocol::ShareFetchRequest::ForgottenTopic> forgotten;
-  if (!std::exchange(isInSync_, true)) {
+  if (!isInSync_) {
     for (const auto& [id, name] : assigned_) {
       if (!inSession_.contains(id)) added.push_back(id);
     }
@@ -113,17 +132,20 @@ protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
       if (!assigned_.contains(id)) shareTopicIn(forgotten, id.topic).partitions.push_back(id.partition);
     }
     inSession_ = assigned_;
+    isInSync_ = true;
   }
   auto request = begin<protocol::ShareFetchRequest>(added);
+  KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
-  request.shareAcquireMode = settings_.limitsRecords ? 1 : 0;
+  request.shareAcquireMode = settings_.limitsRecords ? kRecordLimitMode : kBatchOptimizedMode;
   request.maxBytes = 0;
   sentFor_ = goal;
   if (goal != Goal::Records) return request;
   request.maxWaitMs = static_cast<std::int32_t>(settings_.fetchMaxWait.count());
   request.minBytes = settings_.fetchMinBytes;
   request.maxBytes = settings_.fetchMaxBytes;
-  request.maxRecords = request.batchSize = settings_.maxPollRecords;
+  request.maxRecords = settings_.maxPollRecords;
+  request.batchSize = settings_.maxPollRecords;
   return request;
 }
 
@@ -139,34 +161,39 @@ protocol::ShareAcknowledgeRequest ShareSession::acknowledge(Goal goal) {
 
 template <class Response>
 Error ShareSession::advance(const Result<Response>& response, ShareResults& out) {
+  KLAMM_CHECK(isBusy_);
   isBusy_ = false;
   Error error = response ? Error(response->errorCode, response->errorMessage.value_or("")) : response.error();
   const bool isUnsent = !response && error.code() == ErrorCode::UnsupportedVersion;
+  const bool isLost = !response && !isUnsent;
+  const bool failedToOpen = error && epoch_ == 0;
   if (endsShareSession(error.code()))
     end(ErrorCode::ShareSessionNotFound, out);
-  else if (sentFor_ == Goal::Close || (error && epoch_ == 0) || (!response && !isUnsent))
+  else if (sentFor_ == Goal::Close || failedToOpen || isLost)
     end(error, out);
   else if (!isUnsent)
     epoch_ = epoch_ == INT32_MAX ? 1 : epoch_ + 1;
   if (!error) return {};
-  for (auto& [id, one] : sent_) one.error = error;
+  for (auto& [id, acknowledgements] : sent_) acknowledgements.error = error;
   return error;
 }
 
 void ShareSession::setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs) {
-  for (auto [at, last] = sent_.equal_range(id); at != last; ++at) {
-    at->second.error = error;
-    at->second.lockTimeout = lockTimeoutOf(lockTimeoutMs);
+  const auto [first, end] = sent_.equal_range(id);
+  for (auto sent = first; sent != end; ++sent) {
+    sent->second.error = error;
+    sent->second.lockTimeout = lockTimeoutOf(lockTimeoutMs);
   }
 }
 
 void ShareSession::finishSent(ShareResults& out) {
-  for (auto& [id, one] : std::exchange(sent_, {})) out.finished.push_back(std::move(one));
+  for (auto& [id, acknowledgements] : std::exchange(sent_, {})) out.finished.push_back(std::move(acknowledgements));
 }
 
 void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, TimePoint now, ShareResults& out) {
-  if (advance(response, out)) {
-    fetchAt_ = now + settings_.backoff.after(++failures_);
+  if (const Error error = advance(response, out)) {
+    ++failures_;
+    fetchAt_ = now + settings_.backoff.after(failures_);
   } else {
     failures_ = 0;
     readPartitions(*response, out);
@@ -177,53 +204,74 @@ void ShareSession::onResponse(Result<protocol::ShareFetchResponse> response, Tim
 }
 
 void ShareSession::readPartitions(protocol::ShareFetchResponse& response, ShareResults& out) {
-  for (const auto& node : response.nodeEndpoints) out.nodes.push_back({node.nodeId, node.host, node.port, node.rack});
+  for (const auto& node : response.nodeEndpoints)
+    out.nodes.push_back({.id = node.nodeId, .host = node.host, .port = node.port, .rack = node.rack});
   for (auto& topic : response.responses) {
-    for (auto& data : topic.partitions) {
-      const SharePartitionId id{topic.topicId, data.partitionIndex};
-      const auto known = inSession_.find(id);
-      if (known == inSession_.end()) continue;
-      const TopicPartition& name = known->second;
-      setResult(id, {data.acknowledgeErrorCode, data.acknowledgeErrorMessage.value_or("")}, 0);
-      if (data.errorCode != ErrorCode::None) {
-        out.fetchErrors.emplace_back(name, Error(data.errorCode, data.errorMessage.value_or("")));
-        const auto& leader = data.currentLeader;
-        const bool hasMoved =
-            data.errorCode == ErrorCode::NotLeaderOrFollower || data.errorCode == ErrorCode::FencedLeaderEpoch;
-        if (hasMoved && leader.leaderId >= 0 && leader.leaderEpoch >= 0)
-          out.hints.push_back({name.topic, name.partition, leader.leaderId, leader.leaderEpoch, id.topic});
-      } else if (!data.acquiredRecords.empty()) {
-        Buffer batches = data.records ? data.records->buffer() : Buffer();
-        out.bytes += batches.size();
-        out.acquired.emplace_back(
-            Acquisition{name, id, node_, number_, lockTimeoutOf(response.acquisitionLockTimeoutMs)}, std::move(batches),
-            std::move(data.acquiredRecords), settings_.checkCrcs);
-      }
+    for (auto& data : topic.partitions)
+      readPartition({topic.topicId, data.partitionIndex}, data, response.acquisitionLockTimeoutMs, out);
+  }
+}
+
+void ShareSession::readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
+                                 std::int32_t lockTimeoutMs, ShareResults& out) {
+  const auto known = inSession_.find(id);
+  if (known == inSession_.end()) return;
+  const TopicPartition& name = known->second;
+  setResult(id, {data.acknowledgeErrorCode, data.acknowledgeErrorMessage.value_or("")}, /*lockTimeoutMs=*/0);
+  if (data.errorCode != ErrorCode::None) {
+    out.fetchErrors.emplace_back(name, Error(data.errorCode, data.errorMessage.value_or("")));
+    const auto& leader = data.currentLeader;
+    const bool hasMoved =
+        data.errorCode == ErrorCode::NotLeaderOrFollower || data.errorCode == ErrorCode::FencedLeaderEpoch;
+    if (hasMoved && leader.leaderId >= 0 && leader.leaderEpoch >= 0) {
+      out.hints.push_back({.topic = name.topic,
+                           .partition = name.partition,
+                           .leader = leader.leaderId,
+                           .leaderEpoch = leader.leaderEpoch,
+                           .topicId = id.topic});
     }
+  } else if (!data.acquiredRecords.empty()) {
+    Buffer batches = data.records ? data.records->buffer() : Buffer();
+    out.bytes += batches.size();
+    Acquisition acquisition{
+        .name = name, .id = id, .node = node_, .session = number_, .lockTimeout = lockTimeoutOf(lockTimeoutMs)};
+    out.acquired.emplace_back(std::move(acquisition), std::move(batches), std::move(data.acquiredRecords),
+                              settings_.checkCrcs);
   }
 }
 
 void ShareSession::onResponse(const Result<protocol::ShareAcknowledgeResponse>& response, TimePoint now,
                               ShareResults& out) {
-  if (!advance(response, out)) {
+  if (const Error error = advance(response, out); !error) {
     for (const auto& topic : response->responses) {
       for (const auto& data : topic.partitions)
         setResult({topic.topicId, data.partitionIndex}, {data.errorCode, data.errorMessage.value_or("")},
                   response->acquisitionLockTimeoutMs);
     }
   }
+  retryOrFinishSent(now, out);
+}
+
+void ShareSession::retryOrFinishSent(TimePoint now, ShareResults& out) {
   const TimePoint retryTime = now + settings_.backoff.after(failures_ + 1);
-  std::vector<Acknowledgements> again;
-  for (auto& [id, one] : std::exchange(sent_, {})) {
-    const bool isTransient = mayAcknowledgeAgain(one.error.code());
-    const bool retries = isTransient && retryTime < one.retriesUntil;
-    if (isTransient && !retries) one.error = Error(ErrorCode::RequestTimedOut, "last failure: " + one.error.message());
-    one.mayJoinFetch = false;
-    (retries ? again : out.finished).push_back(std::move(one));
+  std::vector<Acknowledgements> retries;
+  for (auto& [id, sent] : std::exchange(sent_, {})) {
+    const bool isTransient = mayAcknowledgeAgain(sent.error.code());
+    if (isTransient && retryTime < sent.retriesUntil) {
+      sent.mayJoinFetch = false;
+      retries.push_back(std::move(sent));
+      continue;
+    }
+    if (isTransient) sent.error = Error(ErrorCode::RequestTimedOut, "last failure: " + sent.error.message());
+    out.finished.push_back(std::move(sent));
   }
-  failures_ = again.empty() ? 0 : failures_ + 1;
-  if (!again.empty()) acknowledgeAt_ = retryTime;
-  queued_.insert(queued_.begin(), std::move_iterator(again.begin()), std::move_iterator(again.end()));
+  if (retries.empty()) {
+    failures_ = 0;
+    return;
+  }
+  ++failures_;
+  acknowledgeAt_ = retryTime;
+  queued_.insert(queued_.begin(), std::move_iterator(retries.begin()), std::move_iterator(retries.end()));
 }
 
 }  // namespace klamm::consumer

@@ -71,13 +71,19 @@ class ShareSession {
   /// Starts a request with the oldest acknowledgements and the partitions in `added`.
   template <class Message>
   [[nodiscard]] Message begin(const std::vector<SharePartitionId>& added);
+  /// Moves the acknowledgements for the next request from queued_ to sent_.
+  void takeQueued();
   /// Advances or ends the session. Returns the error of the whole request.
   template <class Response>
   [[nodiscard]] Error advance(const Result<Response>& response, ShareResults& out);
   void readPartitions(protocol::ShareFetchResponse& response, ShareResults& out);
+  void readPartition(const SharePartitionId& id, protocol::ShareFetchResponse::PartitionData& data,
+                     std::int32_t lockTimeoutMs, ShareResults& out);
   /// Sets the result of a partition's acknowledgements in flight.
   void setResult(const SharePartitionId& id, const Error& error, std::int32_t lockTimeoutMs);
   void finishSent(ShareResults& out);
+  /// Queues the acknowledgements in flight again whose error may pass, and finishes the others.
+  void retryOrFinishSent(TimePoint now, ShareResults& out);
 
   const ShareSettings& settings_;
   const std::string memberId_;
@@ -90,10 +96,10 @@ class ShareSession {
   bool isBusy_ = false;
   Goal sentFor_ = Goal::Nothing;
   std::deque<Acknowledgements> queued_;
-  std::multimap<SharePartitionId, Acknowledgements> sent_;
-  std::uint32_t failures_ = 0;
-  TimePoint fetchAt_ = {};
-  TimePoint acknowledgeAt_ = {};
+  std::multimap<SharePartitionId, Acknowledgements> sent_;  ///< in the request in flight
+  std::uint32_t failures_ = 0;                              ///< in a row
+  TimePoint fetchAt_ = {};                                  ///< the end of a backoff
+  TimePoint acknowledgeAt_ = {};                            ///< the same
 };
 
 }  // namespace klamm::consumer
