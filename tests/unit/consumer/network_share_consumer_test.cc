@@ -311,6 +311,22 @@ TEST_F(ShareConsumerTest, ACommitRetriesUntilItsTimeoutAndTheCallbackGetsTheLate
   EXPECT_EQ(results, Lines{"0,1,2 NONE"});
 }
 
+TEST_F(ShareConsumerTest, ARetriedAcknowledgementTravelsAlone) {
+  hold(explicitMode());
+  acknowledge(1);
+  consumer->commitAsync();
+  loop.runPosted();
+  confirm(ErrorCode::CoordinatorNotAvailable);  // but the broker has applied it
+  acknowledge(0);
+  acknowledge(2);
+  consumer->commitAsync();
+  loop.advance(Millis(1000));
+  ASSERT_EQ(confirm(ErrorCode::InvalidRecordState), "epoch 2, accept 1-1");
+  EXPECT_EQ(confirm(), "epoch 3, accept 0-0, accept 2-2");
+  poll();
+  EXPECT_EQ(results, (Lines{"1 INVALID_RECORD_STATE", "0,2 NONE"}));
+}
+
 TEST_F(ShareConsumerTest, AResponseThatOmitsThePartitionConfirmsNothing) {
   hold();
   commit();

@@ -67,6 +67,7 @@ struct Acknowledgements {
   std::shared_ptr<const Acquisition> acquisition = {};
   std::vector<OutcomeRange> ranges = {};  ///< ascending
   bool mayJoinFetch = false;              ///< the result may wait as long as a ShareFetch does
+  bool isRetry = false;
   TimePoint retriesUntil = {};
   std::shared_ptr<ShareCommit> commit = {};  ///< null if no call waits
 

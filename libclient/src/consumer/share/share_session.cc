@@ -79,19 +79,21 @@ ShareSession::Request ShareSession::next(Goal goal, TimePoint now) {
   const bool needsFetch = goal == Goal::Records || (goal == Goal::Partitions && !isInSync_);
   // A ShareFetch adds each partition that it names to the session, and cannot both renew and acquire.
   const auto joinsFetch = [this](const Acknowledgements& queued) {
-    return queued.mayJoinFetch && !queued.renews() && assigned_.contains(queued.acquisition->id);
+    return queued.mayJoinFetch && !queued.isRetry && !queued.renews() && assigned_.contains(queued.acquisition->id);
   };
   if (needsFetch && now >= fetchAt_ && std::ranges::all_of(queued_, joinsFetch)) return fetch(goal);
   if (!queued_.empty() || (goal == Goal::Close && epoch_ > 0)) return acknowledge(goal);
   return {};
 }
 
-/// One wrong outcome fails all of its partition, so a call that waits gets a request to itself.
+/// One wrong outcome fails all of its partition, so a call that waits gets a request to itself. So does a retry: it is
+/// wrong if the broker has applied the first attempt.
 void ShareSession::takeQueued() {
   if (queued_.empty()) return;
   KLAMM_CHECK(epoch_ > 0);  // only an open session has records
   const ShareCommit* const commit = queued_.front().commit.get();
-  while (!queued_.empty() && queued_.front().commit.get() == commit) {
+  const bool isRetry = queued_.front().isRetry;
+  while (!queued_.empty() && queued_.front().commit.get() == commit && queued_.front().isRetry == isRetry) {
     Acknowledgements& next = queued_.front();
     next.error = ErrorCode::InvalidRecordState;  // as in Java, if the response omits the partition
     const SharePartitionId id = next.acquisition->id;
@@ -258,7 +260,7 @@ void ShareSession::retryOrFinishSent(TimePoint now, ShareResults& out) {
   for (auto& [id, sent] : std::exchange(sent_, {})) {
     const bool isTransient = mayAcknowledgeAgain(sent.error.code());
     if (isTransient && retryTime < sent.retriesUntil) {
-      sent.mayJoinFetch = false;
+      sent.isRetry = true;
       retries.push_back(std::move(sent));
       continue;
     }
