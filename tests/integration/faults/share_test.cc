@@ -1,6 +1,8 @@
 // Share groups under fault commands and in the explorer.
+#include <gmock/gmock.h>
 #include <klamm/admin.h>
 #include <klamm/broker/explore.h>
+#include <klamm/producer.h>
 #include <klamm/share_consumer.h>
 
 #include "fixture.h"
@@ -39,6 +41,16 @@ Embedded startQueue(std::size_t jobs) {
   kafka.produce("jobs", Values(jobs, "job"));
   resetQueue(kafka);
   return kafka;
+}
+
+/// Gives each partition one batch.
+void produceLargeBatches(const Embedded& kafka, int partitions, std::size_t jobsEach) {
+  Producer<std::string, std::string> producer(kafka.clientConfig().set("linger.ms", "20000"));
+  for (int partition = 0; partition < partitions; ++partition) {
+    for (std::size_t job = 0; job < jobsEach; ++job)
+      producer.send({.topic = "jobs", .partition = partition, .value = "job"}, nullptr);
+  }
+  producer.flush();
 }
 
 TEST(ShareFaults, AFailedAcknowledgementKeepsTheSessionAndAdvanceEndsItsLock) {
@@ -113,6 +125,26 @@ TEST(ShareFaults, ADeadLetterThatTheTopicRejectsSparesItsNeighbours) {
 }
 
 class ShareCluster : public ClusterTest {};
+
+TEST_F(ShareCluster, OnFiveNodesTheProducersBatchesDoNotDecideHowMuchAWorkerLocks) {
+  constexpr std::size_t kJobsPerPartition = 300;
+  startCluster(5, false,
+               {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
+  embedded->createTopic("jobs", {.partitions = 5});
+  resetQueue(*embedded);
+  produceLargeBatches(*embedded, 5, kJobsPerPartition);
+  Worker worker(embedded->clientConfig().set("group.id", "g").set("max.poll.records", "100"));
+  worker.subscribe({"jobs"});
+  std::set<std::pair<int, std::int64_t>> done;
+  while (done.size() < 5 * kJobsPerPartition) {
+    const auto jobs = worker.poll(20s);
+    ASSERT_THAT(jobs.count(), testing::AllOf(testing::Gt(0U), testing::Le(100U)));
+    for (const auto& job : jobs) {
+      ASSERT_EQ(job.deliveryCount, 1);
+      done.emplace(job.partition, job.offset);
+    }
+  }
+}
 
 TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
   startCluster(3, false,

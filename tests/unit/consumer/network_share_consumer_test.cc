@@ -28,6 +28,22 @@ class ShareConsumerTest : public ShareFixture {
     deserializer->fail = std::move(fail);
     start(config, {.valueDeserializer = deserializer});
   }
+  /// Starts a consumer of five partitions, each on its own broker. Returns the limit in each broker's first fetch.
+  Lines limitsAtFiveBrokers(const Config& config) {
+    start(config);
+    for (const int node : {3, 4, 5}) network.learn({{node, "more", 9092, {}}});
+    metadata.setTopic("t", {1, 2, 3, 4, 5}, 0, kId);
+    assign({0, 1, 2, 3, 4});
+    Lines limits;
+    while (const auto call = network.find<Fetch>()) {
+      const auto version = network.version(call.node, Fetch::kApiKey).value_or(2).value();
+      EXPECT_LE(call.options().minVersion, version);
+      EXPECT_EQ(call.request.batchSize, call.request.maxRecords);
+      const bool isStrict = version >= 2 && call.request.shareAcquireMode == 1;
+      limits.push_back(fmt::format("{} {}", isStrict ? "at most" : "about", call.request.maxRecords));
+    }
+    return limits;
+  }
 };
 
 // ---- records --------------------------------------------------------------------------------------------------------
@@ -180,6 +196,44 @@ TEST_F(ShareConsumerTest, TheDescriptorIsReadableOnlyWhenAPollHasWork) {
   }
   confirm();
   EXPECT_EQ(::poll(&watched, 1, 10'000), 1);
+}
+
+TEST_F(ShareConsumerTest, WithoutAModeAllBrokersGetAStrictPartOfTheLimit) {
+  EXPECT_EQ(limitsAtFiveBrokers(Config().set("max.poll.records", 12)),
+            (Lines{"at most 3", "at most 3", "at most 2", "at most 2", "at most 2"}));
+}
+
+TEST_F(ShareConsumerTest, WithoutAModeKafka41GetsJavasRequestAndTheOthersAtLeastOneRecord) {
+  network.setVersion(2, Fetch::kApiKey, 1);
+  EXPECT_EQ(limitsAtFiveBrokers(Config().set("max.poll.records", 3)),
+            (Lines{"at most 1", "about 3", "at most 1", "at most 1", "at most 1"}));
+}
+
+TEST_F(ShareConsumerTest, AnExplicitBatchOptimizedIsObeyed) {
+  EXPECT_EQ(limitsAtFiveBrokers(Config().set("share.acquire.mode", "batch_optimized")), Lines(5, "about 500"));
+}
+
+TEST_F(ShareConsumerTest, ASurplusWaitsForTheNextPoll) {
+  start(Config().set("max.poll.records", 1));
+  assign({0, 1});
+  deliver(makeBatch({.count = 3}), {{0, 0, 1}});
+  deliver(makeBatch({.count = 3}), {{2, 2, 1}});
+  EXPECT_EQ(poll(), "0");
+  EXPECT_EQ(poll(), "2") << "releasing it would use up a delivery";
+  EXPECT_EQ(confirm(), "epoch 1, accept 0-0");
+  EXPECT_TRUE(isQuiet());
+}
+
+TEST_F(ShareConsumerTest, TheLastLeaderGetsTheWholeLimitBack) {
+  start();
+  assign({0, 1});
+  auto first = network.take<Fetch>();
+  const auto second = network.take<Fetch>();
+  EXPECT_EQ(first.request.maxRecords, 250);
+  metadata.setTopic("t", {1, 1}, 1, kId);
+  first.respond({});
+  poll();
+  EXPECT_EQ(network.take<Fetch>().request.maxRecords, 500);
 }
 
 TEST_F(ShareConsumerTest, WithARecordLimitTheBrokersTakeTurns) {

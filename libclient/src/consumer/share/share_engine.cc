@@ -2,7 +2,6 @@
 
 #include <iterator>
 #include <set>
-#include <type_traits>
 #include <utility>
 #include <variant>
 
@@ -13,11 +12,17 @@
 namespace klamm::consumer {
 namespace {
 
-/// The first version of ShareFetch and ShareAcknowledge with renewals and record_limit.
-constexpr std::int16_t kRenewingVersion = 2;
+constexpr std::int16_t kRecordLimitVersion = 2;  ///< of ShareFetch
+constexpr std::int16_t kRenewingVersion = 2;     ///< of ShareAcknowledge
 
 bool isLastingShareError(ErrorCode code) {
   return code == ErrorCode::CorruptMessage || (!isRetriable(code) && code != ErrorCode::UnknownServerError);
+}
+
+/// Returns part `index` of `total`, divided as evenly as possible, but at least 1.
+std::int32_t evenPart(std::int32_t total, std::int32_t parts, std::int32_t index) {
+  const std::int32_t remainder = index < total % parts ? 1 : 0;
+  return std::max(total / parts + remainder, 1);
 }
 
 }  // namespace
@@ -209,10 +214,24 @@ void ShareEngine::route(TimePoint now) {
       isComplete = false;
     }
   }
-  for (auto& [node, session] : sessions_) session.assign(std::move(byLeader[node]));
+  assignSessions(std::move(byLeader));
   needsRouting_ = false;
   if (!isComplete) client_.metadata().requestUpdate("the leader of an assigned partition is unknown");
   reportAssignment(std::move(names));
+}
+
+void ShareEngine::assignSessions(std::map<client::NodeId, SharePartitions> byLeader) {
+  const auto leaders = static_cast<std::int32_t>(byLeader.size());
+  std::int32_t index = 0;
+  for (auto& [node, session] : sessions_) {
+    SharePartitions& partitions = byLeader[node];
+    std::int32_t maxRecords = settings_.maxPollRecords;
+    if (settings_.acquireMode == AcquireMode::Unset && !partitions.empty()) {
+      maxRecords = evenPart(settings_.maxPollRecords, leaders, index);
+      ++index;
+    }
+    session.assign(std::move(partitions), maxRecords);
+  }
 }
 
 void ShareEngine::reportAssignment(std::string names) {
@@ -241,14 +260,15 @@ client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
 
 void ShareEngine::runSessions(TimePoint now) {
   using Goal = ShareSession::Goal;
-  const client::NodeId only = settings_.limitsRecords ? acquiringNode(now) : -1;
+  const bool takesTurns = settings_.acquireMode == AcquireMode::RecordLimit;
+  const client::NodeId only = takesTurns ? acquiringNode(now) : -1;
   for (auto& [node, session] : sessions_) {
     Goal goal = Goal::Nothing;
     // Closing releases a session's records, but an application that wants records holds none.
     if (leaveBy_ || (wantsRecords_ && session.assigned().empty()))
       goal = Goal::Close;
     else if (wantsRecords_)
-      goal = !settings_.limitsRecords || node == only ? Goal::Records : Goal::Partitions;
+      goal = !takesTurns || node == only ? Goal::Records : Goal::Partitions;
     ShareSession::Request request = session.next(goal, now);
     if (session.isAcquiring()) lastAcquiring_ = node;
     if (auto* fetch = std::get_if<protocol::ShareFetchRequest>(&request)) send(node, std::move(*fetch));
@@ -258,23 +278,41 @@ void ShareEngine::runSessions(TimePoint now) {
   }
 }
 
-template <class Request>
-void ShareEngine::send(client::NodeId node, Request request) {
-  client::CallOptions options{.timeout = settings_.requestTimeout};
-  if constexpr (std::is_same_v<Request, protocol::ShareFetchRequest>) {
-    options.timeout += Millis(request.maxWaitMs);
-    options.mayBeHeld = true;
-  }
-  if (request.isRenewAck || settings_.limitsRecords) options.minVersion = kRenewingVersion;
-  client_.network().send<Request>(
-      node, client::Channel::Fetch, std::move(request), options,
-      lifetime_.guard([this, node, sentAt = clock_.now()](Result<typename Request::Response> response) {
-        onResponse(node, sentAt, std::move(response));
-        run();
-      }));
+void ShareEngine::send(client::NodeId node, protocol::ShareFetchRequest request) {
+  using Request = protocol::ShareFetchRequest;
+  client::CallOptions options{.timeout = settings_.requestTimeout + Millis(request.maxWaitMs), .mayBeHeld = true};
+  if (settings_.acquireMode == AcquireMode::RecordLimit) options.minVersion = kRecordLimitVersion;
+  auto build = [request = std::move(request), undivided = settings_.maxPollRecords](std::int16_t version) {
+    Request built = request;
+    if (version < kRecordLimitVersion && built.maxRecords > 0) {  // the broker hands out whole batches anyway
+      built.maxRecords = undivided;
+      built.batchSize = undivided;
+    }
+    return Result<Request>(std::move(built));
+  };
+  auto onResponse = [this, node, sentAt = clock_.now()](Result<Request::Response> response) {
+    onFetched(node, sentAt, std::move(response));
+    run();
+  };
+  client_.network().sendBuilt<Request>(node, client::Channel::Fetch, std::move(build), options,
+                                       lifetime_.guard(std::move(onResponse)));
 }
 
-void ShareEngine::onResponse(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response) {
+void ShareEngine::send(client::NodeId node, protocol::ShareAcknowledgeRequest request) {
+  using Request = protocol::ShareAcknowledgeRequest;
+  client::CallOptions options{.timeout = settings_.requestTimeout};
+  if (request.isRenewAck) options.minVersion = kRenewingVersion;
+  auto onResponse = [this, node](const Result<Request::Response>& response) {
+    ShareResults results;
+    sessions_.at(node).onResponse(response, clock_.now(), results);
+    publish(results);
+    run();
+  };
+  client_.network().send<Request>(node, client::Channel::Fetch, std::move(request), options,
+                                  lifetime_.guard(std::move(onResponse)));
+}
+
+void ShareEngine::onFetched(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response) {
   const TimePoint now = clock_.now();
   const Error error = response ? Error(response->errorCode) : response.error();
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
@@ -293,7 +331,7 @@ void ShareEngine::onResponse(client::NodeId node, TimePoint sentAt, Result<proto
 
 void ShareEngine::reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now) {
   if (error || !results.fetchErrors.empty()) client_.metadata().requestUpdate("a share fetch has failed");
-  if (error.code() == ErrorCode::UnsupportedVersion && settings_.limitsRecords)
+  if (error.code() == ErrorCode::UnsupportedVersion && settings_.acquireMode == AcquireMode::RecordLimit)
     shared_.raise(client::errorAbout(error, "share.acquire.mode=record_limit"));
   else if (needsReport(error))
     shared_.raise(error);
@@ -311,13 +349,6 @@ void ShareEngine::reportFetch(client::NodeId node, const Error& error, const Sha
     else if (!failed.contains(name))
       fetchLog_.succeed(name, now);
   }
-}
-
-void ShareEngine::onResponse(client::NodeId node, TimePoint,
-                             const Result<protocol::ShareAcknowledgeResponse>& response) {
-  ShareResults results;
-  sessions_.at(node).onResponse(response, clock_.now(), results);
-  publish(results);
 }
 
 // ---- acknowledgements -----------------------------------------------------------------------------------------------

@@ -50,6 +50,7 @@ class ShareEngine {
   /// Gives each session the assigned partitions that its broker leads.
   void route(TimePoint now);
 
+  void assignSessions(std::map<client::NodeId, SharePartitions> byLeader);
   [[nodiscard]] bool isAnyTopicDenied(const client::ClusterSnapshot& cluster) const;
   /// Logs and counts a new assignment.
   void reportAssignment(std::string names);
@@ -57,10 +58,9 @@ class ShareEngine {
   void runSessions(TimePoint now);
   /// With record_limit, only one broker at a time may acquire records. Returns it, or -1.
   [[nodiscard]] client::NodeId acquiringNode(TimePoint now) const;
-  template <class Request>
-  void send(client::NodeId node, Request request);
-  void onResponse(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response);
-  void onResponse(client::NodeId node, TimePoint sentAt, const Result<protocol::ShareAcknowledgeResponse>& response);
+  void send(client::NodeId node, protocol::ShareFetchRequest request);
+  void send(client::NodeId node, protocol::ShareAcknowledgeRequest request);
+  void onFetched(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response);
   void reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now);
   /// Hands results to the application. `endsFetch` says that they answer its request for records.
   void publish(ShareResults& results, bool endsFetch = false);

@@ -47,7 +47,8 @@ void addBatches(std::vector<OutcomeRange>& ranges, Partition& partition) {
 
 }  // namespace
 
-void ShareSession::assign(SharePartitions partitions) {
+void ShareSession::assign(SharePartitions partitions, std::int32_t maxRecords) {
+  maxRecords_ = maxRecords;
   assigned_ = std::move(partitions);
   isInSync_ = assigned_ == inSession_;
 }
@@ -139,15 +140,17 @@ protocol::ShareFetchRequest ShareSession::fetch(Goal goal) {
   auto request = begin<protocol::ShareFetchRequest>(added);
   KLAMM_CHECK(!request.isRenewAck);
   request.forgottenTopicsData = std::move(forgotten);
-  request.shareAcquireMode = settings_.limitsRecords ? kRecordLimitMode : kBatchOptimizedMode;
+  request.shareAcquireMode =
+      settings_.acquireMode == AcquireMode::BatchOptimized ? kBatchOptimizedMode : kRecordLimitMode;
   request.maxBytes = 0;
   sentFor_ = goal;
   if (goal != Goal::Records) return request;
   request.maxWaitMs = static_cast<std::int32_t>(settings_.fetchMaxWait.count());
   request.minBytes = settings_.fetchMinBytes;
   request.maxBytes = settings_.fetchMaxBytes;
-  request.maxRecords = settings_.maxPollRecords;
-  request.batchSize = settings_.maxPollRecords;
+  KLAMM_CHECK(maxRecords_ > 0 && maxRecords_ <= settings_.maxPollRecords);
+  request.maxRecords = maxRecords_;
+  request.batchSize = maxRecords_;
   return request;
 }
 

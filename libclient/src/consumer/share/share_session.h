@@ -48,8 +48,8 @@ class ShareSession {
   ShareSession(const ShareSettings& settings, std::string memberId, client::NodeId node)
       : settings_(settings), memberId_(std::move(memberId)), node_(node) {}
 
-  /// Sets the assigned partitions that the broker leads.
-  void assign(SharePartitions partitions);
+  /// Sets the assigned partitions that the broker leads, and how many records a fetch asks it for.
+  void assign(SharePartitions partitions, std::int32_t maxRecords);
   void enqueue(Acknowledgements acknowledgements, ShareResults& out);
   /// Returns the request that is due, if any. Pass its result to onResponse().
   [[nodiscard]] Request next(Goal goal, TimePoint now);
@@ -88,6 +88,7 @@ class ShareSession {
   const ShareSettings& settings_;
   const std::string memberId_;
   const client::NodeId node_;
+  std::int32_t maxRecords_ = 0;
   SharePartitions assigned_;
   SharePartitions inSession_;
   bool isInSync_ = true;      ///< the two are equal

@@ -37,7 +37,10 @@ Result<ShareSettings> ShareSettings::from(const Config& config) {
   if (settings.groupId.empty()) problems.add(Error(ErrorCode::InvalidGroupId, "a share consumer needs a group.id"));
   if (std::string name = get(config::clientRack); !name.empty()) settings.rack = std::move(name);
   settings.isExplicit = get(config::shareAcknowledgementMode) == "explicit";
-  settings.limitsRecords = lowerCase(get(config::shareAcquireMode)) == "record_limit";
+  if (config.has(config::shareAcquireMode.name)) {
+    const bool isRecordLimit = lowerCase(get(config::shareAcquireMode)) == "record_limit";
+    settings.acquireMode = isRecordLimit ? AcquireMode::RecordLimit : AcquireMode::BatchOptimized;
+  }
   settings.checkCrcs = get(config::checkCrcs);
   settings.maxPollRecords = get(config::maxPollRecords);
   settings.fetchMinBytes = get(config::fetchMinBytes);

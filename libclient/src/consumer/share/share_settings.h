@@ -13,13 +13,20 @@
 
 namespace klamm::consumer {
 
+/// The values of share.acquire.mode.
+enum class AcquireMode : std::uint8_t {
+  Unset,           ///< all brokers at once, each with a strict part of max.poll.records
+  BatchOptimized,  ///< all brokers at once, each with whole batches
+  RecordLimit,     ///< one broker at a time, with max.poll.records as a strict limit
+};
+
 /// Threading: value type.
 struct ShareSettings {
   client::ClientSettings client = {};
   std::string groupId = {};
   std::optional<std::string> rack = {};
-  bool isExplicit = false;     ///< share.acknowledgement.mode
-  bool limitsRecords = false;  ///< share.acquire.mode is record_limit
+  bool isExplicit = false;  ///< share.acknowledgement.mode
+  AcquireMode acquireMode = AcquireMode::Unset;
   bool checkCrcs = true;
   std::int32_t maxPollRecords = 0;
   std::int32_t fetchMinBytes = 0;
