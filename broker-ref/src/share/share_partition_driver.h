@@ -40,6 +40,10 @@ class SharePartitionDriver {
   [[nodiscard]] bool isLoading() const noexcept { return mustRead_ || isStarting_; }
   [[nodiscard]] bool isIdle() const noexcept { return !core_ || (core_->isStored() && !deadLetters_); }
 
+  /// Returns the number of the group's last turn in which this partition delivered records, or 0.
+  [[nodiscard]] std::uint64_t lastTurn() const noexcept { return lastTurn_; }
+  void setLastTurn(std::uint64_t turn) noexcept { lastTurn_ = turn; }
+
   /// Returns the size of the records that a fetch could read.
   [[nodiscard]] std::int64_t availableBytes();
   /// Acquires records, and subtracts them from the budget.
@@ -98,6 +102,7 @@ class SharePartitionDriver {
   bool mustRead_ = true;
   bool isStarting_ = false;  ///< the start offset is not stored yet
   bool isInFlight_ = false;
+  std::uint64_t lastTurn_ = 0;
   TimePoint confirmedAt_ = {};
   TimePoint retryAt_ = {};
   Deferred timer_{environment_.loop, [this] { drive(); }};

@@ -73,29 +73,6 @@ void setAcknowledgeError(FetchedShare& result, const Error& error) {
   return false;
 }
 
-/// Returns true if it has added records or an error to the call's results.
-[[nodiscard]] bool acquireFromSources(ShareCall& call) {
-  const auto& request = call.request;
-  FetchBudget budget{.request = {.member = *request.memberId,
-                                 .maxRecords = request.maxRecords,
-                                 .batchSize = request.batchSize,
-                                 .isRecordLimit = request.shareAcquireMode == kRecordLimitMode},
-                     .maxBytes = request.maxBytes};
-  bool hasResult = false;
-  for (const auto& [id, driver] : call.sources) {
-    FetchedShare fetched;
-    const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
-    if (status && fetched.acquiredRecords.empty()) continue;
-    hasResult = true;
-    FetchedShare& result = call.results[id];
-    if (!status) setFetchError(result, status.error());
-    result.acquiredRecords = std::move(fetched.acquiredRecords);
-    result.records = std::move(fetched.records);
-    if (budget.isUsedUp()) break;
-  }
-  return hasResult;
-}
-
 /// Notes which of the session's partitions the next response must list again.
 void confirmPartitions(const ShareCall& call, ShareSession& session) {
   for (const auto& [id, result] : call.results) {
@@ -247,9 +224,32 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
       driver->verify();
     }
   }
-  if (call.sources.empty()) return;
-  const auto first = call.sources.begin() + call.request.shareSessionEpoch % std::ssize(call.sources);
-  std::rotate(call.sources.begin(), first, call.sources.end());
+  // The partition that has waited longest comes first. The epoch cannot decide that, because commits raise it too.
+  std::ranges::stable_sort(call.sources, {}, [](const ShareCall::Source& source) { return source.driver->lastTurn(); });
+}
+
+bool ShareSessions::acquire(ShareCall& call) {
+  const auto& request = call.request;
+  FetchBudget budget{.request = {.member = *request.memberId,
+                                 .maxRecords = request.maxRecords,
+                                 .batchSize = request.batchSize,
+                                 .isRecordLimit = request.shareAcquireMode == kRecordLimitMode},
+                     .maxBytes = request.maxBytes};
+  bool hasResult = false;
+  for (const auto& [id, driver] : call.sources) {
+    FetchedShare fetched;
+    const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
+    if (status && fetched.acquiredRecords.empty()) continue;
+    hasResult = true;
+    ++turns_;
+    driver->setLastTurn(turns_);
+    FetchedShare& result = call.results[id];
+    if (!status) setFetchError(result, status.error());
+    result.acquiredRecords = std::move(fetched.acquiredRecords);
+    result.records = std::move(fetched.records);
+    if (budget.isUsedUp()) break;
+  }
+  return hasResult;
 }
 
 bool ShareSessions::tryComplete(ShareCall& call) {
@@ -258,7 +258,7 @@ bool ShareSessions::tryComplete(ShareCall& call) {
   if (call.error == ErrorCode::ShareSessionLimitReached) return hasTimedOut;  // or the client would spin
   if (call.sources.empty() || call.session.expired()) return true;
   if (call.request.minBytes > 1 && !hasTimedOut && !hasMinBytes(call)) return false;
-  if (acquireFromSources(call)) return true;
+  if (acquire(call)) return true;
   const auto isLoading = [](const ShareCall::Source& source) { return source.driver->isLoading(); };
   if (std::ranges::any_of(call.sources, isLoading)) return now >= call.deadline + kLoadingGrace;
   return hasTimedOut || call.request.minBytes <= 0;

@@ -79,6 +79,8 @@ class ShareSessions {
   void acknowledgeAll(ShareCall& call);
   void acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches);
   void addSources(ShareCall& call, const ShareSession& session);
+  /// Returns true if it has added records or an error to the call's results.
+  [[nodiscard]] bool acquire(ShareCall& call);
   /// Acquires records if the time has come. Returns true once the response is complete.
   [[nodiscard]] bool tryComplete(ShareCall& call);
   void respond(ShareCall& call) const;
@@ -94,6 +96,7 @@ class ShareSessions {
   std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
   std::map<PartitionId, DriverPtr> partitions_;
   std::vector<std::shared_ptr<ShareCall>> calls_;
+  std::uint64_t turns_ = 0;  ///< how often a partition has delivered records
 };
 
 }  // namespace klamm::broker::share

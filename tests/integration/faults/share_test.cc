@@ -53,6 +53,30 @@ void produceLargeBatches(const Embedded& kafka, int partitions, std::size_t jobs
   producer.flush();
 }
 
+/// Has no jobs yet.
+Embedded startQueueWithPartitions(int partitions) {
+  Embedded kafka = Embedded::start(
+      {.config = {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}}});
+  kafka.createTopic("jobs", {.partitions = partitions});
+  resetQueue(kafka);
+  return kafka;
+}
+
+TEST(ShareFaults, EveryPartitionGetsItsTurnWhenEachPollIsCommitted) {
+  const Embedded kafka = startQueueWithPartitions(4);
+  produceLargeBatches(kafka, 4, 100);
+  Worker worker = startWorker(kafka);
+  std::vector<int> turns(4);
+  for (int poll = 0; poll < 40; ++poll) {
+    for (const auto& job : worker.poll(20s)) {
+      worker.acknowledge(job);
+      ++turns.at(static_cast<std::size_t>(job.partition));
+    }
+    (void)worker.commitSync();
+  }
+  EXPECT_THAT(turns, testing::Each(testing::Ge(5)));  // a partition that loads late misses some of its ten
+}
+
 TEST(ShareFaults, AFailedAcknowledgementKeepsTheSessionAndAdvanceEndsItsLock) {
   Embedded kafka = startQueue(3);
   Worker worker = startWorker(kafka);
