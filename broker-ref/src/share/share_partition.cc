@@ -184,7 +184,7 @@ void SharePartition::formBatch(Ranges::iterator range, std::int64_t wantedEnd, s
   range->second.batch = {.first = first, .end = end};
 }
 
-std::int64_t SharePartition::lateFrom() const { return std::max<std::int64_t>(2, (settings_.deliveryLimit + 1) / 2); }
+std::int64_t SharePartition::lateFrom() const { return (settings_.deliveryLimit + 1) / 2; }
 
 bool SharePartition::hasLateRecords(Ranges::const_iterator range, std::int64_t end) const {
   const auto isLate = [this](const auto& other) {
@@ -194,7 +194,7 @@ bool SharePartition::hasLateRecords(Ranges::const_iterator range, std::int64_t e
 }
 
 bool SharePartition::isLastDelivery(const Range& range) const {
-  return settings_.deliveryLimit > 2 && range.deliveries >= settings_.deliveryLimit - 1;
+  return range.deliveries >= settings_.deliveryLimit - 1;
 }
 
 std::int64_t SharePartition::lateDeliverySize(const Range& range) const {
@@ -204,7 +204,7 @@ std::int64_t SharePartition::lateDeliverySize(const Range& range) const {
 }
 
 /// A record that crashes its consumer uses up the deliveries of its neighbours too. So late deliveries halve each time,
-/// and the last one has a single record.
+/// and the last one is the only record of its response.
 void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition) {
   const std::int64_t countBefore = acquisition.count;
   std::int64_t limit = acquisition.request.isRecordLimit ? acquisition.maxRecords : INT64_MAX;
@@ -212,7 +212,7 @@ void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acqu
   for (; range->first < end; ++range) {
     auto& [first, records] = *range;
     if (!isFree(records)) continue;
-    if (isLastDelivery(records)) limit = 1;
+    if (isLastDelivery(records)) limit = acquisition.request.isFirst ? 1 : 0;
     if (records.deliveries >= lateFrom() && !hasSeenLate) {
       // As in Kafka, only the first late record sets a limit, and only one that the fetch has not reached yet.
       hasSeenLate = true;

@@ -43,6 +43,7 @@ struct AcquireRequest {
   std::int64_t maxRecords = 0;
   std::int64_t batchSize = 0;
   bool isRecordLimit = false;  ///< otherwise it takes whole batches, and may exceed maxRecords
+  bool isFirst = true;         ///< the response has no records yet
 };
 
 struct DeadLetters {

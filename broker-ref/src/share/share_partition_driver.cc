@@ -138,7 +138,7 @@ Result<Part> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& b
     const bool isFirst = batches.empty();
     if (isFirst) core_->skip({.first = wanted.first, .end = std::min(header.baseOffset, end)});  // compacted away
     bytes += static_cast<std::int64_t>(header.sizeInBytes());
-    const bool fits = bytes <= budget.maxBytes || (isFirst && budget.isEmpty);
+    const bool fits = bytes <= budget.maxBytes || (isFirst && budget.request.isFirst);
     const bool isWanted = isFirst || batches.back().end < wanted.end;
     if (header.lastOffset() >= end || !fits || !isWanted) return false;
     batches.push_back(logBatchOf(header));
@@ -159,7 +159,8 @@ Status SharePartitionDriver::fetch(FetchBudget& budget, FetchedShare& out) {
     budget.maxBytes -= static_cast<std::int64_t>(out.records->size());
     for (const Acquired& range : out.acquiredRecords) {
       budget.request.maxRecords -= range.lastOffset - range.firstOffset + 1;
-      budget.isEmpty = false;
+      budget.request.isFirst = false;
+      if (range.deliveryCount >= settings_.deliveryLimit) budget.request.maxRecords = 0;  // a last delivery stays alone
     }
   }
   drive();

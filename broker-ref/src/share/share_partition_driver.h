@@ -13,8 +13,7 @@ using FetchedShare = protocol::ShareFetchResponse::PartitionData;
 /// What a ShareFetch response may still take from its next partition.
 struct FetchBudget {
   AcquireRequest request = {};
-  std::int64_t maxBytes = 0;
-  bool isEmpty = true;  ///< the response has no records yet, so its first batch may exceed maxBytes
+  std::int64_t maxBytes = 0;  ///< the response's first batch may exceed it
 
   [[nodiscard]] bool isUsedUp() const noexcept { return request.maxRecords <= 0 || maxBytes <= 0; }
 };

@@ -246,7 +246,8 @@ class ShareFetchSteps {
 
   [[nodiscard]] std::vector<Step> make() {
     const std::map<std::string, std::string> settings = {
-        {"share.delivery.count.limit", std::to_string(theme_ == Theme::ReadCommitted ? 2 : chance_.between(2, 6))},
+        // With a limit of 2, only our broker isolates last deliveries: see docs/deviations.md.
+        {"share.delivery.count.limit", std::to_string(fetchesHaveNoLimits() ? 10 : chance_.between(3, 6))},
         {"share.isolation.level", theme_ == Theme::ReadCommitted ? "read_committed" : "read_uncommitted"},
         {"share.partition.max.record.locks", theme_ == Theme::FewLocks ? "100" : "2000"},
         {"share.record.lock.duration.ms", "60000"},
@@ -261,7 +262,7 @@ class ShareFetchSteps {
   enum class Theme {
     Plain,
     Releases,       ///< records reach the delivery limit
-    TwoPartitions,  ///< fetches have no limits, since the order of the partitions is free
+    TwoPartitions,  ///< fetches have no limits and never shrink, since the order of the partitions is free
     FewLocks,
     ReadUncommitted,
     ReadCommitted,  ///< fetches have no limits and never shrink, since Kafka counts aborted records towards them
@@ -270,10 +271,22 @@ class ShareFetchSteps {
 
   Step next() {
     const std::size_t kind = chance_.weighted({theme_ == Theme::Releases ? 7U : 18U, 4, 2, 38, 38});
-    if (kind < 3) return kind == 0 ? changeLog() : kind == 1 ? describeLag() : disconnect();
+    if (kind < 2) return kind == 0 ? changeLog() : describeLag();
+    if (kind == 2) return admitsRelease() ? disconnect() : describeLag();
     SharePlan plan = fetchPlan();
     if (kind == 4) addAcknowledgements(plan);
+    if ((plan.has(kRelease) || plan.epoch == -1) && !admitsRelease()) return describeLag();
     return {plan.text(), [plan](Peer& peer) { peer.note(runSharePlan(peer, plan)); }};
+  }
+
+  /// Counts a step that releases records. Returns false if it could make a delivery late where none may be.
+  bool admitsRelease() {
+    constexpr int kLateDeliveries = 5;  // half of the limit
+    ++releases_;
+    return !fetchesHaveNoLimits() || releases_ < kLateDeliveries;
+  }
+  [[nodiscard]] bool fetchesHaveNoLimits() const {
+    return theme_ == Theme::TwoPartitions || theme_ == Theme::ReadCommitted;
   }
 
   std::string member() { return chance_.percent(70) ? "a" : "b"; }
@@ -354,6 +367,7 @@ class ShareFetchSteps {
   const Theme theme_ = static_cast<Theme>(chance_.between(0, 6));
   const std::uint64_t recordLimitPercent_ = chance_.oneOf<std::uint64_t>({0, 50, 100});
   std::vector<std::int64_t> batchEnds_ = {1};
+  int releases_ = 0;
 };
 
 }  // namespace

@@ -15,6 +15,10 @@ using Worker = ShareConsumer<std::string, std::string>;
 
 void resetQueue(const Embedded& kafka, const std::string& group = "g") { kafka.createShareGroup(group, {"jobs"}); }
 
+void configureGroup(const Embedded& kafka, const std::vector<AlterConfigOp>& settings, const std::string& group = "g") {
+  Admin(kafka.clientConfig()).incrementalAlterConfigs({{{ConfigResource::Type::Group, group}, settings}}).all.get();
+}
+
 Worker startWorker(const Embedded& kafka, const std::string& group = "g") {
   Config config = kafka.clientConfig().set("group.id", group).set("client.id", "worker").set("max.poll.records", "1");
   Worker worker(config.set("share.acquire.mode", "record_limit").set("share.acknowledgement.mode", "explicit"));
@@ -77,6 +81,28 @@ TEST(ShareFaults, EveryPartitionGetsItsTurnWhenEachPollIsCommitted) {
   EXPECT_THAT(turns, testing::Each(testing::Ge(5)));  // a partition that loads late misses some of its ten
 }
 
+TEST(ShareFaults, ALastDeliveryHasItsOwnResponse) {
+  const Embedded kafka = startQueueWithPartitions(3);
+  produceLargeBatches(kafka, 3, 4);
+  for (const int limit : {2, 5}) {
+    const std::string group = fmt::format("limit-{}", limit);
+    resetQueue(kafka, group);
+    configureGroup(kafka, {{"share.delivery.count.limit", std::to_string(limit)}}, group);
+    Worker worker(kafka.clientConfig().set("group.id", group).set("share.acknowledgement.mode", "explicit"));
+    worker.subscribe({"jobs"});
+    for (int lastDeliveries = 0; lastDeliveries < 3 * 4;) {
+      const auto jobs = worker.poll(20s);
+      ASSERT_FALSE(jobs.empty());
+      for (const auto& job : jobs) {
+        worker.acknowledge(job, AcknowledgeType::Release);
+        if (job.deliveryCount < limit) continue;
+        ASSERT_EQ(jobs.count(), 1U) << group;
+        ++lastDeliveries;
+      }
+    }
+  }
+}
+
 TEST(ShareFaults, AFailedAcknowledgementKeepsTheSessionAndAdvanceEndsItsLock) {
   Embedded kafka = startQueue(3);
   Worker worker = startWorker(kafka);
@@ -137,9 +163,8 @@ TEST(ShareFaults, ADeadLetterThatTheTopicRejectsSparesItsNeighbours) {
   kafka.createTopic("dlq.jobs", {.configs = {{"errors.deadletterqueue.group.enable", "true"},
                                              {"cleanup.policy", "compact"},
                                              {"max.message.bytes", "2000"}}});
-  const std::vector<AlterConfigOp> settings = {{"errors.deadletterqueue.topic.name", "dlq.jobs"},
-                                               {"errors.deadletterqueue.copy.record.enable", "true"}};
-  Admin(kafka.clientConfig()).incrementalAlterConfigs({{{ConfigResource::Type::Group, "g"}, settings}}).all.get();
+  configureGroup(kafka, {{"errors.deadletterqueue.topic.name", "dlq.jobs"},
+                         {"errors.deadletterqueue.copy.record.enable", "true"}});
   Worker worker(kafka.clientConfig().set("group.id", "g").set("share.acknowledgement.mode", "explicit"));
   worker.subscribe({"jobs"});
   for (const auto& job : worker.poll(20s))
