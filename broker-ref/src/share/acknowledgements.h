@@ -3,7 +3,9 @@
 
 #include <algorithm>
 #include <span>
+#include <vector>
 
+#include "base/result.h"
 #include "protocol/78_share_fetch.h"
 
 namespace klamm::broker::share {
@@ -23,6 +25,14 @@ using Acknowledgement = protocol::ShareFetchRequest::AcknowledgementBatch;
 
 /// Returns true if the batches ascend, and each has known codes for its offsets.
 [[nodiscard]] bool isWellFormed(std::span<const Acknowledgement> batches, bool mayRenew);
+
+/// Joins the well-formed entries of a partition that one request names several times. The result is well formed too,
+/// and has each offset once. An outcome replaces a renewal, but two different outcomes fail with InvalidRecordState.
+[[nodiscard]] Result<std::vector<Acknowledgement>> joinEntries(
+    std::span<const std::span<const Acknowledgement>> entries);
+
+/// Returns how often forEachRun() calls its visitor.
+[[nodiscard]] std::size_t countRuns(const Acknowledgement& batch);
 
 /// Calls `visit` with each run of offsets that have the same code, and with that code.
 template <class Visit>

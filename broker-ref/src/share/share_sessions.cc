@@ -16,30 +16,47 @@ constexpr std::size_t kMaxRequestEntries = 200'000;
 /// How long past its own limit a fetch waits for state that is being read.
 constexpr Millis kLoadingGrace{500};
 
-[[nodiscard]] bool isAcceptable(const protocol::ShareFetchRequest& request) {
-  std::size_t partitions = 0;
-  std::size_t acknowledgements = 0;
-  for (const auto& topic : request.topics) {
-    partitions += topic.partitions.size();
-    for (const auto& partition : topic.partitions) acknowledgements += partition.acknowledgementBatches.size();
+/// Fills ShareCall::named. Returns false if the request names too many partitions.
+[[nodiscard]] bool collectPartitions(ShareCall& call) {
+  for (const auto& topic : call.request.topics) {
+    for (const auto& partition : topic.partitions) {
+      Entries& entries = call.named[{topic.topicId, partition.partitionIndex}];
+      if (call.named.size() > kMaxSessionPartitions) return false;
+      if (!partition.acknowledgementBatches.empty()) entries.emplace_back(partition.acknowledgementBatches);
+    }
   }
+  return true;
+}
+
+/// Joining a partition's entries makes an acknowledgement of each run, so those count then.
+[[nodiscard]] std::size_t countAcknowledgements(const Entries& entries) {
+  if (entries.size() == 1) return entries.front().size();
+  std::size_t count = 0;
+  for (const auto& batches : entries) {
+    for (const Acknowledgement& batch : batches) count += std::max<std::size_t>(countRuns(batch), 1);
+  }
+  return count;
+}
+
+[[nodiscard]] bool isAcceptable(const ShareCall& call) {
+  const auto& request = call.request;
+  std::size_t acknowledgements = 0;
+  for (const auto& [id, entries] : call.named) acknowledgements += countAcknowledgements(entries);
   std::size_t forgotten = 0;
   for (const auto& topic : request.forgottenTopicsData) forgotten += topic.partitions.size();
-  if (partitions > kMaxSessionPartitions || acknowledgements + forgotten > kMaxRequestEntries) return false;
+  if (acknowledgements + forgotten > kMaxRequestEntries) return false;
   if (request.shareSessionEpoch == kOpeningEpoch && acknowledgements > 0) return false;
   const bool hasLimits =
       request.maxWaitMs != 0 || request.minBytes != 0 || request.maxBytes != 0 || request.maxRecords != 0;
   return !(request.isRenewAck && hasLimits);
 }
 
-void updatePartitions(const protocol::ShareFetchRequest& request, ShareSession& session) {
-  for (const auto& topic : request.topics) {
-    for (const auto& partition : topic.partitions) {
-      const PartitionId id{topic.topicId, partition.partitionIndex};
-      if (session.partitions.contains(id)) continue;
-      session.partitions.insert(id);
-      session.unconfirmed.insert(id);
-    }
+void updatePartitions(const ShareCall& call, ShareSession& session) {
+  const auto& request = call.request;
+  for (const auto& [id, entries] : call.named) {
+    if (session.partitions.contains(id)) continue;
+    session.partitions.insert(id);
+    session.unconfirmed.insert(id);
   }
   if (request.shareSessionEpoch == kOpeningEpoch) return;
   for (const PartitionId& id : coordinator::flattened(request.forgottenTopicsData)) {
@@ -60,6 +77,13 @@ void setFetchError(FetchedShare& result, const Error& error) {
 void setAcknowledgeError(FetchedShare& result, const Error& error) {
   result.acknowledgeErrorCode = error.code();
   result.acknowledgeErrorMessage = messageOf(error);
+}
+
+/// Applying the entries one by one would let each of them visit all of the member's records.
+Status applyEntries(SharePartitionDriver& driver, const std::string& member, const Entries& entries) {
+  if (entries.size() == 1) return driver.acknowledge(member, entries.front());
+  KLAMM_TRY_ASSIGN(const std::vector<Acknowledgement> joined, joinEntries(entries));
+  return driver.acknowledge(member, joined);
 }
 
 /// Returns true if the partitions have the request's minBytes, or one has an error to report.
@@ -109,7 +133,7 @@ ErrorCode ShareSessions::continueSession(ShareCall& call) {
   const auto& request = call.request;
   const std::int32_t epoch = request.shareSessionEpoch;
   if (epoch == kOpeningEpoch && call.onlyAcknowledges) return ErrorCode::InvalidShareSessionEpoch;
-  if (!isAcceptable(request)) return ErrorCode::InvalidRequest;
+  if (!collectPartitions(call) || !isAcceptable(call)) return ErrorCode::InvalidRequest;
   if (call.connection.expired()) return ErrorCode::ShareSessionNotFound;  // a late request must not use the next one
   if (epoch == kOpeningEpoch) {
     if (const ErrorCode error = openSession(call); error != ErrorCode::None) return error;
@@ -124,7 +148,7 @@ ErrorCode ShareSessions::continueSession(ShareCall& call) {
   session.epoch = epoch == INT32_MAX ? 1 : epoch + 1;
   if (call.onlyAcknowledges) return ErrorCode::None;
   call.session = found->second;
-  updatePartitions(request, session);
+  updatePartitions(call, session);
   return ErrorCode::None;
 }
 
@@ -156,7 +180,11 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
   call->deadline = environment_.loop.now() + Millis(std::max(0, request.maxWaitMs));
   call->error = continueSession(*call);
   if (call->error != ErrorCode::None) return wake();
-  acknowledgeAll(*call);
+  for (const auto& [id, entries] : call->named) {
+    // A ShareAcknowledge reports a partition that it cannot use, even if there is nothing to acknowledge.
+    const bool needsResult = !entries.empty() || (call->onlyAcknowledges && !find(*call, id));
+    if (needsResult) acknowledge(*call, id, entries);
+  }
   if (request.shareSessionEpoch == kClosingEpoch) return endSession(*request.memberId, call.get());
   if (const auto session = call->session.lock(); session && !request.isRenewAck) addSources(*call, *session);
   if (call->unstored == 0) wake();
@@ -182,27 +210,17 @@ ShareSessions::DriverPtr ShareSessions::load(const PartitionId& id) {
   return driver;
 }
 
-void ShareSessions::acknowledgeAll(ShareCall& call) {
-  for (const auto& topic : call.request.topics) {
-    for (const auto& partition : topic.partitions) {
-      const PartitionId id{topic.topicId, partition.partitionIndex};
-      // A ShareAcknowledge reports a partition that it cannot use, even if there is nothing to acknowledge.
-      const bool needsResult = !partition.acknowledgementBatches.empty() || (call.onlyAcknowledges && !find(call, id));
-      if (needsResult) acknowledge(call, id, partition.acknowledgementBatches);
-    }
-  }
-}
-
-void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches) {
+void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const Entries& entries) {
   FetchedShare& result = call.results[id];
   const Result<DriverPtr> found = find(call, id);
   const bool isTopicKnown = environment_.image->topic(id.topic) != nullptr;
-  if (isTopicKnown && !isWellFormed(batches, call.request.isRenewAck))
+  const auto isValid = [&](const auto& batches) { return isWellFormed(batches, call.request.isRenewAck); };
+  if (isTopicKnown && !std::ranges::all_of(entries, isValid))
     return setAcknowledgeError(result, ErrorCode::InvalidRequest);
   if (!found) return setAcknowledgeError(result, found.error());
   const DriverPtr& driver = *found;
   if (driver == nullptr) return setAcknowledgeError(result, ErrorCode::UnknownTopicOrPartition);
-  if (const Status applied = driver->acknowledge(*call.request.memberId, batches); !applied)
+  if (const Status applied = applyEntries(*driver, *call.request.memberId, entries); !applied)
     return setAcknowledgeError(result, applied.error());
   ++call.unstored;
   driver->whenStored([&call, &result](const Error& error) {

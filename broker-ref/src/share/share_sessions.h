@@ -19,6 +19,9 @@ struct ShareSession {
   std::set<PartitionId> unconfirmed = {};  ///< those that are new or had an error; the next response lists them
 };
 
+/// The acknowledgements for one partition: a list for each time that a request names it with any.
+using Entries = std::vector<std::span<const Acknowledgement>>;
+
 /// A ShareFetch while it is handled. A ShareAcknowledge takes the same form. Threading: the loop.
 struct ShareCall {
   /// A partition that the request may acquire records from.
@@ -34,6 +37,7 @@ struct ShareCall {
   coordinator::Respond<protocol::ShareFetchResponse> respond = {};
 
   // The rest belongs to the ShareSessions.
+  std::map<PartitionId, Entries> named = {};  ///< points into `request`
   TimePoint deadline = {};
   ErrorCode error = ErrorCode::None;
   std::weak_ptr<ShareSession> session = {};
@@ -76,8 +80,8 @@ class ShareSessions {
   [[nodiscard]] Result<DriverPtr> find(const ShareCall& call, const PartitionId& id);
   /// Call it only after find() has returned null.
   [[nodiscard]] DriverPtr load(const PartitionId& id);
-  void acknowledgeAll(ShareCall& call);
-  void acknowledge(ShareCall& call, const PartitionId& id, std::span<const Acknowledgement> batches);
+  /// Applies what the request says about one partition.
+  void acknowledge(ShareCall& call, const PartitionId& id, const Entries& entries);
   void addSources(ShareCall& call, const ShareSession& session);
   /// Returns true if it has added records or an error to the call's results.
   [[nodiscard]] bool acquire(ShareCall& call);

@@ -29,6 +29,24 @@ TEST_F(ShareAcknowledge, ASecondAcceptSucceedsOnlyBelowTheStartOffset) {
   EXPECT_EQ(progress().lag, 7);
 }
 
+TEST_F(ShareAcknowledge, APartitionMayBeNamedSeveralTimes) {
+  using Request = protocol::ShareAcknowledgeRequest;
+  const auto send = [this](const std::vector<Request::AcknowledgementBatch>& entries) {
+    auto request = nextIn<Request>(a_);
+    request.isRenewAck = true;
+    for (const auto& batch : entries)
+      request.topics[0].partitions.push_back({.partitionIndex = 0, .acknowledgementBatches = {batch}});
+    return a_.connection.call(request, 2).responses.at(0).partitions.at(0).errorCode;
+  };
+  startWithTen();
+  ASSERT_EQ(acquire(a_), "0-9#1");
+  EXPECT_EQ(send({{6, 7, {Accept}}, {0, 9, {Renew}}, {2, 3, {Accept, Reject}}, {6, 7, {Accept}}}), ErrorCode::None);
+  // Kafka applies only the last entry: see docs/deviations.md.
+  EXPECT_EQ(progress().lag, isKafka() ? 8 : 6);
+  EXPECT_EQ(send({{0, 1, {Accept}}, {1, 1, {Release}}}), isKafka() ? ErrorCode::None : ErrorCode::InvalidRecordState);
+  EXPECT_EQ(send({{0, 0, {Accept}}}), ErrorCode::None);
+}
+
 TEST_F(ShareAcknowledge, ARenewedLockExpiresAfterItsNewDuration) {
   startWithTen();
   ASSERT_EQ(acquire(a_), "0-9#1");
