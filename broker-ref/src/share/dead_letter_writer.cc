@@ -16,34 +16,6 @@ constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
 constexpr char kEnableDeadLetters[] = "errors.deadletterqueue.group.enable";
 constexpr Millis kCreationTimeout{5'000};
 
-/// Reads the original records in ascending order, and decompresses each batch once.
-class OriginalReader {
- public:
-  /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
-  record::RecordView read(log::PartitionLog& log, std::int64_t offset) {
-    if (offset < log.logStartOffset()) return {};
-    if (offset >= batchEnd_) openBatch(log, offset);
-    while (current_.offset < offset) {
-      if (!records_.next(current_)) current_.offset = INT64_MAX;
-    }
-    return current_.offset == offset ? current_ : record::RecordView();
-  }
-
- private:
-  void openBatch(log::PartitionLog& log, std::int64_t offset) {
-    (void)log.forEachBatch(offset, [this](const record::RecordBatchView& batch) {
-      batchEnd_ = batch.header().lastOffset() + 1;
-      records_ = batch.records(kMaxDecompressed).value_or(record::RecordReader());
-      current_.offset = batch.header().isControl() ? INT64_MAX : -1;
-      return Status(fail(ErrorCode::Cancelled));  // one batch is enough
-    });
-  }
-
-  std::int64_t batchEnd_ = 0;
-  record::RecordReader records_;
-  record::RecordView current_{.offset = -1};
-};
-
 ErrorCode errorOfProduce(const Result<protocol::ProduceResponse>& response) {
   if (!response || response->responses.empty() || response->responses[0].partitionResponses.empty())
     return ErrorCode::NetworkException;
@@ -51,6 +23,33 @@ ErrorCode errorOfProduce(const Result<protocol::ProduceResponse>& response) {
 }
 
 }  // namespace
+
+record::RecordView OriginalReader::read(log::PartitionLog& log, std::int64_t offset) {
+  if (offset < log.logStartOffset()) return {};
+  if (offset < offsets_.first || offset >= offsets_.end) openBatch(log, offset);
+  if (offset < lastRead_) rewind();  // a batch of letters is being retried
+  lastRead_ = offset;
+  while (current_.offset < offset) {
+    if (!records_.next(current_)) current_.offset = INT64_MAX;
+  }
+  return current_.offset == offset ? current_ : record::RecordView();
+}
+
+void OriginalReader::openBatch(log::PartitionLog& log, std::int64_t offset) {
+  batch_ = {};
+  offsets_ = {};
+  (void)log.forEachBatch(offset, [&](const record::RecordBatchView& batch) {
+    offsets_ = {.first = std::min(offset, batch.header().baseOffset), .end = batch.header().lastOffset() + 1};
+    if (!batch.header().isControl()) batch_ = batch.records(kMaxDecompressed).value_or(record::RecordReader());
+    return Status(fail(ErrorCode::Cancelled));  // one batch is enough
+  });
+  rewind();
+}
+
+void OriginalReader::rewind() {
+  records_ = batch_;
+  current_ = {.offset = -1};
+}
 
 Result<const image::TopicImage*> DeadLetterWriter::findTopic() {
   const image::ClusterImage& image = *environment_.image;
@@ -84,7 +83,6 @@ void DeadLetterWriter::createTopic() {
 Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBytes) {
   const TimePoint until = environment_.loop.now() + coordinator::kTurn;
   const std::string partition = std::to_string(key_.partition.index);
-  OriginalReader originals;
   record::BatchBuilder builder;
   bool hasKeys = false;
   for (const DeadLetters& letters : letters_) {
@@ -100,7 +98,7 @@ Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBy
                                 {"__dlq.errors.delivery.count", asBytes(deliveries)},
                                 {"__dlq.errors.message", asBytes(cause)}};
       record::RecordView copy;
-      if (settings_.copiesDeadLetters) copy = originals.read(source.log(), offset);
+      if (settings_.copiesDeadLetters) copy = originals_.read(source.log(), offset);
       if (record::BatchHeader::kSize + record::maxRecordSize(copy.key, copy.value, headers) > maxBytes) copy = {};
       const bool fits = builder.hasRoomFor(record::maxRecordSize(copy.key, copy.value, headers), maxBytes);
       // A compacted topic rejects a whole batch for one record without a key.

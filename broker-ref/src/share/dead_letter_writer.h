@@ -1,10 +1,29 @@
 #pragma once
 // Writes a share partition's rejected and exhausted records to the group's dead-letter topic (KIP-1191).
 
+#include "record/batch.h"
 #include "share/environment.h"
 #include "share/share_partition.h"
 
 namespace klamm::broker::share {
+
+/// Reads single records from a log. It keeps the last batch, so that it decompresses each only once.
+/// Threading: the loop.
+class OriginalReader {
+ public:
+  /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
+  [[nodiscard]] record::RecordView read(log::PartitionLog& log, std::int64_t offset);
+
+ private:
+  void openBatch(log::PartitionLog& log, std::int64_t offset);
+  void rewind();
+
+  OffsetRange offsets_;           ///< those that batch_ answers for
+  record::RecordReader batch_;    ///< stays at its first record
+  record::RecordReader records_;  ///< after current_
+  record::RecordView current_;
+  std::int64_t lastRead_ = -1;
+};
 
 /// Writes one batch at a time. It stops retrying after 30 seconds without a success, because the records hold back
 /// their share partition. Destroying it abandons the work. Threading: the loop.
@@ -40,6 +59,7 @@ class DeadLetterWriter {
   const ShareSettings& settings_;
   std::vector<DeadLetters> letters_;  ///< those that remain, ascending
   std::int64_t batchEnd_ = 0;         ///< the offset after the last letter of the current batch
+  OriginalReader originals_;
   std::function<void()> done_;
   TimePoint deadline_ = environment_.loop.now() + kRetryTimeout;
   TimePoint nextCreation_ = {};

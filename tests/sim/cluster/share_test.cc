@@ -6,7 +6,9 @@
 #include "protocol/90_describe_share_group_offsets.h"
 #include "protocol/91_alter_share_group_offsets.h"
 #include "protocol/92_delete_share_group_offsets.h"
+#include "record/batch_builder.h"
 #include "sim/cluster/schedule.h"
+#include "support/fakes/faulty_disk.h"
 
 namespace klamm::cluster_sim {
 namespace {
@@ -215,6 +217,36 @@ TEST_F(CrashWhileArchiving, TheRecordIsArchivedEvenIfItsDeadLetterFails) {
   stop(1);
   expectArchived();
   EXPECT_EQ(letters(), 0U);
+}
+
+TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
+  constexpr int kJobs = 40;
+  configureGroup("errors.deadletterqueue.topic.name", kDeadLetters);
+  configureGroup("errors.deadletterqueue.copy.record.enable", "true");
+  const auto valueOf = [](int job) { return fmt::format("{:10000}", job); };
+  record::BatchBuilder builder;
+  for (int job = 0; job < kJobs; ++job) {
+    // Letters with and without a key go into separate batches.
+    const auto key = job % 4 < 2 ? std::optional(asBytes("key")) : std::nullopt;
+    const std::string value = valueOf(job);
+    ASSERT_TRUE(builder.append(cluster.scheduler.clock().wallMillis(), key, asBytes(value)));
+  }
+  const Buffer batch = builder.close({}).value();
+  cluster.node(3)->context().replicas.append(kOrders, batch, {}, [](const auto&) {});
+  join();
+  Session session(cluster, 3, "first");
+  ASSERT_EQ(fetchUpTo(session, 2 + kJobs).size(), 3U + kJobs);
+
+  const auto& disk = dynamic_cast<const test::FaultyDisk&>(cluster.disk(3));
+  const std::uint64_t before = disk.bytesRead();
+  (void)startAcknowledging(session, 3, Types(kJobs, kReject));
+  awaitHeld(ApiKey::Produce, false);
+  cluster.network.reset(1);
+  cluster.network.heal();
+  const PartitionHistory& letters = invariants.history({kDeadLetters, 0});
+  await("the last letter is written", [&] { return !letters.find(valueOf(kJobs - 1)).empty(); });
+  for (int job = 0; job < kJobs; ++job) EXPECT_EQ(letters.find(valueOf(job)).size(), 1U) << job;
+  EXPECT_LT(disk.bytesRead() - before, 2 * batch.size());
 }
 
 class WriteInFlight : public ShareSchedule {

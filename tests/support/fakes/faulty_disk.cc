@@ -54,6 +54,7 @@ class FaultyDisk::OpenFile final : public File {
       return disk_.failed("cannot read", path_, reason);
     }
     const std::size_t count = node_->file.read(offset, into);
+    disk_.bytesRead_ += count;
     if (!disk_.spoiled_ || disk_.spoiled_->first != node_ || count == 0) return count;
     const std::size_t page = disk_.spoiled_->second;
     if (page < offset / PagedFile::kPage || page > (offset + count - 1) / PagedFile::kPage) return count;

@@ -60,6 +60,7 @@ class FaultyDisk final : public broker::log::Disk {
   [[nodiscard]] int transientFailures() const noexcept { return transient_; }
   [[nodiscard]] int permanentFailures() const noexcept { return permanent_; }
   [[nodiscard]] bool hasLostPages() const { return lostPages_; }
+  [[nodiscard]] std::uint64_t bytesRead() const noexcept { return bytesRead_; }
   /// Returns a file's content, or nullopt if it does not exist. Bypasses faults.
   [[nodiscard]] std::optional<std::string> peek(const std::string& path) const;
   /// Returns the names in a directory. Bypasses faults.
@@ -129,6 +130,7 @@ class FaultyDisk final : public broker::log::Disk {
   std::optional<std::uint64_t> space_;
   bool tooManyFiles_ = false;
   std::optional<int> endAfter_;
+  std::uint64_t bytesRead_ = 0;
   int transient_ = 0;
   int permanent_ = 0;
   bool lostPages_ = false;
