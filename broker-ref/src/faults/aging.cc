@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "controller/effective_config.h"
 #include "coordinator/group_coordinator.h"
 #include "coordinator/shard_of.h"
 #include "coordinator/transaction_coordinator.h"
@@ -73,6 +74,17 @@ Status Aging::checkLeaders(BrokerContext& broker) const {
   return isLoadingShards(broker) ? fail(kNotYet, "a coordinator is still loading") : Status();
 }
 
+bool Aging::waitsForNode(const BrokerContext& broker, const TopicPartition& name) const {
+  const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
+  if (state == nullptr) return false;
+  const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
+  if (!serves(state->leader)) return true;
+  const controller::ConfigView view(broker.config, *broker.image, broker.nodeId);
+  const std::int64_t configured = view.topicNumber("min.insync.replicas", broker.image->topicConfigs(name.topic));
+  const auto minInSync = std::min<std::int64_t>(configured, std::ssize(state->replicas));
+  return std::ssize(state->isr) < minInSync && !std::ranges::all_of(state->replicas, serves);
+}
+
 Status Aging::endTransactions(BrokerContext& broker) const {
   KLAMM_TRY(checkLeaders(broker));
   const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
@@ -83,10 +95,7 @@ Status Aging::endTransactions(BrokerContext& broker) const {
   const auto shards = static_cast<std::int32_t>(broker.transactions.shards().seats().size());
   for (const auto& ending : resetTransactionTimers(broker)) {
     const TopicPartition log{"__transaction_state", coordinator::shardOf(ending.transactionalId, shards)};
-    const auto* own = broker.replicas.find(log);
-    const image::PartitionImage* state = broker.image->partition(log.topic, log.partition);
-    if (own && state && state->isr.size() < own->minInSyncReplicas() && !std::ranges::all_of(state->replicas, serves))
-      continue;  // the coordinator cannot write until a node returns
+    if (waitsForNode(broker, log)) continue;
     if (ending.value->startMillis <= board_.advanceBegan && std::ranges::all_of(ending.value->partitions, takesMarkers))
       return fail(kNotYet, fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }
@@ -101,7 +110,12 @@ void Aging::startChecks(BrokerContext& broker) {
   }
   for (const auto& seat : broker.groups.shards().seats())
     broker.groups.shards().run(*seat.runtime, &coordinator::GroupShard::restartExpiry);
-  for (auto& [id, group] : broker.shares->sessions()) group.refresh();
+  dueOutcomes_.clear();
+  for (auto& [groupId, group] : broker.shares->sessions()) {
+    group.refresh();
+    for (const auto& [id, partition] : group.partitions())
+      dueOutcomes_.push_back({.partition = partition, .lastChange = partition->lastChange()});
+  }
   dirtyEnds_.clear();
   for (TopicPartition name; auto* partition = broker.replicas.after(name);) {
     name = partition->topicPartition();
@@ -121,6 +135,12 @@ Status Aging::finishChecks(BrokerContext& broker) const {
     auto* partition = broker.replicas.find(name);
     if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))
       return fail(kNotYet, fmt::format("partition {} is still being compacted", name.toString()));
+  }
+  for (const DueOutcomes& due : dueOutcomes_) {
+    const auto partition = due.partition.lock();
+    const auto awaited = partition ? partition->awaitedPartition(due.lastChange) : std::nullopt;
+    if (awaited && !waitsForNode(broker, *awaited))
+      return fail(kNotYet, fmt::format("a share group is still writing to {}", awaited->toString()));
   }
   return {};
 }

@@ -2,15 +2,18 @@
 // A node's part of `advance`. See "Passing time" in README.md.
 
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "faults/board.h"
 #include "handlers/broker_context.h"
 #include "protocol/13_leave_group.h"
 #include "replica/partition.h"
+#include "share/share_partition_driver.h"
 
 namespace klamm::broker::faults {
 
@@ -27,7 +30,7 @@ class Aging {
   void catchUp(BrokerContext& broker);
   /// Aborts the transactions that have timed out. Done when the markers of all that are ending have been written.
   [[nodiscard]] Status endTransactions(BrokerContext& broker) const;
-  /// Expires records, producers and offsets, and wakes the cleaner.
+  /// Expires records, producers, offsets and the locks of share groups, and wakes the cleaner.
   void startChecks(BrokerContext& broker);
   /// Done when the work that startChecks() has found is finished.
   [[nodiscard]] Status finishChecks(BrokerContext& broker) const;
@@ -36,9 +39,17 @@ class Aging {
   std::pair<std::optional<std::string>, protocol::LeaveGroupRequest> lastExpiry;
 
  private:
+  /// A share partition's outcomes at the time of the checks. Later ones must not prolong the wait.
+  struct DueOutcomes {
+    std::weak_ptr<const share::SharePartitionDriver> partition = {};
+    std::uint64_t lastChange = 0;
+  };
+
   [[nodiscard]] Presence presenceOf(std::int32_t nodeId) const;
   /// Fails while a partition is about to get a working leader.
   [[nodiscard]] Status checkLeaders(BrokerContext& broker) const;
+  /// Returns true if a write with acks=all cannot succeed until a node returns.
+  [[nodiscard]] bool waitsForNode(const BrokerContext& broker, const TopicPartition& name) const;
 
   const Board& board_;
   std::size_t checkedJumps_ = 0;
@@ -46,6 +57,7 @@ class Aging {
   std::int64_t seenImage_ = -1;
   std::set<TopicPartition> newlyLed_;                 ///< to check again when their high watermarks have risen
   std::map<TopicPartition, std::int64_t> dirtyEnds_;  ///< later records must not prolong the wait for the cleaner
+  std::vector<DueOutcomes> dueOutcomes_;
 };
 
 }  // namespace klamm::broker::faults

@@ -24,6 +24,11 @@ ErrorCode errorOfProduce(const Result<protocol::ProduceResponse>& response) {
 
 }  // namespace
 
+std::int32_t deadLetterPartitionOf(const ShareKey& key, const image::TopicImage* topic) {
+  if (topic == nullptr || topic->partitions.empty()) return -1;
+  return static_cast<std::int32_t>(key.partition.index % std::ssize(topic->partitions));
+}
+
 record::RecordView OriginalReader::read(log::PartitionLog& log, std::int64_t offset) {
   if (offset < log.logStartOffset()) return {};
   if (offset < offsets_.first || offset >= offsets_.end) openBatch(log, offset);
@@ -127,7 +132,7 @@ Status DeadLetterWriter::send() {
   const controller::ConfigView view(environment_.config, *environment_.image, environment_.brokerId);
   const std::int64_t maxBytes = view.topicNumber("max.message.bytes", environment_.image->topicConfigs(topic->name));
   KLAMM_TRY_ASSIGN(const Buffer batch, buildBatch(*source, static_cast<std::size_t>(maxBytes)));
-  const auto index = static_cast<std::int32_t>(key_.partition.index % std::ssize(topic->partitions));
+  const std::int32_t index = deadLetterPartitionOf(key_, topic);
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
   if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
   produce(*topic, index, leader, batch);

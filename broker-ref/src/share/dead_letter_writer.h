@@ -7,6 +7,9 @@
 
 namespace klamm::broker::share {
 
+/// Returns the partition of the dead-letter topic that gets a share partition's letters, or -1 without that topic.
+[[nodiscard]] std::int32_t deadLetterPartitionOf(const ShareKey& key, const image::TopicImage* topic);
+
 /// Reads single records from a log. It keeps the last batch, so that it decompresses each only once.
 /// Threading: the loop.
 class OriginalReader {

@@ -7,15 +7,19 @@ namespace {
 
 constexpr Millis kStateRetryTimeout{10'000};
 
-/// Returns the broker that coordinates a share partition, or -1. `stateTopic` may be null.
-std::int32_t coordinatorOf(const ShareKey& key, const image::TopicImage* stateTopic) {
-  if (stateTopic == nullptr || stateTopic->partitions.empty()) return -1;
-  const auto shards = static_cast<std::int32_t>(stateTopic->partitions.size());
-  const auto shard = static_cast<std::size_t>(coordinator::shardOf(key.toString(), shards));
-  return stateTopic->partitions[shard].leader;
+/// Returns the broker that coordinates a share partition, or -1.
+std::int32_t coordinatorOf(const ShareKey& key, const image::ClusterImage& image) {
+  const image::PartitionImage* state = image.partition(coordinator::ShareShard::kTopic, statePartitionOf(key, image));
+  return state == nullptr ? -1 : state->leader;
 }
 
 }  // namespace
+
+std::int32_t statePartitionOf(const ShareKey& key, const image::ClusterImage& image) {
+  const image::TopicImage* topic = image.topic(coordinator::ShareShard::kTopic);
+  if (topic == nullptr || topic->partitions.empty()) return -1;
+  return coordinator::shardOf(key.toString(), static_cast<std::int32_t>(topic->partitions.size()));
+}
 
 template <class Request>
 void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
@@ -32,14 +36,13 @@ void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
 template <class Request>
 void StateQueue<Request>::flush() {
   const auto image = environment_.image;
-  const image::TopicImage* stateTopic = image->topic(coordinator::ShareShard::kTopic);
-  if (stateTopic == nullptr) environment_.createStateTopic();
+  if (image->topic(coordinator::ShareShard::kTopic) == nullptr) environment_.createStateTopic();
   std::map<std::pair<std::int32_t, std::string_view>, Calls> remote;  // by broker and group
   const TimePoint now = environment_.loop.now();
   while (!queued_.empty() && queued_.begin()->first <= now && environment_.loop.now() < now + coordinator::kTurn) {
     const std::shared_ptr<Call> call = queued_.begin()->second;
     queued_.erase(queued_.begin());
-    const std::int32_t broker = coordinatorOf(call->key, stateTopic);
+    const std::int32_t broker = coordinatorOf(call->key, *image);
     if (broker == environment_.brokerId || broker < 0) {  // without a leader, this broker responds with NotCoordinator
       const auto onOutcome = [this, call = call](const Outcome& outcome) { finish(call, outcome); };
       local_.serve<Request>(call->key, call->data, lifetime_.guard(onOutcome));

@@ -8,6 +8,9 @@
 
 namespace klamm::broker::share {
 
+/// Returns the partition of __share_group_state that has a share partition's state, or -1 if there is no such topic.
+[[nodiscard]] std::int32_t statePartitionOf(const ShareKey& key, const image::ClusterImage& image);
+
 /// Collects one kind of request. Each broker gets one message per group, and this broker's coordinator a direct call.
 /// Threading: the loop.
 template <class Request>

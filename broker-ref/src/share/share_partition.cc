@@ -73,7 +73,7 @@ void SharePartition::forEachIn(OffsetRange offsets, Visit visit) {
 void SharePartition::checkInvariants() const {
   KLAMM_CHECK(isFree(ranges_.rbegin()->second));  // the searches stop at this range
   for (const auto& [first, range] : ranges_) {
-    KLAMM_CHECK(range.change <= lastChange_);
+    KLAMM_CHECK(range.outcome <= range.change && range.change <= lastChange_);
     KLAMM_CHECK(first >= firstFree_ || !isFree(range));
     if (range.state != RecordState::Acquired) continue;
     KLAMM_CHECK(range.change <= lastStored_);  // or the next write would store a lock
@@ -285,8 +285,13 @@ RecordState SharePartition::stateAfter(const Range& range, std::int8_t code) con
 }
 
 void SharePartition::applyOutcome(Range& range, std::int8_t code) {
-  kRecordStates.move(range.state, stateAfter(range, code));
+  changeState(range, stateAfter(range, code));
+  range.outcome = range.change;
   range.wasRejected = code == kReject;
+}
+
+void SharePartition::changeState(Range& range, RecordState state) {
+  kRecordStates.move(range.state, state);
   ++lastChange_;
   range.change = lastChange_;
 }
@@ -323,11 +328,21 @@ std::vector<DeadLetters> SharePartition::deadLetters() const {
 void SharePartition::finishArchiving(const DeadLetters& letters) {
   forEachIn({.first = letters.first, .end = letters.end}, [this](Range& range) {
     KLAMM_CHECK(range.state == RecordState::Archiving);
-    applyOutcome(range, kGap);
+    changeState(range, RecordState::Archived);
   });
 }
 
 // --- storing ---------------------------------------------------------------------------------------------------------
+
+SharePartition::Pending SharePartition::pendingUpTo(std::uint64_t lastOutcome) const {
+  Pending pending = Pending::Nothing;
+  for (const auto& [first, range] : ranges_) {
+    if (range.outcome > lastOutcome) continue;
+    if (range.change > lastStored_) return Pending::Write;
+    if (range.state == RecordState::Archiving) pending = Pending::DeadLetter;
+  }
+  return pending;
+}
 
 SharePartition::Write SharePartition::pendingWrite() const {
   Write write{.stateEpoch = stateEpoch_, .startOffset = nextStart()};

@@ -93,6 +93,10 @@ class SharePartition {
   /// Each change gets the next number.
   [[nodiscard]] std::uint64_t lastChange() const noexcept { return lastChange_; }
   [[nodiscard]] bool isStored() const noexcept { return lastStored_ == lastChange_; }
+  /// What the outcomes up to some change still wait for.
+  enum class Pending : std::uint8_t { Nothing, Write, DeadLetter };
+  /// Later outcomes do not count. But an outcome includes the archiving that follows its dead letter.
+  [[nodiscard]] Pending pendingUpTo(std::uint64_t lastOutcome) const;
   /// Returns all changes that are not known to be stored. The caller adds the partition and the leader epoch.
   [[nodiscard]] Write pendingWrite() const;
   /// Takes the value that lastChange() had for a write that has succeeded.
@@ -105,7 +109,8 @@ class SharePartition {
     /// The records that were first acquired together. They also come again together. Empty until then.
     OffsetRange batch = {};
     bool wasRejected = false;
-    std::uint64_t change = 0;  ///< the last one
+    std::uint64_t change = 0;   ///< the last one
+    std::uint64_t outcome = 0;  ///< the same, except that it stays when the dead letter is written
     std::string member = {};
     Millis lockedUntil = {};
 
@@ -155,8 +160,10 @@ class SharePartition {
   [[nodiscard]] Status check(const std::string& member, const Acknowledgement& batch);
   void apply(OffsetRange offsets, std::int8_t code, Millis now);
   [[nodiscard]] RecordState stateAfter(const Range& range, std::int8_t code) const;
-  /// Makes a change. `code` is any but kRenew.
+  /// `code` is any but kRenew.
   void applyOutcome(Range& range, std::int8_t code);
+  /// Makes a change that must be stored.
+  void changeState(Range& range, RecordState state);
 
   const ShareSettings& settings_;
   std::int32_t stateEpoch_;

@@ -192,6 +192,18 @@ void SharePartitionDriver::whenStored(Stored done) {
   waiting_.push_back({.change = core_->lastChange(), .done = std::move(done)});
 }
 
+std::optional<TopicPartition> SharePartitionDriver::awaitedPartition(std::uint64_t change) const {
+  using Pending = SharePartition::Pending;
+  const Pending pending = core_ ? core_->pendingUpTo(change) : Pending::Nothing;
+  const image::ClusterImage& image = *environment_.image;
+  if (pending == Pending::Write)
+    return TopicPartition{std::string(coordinator::ShareShard::kTopic), statePartitionOf(key_, image)};
+  if (pending == Pending::DeadLetter)
+    return TopicPartition{settings_.deadLetterTopic,
+                          deadLetterPartitionOf(key_, image.topic(settings_.deadLetterTopic))};
+  return std::nullopt;
+}
+
 void SharePartitionDriver::drive() {
   if (failure()) return;
   KLAMM_CHECK(core_ || (mustRead_ && !deadLetters_ && waiting_.empty()));

@@ -39,6 +39,10 @@ class SharePartitionDriver {
   [[nodiscard]] bool isLoading() const noexcept { return mustRead_ || isStarting_; }
   [[nodiscard]] bool isIdle() const noexcept { return !core_ || (core_->isStored() && !deadLetters_); }
 
+  [[nodiscard]] std::uint64_t lastChange() const noexcept { return core_ ? core_->lastChange() : 0; }
+  /// Takes an earlier result of lastChange(). Returns the partition of the state topic or of the dead-letter topic that
+  /// the outcomes up to then still wait for, if any.
+  [[nodiscard]] std::optional<TopicPartition> awaitedPartition(std::uint64_t change) const;
   /// Returns the number of the group's last turn in which this partition delivered records, or 0.
   [[nodiscard]] std::uint64_t lastTurn() const noexcept { return lastTurn_; }
   void setLastTurn(std::uint64_t turn) noexcept { lastTurn_ = turn; }

@@ -50,6 +50,8 @@ struct ShareCall {
 /// Threading: the loop.
 class ShareSessions {
  public:
+  using DriverPtr = std::shared_ptr<SharePartitionDriver>;
+
   /// Posts `unused` when isUnused() becomes true. `total` counts the sessions of all groups.
   ShareSessions(Persister& persister, const std::string& groupId, std::size_t& total, Deferred& unused)
       : persister_(persister), groupId_(groupId), total_(total), unused_(unused) {
@@ -67,10 +69,9 @@ class ShareSessions {
   [[nodiscard]] const std::map<std::string, std::shared_ptr<ShareSession>>& sessions() const noexcept {
     return sessions_;
   }
+  [[nodiscard]] const std::map<PartitionId, DriverPtr>& partitions() const noexcept { return partitions_; }
 
  private:
-  using DriverPtr = std::shared_ptr<SharePartitionDriver>;
-
   [[nodiscard]] ErrorCode openSession(const ShareCall& call);
   /// Opens or finds the request's session, and applies its epoch and its changes of partitions.
   [[nodiscard]] ErrorCode continueSession(ShareCall& call);

@@ -195,6 +195,49 @@ TEST_F(ShareCluster, OnFiveNodesTheProducersBatchesDoNotDecideHowMuchAWorkerLock
   }
 }
 
+/// Node 1 leads the jobs. Node 2 has the share group's state, and node 3 its dead letters.
+class LastDelivery : public ShareCluster {
+ protected:
+  /// Lets a worker hold the last delivery of the only job.
+  void SetUp() override {
+    startCluster(3, false,
+                 {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
+    embedded->createTopic("jobs");
+    embedded->createTopic("dlq.jobs",
+                          {.configs = {{"errors.deadletterqueue.group.enable", "true"}, {"min.insync.replicas", "3"}}});
+    resetQueue(*embedded);
+    configureGroup(*embedded, {{"errors.deadletterqueue.topic.name", "dlq.jobs"}, {"share.delivery.count.limit", "2"}});
+    cluster().moveLeader("jobs", 0, 1);
+    cluster().moveLeader("__share_group_state", 0, 2);
+    cluster().moveLeader("dlq.jobs", 0, 3);
+    embedded->produce("jobs", {"stuck"});
+    worker.emplace(startWorker(*embedded));
+    ASSERT_EQ(take(*worker, AcknowledgeType::Release), "0#1");
+    ASSERT_EQ(worker->poll(20s).count(), 1U);
+  }
+  std::optional<std::int64_t> lag() {
+    Admin admin(embedded->clientConfig());
+    return admin.listShareGroupOffsets({{"g", std::nullopt}}).values.at("g").get().at({"jobs", 0}).lag;
+  }
+
+  std::optional<Worker> worker;
+};
+
+TEST_F(LastDelivery, AdvanceWaitsForTheDeadLetterAndTheArchiving) {
+  cluster().delay(1, 2, 50ms);
+  cluster().delay(1, 3, 50ms);
+  cluster().advance(31s);
+  EXPECT_EQ(lag(), 0);
+  EXPECT_EQ(embedded->records("dlq.jobs").size(), 1U);
+}
+
+TEST_F(LastDelivery, AdvanceDoesNotWaitForADeadLetterThatNeedsAStoppedNode) {
+  cluster().stop(2);
+  cluster().advance(31s, 10s);
+  cluster().start(2);
+  embedded->awaitAcknowledged("g", "jobs");
+}
+
 TEST_F(ShareCluster, NobodyJoinsDuringADeletion) {
   startCluster(3, false,
                {{"share.coordinator.state.topic.num.partitions", "1"}, {"offsets.topic.num.partitions", "1"}});
