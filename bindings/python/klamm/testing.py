@@ -23,7 +23,8 @@ import weakref
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, Self
 
-from . import Admin, Consumer, NewTopic, Producer, ConsumerRecord, TopicPartition, _arguments, errors
+from . import Admin, ConfigResource, ConfigResourceType, Consumer, ConsumerRecord, NewTopic, OffsetSpec, Producer
+from . import TopicPartition, _arguments, errors
 from ._client import setting
 from ._explorer import KLAMM, Session
 from ._faults import TIMEOUT, Faults, Peer, RecordedRequest, RequestFilter
@@ -87,6 +88,32 @@ class _Call:
                 self.check(f"topic {topic} does not exist")
                 time.sleep(_RETRY_MS / 1000)
             return consumer.end_offsets(partitions, timeout=self.left())
+
+    def unacknowledged(self, admin: Admin, reader: Consumer, group: str, part: TopicPartition) -> str | None:
+        """Describes what a share group has left to do in a partition. Returns None if there is nothing."""
+        at = admin.list_share_group_offsets(group, timeout=self.left()).get(part)
+        if at and at.error:
+            raise at.error
+        if at and at.lag == 0:
+            return None
+        # The lag also counts markers and aborted records, until a member fetches past them.
+        start = at.start_offset if at else None
+        if not self.has_records_from(admin, reader, part, start or 0):
+            return None
+        return f"a lag of {at.lag}" if at and at.lag is not None else "no start offset"
+
+    def has_records_from(self, admin: Admin, reader: Consumer, part: TopicPartition, offset: int) -> bool:
+        """Returns False if `reader` finds no record from `offset` on, and no open transaction hides any."""
+        end = admin.list_offsets({part: OffsetSpec.LATEST}, timeout=self.left())[part].offset
+        if reader.end_offsets([part], timeout=self.left())[part] < end:
+            return True
+        reader.assign([part])
+        reader.seek(part, offset)
+        deadline = time.monotonic() + self.left()
+        while reader.position(part, timeout=self.left()) < end:
+            if reader.poll(_RETRY_MS / 1000) or time.monotonic() >= deadline:
+                return True
+        return False
 
 
 class Kit(Faults):
@@ -221,20 +248,22 @@ class Kit(Faults):
                 time.sleep(_RETRY_MS / 1000)
 
     def await_acknowledged(self, group: str, topic: str, *, timeout: float = TIMEOUT) -> None:
-        """Waits until a share group has no lag in a topic: it has accepted, archived or skipped every record.
+        """Waits until a share group has accepted, archived or skipped every record of a topic.
+
+        Transaction markers do not count, nor do aborted records if the group reads only committed ones.
 
         Raises KafkaTimeoutError after `timeout` seconds.
         """
         call = self._call(timeout)
         partitions = [part for part, end in call.end_offsets(topic).items() if end > 0]
+        resource = ConfigResource(ConfigResourceType.GROUP, group)
         with Admin(call.config) as admin:
-            for part in partitions:  # the stored start offset is of no use here: it can miss the last acknowledgements
-                while not (at := admin.list_share_group_offsets(group, timeout=call.left()).get(part)) or at.lag != 0:
-                    if at and at.error:
-                        raise at.error
-                    state = f"a lag of {at.lag}" if at else "no start offset"
-                    call.check(f"share group {group} has {state} in {topic}-{part.partition}")
-                    time.sleep(_RETRY_MS / 1000)
+            isolation = admin.describe_configs([resource], timeout=call.left())[resource].get("share.isolation.level")
+            with call.reader(uncommitted=not isolation or isolation.value != "read_committed") as reader:
+                for part in partitions:
+                    while state := call.unacknowledged(admin, reader, group, part):
+                        call.check(f"share group {group} has {state} in {topic}-{part.partition}")
+                        time.sleep(_RETRY_MS / 1000)
 
     def run_scenario(self, commands: str) -> str:
         if not self.fault_url:

@@ -70,6 +70,29 @@ class KitCall {
   return copy;
 }
 
+[[nodiscard]] bool readsCommitted(Admin& admin, const std::string& shareGroup, const KitCall& call) {
+  const ConfigResource resource{ConfigResource::Type::Group, shareGroup};
+  const auto settings = admin.describeConfigs({resource}, {.timeout = call.left()}).values.at(resource).get();
+  return std::ranges::any_of(settings, [](const ConfigEntry& setting) {
+    return setting.name == "share.isolation.level" && setting.value == "read_committed";
+  });
+}
+
+/// Returns false if `reader` finds no record from `offset` on, and no open transaction hides any.
+[[nodiscard]] bool hasRecordsFrom(Reader& reader, Admin& admin, const TopicPartition& partition, std::int64_t offset,
+                                  const KitCall& call) {
+  const auto listed = admin.listOffsets({{partition, OffsetSpec::latest()}}, {.timeout = call.left()});
+  const std::int64_t end = listed.values.at(partition).get().offset;
+  if (reader.endOffsets({partition}, call.left()).at(partition) < end) return true;
+  reader.assign({partition});
+  reader.seek(partition, offset);
+  const TimePoint deadline = systemClock().now() + call.left();
+  while (reader.position(partition, call.left()) < end) {
+    if (!reader.poll(kRetryInterval).empty() || systemClock().now() >= deadline) return true;
+  }
+  return false;
+}
+
 }  // namespace
 
 void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
@@ -154,17 +177,22 @@ std::int64_t Embedded::awaitCommitted(const std::string& group, const std::strin
 
 void Embedded::awaitAcknowledged(const std::string& group, const std::string& topic, Millis timeout) const {
   const KitCall call(clientConfig(), timeout);
-  auto ends = call.endOffsets(topic);
-  for (Admin admin(call.config());; std::this_thread::sleep_for(kRetryInterval)) {
-    ShareGroupOffsets offsets =
-        admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()}).values.at(group).get();
-    std::erase_if(ends, [&](const auto& end) { return end.second == 0 || offsets[end.first].lag == 0; });
-    if (ends.empty()) return;
-    const SharePartitionOffsetInfo& at = offsets[ends.begin()->first];
-    throwIfError(at.error);
-    call.check(fmt::format("share group {} has {} in {}", group,
-                           at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset",
-                           ends.begin()->first.toString()));
+  const auto ends = call.endOffsets(topic);
+  Admin admin(call.config());
+  Reader reader = call.reader(/*uncommitted=*/!readsCommitted(admin, group, call));
+  for (const auto& [partition, end] : ends) {
+    if (end == 0) continue;
+    for (;; std::this_thread::sleep_for(kRetryInterval)) {
+      const auto listed = admin.listShareGroupOffsets({{group, std::nullopt}}, {.timeout = call.left()});
+      ShareGroupOffsets offsets = listed.values.at(group).get();
+      const SharePartitionOffsetInfo& at = offsets[partition];
+      if (at.lag == 0) break;
+      throwIfError(at.error);
+      // The lag also counts markers and aborted records, until a member fetches past them.
+      if (!hasRecordsFrom(reader, admin, partition, at.startOffset.value_or(0), call)) break;
+      call.check(fmt::format("share group {} has {} in {}", group,
+                             at.lag ? fmt::format("a lag of {}", *at.lag) : "no start offset", partition.toString()));
+    }
   }
 }
 

@@ -134,6 +134,30 @@ TEST(ShareFaults, TheKitWaitsUntilEveryRecordIsAcknowledged) {
   kafka.awaitAcknowledged("g", "jobs");
 }
 
+TEST(ShareFaults, TheKitWaitsOnlyForRecordsThatTheGroupWouldGet) {
+  const Embedded kafka = startQueueWithPartitions(1);
+  Producer<std::string, std::string> producer(kafka.clientConfig().set("transactional.id", "source"));
+  producer.initTransactions();
+  producer.beginTransaction();
+  producer.send({.topic = "jobs", .value = "committed"}).get();
+  producer.commitTransaction();
+  (void)kafka.values("jobs");  // waits for the marker
+  Worker worker = startWorker(kafka);
+  EXPECT_EQ(take(worker), "0#1");
+  EXPECT_THROW(kafka.awaitAcknowledged("g", "jobs", 0s), TimeoutException);
+  EXPECT_EQ(commit(worker), ErrorCode::None);
+  kafka.awaitAcknowledged("g", "jobs", 0s);
+
+  configureGroup(kafka, {{"share.isolation.level", "read_committed"}});
+  producer.beginTransaction();
+  producer.send({.topic = "jobs", .value = "aborted"}).get();
+  EXPECT_THROW(kafka.awaitAcknowledged("g", "jobs", 0s), TimeoutException) << "it may still commit";
+  producer.abortTransaction();
+  kafka.awaitAcknowledged("g", "jobs", 10s);
+  configureGroup(kafka, {{"share.isolation.level", "read_uncommitted"}});
+  EXPECT_THROW(kafka.awaitAcknowledged("g", "jobs", 0s), TimeoutException);
+}
+
 TEST(ShareFaults, AResetReachesALeaderThatAnExpiredMemberStillUses) {
   Embedded kafka = startQueue(1);
   Worker stalled = startWorker(kafka);

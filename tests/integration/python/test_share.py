@@ -331,6 +331,33 @@ async def test_admin_calls_and_the_kit(kafka, jobs, runtime):
         assert raised.value.name == "GROUP_ID_NOT_FOUND"
 
 
+def test_the_kit_waits_only_for_records_that_the_group_would_get(kafka, jobs):
+    def set_isolation(level):
+        with klamm.Admin(kafka.client_config()) as admin:
+            group = klamm.ConfigResource(klamm.ConfigResourceType.GROUP, jobs.name)
+            admin.incremental_alter_configs({group: [klamm.AlterConfigOp("share.isolation.level", level)]})
+
+    def is_acknowledged(timeout=0):
+        with contextlib.suppress(errors.KafkaTimeoutError):
+            kafka.await_acknowledged(jobs.name, jobs.name, timeout=timeout)
+            return True
+        return False
+
+    set_isolation("read_committed")
+    with jobs.worker() as consumer:
+        assert len(consumer.poll(60)) == 10 and not any(consumer.commit().values())
+    with klamm.Producer(kafka.client_config() | {"transactional.id": jobs.name}) as producer:
+        producer.init_transactions()
+        producer.begin_transaction()
+        producer.send(jobs.name, "aborted")
+        producer.flush()
+        assert not is_acknowledged(), "the transaction may still commit"
+        producer.abort_transaction()
+    assert is_acknowledged(timeout=10) and jobs.lag() == 2  # with the marker
+    set_isolation("read_uncommitted")
+    assert not is_acknowledged()
+
+
 def test_listed_offsets_carry_a_partitions_error():
     with Cluster(users={"admin": "a", "bob": "b"}, acls=True) as kafka:
         with klamm.Admin(kafka.client_config()) as admin, klamm.Admin(kafka.client_config("bob")) as bob:
