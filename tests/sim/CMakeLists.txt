@@ -108,7 +108,7 @@ klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
 klamm_harness(klamm_sim_cluster LIBRARY OPTIMIZED SOURCES cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
               cluster/ownership.cc cluster/table.cc cluster/transaction_ledger.cc cluster/transactions.cc cluster/workload.cc core/memory.cc
-              cluster/share_group.cc cluster/share_ledger.cc
+              cluster/job_queue.cc cluster/share_group.cc cluster/share_ledger.cc
               LINK klamm_sim_nodes klamm_producer klamm_consumer)
 
 # klamm_broker_simulation(NAME SEEDS FEW): adds the programs and tests of the quorum or cluster simulation.
@@ -129,3 +129,5 @@ klamm_broker_simulation(quorum 2000 30)
 klamm_broker_simulation(cluster 260 4)
 klamm_test(sim.cluster_share_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 1 --seed 3000000000)
 klamm_test(sim.cluster_share TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 3000000000)
+klamm_test(sim.cluster_share_queue_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 2 --jobs 1 --seed 4000000000)
+klamm_test(sim.cluster_share_queue TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 4000000000)

@@ -2,6 +2,7 @@
 
 #include "sim/cluster/applications.h"
 #include "sim/cluster/faults.h"
+#include "sim/cluster/job_queue.h"
 #include "sim/cluster/requests.h"
 #include "sim/cluster/share_group.h"
 #include "sim/cluster/table.h"
@@ -20,6 +21,7 @@ constexpr auto kLongerCopy = 60s;
 constexpr std::uint64_t kOnlyTransactionsFrom = 1'000'000'000;
 constexpr std::uint64_t kOnlyCleaningFrom = 2'000'000'000;
 constexpr std::uint64_t kOnlySharingFrom = 3'000'000'000;
+constexpr std::uint64_t kOnlyJobQueuesFrom = 4'000'000'000;
 /// The recorded seeds of the mutants are below this one.
 constexpr std::uint64_t kSomeSharingFrom = 1000;
 
@@ -27,9 +29,14 @@ constexpr std::uint64_t kSomeSharingFrom = 1000;
   return seed >= kOnlySharingFrom || (seed % 10 == 9 && seed >= kSomeSharingFrom && seed < kOnlyTransactionsFrom);
 }
 
+/// These runs of a share group have no faults.
+[[nodiscard]] bool isJobQueue(std::uint64_t seed) {
+  return seed >= kOnlyJobQueuesFrom || (hasShareGroup(seed) && seed % 50 == 49);
+}
+
 /// In these runs the cleaner is always busy, also with the internal topics, and some records expire.
 [[nodiscard]] bool cleans(std::uint64_t seed) {
-  if (hasShareGroup(seed)) return seed % 7 == 0;
+  if (hasShareGroup(seed)) return seed % 7 == 0 && !isJobQueue(seed);
   return seed >= kOnlyCleaningFrom || (seed % 7 == 0 && seed < kOnlyTransactionsFrom);
 }
 
@@ -69,7 +76,10 @@ constexpr std::uint64_t kSomeSharingFrom = 1000;
 class Run {
  public:
   Run(std::uint64_t seed, sim::Trace::Listener listener) : cluster_(optionsFor(seed, std::move(listener))) {
-    if (hasShareGroup(seed)) {
+    if (isJobQueue(seed)) {
+      hasFaults_ = false;
+      workload_ = std::make_unique<JobQueue>(cluster_, invariants_, machine_);
+    } else if (hasShareGroup(seed)) {
       copyTime_ = kLongerCopy;
       workload_ = std::make_unique<ShareGroup>(cluster_, invariants_, machine_);
       faults_.includeShareGroups();
@@ -88,8 +98,14 @@ class Run {
   }
 
   sim::Report run() {
-    if (start()) injectFaults();
-    if (trace_.isGood()) recover();
+    if (!start()) return std::move(trace_.report);
+    if (hasFaults_) {
+      injectFaults();
+      if (trace_.isGood()) recover();
+    } else {
+      workload_->start();
+      if (!cluster_.await([this] { return !machine_.hasThreads(); })) trace_.reportViolation("the jobs do not end");
+    }
     return std::move(trace_.report);
   }
   /// A failed run may leave clients in the middle of a call, still referring to this object.
@@ -146,6 +162,7 @@ class Run {
   std::unique_ptr<Workload> workload_;
   std::optional<Table> table_;
   Duration copyTime_ = {};
+  bool hasFaults_ = true;
   /// As in Apache Kafka, cancelling a reassignment may leave one complete copy. So such runs lose no disk contents.
   bool cancelsReassignments_ = cluster_.onceIn(4);
   Requests requests_{cluster_, invariants_, cancelsReassignments_};

@@ -53,7 +53,7 @@ class ShareGroup::Member {
   [[nodiscard]] Config config() {
     Config config = owner_.configOf(name_);
     config.set("group.id", kShareGroup).set("share.acknowledgement.mode", isExplicit_ ? "explicit" : "implicit");
-    config.set("share.acquire.mode", cluster_.onceIn(2) ? "record_limit" : "batch_optimized");
+    if (!cluster_.onceIn(3)) config.set("share.acquire.mode", cluster_.onceIn(2) ? "record_limit" : "batch_optimized");
     return config.set("max.poll.records", cluster_.onceIn(2) ? "4" : "500").set("fetch.max.wait.ms", "100");
   }
 
@@ -129,25 +129,16 @@ broker::config::BrokerConfig::Entries ShareGroup::brokerConfig(Random& random) {
 }
 
 void ShareGroup::start() {
-  constexpr std::int8_t kGroupResource = 32;
   const int deliveryLimit = 2 + cluster_.below(4);
   const std::string deadLetters = cluster_.onceIn(3) ? "" : kDeadLetterTopic;
   cluster_.trace.logEvent("the delivery limit is {}, and the dead-letter topic '{}'", deliveryLimit, deadLetters);
   broker::BrokerContext& node = cluster_.node(1)->context();
   Requests::createTopic(node, kDeadLetterTopic, 1, {{"errors.deadletterqueue.group.enable", "true"}});
-  protocol::IncrementalAlterConfigsRequest request;
-  request.resources.push_back({kGroupResource,
-                               kShareGroup,
-                               {{"share.auto.offset.reset", 0, "earliest"},
-                                {"share.delivery.count.limit", 0, std::to_string(deliveryLimit)},
-                                {"errors.deadletterqueue.topic.name", 0, deadLetters},
-                                {"errors.deadletterqueue.copy.record.enable", 0, "true"}}});
-  node.controller.incrementalAlterConfigs(std::move(request), [&node](const auto& response) {
-    if (response.responses.at(0).errorCode == ErrorCode::None)
-      node.topicCreator.create({kOffsets.topic, kShareState.topic}, {});
-  });
-  if (!cluster_.await([&] { return node.image->topic(kShareState.topic) != nullptr && invariants_.isSettled(); }))
-    return cluster_.trace.reportViolation("the cluster is not ready for share groups");
+  const GroupSettings settings = {{"share.auto.offset.reset", "earliest"},
+                                  {"share.delivery.count.limit", std::to_string(deliveryLimit)},
+                                  {"errors.deadletterqueue.topic.name", deadLetters},
+                                  {"errors.deadletterqueue.copy.record.enable", "true"}};
+  if (!prepareShareGroup(kShareGroup, settings)) return;
   ledger_.emplace(cluster_, invariants_, deliveryLimit);
   startThread([this] { produce(); });
   for (int member = 2 + cluster_.below(2); member > 0; --member) {

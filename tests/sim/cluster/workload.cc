@@ -1,5 +1,7 @@
 #include "sim/cluster/workload.h"
 
+#include "sim/cluster/requests.h"
+
 namespace klamm::cluster_sim {
 
 void Workload::startThread(std::function<void()> run) {
@@ -21,6 +23,22 @@ Config Workload::configOf(const std::string& name) {
   config.setLogger(std::move(sink));
   config.set("bootstrap.servers", "host:12,host:22,host:32").set("client.id", name);
   return config.set("request.timeout.ms", cluster_.onceIn(2) ? "1000" : "4000");
+}
+
+bool Workload::prepareShareGroup(const std::string& group, const GroupSettings& settings) {
+  constexpr std::int8_t kGroupResource = 32;
+  protocol::IncrementalAlterConfigsRequest request;
+  request.resources.push_back({.resourceType = kGroupResource, .resourceName = group});
+  for (const auto& [name, value] : settings) request.resources.back().configs.push_back({.name = name, .value = value});
+  broker::BrokerContext& node = cluster_.node(1)->context();
+  node.controller.incrementalAlterConfigs(std::move(request), [&node](const auto& response) {
+    if (response.responses.at(0).errorCode == ErrorCode::None)
+      node.topicCreator.create({kOffsets.topic, kShareState.topic}, {});
+  });
+  const bool isReady =
+      cluster_.await([&] { return node.image->topic(kShareState.topic) != nullptr && invariants_.isSettled(); });
+  if (!isReady) cluster_.trace.reportViolation("the cluster is not ready for share groups");
+  return isReady;
 }
 
 bool Workload::mayReachReplacedCoordinator() {

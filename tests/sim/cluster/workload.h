@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 
 #include "sim/cluster/client_machine.h"
@@ -27,8 +28,13 @@ class Workload {
   void finish() noexcept { isFinishing_ = true; }
 
  protected:
+  using GroupSettings = std::map<std::string, std::string>;
+
   void startThread(std::function<void()> run);
   [[nodiscard]] Config configOf(const std::string& name);
+  /// Configures a group, creates the internal topics, and waits for the cluster. Call it outside of events. Returns
+  /// false after it has reported a violation.
+  [[nodiscard]] bool prepareShareGroup(const std::string& group, const GroupSettings& settings);
   /// As in Apache Kafka, a coordinator serves OffsetFetch from memory until it learns that it was replaced.
   [[nodiscard]] bool mayReachReplacedCoordinator();
 
