@@ -41,7 +41,7 @@ KLAMM_API int32_t klamm_share_consumer_subscription(klamm_share_consumer_t* cons
                                                     klamm_error_t** error);
 
 /* Sends the acknowledgements of the last poll, and gets new records. Blocks until there are some or `timeout_ms`
- * expires. The result may exceed max.poll.records to finish a batch, unless share.acquire.mode is record_limit.
+ * expires. With share.acquire.mode=batch_optimized or Kafka 4.1, it may exceed max.poll.records to finish a batch.
  *
  * Gives KLAMM_ILLEGAL_STATE in explicit mode if a record of the last poll is not acknowledged, and
  * KLAMM_UNSUPPORTED_VERSION if the cluster has no share groups. */
