@@ -147,7 +147,8 @@ std::vector<std::string> controllerListenerNamesOf(const BrokerConfig& config) {
 
 Result<std::vector<Listener>> allListenersOf(const BrokerConfig& config) {
   KLAMM_TRY_ASSIGN(auto listeners, parseListeners(config, "listeners"));
-  if (listeners.empty()) listeners.push_back({"PLAINTEXT", {"localhost", 9092}});
+  if (listeners.empty())
+    listeners.push_back({.name = "PLAINTEXT", .bound = {"localhost", 9092}, .advertised = Address{"", 9092}});
   KLAMM_TRY_ASSIGN(const auto advertised, parseListeners(config, "advertised.listeners"));
   for (const Listener& entry : advertised) {
     if (entry.bound.host == "0.0.0.0")

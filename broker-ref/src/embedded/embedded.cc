@@ -231,10 +231,14 @@ std::string Embedded::State::voters() const {
 config::BrokerConfig::Entries Embedded::State::settingsOf(const Node& node) const {
   const std::string client = fmt::format("{}://localhost:{}", security.protocol(), node.port);
   config::BrokerConfig::Entries entries{{"listeners", client}, {"log.dirs", node.directory}};
+  std::string advertised = fmt::format("{}://:{}", security.protocol(), node.port);
   if (isCluster()) {
     entries = config::localClusterSettings(node.id, static_cast<int>(nodes.size()), node.directory);
     entries.emplace_back("listeners", fmt::format("{},CONTROLLER://localhost:{}", client, node.controllerPort));
+    advertised += fmt::format(",CONTROLLER://:{}", node.controllerPort);
   }
+  // Without hosts, the node advertises its IP address, which agrees with bootstrapServers() and needs no lookup.
+  if (!options.config.contains("listeners")) entries.emplace_back("advertised.listeners", advertised);
   for (const auto& setting : security.nodeSettings()) entries.emplace_back(setting);
   for (const auto& [key, value] : options.config)
     entries.emplace_back(key, key == "listeners" ? withPort(value, node.port) : value);

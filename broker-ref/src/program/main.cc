@@ -122,6 +122,7 @@ void writeToStderr(klamm::LogLevel, std::string_view line) {
     if (std::erase_if(entries, [key](const auto& entry) { return entry.first == key; }) > 0) dropped.push_back(key);
   if (!dropped.empty()) warnings.push_back(fmt::format("--port replaces these settings: {}", fmt::join(dropped, ", ")));
   entries.emplace_back("listeners", fmt::format("PLAINTEXT://localhost:{}", port));
+  entries.emplace_back("advertised.listeners", fmt::format("PLAINTEXT://:{}", port));  // the address, not the name
   if (before.isSet("listener.security.protocol.map"))  // an entry of the user comes later and wins
     entries.emplace_back("listener.security.protocol.map",
                          fmt::format("PLAINTEXT:PLAINTEXT,{}", before.text("listener.security.protocol.map")));

@@ -17,6 +17,14 @@ namespace {
   return {host};
 }
 
+/// As in Kafka, a listener advertises its own host by default. Certificates and Kerberos principals name that host, not
+/// the addresses that it binds.
+[[nodiscard]] net::Endpoint advertisedBy(const config::Listener& listener) {
+  if (listener.advertised) return {listener.advertised->host, listener.advertised->port};
+  const bool isWildcard = listener.bound.host == "0.0.0.0" || listener.bound.host == "::";
+  return {isWildcard ? "" : listener.bound.host, listener.bound.port};
+}
+
 [[nodiscard]] SecurityProtocol protocolNamed(std::string_view name) {
   if (name.starts_with("SASL")) return name == "SASL_SSL" ? SecurityProtocol::SaslSsl : SecurityProtocol::SaslPlaintext;
   return name == "SSL" ? SecurityProtocol::Ssl : SecurityProtocol::Plaintext;
@@ -50,7 +58,7 @@ namespace {
   std::vector<ListenerConfig> prepared;
   for (const config::Listener& listener : listeners) {
     ListenerConfig one{.name = listener.name, .hosts = hostsToBind(listener.bound.host), .port = listener.bound.port};
-    if (listener.advertised) one.advertised = net::Endpoint{listener.advertised->host, listener.advertised->port};
+    one.advertised = advertisedBy(listener);
     KLAMM_TRY_ASSIGN(one.protocol, config::protocolOf(config, listener.name).map(protocolNamed));
     if (one.protocol == SecurityProtocol::Ssl || one.protocol == SecurityProtocol::SaslSsl) {
       KLAMM_TRY_ASSIGN(one.tls, tlsOf(config, listener.name, net::TlsRole::Server));

@@ -3,7 +3,6 @@
 
 #include <cstdint>
 #include <memory>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,7 +24,7 @@ struct ListenerConfig {
   SecurityProtocol protocol = SecurityProtocol::Plaintext;
   std::vector<std::string> hosts = {};  ///< addresses to bind, all with the same port
   std::uint16_t port = 0;
-  std::optional<net::Endpoint> advertised = {};     ///< without a host: the one that the client connected to
+  net::Endpoint advertised = {};                    ///< the broker fills in an empty host and port 0
   std::shared_ptr<const net::TlsContext> tls = {};  ///< for SSL: certificate, key and client authentication
   std::vector<authentication::EnabledMechanism> mechanisms = {};  ///< for SASL; see enableMechanisms()
   authentication::PrincipalBuilder principals = {};               ///< for SSL: names the user of a certificate

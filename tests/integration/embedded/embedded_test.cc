@@ -79,6 +79,17 @@ TEST_F(EmbeddedTest, PicksAFreePortAndRemovesItsTemporaryDirectory) {
   EXPECT_FALSE(std::filesystem::exists(directory));
 }
 
+TEST_F(EmbeddedTest, AdvertisesLocalhostOnlyIfAListenerNamesIt) {
+  const auto host = [](EmbeddedOptions options) {
+    const Embedded broker = Embedded::start(std::move(options));
+    return admin(broker).describeCluster().get().nodes.at(0).host;
+  };
+  EXPECT_EQ(host({.config = {{"listeners", "PLAINTEXT://localhost:0"}}}), "localhost");
+  EXPECT_EQ(host({.config = {{"listeners", "PLAINTEXT://0.0.0.0:0"}}}), "127.0.0.1");
+  EXPECT_EQ(host({.nodes = 1}), "127.0.0.1");
+  EXPECT_EQ(host({.nodes = 2}), "127.0.0.1");
+}
+
 /// Number of fdatasync() calls in this process.
 std::atomic<int> syncs = 0;
 

@@ -59,6 +59,14 @@ class MemberStart : public testing::Test {
   std::string voters_;
 };
 
+TEST_F(MemberStart, BrokersAndControllersAdvertiseTheHostOfTheirListener) {
+  const auto broker = startBroker(directory_ + "/a");
+  Admin brokers(Config{{"bootstrap.servers", bootstrap(*broker)}});
+  EXPECT_EQ(brokers.describeCluster().get().nodes.at(0).host, "localhost");
+  Admin controllers(Config{{"bootstrap.controllers", controller_->controllerAddress().toString()}});
+  EXPECT_EQ(controllers.describeCluster().get().nodes.at(0).host, "localhost");
+}
+
 TEST_F(MemberStart, ADirectoryThatWasMissingForOneStartKeepsItsRecords) {
   const std::string a = directory_ + "/a", both = a + "," + directory_ + "/b";
   constexpr int kPartitions = 4;

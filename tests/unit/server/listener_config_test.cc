@@ -25,7 +25,7 @@ TEST(ListenerConfig, ListensOnLoopbackByDefault) {
   ASSERT_EQ(result->size(), 1U);
   EXPECT_EQ((*result)[0].hosts, (std::vector<std::string>{"127.0.0.1", "::1"}));
   EXPECT_EQ((*result)[0].port, 9092);
-  EXPECT_FALSE((*result)[0].advertised);
+  EXPECT_EQ((*result)[0].advertised.host, "");
 }
 
 TEST(ListenerConfig, AcceptsTheConfigOfACombinedNode) {
@@ -49,7 +49,7 @@ TEST(ListenerConfig, AcceptsSeveralListenersWithAProtocolMap) {
   EXPECT_EQ((*result)[0].advertised, (net::Endpoint{"", 19092}));
   EXPECT_EQ((*result)[1].name, "OUTSIDE");
   EXPECT_EQ((*result)[1].hosts, std::vector<std::string>{"::1"});
-  EXPECT_EQ((*result)[1].advertised->host, "broker.example.org");
+  EXPECT_EQ((*result)[1].advertised.host, "broker.example.org");
 }
 
 TEST(ListenerConfig, RejectsMalformedInputWithASpecificError) {

@@ -43,7 +43,7 @@ class ServerTest : public testing::Test {
   ServerTest() {
     parked.clear();
     served = 0;
-    options_.listeners.push_back({"PLAINTEXT", SecurityProtocol::Plaintext, {"127.0.0.1"}, 0, std::nullopt});
+    options_.listeners.push_back({"PLAINTEXT", SecurityProtocol::Plaintext, {"127.0.0.1"}});
   }
   ~ServerTest() override { parked.clear(); }
   Server& server() {
@@ -346,7 +346,7 @@ TEST_F(ServerTest, LimitsConnectionsInTotalAndPerAddress) {
 }
 
 TEST_F(ServerTest, MaxConnectionsDoesNotApplyToASeparatePeerListener) {
-  options_.listeners.push_back({"INSIDE", SecurityProtocol::Plaintext, {"127.0.0.1"}, 0, std::nullopt});
+  options_.listeners.push_back({"INSIDE", SecurityProtocol::Plaintext, {"127.0.0.1"}});
   options_.peerListener = "INSIDE";
   options_.counts = {0, 1};
   EXPECT_TRUE(isServed("anyone"));
