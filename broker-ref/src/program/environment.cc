@@ -89,6 +89,9 @@ void deriveListeners(Variables& variables) {
     else
       variables["KAFKA_OPTS"] = option;
   }
+  // Java also takes a URL, and a leading "=" that makes it ignore its other JAAS files.
+  for (const std::string_view prefix : {"=", "file:"})
+    if (lowerCase(path).starts_with(prefix)) path.erase(0, prefix.size());
   return path;
 }
 

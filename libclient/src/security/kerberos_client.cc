@@ -282,7 +282,7 @@ class TicketSource final : public CredentialSource {
   const auto refuse = [](const char* why) { return fail(ErrorCode::InvalidClientConfig, why); };
   const auto placeIf = [&](std::string_view flag, std::string_view place) -> std::optional<std::string> {
     if (lowerCase(jaas.option(flag).value_or("")) != "true") return std::nullopt;
-    return jaas.option(place).value_or("");
+    return placeNamed(jaas.option(place).value_or(""));
   };
   const std::string service(trimmed(lookUp("sasl.kerberos.service.name").value_or("")));
   LoginOptions options{jaas.option("serviceName").value_or(service), jaas.option("principal").value_or(""),

@@ -3,6 +3,7 @@
 #include <cerrno>
 
 #include "base/shared_library.h"
+#include "base/text.h"
 #include "security/kerberos.h"
 #include "security/kerberos_tokens.h"
 
@@ -76,6 +77,12 @@ Result<Gss<gss_name_t>> importName(std::string_view name, NameType type) {
   const OM_uint32 major = library().gss_import_name(&minor, &text, &oid, imported.out());
   if (major != GSS_S_COMPLETE) return gssFailure(major, minor);
   return imported;
+}
+
+std::string placeNamed(std::string_view javaName) {
+  for (const std::string_view prefix : {"file:", "any:file:", "srvtab:"})
+    if (lowerCase(javaName).starts_with(prefix)) return "FILE:" + std::string(javaName.substr(prefix.size()));
+  return std::string(javaName);
 }
 
 Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place) {

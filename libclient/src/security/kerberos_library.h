@@ -74,6 +74,9 @@ class Gss {
 
 enum class NameType { Principal, ServiceAtHost };
 [[nodiscard]] Result<Gss<gss_name_t>> importName(std::string_view name, NameType type);
+/// Returns the library's name for the `keyTab` or `ticketCache` of a JAAS entry. Java takes "file:" in any case, and
+/// two older prefixes, as the start of a path. The library would look for a type of that name.
+[[nodiscard]] std::string placeNamed(std::string_view javaName);
 /// Opens a ticket cache for GSS_C_INITIATE, or a keytab for GSS_C_ACCEPT. An empty `place` means the default one.
 [[nodiscard]] Result<Gss<gss_cred_id_t>> acquire(gss_cred_usage_t usage, gss_name_t name, const std::string& place);
 

@@ -103,7 +103,7 @@ Result<std::unique_ptr<ServerMechanism>> kerberosServer(const JaasConfig& jaas, 
   }
   KLAMM_TRY(kerberos::load());
   KLAMM_TRY_ASSIGN(const auto context, kerberos::Context::make());
-  auto keys = kerberos::keysOf(principal, jaas.option("keyTab").value_or(""));
+  auto keys = kerberos::keysOf(principal, kerberos::placeNamed(jaas.option("keyTab").value_or("")));
   if (!keys) {
     return fail(ErrorCode::InvalidConfig,
                 fmt::format("cannot read the Kerberos keys of {}: {}", principal, keys.error().context()));

@@ -40,8 +40,8 @@ class KerberosTest(SystemTest):
         cls.kdc.start()
 
     @classmethod
-    def keytab(cls, principal, keys_of=None):
-        options = {"keyTab": cls.kdc.keytab(keys_of or principal), "principal": f"{principal}@{REALM}"}
+    def keytab(cls, principal, keys_of=None, prefix=""):
+        options = {"keyTab": prefix + cls.kdc.keytab(keys_of or principal), "principal": f"{principal}@{REALM}"}
         return cls.login(useKeyTab="true", storeKey="true", **options)
 
     @staticmethod
@@ -77,6 +77,17 @@ class KerberosLogins(logins.Topics):
         logins.verifiable(self.at, self.topic("cache"), self.login(useTicketCache="true", ticketCache=cache), 1)
         self.assert_stored("keytab", 25)
         self.assert_stored("cache", 1)
+
+    def test_a_keytab_or_ticket_cache_may_have_the_prefixes_that_java_accepts(self):
+        cache = self.kdc.folder / "prefixed-tickets"
+        self.kdc.kinit("alice", "-c", cache)
+        cluster = self.enterContext(self.make_cluster())
+        listener = {"gssapi.sasl.jaas.config": self.keytab(SERVICE, prefix="file:")["sasl.jaas.config"]}
+        at = logins.add_listeners(cluster, {"KERBEROS": listener})["KERBEROS"]
+        cluster.start()
+        for prefix in ("file:", "File://", "ANY:FILE:", "SRVTAB:"):
+            self.list_topics(self.keytab("alice", prefix=prefix), at)
+        self.list_topics(self.login(useTicketCache="true", ticketCache=f"file:{cache}"), at)
 
     def test_a_failed_login_says_who_refused_what(self):
         other_service = self.keytab("alice")["sasl.jaas.config"].replace('"kafka"', '"other"')

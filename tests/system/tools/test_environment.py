@@ -78,6 +78,13 @@ class EnvironmentTest(SystemTest):
         report = cluster.start().script("broker-api-versions", "--command-config", cluster.home / "client")
         self.assertRegex(report, "id: 1 .* -> ERROR: .*refused")
 
+    def test_the_jaas_file_may_be_named_as_in_java(self):
+        cluster = self.enterContext(ComposedCluster())
+        (cluster.home / "jaas").write_text(f"KafkaServer {{ {PLAIN}; }};")
+        for prefix in ("file:", "=", "=FILE://"):
+            cluster.set(KAFKA_OPTS=f"-Djava.security.auth.login.config={prefix}{cluster.home}/jaas")
+            cluster.restart()
+
     def test_stores_passwords_and_users_come_from_files(self):
         cluster = self.enterContext(ComposedCluster())
         (cluster.home / "password").write_text("secret\n")
