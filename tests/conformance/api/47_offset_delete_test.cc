@@ -31,6 +31,17 @@ TEST_F(OffsetDelete, RejectsTopicsThatAMemberSubscribesTo) {
   EXPECT_EQ(outcome(deleteOffset(group_, topic_)), ErrorCode::None);
 }
 
+// kafka-go labels its subscription as version 1, but writes the fields of version 0.
+TEST_F(OffsetDelete, ReadsTheTopicsOfASubscriptionThatLacksTheFieldsOfItsVersion) {
+  std::string bytes(asText(subscription({topic_}).view()));
+  bytes[1] = 1;
+  protocol::JoinGroupRequest request = joinRequest({});
+  request.protocols.front().metadata = Buffer::copyOf(bytes);
+  ASSERT_EQ(client_.call(request, 3).errorCode, ErrorCode::None);
+  EXPECT_EQ(outcome(deleteOffset(group_, topic_)), ErrorCode::GroupSubscribedToTopic);
+  EXPECT_EQ(outcome(deleteOffset(group_, "__consumer_offsets")), ErrorCode::None);
+}
+
 TEST_F(OffsetDelete, RejectsGroupsAndTopicsThatDoNotExist) {
   EXPECT_EQ(deleteOffset(group_, topic_).errorCode, ErrorCode::GroupIdNotFound);
   EXPECT_EQ(deleteOffset(group_, "no-such-topic").errorCode, ErrorCode::GroupIdNotFound);

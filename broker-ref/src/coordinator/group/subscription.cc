@@ -3,22 +3,26 @@
 #include <algorithm>
 
 #include "base/bytes.h"
+#include "protocol/codec.h"
 #include "protocol/records/consumer_protocol_subscription.h"
-#include "protocol/stored_record.h"
 
 namespace klamm::broker::coordinator {
+namespace {
+
+constexpr std::size_t kVersionSize = sizeof(std::int16_t);
+
+}  // namespace
 
 std::optional<std::vector<std::string>> subscribedTopics(const Buffer& metadata) {
-  auto subscription = protocol::decodeVersioned<protocol::ConsumerProtocolSubscription>(
-      metadata, protocol::NewerVersions::ReadAsNewest);
+  if (metadata.size() < kVersionSize) return std::nullopt;
+  auto subscription = protocol::decode<protocol::ConsumerProtocolSubscription>(metadata.slice(kVersionSize), 0);
   if (!subscription) return std::nullopt;
   return std::move(subscription->topics);
 }
 
 std::size_t claimedTopics(const Buffer& metadata) noexcept {
-  constexpr std::size_t kVersion = sizeof(std::int16_t);
-  if (metadata.size() < kVersion + sizeof(std::int32_t)) return 0;
-  return static_cast<std::size_t>(std::max(0, loadBigEndian<std::int32_t>(metadata.view().data() + kVersion)));
+  if (metadata.size() < kVersionSize + sizeof(std::int32_t)) return 0;
+  return static_cast<std::size_t>(std::max(0, loadBigEndian<std::int32_t>(metadata.view().data() + kVersionSize)));
 }
 
 }  // namespace klamm::broker::coordinator

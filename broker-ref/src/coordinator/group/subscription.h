@@ -9,8 +9,8 @@
 
 namespace klamm::broker::coordinator {
 
-/// Returns the topics of a ConsumerProtocolSubscription, or nullopt if it does not decode. Newer versions are read as
-/// the latest known one, since they only append fields.
+/// Returns the topics of a ConsumerProtocolSubscription, or nullopt if it does not decode. As in Kafka, only the fields
+/// of version 0 are read. Later versions append theirs, and kafka-go omits some that its version should have.
 [[nodiscard]] std::optional<std::vector<std::string>> subscribedTopics(const Buffer& metadata);
 /// Returns the topic count that the subscription declares.
 [[nodiscard]] std::size_t claimedTopics(const Buffer& metadata) noexcept;
