@@ -28,9 +28,8 @@ constexpr std::size_t kMaxUpdates = 1000;
 constexpr std::int16_t kReversibleLevel = 31;
 
 [[nodiscard]] image::FeatureRange supportedHere(std::string_view name) {
-  for (const image::SupportedFeature& feature : image::kSupportedFeatures)
-    if (feature.name == name) return {feature.min, feature.max};
-  return {};
+  const image::SupportedFeature feature = image::supportedLevels(name);
+  return {feature.min, feature.max};
 }
 
 /// Eligible leader replicas require a cluster-wide default for min.insync.replicas.

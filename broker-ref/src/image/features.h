@@ -35,6 +35,13 @@ inline constexpr auto kSupportedFeatures = std::to_array<SupportedFeature>({
     {kTransactionVersion, 0, kTransactionLevel},
 });
 
+/// Returns the levels that this broker implements. For an unknown feature, that is only level 0.
+[[nodiscard]] constexpr SupportedFeature supportedLevels(std::string_view name) {
+  for (const SupportedFeature& feature : kSupportedFeatures)
+    if (feature.name == name) return feature;
+  return {.name = name};
+}
+
 /// Fills in a registration's features.
 template <class List>
 void addSupportedFeatures(List& features) {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "base/check.h"
+#include "image/features.h"
 
 namespace klamm::broker {
 namespace {
@@ -16,12 +17,25 @@ constexpr auto kTimeout = std::chrono::seconds(2);
 constexpr auto kWarnAfter = std::chrono::seconds(3);
 constexpr auto kWarnInterval = std::chrono::minutes(1);
 
-[[nodiscard]] std::string whyRejected(ErrorCode error) {
+/// A broker reads the metadata log before it has registered, so its image soon shows the feature.
+[[nodiscard]] std::string whyUnsupported(const image::ClusterImage& image) {
+  for (const auto& [name, level] : image.features()) {
+    const std::int16_t highest = image::supportedLevels(name).max;
+    if (level <= highest) continue;
+    return fmt::format(
+        "the cluster uses {0}={1}, but this broker supports only levels up to {2}. Lower it with "
+        "'klamm features --bootstrap-controller HOST:PORT downgrade --feature {0}={2}'",
+        name, level, highest);
+  }
+  return "the cluster uses a feature level that this broker does not support (see 'klamm features describe')";
+}
+
+[[nodiscard]] std::string whyRejected(ErrorCode error, const image::ClusterImage& image) {
   switch (error) {
     case ErrorCode::DuplicateBrokerRegistration:
       return "another process is running with this node.id";
     case ErrorCode::UnsupportedVersion:
-      return "the cluster uses a feature level that this broker does not support (see 'klamm features describe')";
+      return whyUnsupported(image);
     case ErrorCode::InvalidRegistration:
       return "the registration is invalid; a log directory may be a copy of another one, with the same directory.id";
     default:
@@ -151,10 +165,10 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
   const TimePoint now = options_.loop->now();
   if (!rejectedSince_) rejectedSince_ = now;
   const Duration waited = now - *rejectedSince_;
-  const std::string message = "the controller rejects this broker: " + whyRejected(error);
+  const std::string message = "the controller rejects this broker: " + whyRejected(error, *local_.image());
   if (waited >= options_.registrationTimeout) return fail(error, message);
   const bool isExpected = error == ErrorCode::DuplicateBrokerRegistration && waited < kWarnAfter;
-  if (!isExpected && !std::exchange(hasLoggedRejection_, true)) options_.log.warn("{}", message);
+  if (!isExpected && std::exchange(loggedRejection_, message) != message) options_.log.warn("{}", message);
   timer_.setAfter(std::clamp<Duration>(waited / 4, kWhileLeaving, kTimeout));
 }
 

@@ -90,7 +90,7 @@ class BrokerLifecycle {
   std::function<void()> left_ = {};       ///< the callback passed to leave()
   std::optional<TimePoint> warnAt_ = {};  ///< when to log that there is no controller
   std::optional<TimePoint> rejectedSince_ = {};
-  bool hasLoggedRejection_ = false;
+  std::string loggedRejection_ = {};
   Timer timer_{*options_.loop, [this] { contactController(); }};
   std::size_t sentOfflineDirectories_ = 0;  ///< their number in the latest heartbeat
   Timer directoryTimer_{*options_.loop, [this] { onDirectoryTimeout(); }};

@@ -4,13 +4,15 @@ same log.
 Apache Kafka is formatted with level 0 for the features that klamm-broker lacks. kraft.version is 0 because the
 voters are static.
 """
+import re
 import shutil
 import time
 
 from klammtest import harness
 from klammtest.broker import MixedCluster
 from klammtest.harness import SystemTest
-from klammtest.run import wait_for_value
+from klammtest.kafka import KafkaCluster
+from klammtest.run import klamm, wait_for_value
 from klammtest.wire import Wire, one_record_batch
 
 THEIRS = 3
@@ -25,6 +27,12 @@ def make_kafka_the_only_controller(quorum):
         quorum.configure(node, f"controller.quorum.voters={THEIRS}@{quorum.controller_address(THEIRS)}\n")
     for node in quorum.nodes:
         quorum.configure(node, f"process.roles=broker\nlisteners=PLAINTEXT://{quorum.address(node)}\n")
+
+
+class FormattedByKafka(MixedCluster):
+    """Has Apache Kafka's default feature levels."""
+
+    storage_tool, format = KafkaCluster.storage_tool, KafkaCluster.format
 
 
 class MixedQuorumTest(SystemTest):
@@ -81,6 +89,24 @@ class MixedQuorumTest(SystemTest):
                 self.assertEqual(len(set(leaders.values())), 2)
                 for partition in [*range(6)] * 10:  # each partition is idle between its writes
                     self.assertTrue(commits(leaders[partition], partition), cluster.log_tails())
+
+    def test_brokers_on_kafkas_directories_name_the_feature_to_disable(self):
+        with FormattedByKafka(2) as cluster:
+            cluster.kafkas = {1, 2}
+            cluster.start()
+            harness.run_tool(cluster.bootstrap, "topics", "--create", "--topic", "orders", "--replication-factor", 2)
+            harness.produce_lines(cluster.bootstrap, "orders", b"tea\n")
+            cluster.kill()
+            cluster.kafkas = set()
+            cluster.launch(1)
+            cluster.launch(2)
+            advice = r"streams.version=1.*'klamm (features .*)'"
+            self.wait_until(lambda: re.search(advice, cluster.log_text()), "the log has advice", 30, cluster.log_tails)
+            command = re.search(advice, cluster.log_text())[1]
+            klamm(*command.replace("HOST:PORT", cluster.controllers).split())
+            cluster.await_ready(1)
+            cluster.await_ready(2)
+            self.assertEqual(harness.consume_lines(cluster.bootstrap, "orders", 1, "--partition", 0), b"tea\n")
 
     def is_followed(self, quorum):
         """Returns whether both followers have nearly caught up."""
