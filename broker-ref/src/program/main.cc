@@ -50,7 +50,8 @@ constexpr const char* kExample = R"(Examples:
   klamm-broker --metrics-port 9404                  serves http://127.0.0.1:9404/metrics
 
 Once it is ready for clients, the broker prints exactly one line to stdout: ready HOST:PORT
-With --metrics-port, a second line follows: metrics URL)";
+With --metrics-port, a second line follows: metrics URL
+With --from-env, the lines that Testcontainers waits for come last.)";
 
 struct Arguments {
   std::string properties = {};
@@ -201,6 +202,12 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   show("");
 }
 
+/// Prints the words of Apache Kafka's log that Testcontainers waits for. Its Rust module reads only stdout.
+void announceAsKafka(bool isBroker) {
+  if (isBroker) std::cout << "Transitioning from RECOVERY to RUNNING\n";
+  std::cout << "Kafka Server started" << std::endl;
+}
+
 /// Binds the listeners. If a port is in use, the error says how to choose another.
 [[nodiscard]] klamm::Result<std::unique_ptr<Broker>> bindBroker(BrokerOptions options, const Arguments& arguments) {
   // --port would drop the configured listeners, and with them TLS and the connection to the other nodes.
@@ -261,9 +268,10 @@ void showNextSteps(const std::string& address, klamm::broker::AsyncLog& lines) {
   bool isStopping = false;
   while (!isStopping && !broker->waitUntilLive(std::chrono::milliseconds(100))) isStopping = stop.consume();
   if (!isStopping) {
-    const std::string address =
-        (broker->address().port != 0 ? broker->address() : broker->controllerAddress()).toString();
+    const bool isBroker = broker->address().port != 0;
+    const std::string address = (isBroker ? broker->address() : broker->controllerAddress()).toString();
     std::cout << "ready " << address << (metrics ? "\nmetrics " + metrics->url() + "/metrics" : "") << std::endl;
+    if (arguments.variables != nullptr) announceAsKafka(isBroker);
     showNextSteps(address, lines);
     stop.waitUntil(klamm::TimePoint::max());
   }

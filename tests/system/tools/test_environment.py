@@ -1,5 +1,7 @@
 """Tests klamm-broker --from-env with the variables of compose files for the apache/kafka image."""
 import os
+import select
+import signal
 
 from klammtest import harness
 from klammtest.broker import KlammBroker, KlammCluster
@@ -77,6 +79,17 @@ class EnvironmentTest(SystemTest):
         (cluster.home / "client").write_text("default.api.timeout.ms=3600000")
         report = cluster.start().script("broker-api-versions", "--command-config", cluster.home / "client")
         self.assertRegex(report, "id: 1 .* -> ERROR: .*refused")
+
+    def test_prints_the_lines_that_testcontainers_waits_for_once_it_serves_clients(self):
+        cluster = self.enterContext(ComposedCluster(1, controllers=1))
+        cluster.launch(1)
+        output = cluster.processes[1].stdout
+        self.wait_until(lambda: "waiting for a controller" in cluster.log_text(), "the broker waits for a quorum")
+        self.assertEqual(select.select([output], [], [], 0)[0], [])
+        cluster.launch(2)
+        cluster.await_ready(1)
+        cluster.signal(1, signal.SIGTERM)
+        self.assertRegex(output.read(), b"Transitioning from RECOVERY to RUNNING.*\n.*Kafka Server started")
 
     def test_the_jaas_file_may_be_named_as_in_java(self):
         cluster = self.enterContext(ComposedCluster())
