@@ -16,30 +16,34 @@ struct ShareGroupHeartbeat {
   using Response = Request::Response;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    Error error = checkShareGroup(context, Operation::Read, request.groupId);
-    const auto& topics = request.subscribedTopicNames;
-    for (std::size_t i = 0; !error && topics && i < topics->size(); ++i) {
-      if (!context.request.allows(Operation::Describe, ResourceType::Topic, (*topics)[i]))
-        error = ErrorCode::TopicAuthorizationFailed;
-      co_yield {};
+    const ErrorCode denied = checkShareGroup(context, Operation::Read, request.groupId);
+    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
+    if (request.subscribedTopicNames) {
+      for (const std::string& topic : *request.subscribedTopicNames) {
+        if (!context.request.allows(Operation::Describe, ResourceType::Topic, topic))
+          co_return reply(errorResponse<Response>(ErrorCode::TopicAuthorizationFailed));
+        co_yield {};
+      }
     }
-    if (const char* defect = defectOf(request); defect != nullptr && !error)
-      error = Error(ErrorCode::InvalidRequest, defect);
-    if (error) co_return reply(withError(Response(), error));
+    const Status valid = validate(request);
+    if (!valid) co_return reply(errorResponse<Response>(valid.error()));
     const auto call = std::make_shared<coordinator::ShareHeartbeat>();
-    *call = {requestInfo(context), std::move(request), std::move(reply)};
+    call->info = requestInfo(context);
+    call->request = std::move(request);
+    call->respond = std::move(reply);
     context.broker.shares->groups().heartbeat(call);
   }
 
-  /// Returns why the request is malformed, or null.
-  static const char* defectOf(const Request& request) {
-    if (trimmed(request.memberId).empty() || request.memberId.size() > 36)
-      return "The member id must have 1 to 36 characters.";
-    if (trimmed(request.groupId).empty()) return "The group id is empty.";
-    if (request.rackId && trimmed(*request.rackId).empty()) return "The rack id is empty.";
-    if (request.memberEpoch < -1) return "The member epoch must be -1 or more.";
+  static Status validate(const Request& request) {
+    if (trimmed(request.memberId).empty() || request.memberId.size() > kMaxShareMemberId)
+      return fail(ErrorCode::InvalidRequest, "The member id must have 1 to 36 characters.");
+    if (trimmed(request.groupId).empty()) return fail(ErrorCode::InvalidRequest, "The group id is empty.");
+    if (request.rackId && trimmed(*request.rackId).empty())
+      return fail(ErrorCode::InvalidRequest, "The rack id is empty.");
+    if (request.memberEpoch < -1) return fail(ErrorCode::InvalidRequest, "The member epoch must be -1 or more.");
     const bool hasTopics = request.subscribedTopicNames && !request.subscribedTopicNames->empty();
-    return request.memberEpoch == 0 && !hasTopics ? "Joining requires topics." : nullptr;
+    if (request.memberEpoch == 0 && !hasTopics) return fail(ErrorCode::InvalidRequest, "Joining requires topics.");
+    return {};
   }
 };
 

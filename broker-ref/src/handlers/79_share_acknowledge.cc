@@ -1,6 +1,6 @@
 // ShareAcknowledge: v1-2
-// * Accepts, releases or rejects records in an open session, and responds once that is stored. Epoch -1 ends the
-// session
+// * Accepts, releases or rejects records in an open session, and responds once that is stored
+// * Epoch -1 ends the session
 // * A partition applies all of its acknowledgements or none
 // Version notes:
 // * v2: renewals (KIP-1222), and the lock duration
@@ -15,34 +15,44 @@ namespace {
 struct ShareAcknowledge {
   using Request = protocol::ShareAcknowledgeRequest;
   using Response = Request::Response;
+  using FetchRequest = protocol::ShareFetchRequest;
 
+  /// Serves the request as a ShareFetch that wants no records.
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    protocol::ShareFetchRequest fetch{.groupId = request.groupId,
-                                      .memberId = request.memberId,
-                                      .shareSessionEpoch = request.shareSessionEpoch,
-                                      .maxBytes = 0,
-                                      .isRenewAck = request.isRenewAck};
-    for (auto& topic : request.topics) {
-      fetch.topics.emplace_back().topicId = topic.topicId;
-      for (auto& partition : topic.partitions) {
-        auto& copy = fetch.topics.back().partitions.emplace_back();
-        copy.partitionIndex = partition.partitionIndex;
-        for (auto& batch : partition.acknowledgementBatches)
-          copy.acknowledgementBatches.push_back(
-              {batch.firstOffset, batch.lastOffset, std::move(batch.acknowledgeTypes)});
+    FetchRequest fetch{.groupId = request.groupId,
+                       .memberId = request.memberId,
+                       .shareSessionEpoch = request.shareSessionEpoch,
+                       .maxBytes = 0,
+                       .isRenewAck = request.isRenewAck};
+    for (Request::AcknowledgeTopic& topic : request.topics) {
+      fetch.topics.push_back({.topicId = topic.topicId});
+      for (Request::AcknowledgePartition& partition : topic.partitions) {
+        fetch.topics.back().partitions.push_back(toFetchPartition(std::move(partition)));
         co_yield {};
       }
     }
-    serveShareSession(context, std::move(fetch), std::move(reply), &translate);
+    serveShareSession(context, std::move(fetch), std::move(reply), &fromFetchResponse);
   }
 
-  static Response translate(const Context&, const protocol::ShareFetchResponse& fetched) {
+  static FetchRequest::FetchPartition toFetchPartition(Request::AcknowledgePartition partition) {
+    FetchRequest::FetchPartition converted{.partitionIndex = partition.partitionIndex};
+    for (Request::AcknowledgementBatch& batch : partition.acknowledgementBatches) {
+      converted.acknowledgementBatches.push_back({.firstOffset = batch.firstOffset,
+                                                  .lastOffset = batch.lastOffset,
+                                                  .acknowledgeTypes = std::move(batch.acknowledgeTypes)});
+    }
+    return converted;
+  }
+
+  static Response fromFetchResponse(const Context&, const protocol::ShareFetchResponse& fetched) {
     Response response{.errorCode = fetched.errorCode, .acquisitionLockTimeoutMs = fetched.acquisitionLockTimeoutMs};
     for (const auto& topic : fetched.responses) {
-      response.responses.push_back({topic.topicId});
-      for (const auto& one : topic.partitions)
-        response.responses.back().partitions.push_back(
-            {one.partitionIndex, one.acknowledgeErrorCode, one.acknowledgeErrorMessage});
+      response.responses.push_back({.topicId = topic.topicId});
+      for (const auto& partition : topic.partitions) {
+        response.responses.back().partitions.push_back({.partitionIndex = partition.partitionIndex,
+                                                        .errorCode = partition.acknowledgeErrorCode,
+                                                        .errorMessage = partition.acknowledgeErrorMessage});
+      }
     }
     return response;
   }

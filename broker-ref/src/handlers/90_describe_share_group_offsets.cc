@@ -15,59 +15,106 @@ struct DescribeShareGroupOffsets {
   using Request = protocol::DescribeShareGroupOffsetsRequest;
   using Response = Request::Response;
   using Group = Request::DescribeShareGroupOffsetsRequestGroup;
+  using Topic = Request::DescribeShareGroupOffsetsRequestTopic;
+  using DescribedGroup = Response::DescribeShareGroupOffsetsResponseGroup;
+  using DescribedTopic = Response::DescribeShareGroupOffsetsResponseTopic;
   using Offsets = share::ShareGroupService::Offsets;
   /// Further partitions of a request get THROTTLING_QUOTA_EXCEEDED while so many are being looked up.
   static constexpr std::size_t kMaxLookups = 100'000;
 
+  /// Fills in the response, one entry at a time. The lookups' callbacks point into its lists, so each list reserves its
+  /// full size first. Threading: the loop.
+  class Description {
+   public:
+    Description(const Context& context, std::size_t groups, Reply<Response> reply)
+        : context_(context), image_(context.broker.image), collected_(Collected<Response>::make(std::move(reply))) {
+      collected_->response.groups.reserve(groups);
+    }
+
+    /// Returns false if the group has an error. Otherwise `group` has a list of topics afterwards.
+    bool addGroup(Group& group) {
+      DescribedGroup& described = collected_->response.groups.emplace_back();
+      described.groupId = group.groupId;
+      described.errorCode = checkShareGroup(context_, Operation::Describe, group.groupId);
+      if (described.errorCode == ErrorCode::None && !group.topics) described.errorCode = listTopics(context_, group);
+      if (described.errorCode != ErrorCode::None) return false;
+      described.topics.reserve(group.topics->size());
+      groupId_ = group.groupId;
+      return true;
+    }
+
+    /// Adds a topic to the last group.
+    void addTopic(const Topic& topic) {
+      isTopicAllowed_ = context_.request.allows(Operation::Describe, ResourceType::Topic, topic.topicName);
+      const image::TopicImage* known = isTopicAllowed_ ? image_->topic(topic.topicName) : nullptr;
+      DescribedTopic& described = collected_->response.groups.back().topics.emplace_back();
+      described.topicName = topic.topicName;
+      if (known != nullptr) described.topicId = known->id;
+      described.partitions.reserve(topic.partitions.size());
+    }
+
+    /// Adds a partition to the last topic.
+    void addPartition(std::int32_t index) {
+      DescribedTopic& topic = collected_->response.groups.back().topics.back();
+      topic.partitions.push_back({.partitionIndex = index, .startOffset = -1});
+      Offsets& offsets = topic.partitions.back();
+      if (!isTopicAllowed_) return setShareError(offsets, ErrorCode::TopicAuthorizationFailed);
+      if (collected_->open > kMaxLookups) return setShareError(offsets, ErrorCode::ThrottlingQuotaExceeded);
+      if (groupId_.text().empty() || image_->partition(topic.topicName, index) == nullptr) return;
+      lookUp({.topic = topic.topicId, .index = index}, offsets);
+    }
+
+    /// Responds once all lookups have finished.
+    void finish() { collected_->finishOne(); }
+
+   private:
+    void lookUp(const coordinator::PartitionId& partition, Offsets& offsets) {
+      ++collected_->open;
+      const auto store = [collected = collected_, &offsets](const Offsets& found) {
+        offsets = found;
+        setShareError(offsets, found.errorCode);
+        collected->finishOne();
+      };
+      context_.broker.shares->groups().describeOffsets({.group = groupId_, .partition = partition}, store);
+    }
+
+    Context context_;
+    std::shared_ptr<const image::ClusterImage> image_;
+    std::shared_ptr<Collected<Response>> collected_;
+    coordinator::SharedId groupId_;  ///< of the last group
+    bool isTopicAllowed_ = false;    ///< for the last topic
+  };
+
   static void prepare(Request& request) { dropRepeated(request.groups, &Group::groupId); }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    const auto all = Collected<Response>::make(std::move(reply));
-    const auto image = context.broker.image;
-    all->response.groups.reserve(request.groups.size());  // the callbacks point into these lists
+    Description description(context, request.groups.size(), std::move(reply));
     for (Group& group : request.groups) {
       co_yield {};
-      auto& described = all->response.groups.emplace_back();
-      described.groupId = group.groupId;
-      described.errorCode = checkShareGroup(context, Operation::Describe, group.groupId);
-      if (described.errorCode == ErrorCode::None && !group.topics) described.errorCode = listTopics(context, group);
-      if (described.errorCode != ErrorCode::None) continue;
-      const coordinator::SharedId groupId = group.groupId;
-      described.topics.reserve(group.topics->size());
-      for (const auto& requested : *group.topics) {
-        const bool isAllowed = context.request.allows(Operation::Describe, ResourceType::Topic, requested.topicName);
-        const image::TopicImage* topic = isAllowed ? image->topic(requested.topicName) : nullptr;
-        described.topics.push_back({requested.topicName, topic == nullptr ? Uuid() : topic->id});
-        described.topics.back().partitions.reserve(requested.partitions.size());
-        for (const std::int32_t index : requested.partitions) {
+      if (!description.addGroup(group)) continue;
+      for (const Topic& topic : *group.topics) {
+        description.addTopic(topic);
+        for (const std::int32_t index : topic.partitions) {
           co_yield {};
-          Offsets& out = described.topics.back().partitions.emplace_back(Offsets{index, -1});
-          if (all->open > kMaxLookups) out = withError(out, ErrorCode::ThrottlingQuotaExceeded);
-          if (!isAllowed) out = withError(out, ErrorCode::TopicAuthorizationFailed);
-          if (out.errorCode != ErrorCode::None || group.groupId.empty() ||
-              !image->partition(requested.topicName, index))
-            continue;
-          ++all->open;
-          context.broker.shares->groups().describeOffsets({groupId, {topic->id, index}},
-                                                          [all, &out](const Offsets& found) {
-                                                            out = withError(found, found.errorCode);
-                                                            all->finishOne();
-                                                          });
+          description.addPartition(index);
         }
         co_yield {};
       }
     }
-    all->finishOne();
+    description.finish();
   }
 
+  /// Sets the group's topics to those that have state and that the client may describe.
   static ErrorCode listTopics(const Context& context, Group& group) {
     group.topics.emplace();
     const auto found = context.broker.shares->groups().find(group.groupId);
-    if (!found) return found.error().code() == ErrorCode::GroupIdNotFound ? ErrorCode::None : found.error().code();
+    if (!found && found.error().code() == ErrorCode::GroupIdNotFound) return ErrorCode::None;
+    if (!found) return found.error().code();
     for (const auto& [id, topic] : (*found)->topicsWithState()) {
       if (context.broker.image->topic(id) == nullptr || topic.initialized.empty()) continue;
-      if (context.request.holds(Operation::Describe, ResourceType::Topic, topic.name))
-        group.topics->push_back({topic.name, {topic.initialized.begin(), topic.initialized.end()}});
+      if (!context.request.holds(Operation::Describe, ResourceType::Topic, topic.name)) continue;
+      std::vector<std::int32_t> partitions(topic.initialized.begin(), topic.initialized.end());
+      group.topics->push_back({.topicName = topic.name, .partitions = std::move(partitions)});
     }
     return ErrorCode::None;
   }

@@ -14,22 +14,26 @@ struct AlterShareGroupOffsets {
   using Response = Request::Response;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    if (const Error denied = checkShareGroup(context, Operation::Read, request.groupId))
-      co_return reply(withError(Response(), denied));
+    const ErrorCode denied = checkShareGroup(context, Operation::Read, request.groupId);
+    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
     const auto image = context.broker.image;
-    coordinator::StateChange reset{coordinator::StateChange::Kind::Reset, request.groupId};
+    coordinator::StateChange reset{.kind = coordinator::StateChange::Kind::Reset, .groupId = request.groupId};
     Response response;
-    for (const auto& requested : request.topics) {
-      const bool isAllowed = mayReadTopic(context, requested.topicName);
-      const image::TopicImage* topic = isAllowed ? image->topic(requested.topicName) : nullptr;
-      response.responses.push_back({requested.topicName, topic == nullptr ? Uuid() : topic->id});
-      for (const auto& partition : requested.partitions) {
-        auto& out = response.responses.back().partitions.emplace_back();
-        out.partitionIndex = partition.partitionIndex;
-        if (topic != nullptr && image->partition(topic->name, partition.partitionIndex) != nullptr)
-          reset.partitions[{topic->id, partition.partitionIndex}] = partition.startOffset;
+    for (const auto& topic : request.topics) {
+      const bool isAllowed = mayReadTopic(context, topic.topicName);
+      const image::TopicImage* known = isAllowed ? image->topic(topic.topicName) : nullptr;
+      auto& topicResult = response.responses.emplace_back();
+      topicResult.topicName = topic.topicName;
+      if (known != nullptr) topicResult.topicId = known->id;
+      for (const auto& partition : topic.partitions) {
+        auto& result = topicResult.partitions.emplace_back();
+        result.partitionIndex = partition.partitionIndex;
+        if (!isAllowed)
+          setShareError(result, ErrorCode::TopicAuthorizationFailed);
+        else if (image->partition(topic.topicName, partition.partitionIndex) == nullptr)
+          setShareError(result, ErrorCode::UnknownTopicOrPartition);
         else
-          out = withError(out, isAllowed ? ErrorCode::UnknownTopicOrPartition : ErrorCode::TopicAuthorizationFailed);
+          reset.partitions[{.topic = known->id, .index = partition.partitionIndex}] = partition.startOffset;
         co_yield {};
       }
       co_yield {};

@@ -14,26 +14,35 @@ struct DeleteShareGroupOffsets {
   using Response = Request::Response;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
-    if (const Error denied = checkShareGroup(context, Operation::Delete, request.groupId))
-      co_return reply(withError(Response(), denied));
-    share::ShareGroupService& groups = context.broker.shares->groups();
-    coordinator::StateChange deletion{coordinator::StateChange::Kind::DeleteOffsets, request.groupId};
+    const ErrorCode denied = checkShareGroup(context, Operation::Delete, request.groupId);
+    if (denied != ErrorCode::None) co_return reply(errorResponse<Response>(denied));
+    coordinator::StateChange deletion{.kind = coordinator::StateChange::Kind::DeleteOffsets,
+                                      .groupId = request.groupId};
     Response response;
-    for (const auto& requested : request.topics) {
+    for (const auto& topic : request.topics) {
       co_yield {};
-      auto& out = response.responses.emplace_back();
-      out.topicName = requested.topicName;
-      const image::TopicImage* topic = context.broker.image->topic(requested.topicName);
-      const auto group = groups.find(request.groupId);
-      if (!mayReadTopic(context, requested.topicName))
-        out = withError(out, ErrorCode::TopicAuthorizationFailed);
-      else if (topic != nullptr && group && (*group)->topicsWithState().contains(topic->id))
-        groups.addTopic(out.topicId = topic->id, deletion);
-      else
-        out = withError(out,
-                        {ErrorCode::UnknownTopicOrPartition, topic ? "There is no offset information to delete." : ""});
+      auto& result = response.responses.emplace_back();
+      result.topicName = topic.topicName;
+      const Result<Uuid> topicId = findTopic(context, request.groupId, topic.topicName);
+      if (!topicId) {
+        setShareError(result, topicId.error());
+        continue;
+      }
+      result.topicId = *topicId;
+      context.broker.shares->groups().addTopic(*topicId, deletion);
     }
     changeShareState(context, std::move(deletion), std::move(response), std::move(reply));
+  }
+
+  /// Returns the topic's id, if the client may read the topic and the group has state for it.
+  static Result<Uuid> findTopic(const Context& context, const std::string& groupId, const std::string& name) {
+    if (!mayReadTopic(context, name)) return fail(ErrorCode::TopicAuthorizationFailed);
+    const image::TopicImage* topic = context.broker.image->topic(name);
+    if (topic == nullptr) return fail(ErrorCode::UnknownTopicOrPartition);
+    const auto group = context.broker.shares->groups().find(groupId);
+    if (!group || !(*group)->topicsWithState().contains(topic->id))
+      return fail(ErrorCode::UnknownTopicOrPartition, "There is no offset information to delete.");
+    return topic->id;
   }
 };
 

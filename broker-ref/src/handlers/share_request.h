@@ -8,59 +8,88 @@
 
 namespace klamm::broker::handlers {
 
+inline constexpr std::size_t kMaxShareMemberId = 36;
+
 /// Returns why the client may not perform `operation` on a share group, or None.
 [[nodiscard]] inline ErrorCode checkShareGroup(const Context& context, Operation operation,
                                                const std::string& groupId) {
   if (!context.broker.shares->isEnabled()) return ErrorCode::UnsupportedVersion;
-  return context.request.allows(operation, ResourceType::Group, groupId) ? ErrorCode::None
-                                                                         : ErrorCode::GroupAuthorizationFailed;
+  if (!context.request.allows(operation, ResourceType::Group, groupId)) return ErrorCode::GroupAuthorizationFailed;
+  return ErrorCode::None;
 }
 
-/// Sets the error and its message in a response or in one of its entries.
+/// Sets the error code in a response or in one of its entries. Sets the message only if there is an error.
 template <class Entry>
-Entry withError(Entry entry, const Error& error) {
+void setShareError(Entry& entry, const Error& error) {
   entry.errorCode = error.code();
-  if (error) entry.errorMessage = error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
-  return entry;
+  if (!error) return;
+  entry.errorMessage = error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
+}
+
+template <class Response>
+[[nodiscard]] Response errorResponse(const Error& error) {
+  Response response;
+  setShareError(response, error);
+  return response;
+}
+
+// --- ShareFetch and ShareAcknowledge ---------------------------------------------------------------------------------
+
+/// Returns why the client may not use a share session with these ids, or None.
+[[nodiscard]] inline ErrorCode checkShareSession(const Context& context, const protocol::ShareFetchRequest& request) {
+  if (!request.groupId) return ErrorCode::InvalidRequest;
+  const ErrorCode denied = checkShareGroup(context, Operation::Read, *request.groupId);
+  if (denied != ErrorCode::None) return denied;
+  if (!request.memberId || request.memberId->empty() || request.memberId->size() > kMaxShareMemberId)
+    return ErrorCode::InvalidRequest;
+  return ErrorCode::None;
+}
+
+/// Adds the current leader to each partition whose error says that this broker is not the leader.
+template <class Response>
+void addShareLeaderHints(const Context& context, Response& response) {
+  for (auto& topic : response.responses) {
+    const image::TopicImage* known = context.broker.image->topic(topic.topicId);
+    if (known == nullptr) continue;
+    for (auto& partition : topic.partitions) {
+      if (needsLeaderHint(partition.errorCode))
+        addLeaderHint(context, known->name, partition.partitionIndex, partition, response);
+    }
+  }
 }
 
 /// Serves ShareFetch and ShareAcknowledge. `finish` turns the ShareFetchResponse into the API's own response.
 template <class Response, class Finish>
 void serveShareSession(const Context& context, protocol::ShareFetchRequest request, Reply<Response> reply,
                        Finish finish) {
-  constexpr std::size_t kMaxMemberId = 36;
-  ErrorCode error =
-      request.groupId ? checkShareGroup(context, Operation::Read, *request.groupId) : ErrorCode::InvalidRequest;
-  const std::size_t length = request.memberId ? request.memberId->size() : 0;
-  if (error == ErrorCode::None && (length == 0 || length > kMaxMemberId)) error = ErrorCode::InvalidRequest;
+  const ErrorCode error = checkShareSession(context, request);
   if (error != ErrorCode::None) return reply(Response{.errorCode = error});
-  const auto shared = std::make_shared<Reply<Response>>(std::move(reply));
+  const auto sharedReply = std::make_shared<Reply<Response>>(std::move(reply));
   const auto call = std::make_shared<share::ShareCall>();
   call->request = std::move(request);
   call->onlyAcknowledges = !std::is_same_v<Response, protocol::ShareFetchResponse>;
   call->mayRead = [context](std::string_view topic) { return mayReadTopic(context, topic); };
   call->connection = context.request.whenClosed;
-  call->respond = [context, shared = shared, finish](protocol::ShareFetchResponse fetched) {
+  call->respond = [context, reply = sharedReply, finish](protocol::ShareFetchResponse fetched) {
     Response response = finish(context, std::move(fetched));
-    for (auto& topic : response.responses) {
-      const image::TopicImage* known = context.broker.image->topic(topic.topicId);
-      for (auto& partition : topic.partitions)
-        if (known != nullptr && needsLeaderHint(partition.errorCode))
-          addLeaderHint(context, known->name, partition.partitionIndex, partition, response);
-    }
-    (*shared)(std::move(response));
+    addShareLeaderHints(context, response);
+    (*reply)(std::move(response));
   };
-  shared->whenClientEnds(context.broker.shares->serve(call));
+  auto endWait = context.broker.shares->serve(call);
+  sharedReply->whenClientEnds(std::move(endWait));
 }
 
-/// Carries out a reset or a deletion, and then sends `response` or the error.
+// --- the state of share partitions -----------------------------------------------------------------------------------
+
+/// Performs a reset or a deletion, and then sends `response` or the error.
 template <class Response>
 void changeShareState(const Context& context, coordinator::StateChange change, Response response,
                       Reply<Response> reply) {
-  if (change.groupId.empty()) return reply(withError(Response(), ErrorCode::InvalidGroupId));
-  auto done = [reply = std::move(reply),
-               kept = std::make_unique<Response>(std::move(response))](const Status& status) mutable {
-    reply(status ? std::move(*kept) : withError(Response(), status.error()));
+  if (change.groupId.empty()) return reply(errorResponse<Response>(ErrorCode::InvalidGroupId));
+  auto success = std::make_unique<Response>(std::move(response));
+  auto done = [reply = std::move(reply), success = std::move(success)](const Status& status) mutable {
+    if (!status) return reply(errorResponse<Response>(status.error()));
+    reply(std::move(*success));
   };
   context.broker.shares->groups().change(std::move(change), std::move(done));
 }
@@ -70,33 +99,49 @@ template <class RequestType>
 struct ShareStateHandler {
   using Request = RequestType;
   using Response = typename Request::Response;
+  using PartitionResult = coordinator::StateResult<Request>;
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const bool isAllowed = allowsOnCluster(context, Operation::ClusterAction);
-    const auto isEmpty = [](const auto& topic) { return topic.partitions.empty(); };
-    if (isAllowed && (request.groupId.empty() || std::ranges::any_of(request.topics, isEmpty))) request.topics.clear();
-    const auto all = Collected<Response>::make(std::move(reply));
-    const coordinator::SharedId group = request.groupId;
-    all->response.results.reserve(request.topics.size());  // the callbacks point into both lists
+    if (isAllowed && isMalformed(request)) co_return reply(Response());  // as in Kafka
+    const auto collected = Collected<Response>::make(std::move(reply));
+    const coordinator::SharedId groupId = request.groupId;
+    collected->response.results.reserve(request.topics.size());  // the callbacks point into both lists
     for (const auto& topic : request.topics) {
-      auto& results = all->response.results.emplace_back();
-      results.topicId = topic.topicId;
-      results.partitions.reserve(topic.partitions.size());
+      auto& topicResult = collected->response.results.emplace_back();
+      topicResult.topicId = topic.topicId;
+      topicResult.partitions.reserve(topic.partitions.size());
       for (const auto& data : topic.partitions) {
-        ++all->open;
-        auto take = [all = all, out = &results.partitions.emplace_back(),
-                     index = data.partition](const coordinator::StateResult<Request>& result) {
-          (*out = withError(result, result.errorCode)).partition = index;
-          all->finishOne();
-        };
+        auto done = addPartition(collected, data.partition);
+        const coordinator::ShareKey key{.group = groupId,
+                                        .partition = {.topic = topic.topicId, .index = data.partition}};
         if (isAllowed)
-          context.broker.shares->coordinator().serve<Request>({group, {topic.topicId, data.partition}}, data, take);
+          context.broker.shares->coordinator().serve<Request>(key, data, std::move(done));
         else
-          take({.errorCode = ErrorCode::ClusterAuthorizationFailed});
+          done({.errorCode = ErrorCode::ClusterAuthorizationFailed});
         co_yield {};
       }
     }
-    all->finishOne();
+    collected->finishOne();
+  }
+
+ private:
+  [[nodiscard]] static bool isMalformed(const Request& request) {
+    const auto hasNoPartitions = [](const auto& topic) { return topic.partitions.empty(); };
+    return request.groupId.empty() || std::ranges::any_of(request.topics, hasNoPartitions);
+  }
+
+  /// Adds a partition to the response's last topic. Returns the callback that stores its result.
+  [[nodiscard]] static coordinator::Respond<PartitionResult> addPartition(
+      std::shared_ptr<Collected<Response>> collected, std::int32_t index) {
+    PartitionResult& entry = collected->response.results.back().partitions.emplace_back();
+    ++collected->open;
+    return [collected = std::move(collected), &entry, index](const PartitionResult& result) {
+      entry = result;
+      entry.partition = index;
+      setShareError(entry, result.errorCode);
+      collected->finishOne();
+    };
   }
 };
 
