@@ -17,6 +17,7 @@
 #include <utility>
 
 #include "handlers/group_request.h"
+#include "handlers/repeated_entries.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::broker::handlers {
@@ -163,7 +164,22 @@ struct OffsetFetch {
     }
   };
 
-  static void prepare(Request& request) { dropRepeated(request.groups, &Group::groupId); }
+  static void prepare(Request& request) {
+    dropRepeated(request.groups, &Group::groupId);
+    if (request.topics) mergeIfSplit(*request.topics, &Request::OffsetFetchRequestTopic::name);
+    const auto nameAndId = [](const Topic& topic) { return std::pair(topic.name, topic.topicId); };
+    for (Group& group : request.groups)
+      if (group.topics) mergeIfSplit(*group.topics, nameAndId);
+  }
+
+  /// The coordinator omits a repeated offset only within one part.
+  template <class AnyTopic, class KeyOf>
+  static void mergeIfSplit(std::vector<AnyTopic>& topics, KeyOf keyOf) {
+    std::size_t entries = 0;
+    for (const AnyTopic& topic : topics) entries += std::max<std::size_t>(topic.partitionIndexes.size(), 1);
+    if (entries > Splitter::kPartitionsPerPart)
+      mergeRepeatedPartitions(topics, keyOf, &AnyTopic::partitionIndexes, std::identity());
+  }
 
   /// Converts the single group of old versions to the layout of new ones.
   static void makeBatched(Request& request) {

@@ -13,6 +13,7 @@
 
 #include "handlers/collected.h"
 #include "handlers/group_request.h"
+#include "handlers/repeated_entries.h"
 
 namespace klamm::broker::handlers {
 namespace {

@@ -2,6 +2,7 @@
 // * Advances the log start offset. Removes whole segments below it and hides any remaining earlier records
 // * -1 stands for the high watermark; an offset above it is OFFSET_OUT_OF_RANGE
 // * Returns POLICY_VIOLATION for a topic whose only cleanup policy is compaction
+// * A partition that is named twice is listed once, and only its last offset counts
 // * The response waits until all in-sync replicas have advanced their log start offset
 
 #include "protocol/21_delete_records.h"
@@ -9,6 +10,7 @@
 #include "controller/effective_config.h"
 #include "handlers/collected.h"
 #include "handlers/handler.h"
+#include "handlers/repeated_entries.h"
 #include "replica/replica_manager.h"
 
 namespace klamm::broker::handlers {
@@ -20,6 +22,12 @@ using server::ResourceType;
 struct DeleteRecords {
   using Request = protocol::DeleteRecordsRequest;
   using Response = protocol::DeleteRecordsResponse;
+  using Topic = Request::DeleteRecordsTopic;
+
+  static void prepare(Request& request) {
+    mergeRepeatedPartitions(request.topics, &Topic::name, &Topic::partitions,
+                            &Request::DeleteRecordsPartition::partitionIndex);
+  }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     ReplicaManager& replicas = context.broker.replicas;

@@ -8,6 +8,9 @@
 
 #include "protocol/24_add_partitions_to_txn.h"
 
+#include <map>
+#include <tuple>
+
 #include "handlers/destroy_on_worker.h"
 #include "handlers/transaction_request.h"
 #include "protocol/field_versions.h"
@@ -31,7 +34,8 @@ constexpr std::int16_t kAddPartitionsKnowsFenced = 2;
                             : response.resultsByTopicV3AndBelow;
 }
 
-/// Checks one partition per step, and passes each transaction to the coordinator after its last partition.
+/// Checks one partition per step, and then passes one transaction per step to the coordinator. The entries of one
+/// transaction go there together, because each addition stores all of the transaction's partitions again.
 class Adding {
  public:
   Adding(const Context& context, AddPartitionsToTxnRequest request,
@@ -41,11 +45,32 @@ class Adding {
         collected_(Collected<AddPartitionsToTxnResponse>::make(std::move(respond))) {}
 
   bool operator()() {
-    if (next_ == request_.transactions.size()) {
-      collected_->finishOne();
-      destroyOnWorker(context_.broker.compute, request_, request_.transactions);
-      return false;
+    if (next_ < request_.transactions.size()) {
+      checkNext();
+      return true;
     }
+    if (!calls_.empty()) {
+      submit(std::move(calls_.begin()->second));
+      calls_.erase(calls_.begin());
+      return true;
+    }
+    collected_->finishOne();
+    destroyOnWorker(context_.broker.compute, request_, request_.transactions);
+    return false;
+  }
+
+ private:
+  /// One call of the coordinator.
+  struct Call {
+    coordinator::TransactionCaller caller = {};
+    bool verifyOnly = false;
+    coordinator::PartitionSet partitions = {};
+    std::vector<std::size_t> entries = {};  ///< indexes in the request, and in the response
+  };
+  /// Ends with verifyOnly, so a transaction's additions come before its verifications.
+  using CallKey = std::tuple<std::string, std::int64_t, std::int16_t, bool>;
+
+  void checkNext() {
     auto& transaction = request_.transactions[next_];
     auto& results = collected_->response.resultsByTransaction;
     if (isBatched(context_.version()) && results.size() == next_)
@@ -55,11 +80,9 @@ class Adding {
         transaction.topics, &AddPartitionsToTxnRequest::AddPartitionsToTxnTopic::partitions,
         [&](const auto& topic) { out.emplace_back().name = topic.name; },
         [&](const auto&, std::int32_t index) { add(transaction.transactionalId, index, out.back()); });
-    if (!more) submit(transaction);
-    return true;
+    if (!more) finishEntry(transaction);
   }
 
- private:
   [[nodiscard]] ErrorCode validate(const std::string& id, const std::string& topic, std::int32_t index) const {
     if (!isBatched(context_.version())) {
       if (!mayTransact(context_, id)) return ErrorCode::TransactionalIdAuthorizationFailed;
@@ -81,35 +104,52 @@ class Adding {
     out.partitionErrorCode = error == ErrorCode::None ? ErrorCode::OperationNotAttempted : error;
   }
 
-  void submit(const AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& transaction) {
-    const std::size_t index = next_++;
-    const coordinator::PartitionSet partitions = std::exchange(partitions_, {});
+  void finishEntry(const AddPartitionsToTxnRequest::AddPartitionsToTxnTransaction& entry) {
+    if (isValid_) {
+      Call& call = calls_[{entry.transactionalId, entry.producerId, entry.producerEpoch, entry.verifyOnly}];
+      call.caller = {.transactionalId = entry.transactionalId,
+                     .producer = {entry.producerId, entry.producerEpoch},
+                     .isV2 = isBatched(context_.version())};
+      call.verifyOnly = entry.verifyOnly;
+      if (call.partitions.empty()) call.partitions.swap(partitions_);
+      call.partitions.merge(partitions_);
+      call.entries.push_back(next_);
+    }
+    ++next_;
     cursor_ = {};
-    if (!std::exchange(isValid_, true)) return;
+    partitions_.clear();
+    isValid_ = true;
+  }
+
+  void submit(Call call) {
     ++collected_->open;
-    const auto done = [collected = collected_, index,
-                       version = context_.version()](const coordinator::TransactionResult& result) {
-      for (auto& topic : topicsOf(collected->response, version, index)) {
-        for (auto& out : topic.resultsByPartition) {
-          const bool isMissing = result.missing.contains({topic.name, out.partitionIndex});
-          out.partitionErrorCode = isMissing ? ErrorCode::TransactionAbortable
-                                             : fencingError(result.error, version >= kAddPartitionsKnowsFenced);
-        }
-      }
+    auto done = [collected = collected_, entries = std::move(call.entries),
+                 version = context_.version()](const coordinator::TransactionResult& result) {
+      for (const std::size_t entry : entries) report(result, version, topicsOf(collected->response, version, entry));
       collected->finishOne();
     };
-    const coordinator::TransactionCaller caller{transaction.transactionalId,
-                                                {transaction.producerId, transaction.producerEpoch},
-                                                isBatched(context_.version())};
-    if (transaction.verifyOnly) return context_.broker.transactions.verifyPartitions(caller, partitions, done);
-    context_.broker.transactions.addPartitions(caller, partitions, done);
+    if (call.verifyOnly)
+      context_.broker.transactions.verifyPartitions(call.caller, call.partitions, std::move(done));
+    else
+      context_.broker.transactions.addPartitions(call.caller, call.partitions, std::move(done));
+  }
+
+  static void report(const coordinator::TransactionResult& result, std::int16_t version, Topics& topics) {
+    for (auto& topic : topics) {
+      for (auto& out : topic.resultsByPartition) {
+        const bool isMissing = result.missing.contains({topic.name, out.partitionIndex});
+        out.partitionErrorCode = isMissing ? ErrorCode::TransactionAbortable
+                                           : fencingError(result.error, version >= kAddPartitionsKnowsFenced);
+      }
+    }
   }
 
   Context context_;
   AddPartitionsToTxnRequest request_;
   std::shared_ptr<Collected<AddPartitionsToTxnResponse>> collected_;
+  std::map<CallKey, Call> calls_;
   std::size_t next_ = 0;
-  // The current transaction.
+  // The current entry.
   TopicCursor cursor_;
   coordinator::PartitionSet partitions_;
   bool isValid_ = true;

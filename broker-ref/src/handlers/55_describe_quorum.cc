@@ -1,6 +1,6 @@
 // DescribeQuorum: v0-2
 // * Returns the leader's view of the metadata quorum: epoch, high watermark, and the progress of voters and observers
-// * Any partition other than __cluster_metadata-0 gets UnknownTopicOrPartition
+// * Every partition gets UnknownTopicOrPartition, unless the request names only __cluster_metadata-0, and only once
 // Version notes:
 // * v1: each replica's last fetch time; v2: messages, nodes,
 //   directory ids
@@ -46,6 +46,11 @@ DescribeQuorumResponse::PartitionData unknown(std::int32_t partition) {
   return data;
 }
 
+bool namesOnlyMetadata(const DescribeQuorumRequest& request) {
+  if (request.topics.size() != 1 || request.topics[0].partitions.size() != 1) return false;
+  return request.topics[0].topicName == "__cluster_metadata" && request.topics[0].partitions[0].partitionIndex == 0;
+}
+
 struct DescribeQuorum {
   using Request = protocol::DescribeQuorumRequest;
 
@@ -61,11 +66,11 @@ struct DescribeQuorum {
       for (auto& voter : metadata.currentVoters) voter.replicaDirectoryId = {};
       for (auto& observer : metadata.observers) observer.replicaDirectoryId = {};
     }
+    const bool isKnown = namesOnlyMetadata(request);
     for (const auto& topic : request.topics) {
       auto& out = response.topics.emplace_back();
       out.topicName = topic.topicName;
       for (const auto& partition : topic.partitions) {
-        const bool isKnown = topic.topicName == "__cluster_metadata" && partition.partitionIndex == 0;
         out.partitions.push_back(isKnown ? metadata : unknown(partition.partitionIndex));
         co_yield {};
       }

@@ -3,7 +3,7 @@
 
 #include "protocol/65_describe_transactions.h"
 
-#include "handlers/group_request.h"
+#include "handlers/repeated_entries.h"
 #include "handlers/transaction_request.h"
 
 namespace klamm::broker::handlers {

@@ -1,11 +1,13 @@
 // DescribeShareGroupOffsets: v0-1
 // * Returns the start offsets of share partitions, or -1 for those that nobody has fetched
 // * Without a list of topics, it lists the group's topics that the client may describe. Only that needs the coordinator
+// * A topic or partition that a group names twice is listed once
 // Version notes:
 // * v1: the lag, which is the number of offsets that are neither accepted nor archived (KIP-1226)
 
 #include "protocol/90_describe_share_group_offsets.h"
 
+#include "handlers/repeated_entries.h"
 #include "handlers/share_request.h"
 
 namespace klamm::broker::handlers {
@@ -85,7 +87,11 @@ struct DescribeShareGroupOffsets {
     bool isTopicAllowed_ = false;    ///< for the last topic
   };
 
-  static void prepare(Request& request) { dropRepeated(request.groups, &Group::groupId); }
+  static void prepare(Request& request) {
+    dropRepeated(request.groups, &Group::groupId);
+    for (Group& group : request.groups)
+      if (group.topics) mergeRepeatedPartitions(*group.topics, &Topic::topicName, &Topic::partitions, std::identity());
+  }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     Description description(context, request.groups.size(), std::move(reply));

@@ -4,6 +4,7 @@
 
 #include "protocol/92_delete_share_group_offsets.h"
 
+#include "handlers/repeated_entries.h"
 #include "handlers/share_request.h"
 
 namespace klamm::broker::handlers {
@@ -12,6 +13,10 @@ namespace {
 struct DeleteShareGroupOffsets {
   using Request = protocol::DeleteShareGroupOffsetsRequest;
   using Response = Request::Response;
+
+  static void prepare(Request& request) {
+    dropRepeated(request.topics, &Request::DeleteShareGroupOffsetsRequestTopic::topicName);
+  }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const ErrorCode denied = checkShareGroup(context, Operation::Delete, request.groupId);

@@ -5,6 +5,7 @@
 #include <unordered_set>
 
 #include "handlers/group_request.h"
+#include "handlers/repeated_entries.h"
 
 namespace klamm::broker::handlers {
 

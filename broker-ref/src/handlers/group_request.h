@@ -7,7 +7,6 @@
 #include <functional>
 #include <string>
 #include <string_view>
-#include <unordered_set>
 #include <vector>
 
 #include "coordinator/group_coordinator.h"
@@ -29,16 +28,6 @@ namespace klamm::broker::handlers {
   const bool exists = topic != nullptr && !topic->partitions.empty();
   const auto count = exists ? std::ssize(topic->partitions) : broker.config.number("offsets.topic.num.partitions");
   return {std::string(coordinator::kOffsetsTopic), coordinator::shardOf(groupId, static_cast<std::int32_t>(count))};
-}
-
-/// Removes duplicate groups from a long list, because a short name can produce megabytes of response. A short list
-/// keeps its duplicates, as in Kafka.
-template <class Entry, class IdOf>
-void dropRepeated(std::vector<Entry>& groups, IdOf idOf) {
-  constexpr std::size_t kFew = 10;
-  if (groups.size() <= kFew) return;
-  std::unordered_set<std::string> seen;
-  std::erase_if(groups, [&](const Entry& group) { return !seen.insert(std::invoke(idOf, group)).second; });
 }
 
 /// In Kafka's ACLs, group membership requires the Read operation.

@@ -55,5 +55,15 @@ TEST_F(DeleteRecords, IsAPolicyViolationOnACompactOnlyTopic) {
   EXPECT_EQ(awaitOutcome(ErrorCode::None), ErrorCode::None);
 }
 
+TEST_F(DeleteRecords, OnlyTheLastEntryOfARepeatedPartitionCounts) {
+  ASSERT_EQ(awaitOutcome(ErrorCode::None), ErrorCode::None);
+  const protocol::DeleteRecordsRequest::DeleteRecordsTopic valid{.name = topic_, .partitions = {{.offset = 0}}};
+  const protocol::DeleteRecordsRequest::DeleteRecordsTopic pastTheEnd{.name = topic_, .partitions = {{.offset = 5}}};
+  const auto response = client_.call(protocol::DeleteRecordsRequest{{valid, pastTheEnd}, 1000}, 2);
+  ASSERT_EQ(response.topics.size(), 1U);
+  ASSERT_EQ(response.topics[0].partitions.size(), 1U);
+  EXPECT_EQ(response.topics[0].partitions[0].errorCode, ErrorCode::OffsetOutOfRange);
+}
+
 }  // namespace
 }  // namespace klamm::conformance

@@ -64,5 +64,22 @@ TEST_F(AddPartitionsToTxn, ReturnsAResultPerTransactionInABatch) {
               result.transactionalId == producer_.name ? ErrorCode::None : ErrorCode::InvalidProducerIdMapping);
 }
 
+TEST_F(AddPartitionsToTxn, ServesEachEntryOfARepeatedTransaction) {
+  if (isKafka()) return;  // see docs/deviations.md
+  protocol::AddPartitionsToTxnRequest request;
+  for (const std::int32_t partition : {0, 99, 1}) {
+    request.transactions.push_back({.transactionalId = producer_.name,
+                                    .producerId = producer_.id,
+                                    .producerEpoch = producer_.epoch,
+                                    .topics = {{.name = topic_, .partitions = {partition}}}});
+  }
+  const auto response = client_.call(request, 5);
+  std::vector<ErrorCode> errors;
+  for (const auto& result : response.resultsByTransaction)
+    errors.push_back(result.topicResults.at(0).resultsByPartition.at(0).partitionErrorCode);
+  EXPECT_THAT(errors, ElementsAre(ErrorCode::None, ErrorCode::UnknownTopicOrPartition, ErrorCode::None));
+  EXPECT_THAT(describeTransaction(producer_.name).topics.at(0).partitions, ElementsAre(0, 1));
+}
+
 }  // namespace
 }  // namespace klamm::conformance

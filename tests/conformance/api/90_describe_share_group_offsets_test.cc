@@ -15,5 +15,15 @@ TEST_F(DescribeShareGroupOffsets, DescribesAStartPastTheEndAndAMissingPartition)
   EXPECT_EQ(progress(9).startOffset, -1);
 }
 
+TEST_F(DescribeShareGroupOffsets, ListsARepeatedPartitionOnce) {
+  startWithTen();
+  protocol::DescribeShareGroupOffsetsRequest request{.groups = {{.groupId = group_}}};
+  request.groups[0].topics = {{topic_, {0, 0}}, {topic_, {0}}};
+  const auto topics = client_.call(request, 1).groups.at(0).topics;
+  ASSERT_EQ(topics.size(), 1U);
+  ASSERT_EQ(topics[0].partitions.size(), 1U);
+  EXPECT_EQ(topics[0].partitions[0].lag, 10);
+}
+
 }  // namespace
 }  // namespace klamm::conformance

@@ -332,6 +332,18 @@ TEST_F(LargeRequests, DuplicateEntriesAreReportedOnce) {
   std::size_t reported = 0;
   for (const auto& topic : fetched.groups[0].topics) reported += topic.partitions.size();
   EXPECT_EQ(reported, 1U);
+  const protocol::OffsetFetchRequest inParts{.groupId = "g", .topics = {{{"t", std::vector<std::int32_t>(12'000)}}}};
+  EXPECT_EQ(responseTo(inParts, 7).topics.at(0).partitions.size(), 1U);
+}
+
+TEST_F(LargeRequests, EveryBatchForARepeatedPartitionIsAppended) {
+  createTopic("t", 1);
+  record::BatchBuilder builder;
+  ASSERT_TRUE(builder.append(1, std::nullopt, asBytes("value")));
+  protocol::ProduceRequest produce{.acks = 1, .topicData = {{.name = "t"}}};
+  produce.topicData[0].partitionData.assign(20, {.records = Parts(builder.close({}).value())});
+  produce.topicData.push_back(produce.topicData[0]);
+  EXPECT_EQ(responseTo(produce, 9).responses.at(1).partitionResponses.at(19).baseOffset, 39);
 }
 
 TEST_F(LargeRequests, ACursorPastTheLastPartitionEndsPagination) {
