@@ -94,8 +94,21 @@ void changeShareState(const Context& context, coordinator::StateChange change, R
   context.broker.shares->groups().change(std::move(change), std::move(done));
 }
 
+/// Passes each entry of a request to the share coordinator at once. Threading: the loop.
+template <class Request>
+struct StateDispatcher {
+  BrokerContext& broker;
+
+  void add(const coordinator::ShareKey& key, const typename Request::PartitionData& data,
+           coordinator::Respond<coordinator::StateResult<Request>> done) {
+    broker.shares->coordinator().serve<Request>(key, data, std::move(done));
+  }
+  /// Follows the last add().
+  void finish() {}
+};
+
 /// The handler of each of the five requests that brokers send to a share coordinator.
-template <class RequestType>
+template <class RequestType, class Dispatcher = StateDispatcher<RequestType>>
 struct ShareStateHandler {
   using Request = RequestType;
   using Response = typename Request::Response;
@@ -106,6 +119,7 @@ struct ShareStateHandler {
     if (isAllowed && isMalformed(request)) co_return reply(Response());  // as in Kafka
     const auto collected = Collected<Response>::make(std::move(reply));
     const coordinator::SharedId groupId = request.groupId;
+    Dispatcher dispatcher{context.broker};
     collected->response.results.reserve(request.topics.size());  // the callbacks point into both lists
     for (const auto& topic : request.topics) {
       auto& topicResult = collected->response.results.emplace_back();
@@ -116,12 +130,13 @@ struct ShareStateHandler {
         const coordinator::ShareKey key{.group = groupId,
                                         .partition = {.topic = topic.topicId, .index = data.partition}};
         if (isAllowed)
-          context.broker.shares->coordinator().serve<Request>(key, data, std::move(done));
+          dispatcher.add(key, data, std::move(done));
         else
           done({.errorCode = ErrorCode::ClusterAuthorizationFailed});
         co_yield {};
       }
     }
+    dispatcher.finish();
     collected->finishOne();
   }
 

@@ -13,5 +13,13 @@ TEST_F(ReadShareGroupState, FencesTheFormerLeader) {
   EXPECT_EQ(writeState({.stateEpoch = 50, .leaderEpoch = 1}), ErrorCode::FencedLeaderEpoch);
 }
 
+TEST_F(ReadShareGroupState, TheHighestEpochOfARepeatedPartitionFencesTheOthers) {
+  protocol::ReadShareGroupStateRequest request{.groupId = group_};
+  for (int i = 0; i < 30; ++i) request.topics.push_back({topicId_, {{.leaderEpoch = i == 20 ? 7 : 1}}});
+  EXPECT_EQ(client_.call(request, 0).results.size(), isKafka() ? 1U : 11U);  // see docs/deviations.md
+  EXPECT_EQ(readState(6).errorCode, ErrorCode::FencedLeaderEpoch);
+  EXPECT_EQ(readState(7).errorCode, ErrorCode::None);
+}
+
 }  // namespace
 }  // namespace klamm::conformance

@@ -15,5 +15,23 @@ TEST_F(WriteShareGroupState, ALateWriteTakesNothingBack) {
   EXPECT_THAT(readState().stateBatches, ElementsAre(Batch{5, 6, 0, 1}, Batch{7, 8, 2, 2}));
 }
 
+TEST_F(WriteShareGroupState, StoresEveryEntryOfARepeatedPartitionUnlessItIsFenced) {
+  constexpr int kFenced = 20;
+  protocol::WriteShareGroupStateRequest request{.groupId = group_, .topics = {{.topicId = topicId_}}};
+  for (int i = 0; i < 30; ++i) {
+    const std::int64_t offset = 100 + i;
+    request.topics[0].partitions.push_back({.stateEpoch = i == kFenced ? 49 : 50,
+                                            .startOffset = i == 15 ? 5 : 3,
+                                            .stateBatches = {{offset, offset, 2, 1}}});
+  }
+  const auto results = client_.call(request, 1).results.at(0).partitions;
+  using Batch = protocol::ReadShareGroupStateResponse::StateBatch;
+  EXPECT_EQ(readState().startOffset, 5);
+  EXPECT_THAT(readState().stateBatches, ElementsAre(Batch{100, 119, 2, 1}, Batch{121, 129, 2, 1}));
+  ASSERT_EQ(results.size(), isKafka() ? 1U : 30U);  // see docs/deviations.md
+  for (std::size_t i = 0; i < results.size(); ++i)
+    EXPECT_EQ(results[i].errorCode, i == kFenced ? ErrorCode::FencedStateEpoch : ErrorCode::None) << i;
+}
+
 }  // namespace
 }  // namespace klamm::conformance
