@@ -19,7 +19,6 @@ using image::ResourceType;
 constexpr std::int16_t kSubnetLevel = 32;
 /// Bounds the response to filters that match the same ACLs again and again.
 constexpr int kRepeats = 10;
-constexpr std::size_t kMaxListedAcls = kRepeats * kMaxAclsPerRequest;
 
 [[nodiscard]] bool isKnown(ResourceType type) { return type >= ResourceType::Any && type <= ResourceType::User; }
 [[nodiscard]] bool isKnown(PatternType type) { return type >= PatternType::Any && type <= PatternType::Prefixed; }
@@ -58,6 +57,20 @@ constexpr std::size_t kMaxListedAcls = kRepeats * kMaxAclsPerRequest;
                     shortened(acl.principal)));
   }
   return checkAclHost(acl.host, image);
+}
+
+[[nodiscard]] AclDeletion::MatchingAcl matchOf(const image::Acl& acl) {
+  AclDeletion::MatchingAcl match;
+  setError(match, Error());
+  acl.writePattern(match);
+  acl.writeEntry(match);
+  return match;
+}
+
+/// Estimates the memory of an ACL in a response.
+[[nodiscard]] std::ptrdiff_t bytesOf(const AclDeletion::MatchingAcl& acl) {
+  constexpr std::ptrdiff_t kFixedBytes = 200;
+  return kFixedBytes + std::ssize(acl.resourceName) + std::ssize(acl.principal) + std::ssize(acl.host);
 }
 
 /// Drops the records, and reports `error` for each of `count` entries.
@@ -103,34 +116,48 @@ bool AclDeletion::step() {
   if (results.size() == request_.filters.size()) return false;
   const auto filter = image::AclFilter::from(request_.filters[results.size()]);
   auto& result = results.emplace_back();
-  const Status status = remove(filter, result);
+  const Status status = remove(filter, result.matchingAcls);
   setError(result, status ? Error() : status.error());
   if (result.errorCode != ErrorCode::PolicyViolation) return true;
   rejectEntries(outcome.records, results, request_.filters.size(), status.error());
   return false;
 }
 
-Status AclDeletion::remove(const image::AclFilter& filter, protocol::DeleteAclsResponse::DeleteAclsFilterResult& to) {
+Status AclDeletion::remove(const image::AclFilter& filter, std::vector<MatchingAcl>& listed) {
   if (!isKnown(filter.type) || !isKnown(filter.pattern))
     return fail(ErrorCode::InvalidRequest, "Unknown patternFilter.");
   if (!isKnown(filter.operation) || !isKnown(filter.permission))
     return fail(ErrorCode::InvalidRequest, "Unknown entryFilter.");
+  // A repeated filter copies its first result, instead of searching all ACLs again.
+  const auto& results = outcome.response.filterResults;
+  const auto [first, isNew] = firstResults_.try_emplace(filter, results.size() - 1);
+  if (!isNew) {
+    for (const MatchingAcl& acl : results[first->second].matchingAcls) {
+      if (spareBytes_ <= 0) break;
+      listAgain(acl, listed);
+    }
+    return {};
+  }
   for (const auto& acl : context_.image.acls().all()) {
     if (!filter.matches(*acl)) continue;
-    auto& listed = to.matchingAcls.emplace_back();
-    setError(listed, Error());
-    acl->writePattern(listed);
-    acl->writeEntry(listed);
-    const bool isFirst = deleted_.insert(acl->id).second;
-    if (isFirst) KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
-    spareBytes_ += (isFirst ? kRepeats : -1) * std::ssize(acl->name + acl->principal + acl->host);
-    if (spareBytes_ < 0) return fail(ErrorCode::PolicyViolation, "Too many filters match the same ACLs.");
-    if (deleted_.size() > kMaxAclsPerRequest || ++listed_ > kMaxListedAcls) {
+    if (!deleted_.insert(acl->id).second) {
+      if (spareBytes_ > 0) listAgain(matchOf(*acl), listed);
+      continue;
+    }
+    if (deleted_.size() > kMaxAclsPerRequest) {
       return fail(ErrorCode::PolicyViolation,
                   fmt::format("Cannot remove more than {} acls in a single delete operation.", kMaxAclsPerRequest));
     }
+    KLAMM_TRY(outcome.records.add(protocol::RemoveAccessControlEntryRecord{.id = acl->id}, 0));
+    listed.push_back(matchOf(*acl));
+    spareBytes_ += kRepeats * bytesOf(listed.back());
   }
   return {};
+}
+
+void AclDeletion::listAgain(MatchingAcl acl, std::vector<MatchingAcl>& listed) {
+  spareBytes_ -= bytesOf(acl);
+  listed.push_back(std::move(acl));
 }
 
 }  // namespace klamm::broker::controller

@@ -1,6 +1,7 @@
 #pragma once
 // Creating and deleting ACLs.
 
+#include <map>
 #include <set>
 
 #include "controller/control.h"
@@ -30,22 +31,26 @@ class AclCreation {
   std::set<image::Acl> created_;
 };
 
-/// An ACL that several filters match is listed under each of them.
+/// An ACL that several filters match is listed under each of them, as long as such repetitions stay within ten times
+/// the size of the deleted ACLs, plus 500 KB. After that, only the first filter that matches an ACL lists it.
 class AclDeletion {
  public:
   using Request = protocol::DeleteAclsRequest;
+  using MatchingAcl = protocol::DeleteAclsResponse::DeleteAclsMatchingAcl;
   AclDeletion(const ControlContext& context, const Request& request) : context_(context), request_(request) {}
   bool step();
   Outcome<protocol::DeleteAclsResponse> outcome;
 
  private:
-  [[nodiscard]] Status remove(const image::AclFilter& filter, protocol::DeleteAclsResponse::DeleteAclsFilterResult& to);
+  [[nodiscard]] Status remove(const image::AclFilter& filter, std::vector<MatchingAcl>& listed);
+  /// Lists an ACL that an earlier filter has listed.
+  void listAgain(MatchingAcl acl, std::vector<MatchingAcl>& listed);
 
   const ControlContext& context_;
   const Request& request_;
   std::set<Uuid> deleted_;
-  std::size_t listed_ = 0;
-  std::ptrdiff_t spareBytes_ = 500'000;  ///< of text, for listing an ACL again
+  std::map<image::AclFilter, std::size_t> firstResults_;  ///< the index of each filter's first entry
+  std::ptrdiff_t spareBytes_ = 500'000;                   ///< for listing an ACL again
 };
 
 }  // namespace klamm::broker::controller

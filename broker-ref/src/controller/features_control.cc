@@ -147,12 +147,9 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
 }
 
 FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& request) {
-  Status status;
-  if (request.featureUpdates.size() > kMaxUpdates) status = fail(ErrorCode::InvalidRequest, "too many features");
-  for (auto wanted = request.featureUpdates.begin(); status && wanted != request.featureUpdates.end(); ++wanted) {
-    status = update(context, *wanted);
-    outcome.response.results.push_back({wanted->feature, ErrorCode::None, std::nullopt, {}});
-  }
+  const Status status = updateAll(context, request);
+  for (const Wanted& wanted : request.featureUpdates)
+    outcome.response.results.push_back({wanted.feature, ErrorCode::None, std::nullopt, {}});
   outcome.response.errorMessage = std::nullopt;
   if (status && !request.validateOnly) return;
   outcome.records.clear();
@@ -162,6 +159,18 @@ FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& reque
   setError(outcome.response, Error(status.error().code(),
                                    "The update failed for all features since the following feature had an error: " +
                                        status.error().context()));
+}
+
+/// As in Kafka, only the last entry for each feature counts.
+Status FeatureUpdate::updateAll(const ControlContext& context, const Request& request) {
+  std::map<std::string_view, const Wanted*> lastEntries;
+  for (const Wanted& wanted : request.featureUpdates) {
+    lastEntries[wanted.feature] = &wanted;
+    if (lastEntries.size() > kMaxUpdates) return fail(ErrorCode::InvalidRequest, "too many features");
+  }
+  for (const Wanted& wanted : request.featureUpdates)
+    if (lastEntries.at(wanted.feature) == &wanted) KLAMM_TRY(update(context, wanted));
+  return {};
 }
 
 Status FeatureUpdate::update(const ControlContext& context, const Wanted& wanted) {

@@ -21,6 +21,7 @@ class FeatureUpdate : public VoterChange<protocol::UpdateFeaturesRequest> {
   FeatureUpdate(const ControlContext& context, const Request& request);
 
  private:
+  [[nodiscard]] Status updateAll(const ControlContext& context, const Request& request);
   [[nodiscard]] Status update(const ControlContext& context, const Request::FeatureUpdateKey& wanted);
 };
 

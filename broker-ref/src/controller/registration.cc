@@ -3,8 +3,10 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <map>
 #include <optional>
 #include <set>
+#include <string_view>
 #include <utility>
 
 #include "controller/broker_sessions.h"
@@ -50,9 +52,9 @@ using image::PartitionImage;
   record.brokerId = broker.id;
   record.brokerEpoch = broker.epoch;
   record.logDirs = broker.logDirs;
-  if (std::erase_if(record.logDirs, [&](const Uuid& one) { return contains(failed, one); }) == 0 ||
-      record.logDirs.empty())
-    return {};
+  const std::set<Uuid> failedIds(failed.begin(), failed.end());
+  std::erase_if(record.logDirs, [&](const Uuid& directory) { return failedIds.contains(directory); });
+  if (record.logDirs.size() == broker.logDirs.size() || record.logDirs.empty()) return {};
   KLAMM_TRY(records.add(record, 2));
   const auto isLost = [&](const PartitionImage& partition) {
     const Uuid directory = partition.directoryOf(broker.id);
@@ -71,9 +73,11 @@ using image::PartitionImage;
 
 [[nodiscard]] bool hasSameEndpoint(const protocol::BrokerRegistrationRequest& request,
                                    const image::BrokerImage& before) {
+  std::map<std::string_view, const image::BrokerEndpoint*> byListener;
+  for (const image::BrokerEndpoint& endpoint : before.endpoints) byListener.emplace(endpoint.listener, &endpoint);
   return std::any_of(request.listeners.begin(), request.listeners.end(), [&](const auto& listener) {
-    const image::BrokerEndpoint* known = before.endpoint(listener.name);
-    return known != nullptr && known->host == listener.host && known->port == listener.port;
+    const auto known = byListener.find(listener.name);
+    return known != byListener.end() && known->second->host == listener.host && known->second->port == listener.port;
   });
 }
 

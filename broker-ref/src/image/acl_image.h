@@ -66,6 +66,7 @@ struct AclFilter {
   std::optional<std::string> host = {};
   Operation operation = Operation::Any;
   Permission permission = Permission::Any;
+  friend auto operator<=>(const AclFilter&, const AclFilter&) = default;
 
   template <class Wire>
   [[nodiscard]] static AclFilter from(const Wire& wire) {

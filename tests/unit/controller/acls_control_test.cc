@@ -60,5 +60,23 @@ TEST_F(AclsControl, CodeZeroIsInvalidLikeAnyUnknownCode) {
   EXPECT_EQ(changeAtOnce<AclCreation>(context(), request).response.results.at(0).errorCode, ErrorCode::InvalidRequest);
 }
 
+TEST_F(AclsControl, FiltersThatMatchTheSameAclsListThemOnlyUpToALimit) {
+  constexpr std::size_t kAcls = 100;
+  ASSERT_EQ(create(0, kAcls), ErrorCode::None);
+  protocol::DeleteAclsRequest request;
+  request.filters.assign(1000, {1, std::nullopt, 1, std::nullopt, std::nullopt, 1, 1});
+  request.filters.push_back({1, std::nullopt, 1, "User:alice", std::nullopt, 1, 1});
+  const auto outcome = changeAtOnce<AclDeletion>(context(), request);
+  apply(outcome.records);
+  EXPECT_EQ(count(), 0U);
+  const auto& results = outcome.response.filterResults;
+  ASSERT_EQ(results.size(), request.filters.size());
+  for (const auto& result : results) EXPECT_EQ(result.errorCode, ErrorCode::None);
+  EXPECT_EQ(results[0].matchingAcls.size(), kAcls);
+  EXPECT_EQ(results[10].matchingAcls, results[0].matchingAcls);
+  EXPECT_EQ(results[999].matchingAcls.size(), 0U);
+  EXPECT_EQ(results[1000].matchingAcls.size(), 0U);
+}
+
 }  // namespace
 }  // namespace klamm::broker::controller
