@@ -1,6 +1,7 @@
 #include "coordinator/group/offsets/pending_offsets.h"
 
 #include <algorithm>
+#include <iterator>
 
 namespace klamm::broker::coordinator {
 
@@ -10,16 +11,23 @@ void PendingOffsets::add(const OffsetRecord& record, std::int64_t producerId) {
   const bool isKnown = first != byKey_.end() && std::get<0>(first->first) == record.group;
   const Key key{isKnown ? std::get<0>(first->first) : record.group, record.topic, record.partition};
   std::vector<Pending>& all = byKey_[key];
-  std::erase_if(all, [&](const Pending& one) { return one.producerId == producerId; });
+  const bool isFirst = byProducer_[producerId].insert(key).second;
+  if (!isFirst) {
+    // Search from the end, because a request that repeats the partition has just added its offset there.
+    const auto isOwn = [&](const Pending& pending) { return pending.producerId == producerId; };
+    const auto own = std::find_if(all.rbegin(), all.rend(), isOwn);
+    if (own != all.rend()) all.erase(std::prev(own.base()));
+  }
   all.push_back({producerId, {std::get<0>(key), record.topic, record.partition, record.value}});
-  byProducer_[producerId].insert(key);
 }
 
 void PendingOffsets::supersede(const OffsetRecord& record) {
   if (byKey_.empty()) return;
   const auto found = byKey_.find({record.group, record.topic, record.partition});
   if (found == byKey_.end()) return;
-  for (Pending& one : found->second) one.isSuperseded = true;
+  std::vector<Pending>& all = found->second;
+  for (auto pending = all.rbegin(); pending != all.rend() && !pending->isSuperseded; ++pending)
+    pending->isSuperseded = true;
   if (!record.value) byKey_.erase(found);
 }
 

@@ -38,7 +38,7 @@ class PendingOffsets {
     OffsetRecord record;
     bool isSuperseded = false;
   };
-  std::map<Key, std::vector<Pending>> byKey_;  ///< in log order
+  std::map<Key, std::vector<Pending>> byKey_;  ///< in log order, so the superseded ones come first
   std::map<std::int64_t, std::set<Key>> byProducer_;
 };
 
