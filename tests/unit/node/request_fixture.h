@@ -34,15 +34,18 @@ class Kept final : public server::ResponseTarget {
   InlineFunction<void(), 64> ended = {};
 };
 
-class NodeRequests : public testing::Test {
+/// Threading: the test's thread.
+class ServingNode {
  protected:
-  NodeRequests() {
-    config_ = config::BrokerConfig::make({{"log.dirs", "/data"}, {"auto.create.topics.enable", "false"}}).value();
+  explicit ServingNode(config::BrokerConfig::Entries settings = {}) {
+    settings.emplace_back("log.dirs", "/data");
+    settings.emplace_back("auto.create.topics.enable", "false");
+    config_ = config::BrokerConfig::make(settings).value();
     request_.listener = "PLAINTEXT";
     request_.local = {"10.0.0.7", 9092};
     start();
   }
-  ~NodeRequests() override {
+  ~ServingNode() {
     if (node_) node_->close();
   }
 
@@ -92,5 +95,7 @@ class NodeRequests : public testing::Test {
   server::RequestContext request_;
   std::unique_ptr<Node> node_;
 };
+
+class NodeRequests : public testing::Test, protected ServingNode {};
 
 }  // namespace klamm::broker
