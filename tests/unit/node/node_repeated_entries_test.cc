@@ -347,6 +347,45 @@ std::vector<Row> shareGroupRows() {
   };
 }
 
+/// Lets a member acquire all records of partition 0, and renew each one separately. Returns its next request, which
+/// renews them all as one range.
+template <class Request>
+Request renewalOfManyRanges(PopulatedNode& node) {
+  constexpr std::int8_t kRenew = 4;
+  const std::string group = node.newGroupWithShareOffsets(1);
+  const ShareFetchRequest fetch{.groupId = group,
+                                .memberId = "member",
+                                .maxWaitMs = 1000,
+                                .minBytes = 1,
+                                .maxRecords = node.size(),
+                                .batchSize = node.size(),
+                                .topics = {{.topicId = node.topicId(), .partitions = {{.partitionIndex = 0}}}}};
+  node.call(fetch, 2);
+
+  Request renewal{.groupId = group, .memberId = "member", .shareSessionEpoch = 1, .isRenewAck = true};
+  if constexpr (std::is_same_v<Request, ShareFetchRequest>) renewal.maxBytes = 0;
+  renewal.topics = {{.topicId = node.topicId(), .partitions = {{.partitionIndex = 0}}}};
+  auto& ranges = renewal.topics[0].partitions[0].acknowledgementBatches;
+  for (int offset = 0; offset < node.size(); ++offset)
+    ranges.push_back({.firstOffset = offset, .lastOffset = offset, .acknowledgeTypes = {kRenew}});
+  node.call(renewal, 2);
+
+  renewal.shareSessionEpoch = 2;
+  ranges = {{.firstOffset = 0, .lastOffset = node.size() - 1, .acknowledgeTypes = {kRenew}}};
+  return renewal;
+}
+
+std::vector<Row> shareSessionRows() {
+  // An acknowledgement may be rejected if it overlaps another, or if its types do not fit its range.
+  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest, ErrorCode::InvalidRecordState}};
+  const auto fetch = [](PopulatedNode& node) {
+    auto request = renewalOfManyRanges<ShareFetchRequest>(node);
+    request.forgottenTopicsData = {{.topicId = node.topicId(), .partitions = {1}}};
+    return request;
+  };
+  return {row(2, fetch, rejectsOverlaps), row(2, &renewalOfManyRanges<ShareAcknowledgeRequest>, rejectsOverlaps)};
+}
+
 /// A row for a request to the share coordinator about one partition.
 template <class Request>
 Row stateRow(std::int16_t version, typename Request::PartitionData data = {}, Expected expected = {}) {
@@ -460,7 +499,7 @@ std::vector<Row> quorumRows() {
 std::vector<Row> allRows() {
   std::vector<Row> rows;
   for (const auto& part : {recordRows(), topicRows(), settingRows(), groupRows(), transactionRows(), shareGroupRows(),
-                           shareStateRows(), brokerRows(), quorumRows()})
+                           shareSessionRows(), shareStateRows(), brokerRows(), quorumRows()})
     rows.insert(rows.end(), part.begin(), part.end());
   return rows;
 }
@@ -533,7 +572,6 @@ TEST(RepeatedEntries, TheTableRepeatsEveryListOfEveryApi) {
   for (const server::HandlerTable& table : {handlers::handlerTable(), handlers::controllerTable()}) {
     for (const server::HandlerEntry* handler : table.entries) {
       const ApiInfo& api = apiInfo(handler->api);
-      if (api.key == ApiKey::ShareFetch || api.key == ApiKey::ShareAcknowledge) continue;
       const AnyMessage empty(*api.request);
       for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
         const MessageValues request(empty.get(), version);
