@@ -9,6 +9,7 @@
 #include "protocol/68_consumer_group_heartbeat.h"
 
 #include "handlers/group_request.h"
+#include "handlers/repeated_entries.h"
 
 namespace klamm::broker::handlers {
 namespace {
@@ -16,6 +17,11 @@ namespace {
 struct ConsumerGroupHeartbeat {
   using Request = protocol::ConsumerGroupHeartbeatRequest;
   using Response = protocol::ConsumerGroupHeartbeatResponse;
+
+  /// Repetitions must not count towards the limit on topics.
+  static void prepare(Request& request) {
+    if (request.subscribedTopicNames) dropRepeated(*request.subscribedTopicNames, std::identity());
+  }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     ErrorCode error = ErrorCode::None;

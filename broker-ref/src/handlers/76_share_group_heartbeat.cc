@@ -6,6 +6,7 @@
 #include "protocol/76_share_group_heartbeat.h"
 
 #include "base/text.h"
+#include "handlers/repeated_entries.h"
 #include "handlers/share_request.h"
 
 namespace klamm::broker::handlers {
@@ -14,6 +15,11 @@ namespace {
 struct ShareGroupHeartbeat {
   using Request = protocol::ShareGroupHeartbeatRequest;
   using Response = Request::Response;
+
+  /// Repetitions must not count towards the limit on topics.
+  static void prepare(Request& request) {
+    if (request.subscribedTopicNames) dropRepeated(*request.subscribedTopicNames, std::identity());
+  }
 
   static Steps handle(Context context, Request request, Reply<Response> reply) {
     const ErrorCode denied = checkShareGroup(context, Operation::Read, request.groupId);

@@ -34,6 +34,12 @@ TEST_F(ConsumerGroupHeartbeat, RejectsMalformedRequests) {
   EXPECT_EQ(beat(beatOf("a", -1)).errorCode, ErrorCode::GroupIdNotFound);
 }
 
+TEST_F(ConsumerGroupHeartbeat, ARepeatedTopicCountsOnce) {
+  Beat request = beatOf("a");
+  request.subscribedTopicNames = std::vector<std::string>(20'001, "t");
+  EXPECT_EQ(beat(request).errorCode, ErrorCode::None);
+}
+
 TEST_F(ConsumerGroupHeartbeat, Version0CreatesTheMemberId) {
   const Beaten joined = beat(beatOf(""), 0);
   EXPECT_EQ(joined.memberId.value().size(), 22U);

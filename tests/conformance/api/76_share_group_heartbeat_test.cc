@@ -14,6 +14,12 @@ TEST_F(ShareGroupHeartbeat, AssignsPartitionsAndChecksEpochs) {
   EXPECT_EQ(beat("b", epoch).errorCode, ErrorCode::UnknownMemberId);
 }
 
+TEST_F(ShareGroupHeartbeat, ARepeatedTopicCountsOnce) {
+  const protocol::ShareGroupHeartbeatRequest request{
+      .groupId = group_, .memberId = "a", .subscribedTopicNames = std::vector<std::string>(20'001, "t")};
+  EXPECT_EQ(client_.call(request, 1).errorCode, ErrorCode::None);
+}
+
 TEST_F(ShareGroupHeartbeat, KeepsConsumersOutOfTheGroup) {
   ASSERT_EQ(beat("a", 0).errorCode, ErrorCode::None);
   EXPECT_EQ(commit("", -1), ErrorCode::GroupIdNotFound);

@@ -376,8 +376,8 @@ Request renewalOfManyRanges(PopulatedNode& node) {
 }
 
 std::vector<Row> shareSessionRows() {
-  // An acknowledgement may be rejected if it overlaps another, or if its types do not fit its range.
-  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest, ErrorCode::InvalidRecordState}};
+  // As in Kafka, the ranges of one entry must not overlap, and the types must fit their range.
+  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest}};
   const auto fetch = [](PopulatedNode& node) {
     auto request = renewalOfManyRanges<ShareFetchRequest>(node);
     request.forgottenTopicsData = {{.topicId = node.topicId(), .partitions = {1}}};
