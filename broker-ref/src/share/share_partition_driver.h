@@ -18,6 +18,13 @@ struct FetchBudget {
   [[nodiscard]] bool isUsedUp() const noexcept { return request.maxRecords <= 0 || maxBytes <= 0; }
 };
 
+/// A partition's place in the order in which fetches serve the partitions, and what it has delivered from there.
+struct Turn {
+  std::uint64_t place = 0;
+  std::int64_t records = 0;
+  std::int64_t bytes = 0;
+};
+
 /// Serves until the leader changes. It has at most one request to the share coordinator in flight, and a write carries
 /// all the changes so far. Threading: the loop.
 class SharePartitionDriver {
@@ -43,9 +50,8 @@ class SharePartitionDriver {
   /// Takes an earlier result of lastChange(). Returns the partition of the state topic or of the dead-letter topic that
   /// the outcomes up to then still wait for, if any.
   [[nodiscard]] std::optional<TopicPartition> awaitedPartition(std::uint64_t change) const;
-  /// Returns the number of the group's last turn in which this partition delivered records, or 0.
-  [[nodiscard]] std::uint64_t lastTurn() const noexcept { return lastTurn_; }
-  void setLastTurn(std::uint64_t turn) noexcept { lastTurn_ = turn; }
+  /// Belongs to the ShareSessions, which order the group's partitions by it.
+  [[nodiscard]] Turn& turn() noexcept { return turn_; }
 
   /// Returns the size of the records that a fetch could read.
   [[nodiscard]] std::int64_t availableBytes();
@@ -105,7 +111,7 @@ class SharePartitionDriver {
   bool mustRead_ = true;
   bool isStarting_ = false;  ///< the start offset is not stored yet
   bool isInFlight_ = false;
-  std::uint64_t lastTurn_ = 0;
+  Turn turn_;
   TimePoint confirmedAt_ = {};
   TimePoint retryAt_ = {};
   Deferred timer_{environment_.loop, [this] { drive(); }};

@@ -97,6 +97,16 @@ Status applyEntries(SharePartitionDriver& driver, const std::string& member, con
   return false;
 }
 
+/// Puts the partition that has waited longest first. The session's epoch cannot decide that, because commits raise it
+/// too.
+void orderSources(ShareCall& call) {
+  if (call.sources.empty()) return;
+  // Newly loaded partitions have the same place. Members that fetch only once must not all start with the same one.
+  const std::size_t first = std::hash<std::string>()(*call.request.memberId) % call.sources.size();
+  std::rotate(call.sources.begin(), call.sources.begin() + static_cast<std::ptrdiff_t>(first), call.sources.end());
+  std::ranges::stable_sort(call.sources, {}, [](const auto& source) { return source.driver->turn().place; });
+}
+
 /// Notes which of the session's partitions the next response must list again.
 void confirmPartitions(const ShareCall& call, ShareSession& session) {
   for (const auto& [id, result] : call.results) {
@@ -242,8 +252,18 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
       driver->verify();
     }
   }
-  // The partition that has waited longest comes first. The epoch cannot decide that, because commits raise it too.
-  std::ranges::stable_sort(call.sources, {}, [](const ShareCall::Source& source) { return source.driver->lastTurn(); });
+  orderSources(call);
+}
+
+/// A turn lasts for half of a response. So a single last delivery, or the little room that another partition has left,
+/// does not cost a partition its place.
+void ShareSessions::countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered,
+                                  Turn& turn) {
+  for (const Acquired& range : delivered.acquiredRecords) turn.records += range.lastOffset - range.firstOffset + 1;
+  if (delivered.records) turn.bytes += static_cast<std::int64_t>(delivered.records->size());
+  if (turn.records * 2 < request.maxRecords && turn.bytes * 2 < request.maxBytes) return;
+  ++lastPlace_;
+  turn = {.place = lastPlace_};
 }
 
 bool ShareSessions::acquire(ShareCall& call) {
@@ -259,8 +279,7 @@ bool ShareSessions::acquire(ShareCall& call) {
     const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
     if (status && fetched.acquiredRecords.empty()) continue;
     hasResult = true;
-    ++turns_;
-    driver->setLastTurn(turns_);
+    countDelivery(request, fetched, driver->turn());
     FetchedShare& result = call.results[id];
     if (!status) setFetchError(result, status.error());
     result.acquiredRecords = std::move(fetched.acquiredRecords);

@@ -86,6 +86,8 @@ class ShareSessions {
   void addSources(ShareCall& call, const ShareSession& session);
   /// Returns true if it has added records or an error to the call's results.
   [[nodiscard]] bool acquire(ShareCall& call);
+  /// Counts what a partition has delivered, and sends it to the back once its turn is over.
+  void countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered, Turn& turn);
   /// Acquires records if the time has come. Returns true once the response is complete.
   [[nodiscard]] bool tryComplete(ShareCall& call);
   void respond(ShareCall& call) const;
@@ -101,7 +103,7 @@ class ShareSessions {
   std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
   std::map<PartitionId, DriverPtr> partitions_;
   std::vector<std::shared_ptr<ShareCall>> calls_;
-  std::uint64_t turns_ = 0;  ///< how often a partition has delivered records
+  std::uint64_t lastPlace_ = 0;  ///< see Turn
 };
 
 }  // namespace klamm::broker::share

@@ -81,6 +81,44 @@ TEST(ShareFaults, EveryPartitionGetsItsTurnWhenEachPollIsCommitted) {
   EXPECT_THAT(turns, testing::Each(testing::Ge(5)));  // a partition that loads late misses some of its ten
 }
 
+/// Polls until it has had `jobs` jobs, and returns how many came from each partition.
+std::map<int, int> jobsByPartition(Worker& worker, int jobs) {
+  std::map<int, int> counts;
+  for (int taken = 0; taken < jobs;) {
+    const auto records = worker.poll(20s);
+    if (records.empty()) break;
+    for (const auto& record : records) ++counts[record.partition];
+    taken += static_cast<int>(records.count());
+  }
+  return counts;
+}
+
+TEST(ShareFaults, TheRestOfAResponseIsNoTurn) {
+  const Embedded kafka = startQueueWithPartitions(2);
+  configureGroup(kafka, {{"share.partition.max.record.locks", "100"}});
+  Producer<std::string, std::string> producer(kafka.clientConfig().set("batch.size", "1"));  // the window then binds
+  for (int job = 0; job < 2'000; ++job) producer.send({.topic = "jobs", .partition = job % 2, .value = "job"}, nullptr);
+  producer.flush();
+  Worker worker(kafka.clientConfig().set("group.id", "g").set("max.poll.records", "101"));
+  worker.subscribe({"jobs"});
+  const auto hasItsShare = testing::Pair(testing::_, testing::Ge(200));
+  EXPECT_THAT(jobsByPartition(worker, 1'000), testing::ElementsAre(hasItsShare, hasItsShare));
+}
+
+TEST(ShareFaults, ALastDeliveryIsNoTurn) {
+  const Embedded kafka = startQueueWithPartitions(2);
+  configureGroup(kafka, {{"share.delivery.count.limit", "2"}});
+  produceLargeBatches(kafka, 2, 1'000);
+  const Config config = kafka.clientConfig().set("group.id", "g").set("max.poll.records", "50");
+  Worker closing(config), successor(config);
+  closing.subscribe({"jobs"});
+  ASSERT_EQ(closing.poll(20s).count(), 50U);
+  closing.close();
+  successor.subscribe({"jobs"});
+  const auto hasItsShare = testing::Pair(testing::_, testing::Ge(100));
+  EXPECT_THAT(jobsByPartition(successor, 600), testing::ElementsAre(hasItsShare, hasItsShare));
+}
+
 TEST(ShareFaults, ALastDeliveryHasItsOwnResponse) {
   const Embedded kafka = startQueueWithPartitions(3);
   produceLargeBatches(kafka, 3, 4);

@@ -54,6 +54,9 @@ void JobQueue::work(const std::string& name) {
   const int pollsPerCommit = cluster_.anyOf<int>({1, 1, 2, 3, INT32_MAX});
   const bool waitsForCommits = cluster_.onceIn(2);
   ShareConsumer<std::string, std::string> consumer(config);
+  consumer.setAcknowledgementCommitCallback([this](const AcknowledgedOffsets&, const Error& error) {
+    if (error) cluster_.reportViolation("an acknowledgement fails without a fault", "{}", error.message());
+  });
   consumer.subscribe({kJobTopic});
   for (int polls = 1; !isDone() && cluster_.trace.isGood(); ++polls) {
     const auto jobs = consumer.poll(Millis(300));

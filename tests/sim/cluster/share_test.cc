@@ -249,6 +249,32 @@ TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   EXPECT_LT(disk.bytesRead() - before, 2 * batch.size());
 }
 
+TEST_F(ShareSchedule, SessionsOfOneFetchDoNotAllStartAtTheSamePartition) {
+  protocol::CreatePartitionsRequest growth{.topics = {{.name = "orders", .count = 2}}};
+  growth.topics[0].assignments = {{{.brokerIds = {3, 2}}}};
+  controller().controller.createPartitions(growth, [](const auto&) {});
+  await("the partition exists", [&] { return cluster.replica(3, {"orders", 1}) != nullptr; });
+  settle();
+  cluster.produce(3, {"orders", 1}, "d", [](const auto&) {});
+  const protocol::AlterShareGroupOffsetsRequest reset{kGroup, {{"orders", {{0, 0}, {1, 0}}}}};
+  std::set<std::int32_t> served;
+  for (int member = 0; member < 10; ++member) {
+    await("the group is reset", [&] { return callCoordinator(reset).errorCode == ErrorCode::None; });
+    Session session(cluster, 3, fmt::format("member-{}", member));
+    protocol::ShareFetchRequest request{.groupId = kGroup,
+                                        .memberId = session.member,
+                                        .maxWaitMs = 1000,
+                                        .minBytes = 1,
+                                        .maxRecords = 1,
+                                        .batchSize = 1,
+                                        .topics = {{topicId(), {{0}, {1}}}}};
+    const auto response = session.client.call(request).value();
+    for (const auto& partition : response.responses.at(0).partitions)
+      if (!partition.acquiredRecords.empty()) served.insert(partition.partitionIndex);
+  }
+  EXPECT_THAT(served, ElementsAre(0, 1));
+}
+
 class WriteInFlight : public ShareSchedule {
  protected:
   /// Holds the write of an acknowledgement during `meanwhile`, and then fails it. The leader must repeat the write.
