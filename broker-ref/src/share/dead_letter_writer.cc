@@ -13,6 +13,7 @@ namespace {
 
 constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
 
+constexpr std::size_t kMaxKeptBatchBytes = 2 * kMaxDecompressed;
 constexpr char kEnableDeadLetters[] = "errors.deadletterqueue.group.enable";
 constexpr Millis kCreationTimeout{5'000};
 
@@ -41,13 +42,24 @@ record::RecordView OriginalReader::read(log::PartitionLog& log, std::int64_t off
 }
 
 void OriginalReader::openBatch(log::PartitionLog& log, std::int64_t offset) {
-  batch_ = {};
-  offsets_ = {};
+  dropBatch();
   (void)log.forEachBatch(offset, [&](const record::RecordBatchView& batch) {
     offsets_ = {.first = std::min(offset, batch.header().baseOffset), .end = batch.header().lastOffset() + 1};
     if (!batch.header().isControl()) batch_ = batch.records(kMaxDecompressed).value_or(record::RecordReader());
     return Status(fail(ErrorCode::Cancelled));  // one batch is enough
   });
+  *totalBytes_ += batch_.bytes().size();
+  rewind();
+}
+
+void OriginalReader::limitMemory() {
+  if (*totalBytes_ > kMaxKeptBatchBytes) dropBatch();
+}
+
+void OriginalReader::dropBatch() {
+  *totalBytes_ -= batch_.bytes().size();
+  batch_ = {};
+  offsets_ = {};
   rewind();
 }
 
@@ -131,11 +143,13 @@ Status DeadLetterWriter::send() {
   KLAMM_TRY_ASSIGN(const image::TopicImage* const topic, findTopic());
   const controller::ConfigView view(environment_.config, *environment_.image, environment_.brokerId);
   const std::int64_t maxBytes = view.topicNumber("max.message.bytes", environment_.image->topicConfigs(topic->name));
-  KLAMM_TRY_ASSIGN(const Buffer batch, buildBatch(*source, static_cast<std::size_t>(maxBytes)));
+  const Result<Buffer> batch = buildBatch(*source, static_cast<std::size_t>(maxBytes));
+  originals_.limitMemory();
+  if (!batch) return fail(batch.error());
   const std::int32_t index = deadLetterPartitionOf(key_, topic);
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
   if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
-  produce(*topic, index, leader, batch);
+  produce(*topic, index, leader, *batch);
   return {};
 }
 

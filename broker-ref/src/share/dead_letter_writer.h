@@ -14,13 +14,23 @@ namespace klamm::broker::share {
 /// Threading: the loop.
 class OriginalReader {
  public:
+  /// `totalBytes` counts the batches of all readers.
+  explicit OriginalReader(std::shared_ptr<std::size_t> totalBytes) : totalBytes_(std::move(totalBytes)) {}
+  OriginalReader(const OriginalReader&) = delete;
+  OriginalReader& operator=(const OriginalReader&) = delete;
+  ~OriginalReader() { dropBatch(); }
+
   /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
   [[nodiscard]] record::RecordView read(log::PartitionLog& log, std::int64_t offset);
+  /// Drops the batch if all readers together keep too much. Call it before other readers may run.
+  void limitMemory();
 
  private:
   void openBatch(log::PartitionLog& log, std::int64_t offset);
+  void dropBatch();
   void rewind();
 
+  std::shared_ptr<std::size_t> totalBytes_;
   OffsetRange offsets_;           ///< those that batch_ answers for
   record::RecordReader batch_;    ///< stays at its first record
   record::RecordReader records_;  ///< after current_
@@ -62,7 +72,7 @@ class DeadLetterWriter {
   const ShareSettings& settings_;
   std::vector<DeadLetters> letters_;  ///< those that remain, ascending
   std::int64_t batchEnd_ = 0;         ///< the offset after the last letter of the current batch
-  OriginalReader originals_;
+  OriginalReader originals_{environment_.keptBatchBytes};
   std::function<void()> done_;
   TimePoint deadline_ = environment_.loop.now() + kRetryTimeout;
   TimePoint nextCreation_ = {};

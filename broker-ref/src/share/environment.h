@@ -30,6 +30,8 @@ struct Environment {
   std::function<void()> createStateTopic;
   std::function<void(protocol::CreateTopicsRequest)> createTopics;
   std::shared_ptr<const image::ClusterImage> image = {};
+  /// The size of the batches that all dead-letter writers keep.
+  std::shared_ptr<std::size_t> keptBatchBytes = std::make_shared<std::size_t>(0);
 
   /// Sends to another broker. `done` gets a Result once, within a bounded time, and possibly before the call returns.
   template <class Request, class Done>
