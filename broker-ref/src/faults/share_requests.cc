@@ -58,8 +58,10 @@ Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode e
   std::map<share::PartitionId, bool> acknowledges;
   for (const share::PartitionId& id : sharePartitionsOf(dispatch)) acknowledges[id] = false;
   for (const auto& topic : request.topics)
-    for (const auto& partition : topic.partitions)
-      acknowledges[{topic.topicId, partition.partitionIndex}] = !partition.acknowledgementBatches.empty();
+    for (const auto& partition : topic.partitions) {
+      bool& hasAny = acknowledges[{topic.topicId, partition.partitionIndex}];  // the request may name it again
+      if (!partition.acknowledgementBatches.empty()) hasAny = true;
+    }
   protocol::ShareFetchResponse response;
   for (const auto& [id, hasAny] : acknowledges) {
     if (response.responses.empty() || response.responses.back().topicId != id.topic)

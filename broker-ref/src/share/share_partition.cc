@@ -362,12 +362,12 @@ SharePartition::Write SharePartition::pendingWrite() const {
 
 void SharePartition::onStored(std::uint64_t change) {
   KLAMM_CHECK(lastStored_ <= change && change <= lastChange_);
+  checkInvariants();
   lastStored_ = change;
   const auto isObsolete = [change](const Range& range) { return range.isDone() && range.change <= change; };
   while (isObsolete(ranges_.begin()->second)) ranges_.erase(ranges_.begin());
   storedStart_ = start();
   firstFree_ = start();
-  checkInvariants();
 }
 
 }  // namespace klamm::broker::share

@@ -220,21 +220,21 @@ bool AcquiredPartition::offer(State state, detail::FetchedRecords& out, detail::
 }
 
 std::size_t AcquiredPartition::deliver(State state, std::size_t records) noexcept {
-  KLAMM_CHECK(records <= count(state));
   std::size_t bytes = 0;
-  for (auto entry = entries_.begin(); records > 0; ++entry) {
+  for (auto entry = entries_.begin(); entry != entries_.end() && records > 0; ++entry) {
     if (entry->state != state) continue;
     move(*entry, State::Delivered);
     bytes += entry->size;
     --records;
   }
+  KLAMM_CHECK(records == 0);
   return bytes;
 }
 
 void AcquiredPartition::releaseFirst(State state) noexcept {
-  KLAMM_CHECK(count(state) > 0);
   const auto first = std::ranges::find(entries_, state, &Entry::state);
-  decide(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
+  KLAMM_CHECK(first != entries_.end());
+  if (first != entries_.end()) decide(static_cast<std::size_t>(first - entries_.begin()), AcknowledgeType::Release);
 }
 
 void AcquiredPartition::returnDelivered() noexcept {
@@ -282,19 +282,19 @@ void AcquiredPartition::acceptDelivered() noexcept {
 void AcquiredPartition::takeAcknowledgements(std::vector<Acknowledgements>& out) {
   std::vector<OutcomeRange> ranges = recordless_;
   std::size_t left = count(State::Decided);
-  KLAMM_CHECK(left == 0 || firstDecided_ < entries_.size());
-  for (std::size_t at = firstDecided_; left > 0; ++at) {
+  for (std::size_t at = firstDecided_; at < entries_.size() && left > 0; ++at) {
     const Entry& entry = entries_[at];
     if (entry.state != State::Decided) continue;
     appendOutcome(ranges, {.first = entry.offset, .last = entry.offset, .type = entry.outcome});
     --left;
   }
+  KLAMM_CHECK(left == 0);  // none comes before firstDecided_
   if (ranges.empty()) return;
   std::ranges::sort(ranges, {}, &OutcomeRange::first);
   out.push_back({.acquisition = acquisition_, .ranges = std::move(ranges)});
   // Nothing can throw from here on.
   recordless_.clear();
-  for (std::size_t at = firstDecided_; count(State::Decided) > 0; ++at) {
+  for (std::size_t at = firstDecided_; at < entries_.size() && count(State::Decided) > 0; ++at) {
     Entry& entry = entries_[at];
     if (entry.state == State::Decided)
       move(entry, entry.outcome == AcknowledgeType::Renew ? State::Renewing : State::Done);

@@ -390,8 +390,9 @@ void ShareEngine::complete(Acknowledgements& result, TimePoint now) {
   }
   const std::shared_ptr<ShareCommit> commit = std::move(result.commit);
   if (!commit || !commit->done) return;
-  KLAMM_CHECK(commit->pending.contains(name));  // each acknowledgement gets one result
-  commit->pending.erase(commit->pending.find(name));
+  const auto pending = commit->pending.find(name);
+  KLAMM_CHECK(pending != commit->pending.end());  // each acknowledgement gets one result
+  if (pending != commit->pending.end()) commit->pending.erase(pending);
   if (result.error) commit->results[name] = result.error;
 }
 
