@@ -41,7 +41,8 @@ KLAMM_API int32_t klamm_share_consumer_subscription(klamm_share_consumer_t* cons
                                                     klamm_error_t** error);
 
 /* Sends the acknowledgements of the last poll, and gets new records. Blocks until there are some or `timeout_ms`
- * expires. With share.acquire.mode=batch_optimized or Kafka 4.1, it may exceed max.poll.records to finish a batch.
+ * expires. With share.acquire.mode=batch_optimized, the result may exceed max.poll.records to finish a batch. Without a
+ * mode, it exceeds that only with Kafka 4.1, or just after the assignment or a leader has changed.
  *
  * Gives KLAMM_ILLEGAL_STATE in explicit mode if a record of the last poll is not acknowledged, and
  * KLAMM_UNSUPPORTED_VERSION if the cluster has no share groups. */

@@ -240,8 +240,9 @@ class ShareConsumer(ShareBase[K, V], BlockingClient[ShareBackend]):
     def poll(self, timeout: float | None = None) -> list[ConsumerRecord[K, V]]:
         """Sends the acknowledgements of the previous records, and returns more, like Java's poll().
 
-        Returns an empty list after `timeout` seconds; None has no limit. With share.acquire.mode=batch_optimized or
-        Kafka 4.1, the list may exceed max.poll.records to finish a batch.
+        Returns an empty list after `timeout` seconds; None has no limit. With share.acquire.mode=batch_optimized, the
+        list may exceed max.poll.records to finish a batch. Without a mode, it exceeds that only with Kafka 4.1, or just
+        after the assignment or a leader has changed.
 
         Raises RecordDeserializationError for a bad record, once those before it have been returned, and releases it.
         After RegistryUnavailableError, the next poll tries the record again. Also raises AuthenticationError,

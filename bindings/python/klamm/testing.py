@@ -250,7 +250,8 @@ class Kit(Faults):
     def await_acknowledged(self, group: str, topic: str, *, timeout: float = TIMEOUT) -> None:
         """Waits until a share group has accepted, archived or skipped every record of a topic.
 
-        Transaction markers do not count, nor do aborted records if the group reads only committed ones.
+        Unlike the group's lag, it ignores the transaction markers after the last record, and there also the aborted
+        records that the group skips.
 
         Raises KafkaTimeoutError after `timeout` seconds.
         """

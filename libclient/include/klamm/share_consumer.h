@@ -77,8 +77,10 @@ class ShareConsumer {
   [[nodiscard]] std::vector<std::string> subscription() const;
 
   /// Sends the acknowledgements of the last poll, and returns new records. Blocks until there are some, `timeout`
-  /// expires or `stop` is requested. With share.acquire.mode=batch_optimized or Kafka 4.1, the result may exceed
-  /// max.poll.records to finish a batch. While any record is being renewed, returns only renewed records.
+  /// expires or `stop` is requested. While any record is being renewed, returns only renewed records.
+  ///
+  /// With share.acquire.mode=batch_optimized, the result may exceed max.poll.records to finish a batch. Without a mode,
+  /// it exceeds that only with Kafka 4.1, or just after the assignment or a leader has changed.
   ///
   /// In explicit mode, throws IllegalStateException if a record of the last poll is not acknowledged.
   ///

@@ -148,8 +148,8 @@ class KLAMM_EXPORT Embedded final : public Faults {
   /// Waits until a group has committed `offset` or a later one for a partition. Returns the committed offset.
   std::int64_t awaitCommitted(const std::string& group, const std::string& topic, int partition, std::int64_t offset,
                               std::chrono::milliseconds timeout = kTimeout) const;
-  /// Waits until a share group has accepted, archived or skipped every record of a topic. Transaction markers do not
-  /// count, nor do aborted records if the group reads only committed ones.
+  /// Waits until a share group has accepted, archived or skipped every record of a topic. Unlike the group's lag, it
+  /// ignores the transaction markers after the last record, and there also the aborted records that the group skips.
   void awaitAcknowledged(const std::string& group, const std::string& topic,
                          std::chrono::milliseconds timeout = kTimeout) const;
 
