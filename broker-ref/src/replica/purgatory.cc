@@ -2,20 +2,27 @@
 
 namespace klamm::broker {
 
-void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline) {
-  for (const Key key : keys) watchers_[key].insert(id);
+void Purgatory::add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline,
+                    std::int64_t rank) {
+  for (const Key key : keys) watchers_[key].emplace(rank, id);
   byDeadline_.emplace(deadline, id);
-  waiting_.emplace(id, Waiting{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline});
+  waiting_.emplace(
+      id, Waiting{.operation = std::move(operation), .keys = std::move(keys), .deadline = deadline, .rank = rank});
 }
 
 void Purgatory::watch(Id id, Key key) {
   const auto found = waiting_.find(id);
-  if (found != waiting_.end() && watchers_[key].insert(id).second) found->second.keys.push_back(key);
+  if (found == waiting_.end()) return;
+  if (watchers_[key].emplace(found->second.rank, id).second) found->second.keys.push_back(key);
 }
 
 std::vector<Purgatory::Id> Purgatory::watching(Key key) const {
   const auto found = watchers_.find(key);
-  return found == watchers_.end() ? std::vector<Id>() : std::vector<Id>(found->second.begin(), found->second.end());
+  if (found == watchers_.end()) return {};
+  std::vector<Id> ids;
+  ids.reserve(found->second.size());
+  for (const auto& [rank, id] : found->second) ids.push_back(id);
+  return ids;
 }
 
 void Purgatory::tryOne(Id id, std::uint64_t bytes) {
@@ -40,13 +47,21 @@ void Purgatory::tryOne(Id id, std::uint64_t bytes) {
   }
 }
 
+bool Purgatory::tryFirst(Key key) {
+  const auto found = watchers_.find(key);
+  if (found == watchers_.end()) return false;
+  const Id id = found->second.begin()->second;
+  tryOne(id, 0);
+  return !waiting_.contains(id) && watchers_.contains(key);
+}
+
 std::unique_ptr<DelayedOperation> Purgatory::take(Id id) {
   const auto found = waiting_.find(id);
   if (found == waiting_.end() || !found->second.operation) return nullptr;  // already finished, or responding right now
   for (const Key key : found->second.keys) {
     const auto watched = watchers_.find(key);
     if (watched == watchers_.end()) continue;
-    watched->second.erase(id);
+    watched->second.erase({found->second.rank, id});
     if (watched->second.empty()) watchers_.erase(watched);
   }
   byDeadline_.erase({found->second.deadline, id});

@@ -33,6 +33,9 @@ class DelayedOperation {
 /// removes each operation whose tryComplete() returns true. It has no timer, so the owner must call expireNext() at
 /// nextDeadline().
 ///
+/// If the operations of a key can only become ready in a known order, give them ranks and call tryFirst() instead. An
+/// event then costs nothing for those that must keep waiting.
+///
 /// An operation responds exactly once, and may add, try or expire others while it does.
 /// Threading: one thread.
 class Purgatory {
@@ -43,13 +46,16 @@ class Purgatory {
 
   [[nodiscard]] Id newId() noexcept { return nextId_++; }
   /// Watches `keys` until `deadline`. The caller has tried the operation already.
-  void add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline);
+  void add(Id id, std::unique_ptr<DelayedOperation> operation, std::vector<Key> keys, TimePoint deadline,
+           std::int64_t rank = 0);
   /// Adds a key to an operation, if it is waiting.
   void watch(Id id, Key key);
-  /// Returns the operations that watch `key`, oldest first.
+  /// Returns the operations that watch `key`: lowest rank first, and then oldest first.
   [[nodiscard]] std::vector<Id> watching(Key key) const;
   /// Tries to complete an operation after an event on one of its keys. `bytes` is the amount of new data.
   void tryOne(Id id, std::uint64_t bytes);
+  /// Tries to complete the first operation that watches `key`. Returns true if it has completed and others remain.
+  bool tryFirst(Key key);
   /// Expires an operation. Returns false if it is not waiting.
   bool expireOne(Id id);
   /// Expires the first operation that is due at `now`. Returns false if none is due.
@@ -64,6 +70,7 @@ class Purgatory {
     std::unique_ptr<DelayedOperation> operation;  ///< null while it is being tried
     std::vector<Key> keys;
     TimePoint deadline;
+    std::int64_t rank = 0;
     bool wokenAgain = false;  ///< an event came while it was being tried
     std::uint64_t bytesDuringTry = 0;
   };
@@ -72,7 +79,7 @@ class Purgatory {
 
   Id nextId_ = 1;
   std::unordered_map<Id, Waiting> waiting_;
-  std::unordered_map<Key, std::set<Id>> watchers_;
+  std::unordered_map<Key, std::set<std::pair<std::int64_t, Id>>> watchers_;  ///< by rank; no set is empty
   std::set<std::pair<TimePoint, Id>> byDeadline_;
 };
 

@@ -3,6 +3,7 @@
 #include <fmt/format.h>
 
 #include <algorithm>
+#include <array>
 
 #include "protocol/special_timestamps.h"
 
@@ -17,6 +18,16 @@ constexpr std::uint64_t kEnoughBytes = std::uint64_t{1} << 31;
 [[nodiscard]] Result<bool> mayAcknowledge(const Partition& partition, std::int16_t requiredAcks, std::int64_t offset) {
   if (requiredAcks == 0) return true;
   return requiredAcks == 1 ? partition.isStored(offset) : partition.isCommitted(offset);
+}
+
+/// Returns the key that a waiting append watches: the log if it waits for a flush, and otherwise the ISR. The appends
+/// of one key become ready in the order of their offsets. All other operations watch the partition itself.
+[[nodiscard]] Purgatory::Key appendKey(Partition& partition, std::int16_t requiredAcks) {
+  if (requiredAcks == 1) return &partition.log();
+  return &partition.inSync();
+}
+[[nodiscard]] std::array<Purgatory::Key, 2> appendKeys(Partition& partition) {
+  return {appendKey(partition, 1), appendKey(partition, -1)};
 }
 }  // namespace
 
@@ -282,10 +293,12 @@ bool ReplicaManager::append(const TopicPartition& where, const Buffer& batches, 
   if (committed && *committed) {
     done(std::move(result));
   } else {
+    const std::int64_t rank = result.lastOffset;
     auto waiting =
         std::make_unique<WaitingAppend>(*this, where, params.requiredAcks, std::move(result), std::move(done));
     if (!waiting->tryComplete()) {
-      purgatory_.add(purgatory_.newId(), std::move(waiting), {partition}, loop_.now() + params.timeout);
+      purgatory_.add(purgatory_.newId(), std::move(waiting), {appendKey(*partition, params.requiredAcks)},
+                     loop_.now() + params.timeout, rank);
       schedule();
     }
   }
@@ -463,6 +476,8 @@ void ReplicaManager::markChanged(Partition& partition) {
 void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
   markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
+  // A callback may remove the partition, so it is not used once the first one has run.
+  for (const Purgatory::Key key : appendKeys(partition)) slices_.run([this, key] { return purgatory_.tryFirst(key); });
   if (waiting.empty()) return;
   slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}, bytes]() mutable {
     purgatory_.tryOne(waiting[next++], bytes);
@@ -473,6 +488,10 @@ void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
 void ReplicaManager::expireAll(Partition& partition) {
   markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
+  for (const Purgatory::Key key : appendKeys(partition)) {
+    const std::vector<Purgatory::Id> appends = purgatory_.watching(key);
+    waiting.insert(waiting.end(), appends.begin(), appends.end());
+  }
   if (waiting.empty()) return;
   slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}]() mutable {
     (void)purgatory_.expireOne(waiting[next++]);

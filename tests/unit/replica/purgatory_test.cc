@@ -30,10 +30,11 @@ struct Waiter final : DelayedOperation {
 
 class PurgatoryTest : public testing::Test {
  protected:
-  Waiter* add(const std::string& name, bool& ready, std::vector<Purgatory::Key> keys, int deadlineMs) {
+  Waiter* add(const std::string& name, bool& ready, std::vector<Purgatory::Key> keys, int deadlineMs,
+              std::int64_t rank = 0) {
     auto waiter = std::make_unique<Waiter>(events_, name, ready);
     Waiter* raw = waiter.get();
-    purgatory_.add(purgatory_.newId(), std::move(waiter), std::move(keys), TimePoint(Millis(deadlineMs)));
+    purgatory_.add(purgatory_.newId(), std::move(waiter), std::move(keys), TimePoint(Millis(deadlineMs)), rank);
     return raw;
   }
   void wake(Purgatory::Key key) {
@@ -71,6 +72,18 @@ TEST_F(PurgatoryTest, AnOperationThatIsNotReadyKeepsWaiting) {
   ready = true;
   wake(&one_);
   EXPECT_THAT(events_, ElementsAre("a done"));
+}
+
+TEST_F(PurgatoryTest, TriesRankedOperationsOnlyUntilOneIsNotReady) {
+  add("last", yes_, {&one_}, 100, 30);
+  add("not ready", no_, {&one_}, 100, 20);
+  Waiter* first = add("first", yes_, {&one_}, 100, 10);
+  add("second", yes_, {&one_}, 100, 10);
+  first->onTry = [&] {
+    EXPECT_FALSE(purgatory_.tryFirst(&one_)) << "a nested call should leave the rest to its caller";
+  };
+  while (purgatory_.tryFirst(&one_)) continue;
+  EXPECT_THAT(events_, ElementsAre("first done", "second done"));
 }
 
 TEST_F(PurgatoryTest, ExpiresOperationsAtTheirDeadline) {

@@ -131,6 +131,50 @@ TEST_F(ReplicaManagerTest, AcksAllTimesOutWhenAFollowerIsSilent) {
   EXPECT_EQ(appended_[0].error.code(), ErrorCode::RequestTimedOut);
 }
 
+/// Slices reads the clock after each step. With a tick, the time that passes therefore counts the steps.
+TEST_F(ReplicaManagerTest, TheWorkForWaitingAppendsIsProportionalToTheirNumber) {
+  constexpr int kAppends = 500;
+  constexpr Duration kStep = std::chrono::nanoseconds(1);
+  constexpr Duration kLimit = 20 * kAppends * kStep;
+  lead({1, 2}, {1, 2});
+  loop_.setTick(kStep);
+
+  TimePoint begin = loop_.now();
+  for (int i = 0; i < kAppends; ++i) {
+    append(batchOf({.records = 1}));
+    loop_.runPosted();
+  }
+  EXPECT_TRUE(appended_.empty());
+  EXPECT_LT(loop_.now() - begin, kLimit) << "while the high watermark stands still";
+
+  begin = loop_.now();
+  for (int offset = 1; offset <= kAppends; ++offset) {
+    fetch({.replicaId = 2, .maxWait = Millis(0)}, offset, 1);
+    ASSERT_EQ(std::ssize(appended_), offset);
+  }
+  EXPECT_LT(loop_.now() - begin, kLimit) << "while it advances by one batch at a time";
+}
+
+TEST_F(ReplicaManagerTest, ARetryOfAnEarlierBatchDoesNotWaitForLaterBatches) {
+  lead({1, 2}, {1, 2});
+  const Buffer first = batchOf({.records = 1, .producerId = 7, .epoch = 0, .sequence = 0});
+  append(first);
+  append(batchOf({.records = 1}));
+  append(first);
+  fetch({.replicaId = 2, .maxWait = Millis(0)}, 1);
+  ASSERT_EQ(appended_.size(), 2U);
+  EXPECT_TRUE(appended_[1].duplicate);
+}
+
+TEST_F(ReplicaManagerTest, AnAppendThatWaitsForTheDiskPassesOneThatWaitsForFollowers) {
+  lead({1, 2}, {1, 2}, 0, 0, 1, {.flushMessages = 1});
+  append(batchOf({.records = 1}), -1);
+  append(batchOf({.records = 1}), 1);
+  loop_.runPosted();
+  ASSERT_EQ(appended_.size(), 1U);
+  EXPECT_EQ(appended_[0].baseOffset, 1);
+}
+
 TEST_F(ReplicaManagerTest, ShrinkingTheIsrCommitsWaitingAppends) {
   lead({1, 2}, {1, 2});
   append(batchOf({.records = 2}));
