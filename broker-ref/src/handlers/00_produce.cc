@@ -209,7 +209,7 @@ class Appending {
     const record::BatchHeader& header = batch.header();
     const std::int16_t version = pending_->context.version();
     pending_->context.broker.transactionGate.admit(
-        {*request_.transactionalId, header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
+        *request_.transactionalId, {header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
         header.baseSequence, [write, where, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
           if (error != ErrorCode::None) return write(rejectionByGate(error, version));
           params.guard = guard;

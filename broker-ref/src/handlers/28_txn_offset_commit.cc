@@ -54,10 +54,10 @@ struct TxnOffsetCommit {
     const auto call = std::make_shared<Call>(Call{context, std::move(request), std::move(reply)});
     const Request& sent = call->request;
     if (const ErrorCode error = validate(context, sent); error != ErrorCode::None) return call->commit(error, 0);
-    context.broker.transactionGate.admit(
-        {sent.transactionalId, sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
-        offsetsPartitionOf(context.broker, sent.groupId), 0,
-        [call](ErrorCode error, std::uint64_t guard) { call->commit(error, guard); });
+    context.broker.transactionGate.admit(sent.transactionalId,
+                                         {sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
+                                         offsetsPartitionOf(context.broker, sent.groupId), 0,
+                                         [call](ErrorCode error, std::uint64_t guard) { call->commit(error, guard); });
   }
 
   static ErrorCode validate(const Context& context, const Request& request) {

@@ -31,7 +31,8 @@ bool TransactionGate::isOpen(const TopicPartition& where, std::int64_t producerI
   return partition != nullptr && partition->log().producers().hasOpenTransaction(producerId, epoch);
 }
 
-void TransactionGate::admit(const Writer& writer, const TopicPartition& where, std::int32_t sequence, Done done) {
+void TransactionGate::admit(const std::string& transactionalId, const Writer& writer, const TopicPartition& where,
+                            std::int32_t sequence, Done done) {
   Partition* partition = replicas_.find(where);
   if (partition == nullptr) return done(replicas_.whyMissing(where), 0);
   if (!partition->isLeader() || isClosed_) return done(ErrorCode::NotLeaderOrFollower, 0);
@@ -39,9 +40,10 @@ void TransactionGate::admit(const Writer& writer, const TopicPartition& where, s
   const std::uint64_t guard = partition->log().producers().beginVerification(
       writer.producerId, {nextGuard_++, writer.producerEpoch, sequence, writer.isV2});
   if (!writer.isV2 && !options_.verifiesV1()) return done(ErrorCode::None, guard);
-  if (waiting_.empty() || waiting_.back().writer != writer || waiting_.back().writes.size() >= kWritesPerInquiry)
-    waiting_.push_back({writer, {}, loop_.now() + options_.retryFor});
-  waiting_.back().writes.push_back({where, guard, std::move(done)});
+  std::list<Inquiry>& queue = waiting_[transactionalId];
+  if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerInquiry)
+    queue.push_back({writer, {}, loop_.now() + options_.retryFor});
+  queue.back().writes.push_back({where, guard, std::move(done)});
   dispatcher_.post();
 }
 
@@ -49,13 +51,17 @@ void TransactionGate::dispatch() {
   std::map<std::int32_t, Inquiries> ready;
   const TimePoint now = loop_.now();
   for (auto next = waiting_.begin(); next != waiting_.end();) {
-    const auto inquiry = next++;
-    const std::string id = inquiry->writer.transactionalId;
+    const auto current = next++;
+    auto& [id, queue] = *current;
+    if (queue.front().notBefore > now) {
+      dispatcher_.runBy(queue.front().notBefore);
+      continue;
+    }
     const std::int32_t coordinator = peers_.coordinatorOf(id);
-    if (inquiry->notBefore > now)
-      dispatcher_.runBy(inquiry->notBefore);
-    else if (!busy_.contains(coordinator) && ready[coordinator].try_emplace(id, std::move(*inquiry)).second)
-      waiting_.erase(inquiry);
+    if (busy_.contains(coordinator)) continue;
+    ready[coordinator].emplace(id, std::move(queue.front()));
+    queue.pop_front();
+    if (queue.empty()) waiting_.erase(current);
   }
   for (auto& [coordinator, inquiries] : ready) send(coordinator, std::move(inquiries));
 }
@@ -96,7 +102,7 @@ void TransactionGate::settle(Inquiry inquiry, const Added::AddPartitionsToTxnRes
   if (isEarly && inquiry.writer.isV2 && loop_.now() < inquiry.retryUntil && !isClosed_) {
     inquiry.notBefore = loop_.now() + inquiry.backoff;
     inquiry.backoff = std::min<Duration>(2 * inquiry.backoff, options_.maxBackoff);
-    return waiting_.push_front(std::move(inquiry));
+    return waiting_[result.transactionalId].push_front(std::move(inquiry));
   }
   for (Write& write : inquiry.writes) {
     const auto found = errors.find(write.partition);
@@ -111,7 +117,8 @@ void TransactionGate::failAll(Inquiry& inquiry, ErrorCode error) {
 void TransactionGate::close() {
   isClosed_ = true;
   dispatcher_.cancelTimer();
-  for (Inquiry& inquiry : std::exchange(waiting_, {})) failAll(inquiry, ErrorCode::NotLeaderOrFollower);
+  for (auto& [id, queue] : std::exchange(waiting_, {}))
+    for (Inquiry& inquiry : queue) failAll(inquiry, ErrorCode::NotLeaderOrFollower);
 }
 
 }  // namespace klamm::broker

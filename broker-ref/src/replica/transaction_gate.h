@@ -32,7 +32,6 @@ class TransactionGate {
     std::function<bool()> verifiesV1 = [] { return true; };
   };
   struct Writer {
-    std::string transactionalId = {};
     std::int64_t producerId = -1;
     std::int16_t producerEpoch = -1;
     bool isV2 = false;
@@ -46,7 +45,8 @@ class TransactionGate {
   /// Returns true if the producer can append without admit().
   [[nodiscard]] bool isOpen(const TopicPartition& partition, std::int64_t producerId, std::int16_t epoch);
   /// May call `done` before it returns.
-  void admit(const Writer& writer, const TopicPartition& partition, std::int32_t sequence, Done done);
+  void admit(const std::string& transactionalId, const Writer& writer, const TopicPartition& partition,
+             std::int32_t sequence, Done done);
   /// Fails all waiting writes.
   void close();
 
@@ -75,7 +75,8 @@ class TransactionGate {
   TransactionPeers& peers_;
   net::Loop& loop_;
   Deferred dispatcher_;
-  std::list<Inquiry> waiting_;  ///< bounded, because each connection blocks until its request completes
+  /// By transactional id; no list is empty. Bounded, because each connection blocks until its request completes.
+  std::map<std::string, std::list<Inquiry>> waiting_;
   std::set<std::int32_t> busy_;
   std::uint64_t nextGuard_ = 1;
   bool isClosed_ = false;
