@@ -25,14 +25,14 @@ class ShareCoordinator {
 
   /// Serves one partition of a request. Responds once all the state that it read is committed.
   template <class Request>
-  void serve(const ShareKey& key, const typename Request::PartitionData& data, Respond<StateResult<Request>> respond) {
+  void serve(const ShareKey& key, StateEntries<Request> entries, Respond<StateResults<Request>> respond) {
     ShardRuntime<ShareShard>* runtime = nullptr;
     const ErrorCode error = host_.find(key.toString(), runtime);
     if (error != ErrorCode::None) return respond({.errorCode = error});
     host_.run(*runtime, [&](ShareShard& shard, Moment now) {
       ShareShard::Step step;
-      StateResult<Request> result = shard.handle(key, data, now, step);
-      step.reply(std::move(respond), std::move(result));
+      StateResults<Request> results = shard.handle(key, entries, now, step);
+      step.reply(std::move(respond), std::move(results));
       return step;
     });
     if (runtime->shard().needsPruning())

@@ -1,7 +1,7 @@
 // DeleteShareGroupState: v0
 // * A group coordinator deletes the state of share partitions. Missing state is no error
 
-#include "handlers/share_request.h"
+#include "handlers/share_state_handler.h"
 
 namespace klamm::broker::handlers {
 

@@ -3,7 +3,7 @@
 // Version notes:
 // * v1: the number of finished records after the start offset (KIP-1226)
 
-#include "handlers/share_request.h"
+#include "handlers/share_state_handler.h"
 
 namespace klamm::broker::handlers {
 

@@ -44,8 +44,10 @@ void StateQueue<Request>::flush() {
     queued_.erase(queued_.begin());
     const std::int32_t broker = coordinatorOf(call->key, *image);
     if (broker == environment_.brokerId || broker < 0) {  // without a leader, this broker responds with NotCoordinator
-      const auto onOutcome = [this, call = call](const Outcome& outcome) { finish(call, outcome); };
-      local_.serve<Request>(call->key, call->data, lifetime_.guard(onOutcome));
+      const auto onResults = [this, call = call](const coordinator::StateResults<Request>& results) {
+        finish(call, results.resultOf(0));
+      };
+      local_.serve<Request>(call->key, std::span(&call->data, 1), lifetime_.guard(onResults));
     } else {
       remote[{broker, call->key.group.text()}].push_back(call);
     }

@@ -5,6 +5,9 @@
 #include "protocol/02_list_offsets.h"
 #include "protocol/20_delete_topics.h"
 #include "protocol/23_offset_for_leader_epoch.h"
+#include "protocol/83_initialize_share_group_state.h"
+#include "protocol/85_write_share_group_state.h"
+#include "replica/replica_manager.h"
 #include "unit/node/request_fixture.h"
 
 namespace klamm::broker {
@@ -32,6 +35,29 @@ TEST_F(NodeRequests, EveryApiWithALeaderEpochValidatesNonNegativeEpochs) {
     end.topics.push_back({.topic = "t", .partitions = {{.currentLeaderEpoch = epoch}}});
     EXPECT_EQ(responseTo(end, 4).topics.at(0).partitions.at(0).errorCode, expected);
   }
+}
+
+TEST_F(NodeRequests, AWriteOfShareStateThatRepeatsAPartitionFailsAfterOneTimeout) {
+  createTopic("__share_group_state", 1);
+  createTopic("t", 1);
+  const Uuid topicId = node_->context().image->topic("t")->id;
+  responseTo(protocol::InitializeShareGroupStateRequest{.groupId = "g", .topics = {{topicId, {{.partition = 0}}}}}, 0);
+  // Add an in-sync follower that never fetches.
+  ReplicaManager& replicas = node_->context().replicas;
+  Partition* state = replicas.find({"__share_group_state", 0});
+  PartitionAssignment assignment = state->assignment();
+  assignment.replicas = assignment.isr = {1, 2};
+  ++assignment.partitionEpoch;
+  ASSERT_TRUE(replicas.apply(assignment, state->log().config()));
+
+  protocol::WriteShareGroupStateRequest write{.groupId = "g", .topics = {{.topicId = topicId}}};
+  write.topics[0].partitions.resize(50);
+  const auto kept = serve(write, 1);
+  loop_.advance(Millis(config_.number("share.coordinator.write.timeout.ms")));
+  ASSERT_EQ(kept->responses, 1);
+  ASSERT_EQ(kept->response.results.at(0).partitions.size(), 50U);
+  for (const auto& result : kept->response.results[0].partitions)
+    EXPECT_EQ(result.errorCode, ErrorCode::CoordinatorNotAvailable);
 }
 
 TEST_F(NodeRequests, ABrokerRefusesToChangeTheSettingsOfAnotherBroker) {

@@ -8,6 +8,8 @@
 namespace klamm::broker::coordinator {
 namespace {
 
+constexpr std::int32_t kAnyStateEpoch = INT32_MAX;
+
 void applyUpdate(const ShareState& update, ShareState& state) {
   if (update.startOffset != -1) state.startOffset = update.startOffset;
   state.leaderEpoch = std::max(state.leaderEpoch, update.leaderEpoch);
@@ -25,86 +27,134 @@ ShareStateRecord nextSnapshot(const ShareKey& key, ShareState state, Moment now)
 
 ShareStateRecord tombstoneFor(const ShareKey& key) { return {.key = key, .value = std::nullopt}; }
 
-bool hasLessProgress(const ShareState& a, const ShareState& b) {
+template <class State>
+bool hasLessProgress(const State& a, const State& b) {
   return std::pair(a.startOffset, a.deliveryCompleteCount) < std::pair(b.startOffset, b.deliveryCompleteCount);
 }
 
 }  // namespace
 
-ErrorCode ShareShard::check(const ShareKey& key, std::int32_t stateEpoch,
-                            std::optional<std::int32_t> leaderEpoch) const {
-  if (key.partition.index < 0 || stateEpoch < 0) return ErrorCode::InvalidRequest;
-  const auto found = entries_.find(key);
-  const bool exists = found != entries_.end();
-  if (leaderEpoch) {
-    if (*leaderEpoch < 0 || !exists) return ErrorCode::InvalidRequest;
-    if (*leaderEpoch < found->second.state.leaderEpoch) return ErrorCode::FencedLeaderEpoch;
+/// Decides which entries a share partition accepts. Threading: value type.
+struct ShareShard::Fence {
+  bool isIndexValid = false;
+  bool isPartitionKnown = false;
+  bool hasState = false;
+  std::int32_t minStateEpoch = 0;
+  std::int32_t minLeaderEpoch = 0;
+
+  /// Only a leader passes a `leaderEpoch`, and the state must then exist.
+  [[nodiscard]] ErrorCode check(std::int32_t stateEpoch = kAnyStateEpoch,
+                                std::optional<std::int32_t> leaderEpoch = {}) const {
+    if (!isIndexValid || stateEpoch < 0) return ErrorCode::InvalidRequest;
+    if (leaderEpoch) {
+      if (*leaderEpoch < 0 || !hasState) return ErrorCode::InvalidRequest;
+      if (*leaderEpoch < minLeaderEpoch) return ErrorCode::FencedLeaderEpoch;
+    }
+    if (stateEpoch < minStateEpoch) return ErrorCode::FencedStateEpoch;
+    return isPartitionKnown ? ErrorCode::None : ErrorCode::UnknownTopicOrPartition;
   }
-  if (exists && stateEpoch < found->second.state.stateEpoch) return ErrorCode::FencedStateEpoch;
+};
+
+ShareShard::Fence ShareShard::fenceOf(const ShareKey& key) const {
   const image::TopicImage* topic = config_.image->topic(key.partition.topic);
-  const bool isKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions);
-  return isKnown ? ErrorCode::None : ErrorCode::UnknownTopicOrPartition;
+  Fence fence{.isIndexValid = key.partition.index >= 0,
+              .isPartitionKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions)};
+  if (const auto found = entries_.find(key); found != entries_.end()) {
+    fence.hasState = true;
+    fence.minStateEpoch = found->second.state.stateEpoch;
+    fence.minLeaderEpoch = found->second.state.leaderEpoch;
+  }
+  return fence;
 }
 
-StateResult<InitializeState> ShareShard::handle(const ShareKey& key, const InitializeState::PartitionData& data,
-                                                Moment now, Step& step) const {
-  if (const ErrorCode error = check(key, data.stateEpoch); error != ErrorCode::None) return {.errorCode = error};
-  ShareState state = entries_.contains(key) ? entries_.at(key).state : ShareState{.snapshotEpoch = -1};
-  state.stateEpoch = data.stateEpoch;
-  state.startOffset = data.startOffset;
-  state.deliveryCompleteCount = data.startOffset == -1 ? -1 : 0;
+StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
+                                                 Step& step) const {
+  StateResults<InitializeState> results;
+  Fence fence = fenceOf(key);
+  const InitializeState::PartitionData* lastAccepted = nullptr;
+  for (const auto& data : entries) {
+    results.errors.push_back(fence.check(data.stateEpoch));
+    if (results.errors.back() != ErrorCode::None) continue;
+    fence.minStateEpoch = data.stateEpoch;
+    lastAccepted = &data;
+  }
+  if (lastAccepted == nullptr) return results;
+  ShareState state = fence.hasState ? entries_.at(key).state : ShareState{.snapshotEpoch = -1};
+  state.stateEpoch = lastAccepted->stateEpoch;
+  state.startOffset = lastAccepted->startOffset;
+  state.deliveryCompleteCount = state.startOffset == -1 ? -1 : 0;
   state.stateBatches.clear();
   step.records.push_back(nextSnapshot(key, std::move(state), now));
-  return {};
+  return results;
 }
 
-StateResult<ReadState> ShareShard::handle(const ShareKey& key, const ReadState::PartitionData& data, Moment now,
-                                          Step& step) const {
-  const ErrorCode error = check(key, kAnyStateEpoch, data.leaderEpoch);
-  if (error != ErrorCode::None) return {.errorCode = error};
-  const ShareState& state = entries_.at(key).state;
-  if (data.leaderEpoch != state.leaderEpoch)
-    write(key, {.leaderEpoch = data.leaderEpoch, .startOffset = state.startOffset}, now, step);
-  StateResult<ReadState> result{.stateEpoch = state.stateEpoch, .startOffset = state.startOffset};
-  appendBatches(state.stateBatches, result.stateBatches);
-  return result;
-}
-
-StateResult<WriteState> ShareShard::handle(const ShareKey& key, const WriteState::PartitionData& data, Moment now,
+StateResults<ReadState> ShareShard::handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now,
                                            Step& step) const {
-  constexpr std::size_t kMaxBatches = 50'000;  // more would not fit into a snapshot
-  const ErrorCode error = check(key, data.stateEpoch, data.leaderEpoch);
-  if (error != ErrorCode::None) return {.errorCode = error};
-  if (data.stateBatches.size() > kMaxBatches) return {.errorCode = ErrorCode::InvalidRequest};
-  ShareState update{.leaderEpoch = entries_.at(key).state.leaderEpoch,
-                    .startOffset = data.startOffset,
-                    .deliveryCompleteCount = data.deliveryCompleteCount};
-  appendBatches(data.stateBatches, update.stateBatches);
-  write(key, std::move(update), now, step);
-  return {};
-}
-
-StateResult<DeleteState> ShareShard::handle(const ShareKey& key, const DeleteState::PartitionData&, Moment,
-                                            Step& step) const {
-  const ErrorCode error = check(key);
-  if (error == ErrorCode::None && entries_.contains(key)) step.records.push_back(tombstoneFor(key));
-  return {.errorCode = error};
-}
-
-StateResult<SummarizeState> ShareShard::handle(const ShareKey& key, const SummarizeState::PartitionData&, Moment,
-                                               Step&) const {
-  if (const ErrorCode error = check(key); error != ErrorCode::None) return {.errorCode = error};
-  if (!entries_.contains(key)) return {.startOffset = -1};
+  StateResults<ReadState> results;
+  Fence fence = fenceOf(key);
+  bool isAnyAccepted = false;
+  for (const auto& data : entries) {
+    results.errors.push_back(fence.check(kAnyStateEpoch, data.leaderEpoch));
+    if (results.errors.back() != ErrorCode::None) continue;
+    fence.minLeaderEpoch = data.leaderEpoch;
+    isAnyAccepted = true;
+  }
+  if (!isAnyAccepted) return results;
   const ShareState& state = entries_.at(key).state;
-  return {.stateEpoch = state.stateEpoch,
-          .leaderEpoch = state.leaderEpoch,
-          .startOffset = state.startOffset,
-          .deliveryCompleteCount = state.deliveryCompleteCount};
+  if (fence.minLeaderEpoch != state.leaderEpoch)
+    write(key, {.leaderEpoch = fence.minLeaderEpoch, .startOffset = state.startOffset}, now, step);
+  results.success = {.stateEpoch = state.stateEpoch, .startOffset = state.startOffset};
+  appendBatches(state.stateBatches, results.success.stateBatches);
+  return results;
+}
+
+StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now,
+                                            Step& step) const {
+  constexpr std::size_t kMaxBatches = 50'000;  // more would not fit into a snapshot
+  StateResults<WriteState> results;
+  const Fence fence = fenceOf(key);
+  ShareState update{.leaderEpoch = fence.minLeaderEpoch};
+  const WriteState::PartitionData* furthest = nullptr;
+  for (const auto& data : entries) {
+    ErrorCode error = fence.check(data.stateEpoch, data.leaderEpoch);
+    if (error == ErrorCode::None && data.stateBatches.size() > kMaxBatches) error = ErrorCode::InvalidRequest;
+    results.errors.push_back(error);
+    if (error != ErrorCode::None) continue;
+    if (furthest == nullptr || hasLessProgress(*furthest, data)) furthest = &data;
+    appendBatches(data.stateBatches, update.stateBatches);
+  }
+  if (furthest == nullptr) return results;
+  update.startOffset = furthest->startOffset;
+  update.deliveryCompleteCount = furthest->deliveryCompleteCount;
+  write(key, std::move(update), now, step);
+  return results;
+}
+
+StateResults<DeleteState> ShareShard::handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment,
+                                             Step& step) const {
+  const Fence fence = fenceOf(key);
+  const ErrorCode error = fence.check();
+  if (error == ErrorCode::None && fence.hasState) step.records.push_back(tombstoneFor(key));
+  return {.errors = std::vector(entries.size(), error)};
+}
+
+StateResults<SummarizeState> ShareShard::handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment,
+                                                Step&) const {
+  const Fence fence = fenceOf(key);
+  StateResults<SummarizeState> results{.errors = std::vector(entries.size(), fence.check()),
+                                       .success = {.startOffset = -1}};
+  if (!fence.hasState) return results;
+  const ShareState& state = entries_.at(key).state;
+  results.success = {.stateEpoch = state.stateEpoch,
+                     .leaderEpoch = state.leaderEpoch,
+                     .startOffset = state.startOffset,
+                     .deliveryCompleteCount = state.deliveryCompleteCount};
+  return results;
 }
 
 void ShareShard::write(const ShareKey& key, ShareState update, Moment now, Step& step) const {
   const auto& [state, updates] = entries_.at(key);
-  KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // check() has fenced older leaders
+  KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // the fence rejects older leaders
   if (hasLessProgress(update, state)) {                  // a late write must not take any back
     update.startOffset = state.startOffset;
     update.deliveryCompleteCount = state.deliveryCompleteCount;

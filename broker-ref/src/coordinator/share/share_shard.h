@@ -3,6 +3,8 @@
 
 #include <map>
 #include <memory>
+#include <span>
+#include <vector>
 
 #include "base/logging.h"
 #include "base/random.h"
@@ -24,6 +26,25 @@ using DeleteState = protocol::DeleteShareGroupStateRequest;
 using SummarizeState = protocol::ReadShareGroupStateSummaryRequest;
 template <class Request>
 using StateResult = typename Request::Response::PartitionResult;
+/// The entries of one request that name the same partition, in their order.
+template <class Request>
+using StateEntries = std::span<const typename Request::PartitionData>;
+
+/// The results of StateEntries. Threading: value type.
+template <class Request>
+struct StateResults {
+  ErrorCode errorCode = ErrorCode::None;  ///< if set, it applies to all entries
+  std::vector<ErrorCode> errors = {};     ///< otherwise, one for each entry
+  StateResult<Request> success = {};      ///< the result of each entry without an error
+
+  [[nodiscard]] ErrorCode errorOf(std::size_t entry) const {
+    return errorCode != ErrorCode::None ? errorCode : errors.at(entry);
+  }
+  [[nodiscard]] StateResult<Request> resultOf(std::size_t entry) const {
+    if (errorOf(entry) != ErrorCode::None) return {.errorCode = errorOf(entry)};
+    return success;
+  }
+};
 
 /// Stores what the leaders of the partitions decide, and rejects those with an older leader epoch or state epoch. See
 /// GroupShard for the calls that the ShardRuntime makes. Threading: the loop. Pure: no clock, no I/O.
@@ -43,15 +64,15 @@ class ShareShard {
 
   ShareShard(const Config& config, Random&, const Log&) : config_(config) {}
 
-  StateResult<InitializeState> handle(const ShareKey& key, const InitializeState::PartitionData& data, Moment now,
-                                      Step& step) const;
+  // The results and the new state are the same as if the entries came one at a time. But the state is looked up once,
+  // and at most one record is written.
+  StateResults<InitializeState> handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
+                                       Step& step) const;
   /// Stores a new leader epoch, which fences the former leader.
-  StateResult<ReadState> handle(const ShareKey& key, const ReadState::PartitionData& data, Moment now,
-                                Step& step) const;
-  StateResult<WriteState> handle(const ShareKey& key, const WriteState::PartitionData& data, Moment now,
-                                 Step& step) const;
-  StateResult<DeleteState> handle(const ShareKey& key, const DeleteState::PartitionData&, Moment, Step& step) const;
-  StateResult<SummarizeState> handle(const ShareKey& key, const SummarizeState::PartitionData&, Moment, Step&) const;
+  StateResults<ReadState> handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now, Step& step) const;
+  StateResults<WriteState> handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now, Step& step) const;
+  StateResults<DeleteState> handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment, Step& step) const;
+  StateResults<SummarizeState> handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment, Step&) const;
 
   /// Returns true once the log is much longer than the state.
   [[nodiscard]] bool needsPruning() const noexcept {
@@ -69,16 +90,13 @@ class ShareShard {
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
 
  private:
-  static constexpr std::int32_t kAnyStateEpoch = INT32_MAX;
-
+  struct Fence;
   struct Entry {
     ShareState state = {};
     std::size_t updates = 0;  ///< since the last snapshot
   };
 
-  /// Only a leader passes a `leaderEpoch`, and the state must then exist.
-  [[nodiscard]] ErrorCode check(const ShareKey& key, std::int32_t stateEpoch = kAnyStateEpoch,
-                                std::optional<std::int32_t> leaderEpoch = {}) const;
+  [[nodiscard]] Fence fenceOf(const ShareKey& key) const;
   /// Writes the update, or a snapshot that includes it.
   void write(const ShareKey& key, ShareState update, Moment now, Step& step) const;
   /// Lets a key share its group id with the existing entries. Each loaded record has its own copy, which may be long.
