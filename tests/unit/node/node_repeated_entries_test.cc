@@ -1,9 +1,12 @@
 // Naming one thing many times does not multiply a request's work. With N repetitions and M things in the node's state,
-// a request may cost N + M, but not N x M.
+// a request may cost N + M, but not N x M or N x N.
 //
 // Each row of the table builds a request for a PopulatedNode. The test repeats the entries of each list in that request
 // in turn. It compares the CPU time and the response size on a large node with two baselines: the same request without
-// repetitions, and the same request on a small node.
+// repetitions, and the same request on a small node. On the small node, it also compares N repetitions with 4 N.
+//
+// The node has no peers, so nothing waits for a follower or a remote coordinator. tests/unit/replica covers those
+// waits.
 
 #include <gtest/gtest.h>
 
@@ -86,8 +89,10 @@ using namespace protocol;
 using protocol::test::AnyMessage;
 using protocol::test::MessageValues;
 
-constexpr int kRepetitions = 300;
+constexpr int kRepetitions = 250;  ///< four times as many must stay within the limit of 1,000 protocols
 constexpr int kLargeSize = 1000;
+/// A busy machine or a timer of the node can distort one attempt. A fault shows in all of them.
+constexpr int kAttempts = 5;
 
 struct Expected {
   ErrorCode once = ErrorCode::None;     ///< the error of the request without repetitions
@@ -141,7 +146,6 @@ Row onController(Row row) {
 }
 
 const Expected kRejectsDuplicates{.ifRepeated = {ErrorCode::InvalidRequest}};
-const Expected kServesTheFirstFew{.servedInFull = 12};
 
 // --- the table -------------------------------------------------------------------------------------------------------
 
@@ -310,17 +314,12 @@ std::vector<Row> transactionRows() {
   };
 }
 
-/// Finding a group's coordinator takes time in proportion to the length of its id.
-std::string longGroupId(PopulatedNode& node) {
-  return node.newName() + std::string(static_cast<std::size_t>(10 * node.size()), 'g');
-}
-
 std::vector<Row> shareGroupRows() {
   const auto describeLongId = [](PopulatedNode& node) {
-    return DescribeShareGroupOffsetsRequest{.groups = {{.groupId = longGroupId(node), .topics = {{{"t", {0}}}}}}};
+    return DescribeShareGroupOffsetsRequest{.groups = {{.groupId = node.newLongGroupId(), .topics = {{{"t", {0}}}}}}};
   };
   const auto deleteWithLongId = [](PopulatedNode& node) {
-    const std::string group = longGroupId(node);
+    const std::string group = node.newLongGroupId();
     node.call(AlterShareGroupOffsetsRequest{.groupId = group, .topics = {{"t", {{}}}}}, 0);
     return DeleteShareGroupOffsetsRequest{.groupId = group, .topics = {{"__consumer_offsets"}}};
   };
@@ -376,8 +375,9 @@ Request renewalOfManyRanges(PopulatedNode& node) {
 }
 
 std::vector<Row> shareSessionRows() {
-  // As in Kafka, the ranges of one entry must not overlap, and the types must fit their range.
-  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest}};
+  // As in Kafka, the ranges of one entry must not overlap, and the types must fit their range. A range of one
+  // record, as on the small node, passes the request's validation, and the partition rejects its repetition.
+  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest, ErrorCode::InvalidRecordState}};
   const auto fetch = [](PopulatedNode& node) {
     auto request = renewalOfManyRanges<ShareFetchRequest>(node);
     request.forgottenTopicsData = {{.topicId = node.topicId(), .partitions = {1}}};
@@ -395,25 +395,30 @@ Row stateRow(std::int16_t version, typename Request::PartitionData data = {}, Ex
   return row(version, build, std::move(expected));
 }
 
-/// Like stateRow(), but each entry has a higher leader epoch.
+/// Like stateRow(), but each entry has a higher epoch.
 template <class Request>
-Row risingEpochsRow(std::int16_t version) {
-  const auto build = [](PopulatedNode& node, int times) {
+Row risingEpochsRow(std::int16_t version, std::int32_t Request::PartitionData::* epoch, Expected expected = {}) {
+  const auto build = [epoch](PopulatedNode& node, int times) {
     Request request{.groupId = node.newGroupWithShareState(), .topics = {{node.topicId()}}};
-    for (int epoch = 1; epoch <= times; ++epoch) request.topics[0].partitions.push_back({.leaderEpoch = epoch});
+    for (int i = 1; i <= times; ++i) request.topics[0].partitions.emplace_back().*epoch = i;
     return request;
   };
-  return varyingRow(version, "topics.partitions", build, kServesTheFirstFew);
+  return varyingRow(version, "topics.partitions", build, std::move(expected));
 }
 
 std::vector<Row> shareStateRows() {
+  using Initialize = InitializeShareGroupStateRequest;
+  using Read = ReadShareGroupStateRequest;
+  using Write = WriteShareGroupStateRequest;
+  const Expected returnsAFewStates{.servedInFull = 11};
   return {
-      stateRow<InitializeShareGroupStateRequest>(0),
-      stateRow<ReadShareGroupStateRequest>(0, {}, kServesTheFirstFew),
-      risingEpochsRow<ReadShareGroupStateRequest>(0),
-      stateRow<WriteShareGroupStateRequest>(1, {.stateBatches = {{.firstOffset = 1, .lastOffset = 1}}},
-                                            kServesTheFirstFew),
-      risingEpochsRow<WriteShareGroupStateRequest>(1),
+      stateRow<Initialize>(0),
+      risingEpochsRow<Initialize>(0, &Initialize::PartitionData::stateEpoch),
+      stateRow<Read>(0, {}, returnsAFewStates),
+      risingEpochsRow<Read>(0, &Read::PartitionData::leaderEpoch, returnsAFewStates),
+      stateRow<Write>(1, {.stateBatches = {{.firstOffset = 1, .lastOffset = 1}}}),
+      stateRow<Write>(1, {.leaderEpoch = -1}, {.once = ErrorCode::InvalidRequest}),
+      risingEpochsRow<Write>(1, &Write::PartitionData::leaderEpoch),
       stateRow<DeleteShareGroupStateRequest>(0),
       stateRow<ReadShareGroupStateSummaryRequest>(1),
   };
@@ -537,10 +542,8 @@ Cost measure(const Row& row, PopulatedNode& node, const std::string& list, int t
 void expectAdditiveCost(const Row& row, const std::string& list, PopulatedNode& small, PopulatedNode& large,
                         Cost& once) {
   constexpr int kMargin = 3;
-  constexpr int kAttempts = 5;
   Cost onLarge;
   Cost limit;
-  // A busy machine or a timer of the node can distort one attempt. A fault shows in all of them.
   for (int attempt = 0; attempt < kAttempts; ++attempt) {
     if (attempt > 0) once = measure(row, large, "", 1);
     const Cost onSmall = measure(row, small, list, kRepetitions);
@@ -562,6 +565,30 @@ TEST(RepeatedEntries, DoNotMultiplyTheCostOfAnyRequest) {
     for (const std::string& list : listsToRepeat(row, small)) {
       SCOPED_TRACE(list);
       expectAdditiveCost(row, list, small, large, once);
+    }
+  }
+}
+
+void expectLinearCost(const Row& row, const std::string& list, PopulatedNode& node) {
+  constexpr int kLimit = 6;  // four times the entries cost 4 times as much if linear, and 16 times if quadratic
+  Cost few;
+  Cost many;
+  for (int attempt = 0; attempt < kAttempts; ++attempt) {
+    few = measure(row, node, list, kRepetitions);
+    many = measure(row, node, list, 4 * kRepetitions);
+    if (many.millis <= kLimit * few.millis) break;
+  }
+  EXPECT_LE(many.millis, kLimit * few.millis);
+  EXPECT_LE(many.bytes, kLimit * few.bytes);
+}
+
+TEST(RepeatedEntries, CostNoMoreThanInProportionToTheirNumber) {
+  PopulatedNode node(1);
+  for (const Row& row : allRows()) {
+    SCOPED_TRACE(testing::Message() << apiInfo(row.handler->api).name << " v" << row.version);
+    for (const std::string& list : listsToRepeat(row, node)) {
+      SCOPED_TRACE(list);
+      expectLinearCost(row, list, node);
     }
   }
 }

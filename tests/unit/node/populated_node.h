@@ -37,7 +37,7 @@ inline constexpr std::int8_t kTopicResource = 2;
 inline constexpr std::int32_t kLongTimeoutMs = 600'000;
 
 /// The constructor stores what requests only read. The methods that begin with `new` store something for one request to
-/// change. Every kind of state grows with `size`. Threading: the test's thread.
+/// change. Both store an amount that grows with `size`. Threading: the test's thread.
 class PopulatedNode : private ServingNode {
  public:
   struct Cost {
@@ -54,11 +54,13 @@ class PopulatedNode : private ServingNode {
     request_.whenClosed = connection_;
     for (const char* name : {"__consumer_offsets", "__transaction_state", "__share_group_state"}) createTopic(name, 1);
     createTopic("t", size);
+    storeTopics();
     storeBatches();
     storeAcls("User:a", 2 * size);
     storeUsers();
     commitOffsets("offsets");
     commitPendingOffsets();
+    storeGroupsAndTransactions();
     startWaitingFetches();
     addObservers();
     call(protocol::UpdateFeaturesRequest{.featureUpdates = {{std::string(image::kElrVersion), 1}}}, 2);
@@ -98,6 +100,10 @@ class PopulatedNode : private ServingNode {
   [[nodiscard]] BrokerContext& context() { return node_->context(); }
   [[nodiscard]] Uuid topicId() { return context().image->topic("t")->id; }
   [[nodiscard]] std::string newName() { return "name-" + std::to_string(++names_); }
+  /// Finding a group's coordinator takes time in proportion to the length of its id.
+  [[nodiscard]] std::string newLongGroupId() {
+    return newName() + std::string(static_cast<std::size_t>(10 * size_), 'g');
+  }
 
   void storeAcls(const std::string& principal, int count) {
     protocol::CreateAclsRequest create;
@@ -156,9 +162,9 @@ class PopulatedNode : private ServingNode {
     return reset.groupId;
   }
 
-  /// Returns a group for which the share coordinator stores separate batches in partition 0.
+  /// Returns a group with a long id, for which the share coordinator stores separate batches in partition 0.
   std::string newGroupWithShareState() {
-    std::string group = newName();
+    std::string group = newLongGroupId();
     call(protocol::InitializeShareGroupStateRequest{.groupId = group, .topics = {{topicId(), {{.partition = 0}}}}}, 0);
     protocol::WriteShareGroupStateRequest::PartitionData state;
     for (int i = 0; i <= size_ / 2; ++i)
@@ -256,6 +262,20 @@ class PopulatedNode : private ServingNode {
     }
     heartbeat.memberEpoch = epoch;
     return heartbeat;
+  }
+
+  void storeTopics() {
+    protocol::CreateTopicsRequest create;
+    for (int i = 0; i <= size_ / 4; ++i)
+      create.topics.push_back({.name = newName(), .numPartitions = 1, .replicationFactor = 1});
+    call(create, 7);
+  }
+
+  void storeGroupsAndTransactions() {
+    for (int i = 0; i < size_ / 4; ++i) {
+      call(protocol::OffsetCommitRequest{.groupId = newName(), .topics = {{.name = "t", .partitions = {{}}}}}, 8);
+      call(protocol::InitProducerIdRequest{.transactionalId = newName(), .transactionTimeoutMs = kLongTimeoutMs}, 4);
+    }
   }
 
   /// Appends batches to partition 0, each with one record and from another producer.
