@@ -256,12 +256,12 @@ Status SharePartition::check(const std::string& member, const Acknowledgement& b
 
 Status SharePartition::acknowledge(const std::string& member, std::span<const Acknowledgement> batches, Millis now) {
   expireLocks(now);
-  std::int64_t previousLast = -1;
+  std::int64_t lastDecided = -1;
   for (const Acknowledgement& batch : batches) {
     KLAMM_TRY(check(member, batch));
-    if (previousLast >= std::max(batch.firstOffset, start()))
+    if (lastDecided >= std::max(batch.firstOffset, start()))
       return fail(ErrorCode::InvalidRecordState, "The request acknowledges a record twice.");
-    previousLast = batch.lastOffset;
+    if (batch.acknowledgeTypes.back() != kRenew) lastDecided = batch.lastOffset;  // a renewed record stays acquired
   }
   for (const Acknowledgement& batch : batches)
     forEachRun(batch, [&](OffsetRange offsets, std::int8_t code) { apply(offsets, code, now); });

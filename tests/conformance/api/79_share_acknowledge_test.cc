@@ -47,6 +47,13 @@ TEST_F(ShareAcknowledge, APartitionMayBeNamedSeveralTimes) {
   EXPECT_EQ(send({{0, 0, {Accept}}}), ErrorCode::None);
 }
 
+TEST_F(ShareAcknowledge, OneEntryMayNameARenewedRecordAgain) {
+  startWithTen();
+  ASSERT_EQ(acquire(a_), "0-9#1");
+  EXPECT_EQ(acknowledge(a_, {{3, 3, {Renew}}, {3, 3, {Renew}}, {3, 3, {Accept}}}), ErrorCode::None);
+  EXPECT_EQ(progress().lag, 9);
+}
+
 TEST_F(ShareAcknowledge, ARenewedLockExpiresAfterItsNewDuration) {
   startWithTen();
   ASSERT_EQ(acquire(a_), "0-9#1");

@@ -375,9 +375,8 @@ Request renewalOfManyRanges(PopulatedNode& node) {
 }
 
 std::vector<Row> shareSessionRows() {
-  // As in Kafka, the ranges of one entry must not overlap, and the types must fit their range. A range of one
-  // record, as on the small node, passes the request's validation, and the partition rejects its repetition.
-  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest, ErrorCode::InvalidRecordState}};
+  // As in Kafka, the ranges of one entry must not overlap, and the types must fit their range.
+  const Expected rejectsOverlaps{.ifRepeated = {ErrorCode::InvalidRequest}};
   const auto fetch = [](PopulatedNode& node) {
     auto request = renewalOfManyRanges<ShareFetchRequest>(node);
     request.forgottenTopicsData = {{.topicId = node.topicId(), .partitions = {1}}};
