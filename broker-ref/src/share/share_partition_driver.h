@@ -53,6 +53,8 @@ class SharePartitionDriver {
   /// Belongs to the ShareSessions, which order the group's partitions by it.
   [[nodiscard]] Turn& turn() noexcept { return turn_; }
 
+  /// Returns true if a fetch has anything to read.
+  [[nodiscard]] bool hasRecords() { return !failure() && !nextOffsets(1).empty(); }
   /// Returns the size of the records that a fetch could read.
   [[nodiscard]] std::int64_t availableBytes();
   /// Acquires records, and subtracts them from the budget.

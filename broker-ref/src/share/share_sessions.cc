@@ -256,12 +256,15 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
 }
 
 /// A turn lasts for half of a response. So a single last delivery, or the little room that another partition has left,
-/// does not cost a partition its place.
+/// does not cost a partition its place. It also ends once the partition has nothing left, or a trickle of jobs would
+/// stay ahead of a record that needs an empty response.
 void ShareSessions::countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered,
-                                  Turn& turn) {
+                                  SharePartitionDriver& driver) {
+  Turn& turn = driver.turn();
   for (const Acquired& range : delivered.acquiredRecords) turn.records += range.lastOffset - range.firstOffset + 1;
   if (delivered.records) turn.bytes += static_cast<std::int64_t>(delivered.records->size());
-  if (turn.records * 2 < request.maxRecords && turn.bytes * 2 < request.maxBytes) return;
+  const bool hasHadHalf = turn.records * 2 >= request.maxRecords || turn.bytes * 2 >= request.maxBytes;
+  if (!hasHadHalf && driver.hasRecords()) return;
   ++lastPlace_;
   turn = {.place = lastPlace_};
 }
@@ -279,7 +282,7 @@ bool ShareSessions::acquire(ShareCall& call) {
     const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
     if (status && fetched.acquiredRecords.empty()) continue;
     hasResult = true;
-    countDelivery(request, fetched, driver->turn());
+    countDelivery(request, fetched, *driver);
     FetchedShare& result = call.results[id];
     if (!status) setFetchError(result, status.error());
     result.acquiredRecords = std::move(fetched.acquiredRecords);

@@ -87,7 +87,8 @@ class ShareSessions {
   /// Returns true if it has added records or an error to the call's results.
   [[nodiscard]] bool acquire(ShareCall& call);
   /// Counts what a partition has delivered, and sends it to the back once its turn is over.
-  void countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered, Turn& turn);
+  void countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered,
+                     SharePartitionDriver& driver);
   /// Acquires records if the time has come. Returns true once the response is complete.
   [[nodiscard]] bool tryComplete(ShareCall& call);
   void respond(ShareCall& call) const;

@@ -119,6 +119,27 @@ TEST(ShareFaults, ALastDeliveryIsNoTurn) {
   EXPECT_THAT(jobsByPartition(successor, 600), testing::ElementsAre(hasItsShare, hasItsShare));
 }
 
+TEST(ShareFaults, APartitionWithFewJobsDoesNotHoldUpALastDelivery) {
+  const Embedded kafka = startQueueWithPartitions(2);
+  configureGroup(kafka, {{"share.delivery.count.limit", "2"}});
+  produceLargeBatches(kafka, 1, 1'000);
+  Producer<std::string, std::string> producer(kafka.clientConfig());
+  Worker worker(kafka.clientConfig().set("group.id", "g").set("share.acknowledgement.mode", "explicit"));
+  worker.subscribe({"jobs"});
+  int backlog = 1'000;
+  for (int poll = 0; poll < 30 && backlog > 0; ++poll) {
+    producer.send({.topic = "jobs", .partition = 1, .value = "job"}, nullptr);
+    producer.flush();
+    for (const auto& job : worker.poll(20s)) {
+      const bool fails = job.partition == 0 && job.offset == 0;
+      worker.acknowledge(job, fails ? AcknowledgeType::Release : AcknowledgeType::Accept);
+      if (job.partition == 0 && job.deliveryCount == 1) --backlog;
+    }
+    (void)worker.commitSync();
+  }
+  EXPECT_EQ(backlog, 0);
+}
+
 TEST(ShareFaults, ALastDeliveryHasItsOwnResponse) {
   const Embedded kafka = startQueueWithPartitions(3);
   produceLargeBatches(kafka, 3, 4);
