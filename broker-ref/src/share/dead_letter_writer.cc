@@ -12,7 +12,6 @@ namespace klamm::broker::share {
 namespace {
 
 constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
-
 constexpr std::size_t kMaxKeptBatchBytes = 2 * kMaxDecompressed;
 constexpr char kEnableDeadLetters[] = "errors.deadletterqueue.group.enable";
 constexpr Millis kCreationTimeout{5'000};
@@ -52,8 +51,13 @@ void OriginalReader::openBatch(log::PartitionLog& log, std::int64_t offset) {
   rewind();
 }
 
+bool OriginalReader::hasRoom() const noexcept {
+  const std::size_t others = *totalBytes_ - batch_.bytes().size();
+  return others + kMaxDecompressed <= kMaxKeptBatchBytes;
+}
+
 void OriginalReader::limitMemory() {
-  if (*totalBytes_ > kMaxKeptBatchBytes) dropBatch();
+  if (!hasRoom()) dropBatch();
 }
 
 void OriginalReader::dropBatch() {
@@ -133,6 +137,10 @@ Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBy
 }
 
 void DeadLetterWriter::attempt() {
+  originals_.limitMemory();  // or writers could wait for each other's batches
+  const TimePoint now = environment_.loop.now();
+  const bool needsRoom = settings_.copiesDeadLetters && !originals_.hasRoom();
+  if (needsRoom && now < progressAt_ + kRoomTimeout) return attempts_.runBy(now + kRetryDelay);
   if (const Status sent = send(); !sent) finish(sent.error());
 }
 
@@ -174,14 +182,14 @@ void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t part
 void DeadLetterWriter::finish(const Error& error) {
   KLAMM_CHECK(batchEnd_ > letters_.front().first);  // or the writer would never end
   const TimePoint now = environment_.loop.now();
-  if (error.retriable() && now < deadline_) return attempts_.runBy(now + kRetryDelay);
+  if (error.retriable() && now < progressAt_ + kRetryTimeout) return attempts_.runBy(now + kRetryDelay);
   if (error) {
     environment_.log.error(
         "share partition {}: the dead letters between offsets {} and {} cannot be written to '{}': {}",
         shortened(key_.toString()), letters_.front().first, batchEnd_ - 1, shortened(settings_.deadLetterTopic),
         error.message());
   } else {
-    deadline_ = now + kRetryTimeout;
+    progressAt_ = now;
   }
   std::erase_if(letters_, [this](const DeadLetters& letters) { return letters.end <= batchEnd_; });
   if (letters_.empty()) {

@@ -22,7 +22,9 @@ class OriginalReader {
 
   /// Returns no key and no value if the record is gone or unreadable. They are valid until the next call.
   [[nodiscard]] record::RecordView read(log::PartitionLog& log, std::int64_t offset);
-  /// Drops the batch if all readers together keep too much. Call it before other readers may run.
+  /// Returns true if the other readers leave room for the largest batch.
+  [[nodiscard]] bool hasRoom() const noexcept;
+  /// Drops the batch unless hasRoom(). Call it before other readers may run.
   void limitMemory();
 
  private:
@@ -55,6 +57,8 @@ class DeadLetterWriter {
 
  private:
   static constexpr Millis kRetryTimeout{30'000};
+  /// How long it waits for room to keep a batch. After that, it reads the batch again for each attempt.
+  static constexpr Millis kRoomTimeout{10'000};
 
   void attempt();
   /// Sends the next batch. finish() follows, unless it returns an error.
@@ -74,7 +78,7 @@ class DeadLetterWriter {
   std::int64_t batchEnd_ = 0;         ///< the offset after the last letter of the current batch
   OriginalReader originals_{environment_.keptBatchBytes};
   std::function<void()> done_;
-  TimePoint deadline_ = environment_.loop.now() + kRetryTimeout;
+  TimePoint progressAt_ = environment_.loop.now();  ///< the start, or the last success
   TimePoint nextCreation_ = {};
   Deferred attempts_{environment_.loop, [this] { attempt(); }};
   Lifetime lifetime_;

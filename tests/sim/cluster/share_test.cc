@@ -1,5 +1,7 @@
 // Event sequences that are known to break share groups: state writes that fail, and nodes that die between two steps.
 
+#include <list>
+
 #include "protocol/76_share_group_heartbeat.h"
 #include "protocol/78_share_fetch.h"
 #include "protocol/79_share_acknowledge.h"
@@ -27,10 +29,11 @@ class ShareSchedule : public Schedule {
 
   /// A share session with a connection of its own.
   struct Session {
-    Session(Cluster& cluster, std::int32_t leader, std::string member)
-        : client(cluster, leader), member(std::move(member)) {}
+    Session(Cluster& cluster, std::int32_t leader, std::string member, std::string group = kGroup)
+        : client(cluster, leader), member(std::move(member)), group(std::move(group)) {}
     RawClient client;
     std::string member;
+    std::string group;
     std::int32_t epoch = 0;
   };
 
@@ -54,13 +57,13 @@ class ShareSchedule : public Schedule {
     cluster.pass(100ms);
     return RawClient(cluster, cluster.image()->partition(kOffsets.topic, 0)->leader).call(request).value();
   }
-  static protocol::ShareGroupHeartbeatRequest heartbeat(std::int32_t epoch) {
-    return {kGroup, "first", epoch, std::nullopt, std::vector<std::string>{"orders"}};
+  static protocol::ShareGroupHeartbeatRequest heartbeat(std::int32_t epoch, const std::string& group = kGroup) {
+    return {group, "first", epoch, std::nullopt, std::vector<std::string>{"orders"}};
   }
-  void join() {
+  void join(const std::string& group = kGroup) {
     std::int32_t epoch = 0;
     await("the member has the partition", [&] {
-      const auto response = callCoordinator(heartbeat(epoch));
+      const auto response = callCoordinator(heartbeat(epoch, group));
       if (response.errorCode == ErrorCode::None) epoch = response.memberEpoch;
       return response.assignment && !response.assignment->topicPartitions.empty();
     });
@@ -73,7 +76,7 @@ class ShareSchedule : public Schedule {
 
   /// Returns the offsets that one request acquires.
   Offsets fetch(Session& session) {
-    protocol::ShareFetchRequest request{kGroup, session.member, session.epoch++};
+    protocol::ShareFetchRequest request{session.group, session.member, session.epoch++};
     request.maxWaitMs = request.maxRecords = request.batchSize = 100;
     request.minBytes = 1;
     request.topics.push_back({topicId(), {{0}}});
@@ -97,7 +100,7 @@ class ShareSchedule : public Schedule {
   }
   /// Returns a function that waits for the result.
   std::function<ErrorCode()> startAcknowledging(Session& session, std::int64_t first, const Types& types) {
-    protocol::ShareAcknowledgeRequest request{kGroup, session.member, session.epoch++};
+    protocol::ShareAcknowledgeRequest request{session.group, session.member, session.epoch++};
     request.topics.push_back({topicId(), {{0, {{first, first + std::ssize(types) - 1, types}}}}});
     return [response = session.client.send(request)] {
       return response().value().responses.at(0).partitions.at(0).errorCode;
@@ -247,6 +250,40 @@ TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   await("the last letter is written", [&] { return !letters.find(valueOf(kJobs - 1)).empty(); });
   for (int job = 0; job < kJobs; ++job) EXPECT_EQ(letters.find(valueOf(job)).size(), 1U) << job;
   EXPECT_LT(disk.bytesRead() - before, 2 * batch.size());
+}
+
+TEST_F(ShareSchedule, DeadLetterWritersTakeTurnsIfTheirBatchesDoNotFitInMemoryTogether) {
+  constexpr int kJobs = 40;
+  constexpr std::size_t kGroups = 5;
+  const auto valueOf = [](int job) { return fmt::format("job {:02}", job); };
+  record::BatchBuilder builder;
+  for (int job = 0; job <= kJobs; ++job) {
+    const auto key = job % 2 == 0 ? std::optional(asBytes("key")) : std::nullopt;  // each letter needs its own batch
+    const std::string value = job < kJobs ? valueOf(job) : std::string(20'000'000, ' ');
+    ASSERT_TRUE(builder.append(cluster.scheduler.clock().wallMillis(), key, asBytes(value)));
+  }
+  const Buffer batch = builder.close({.compression = {compress::CompressionType::Zstd}}).value();
+  cluster.node(3)->context().replicas.append(kOrders, batch, {}, [](const auto&) {});
+  std::list<Session> sessions;
+  while (sessions.size() < kGroups) {
+    const std::string group = fmt::format("group-{}", sessions.size());
+    configure(32, group, "share.auto.offset.reset", "earliest");
+    configure(32, group, "errors.deadletterqueue.topic.name", kDeadLetters);
+    configure(32, group, "errors.deadletterqueue.copy.record.enable", "true");
+    join(group);
+    ASSERT_EQ(fetchUpTo(sessions.emplace_back(cluster, 3, "first", group), 3 + kJobs).size(), 4U + kJobs);
+  }
+
+  const auto& disk = dynamic_cast<const test::FaultyDisk&>(cluster.disk(3));
+  const std::uint64_t before = disk.bytesRead();
+  for (Session& session : sessions) (void)startAcknowledging(session, 3, Types(kJobs, kReject));
+  awaitHeld(ApiKey::Produce, false);
+  cluster.pass(500ms);  // all writers start
+  cluster.network.heal();
+  const PartitionHistory& letters = invariants.history({kDeadLetters, 0});
+  await("the last letters are written", [&] { return letters.find(valueOf(kJobs - 1)).size() == kGroups; });
+  for (int job = 0; job < kJobs; ++job) EXPECT_EQ(letters.find(valueOf(job)).size(), kGroups) << job;
+  EXPECT_LT(disk.bytesRead() - before, 3 * kGroups * batch.size());
 }
 
 TEST_F(ShareSchedule, SessionsOfOneFetchDoNotAllStartAtTheSamePartition) {

@@ -7,7 +7,8 @@
 namespace klamm::sim {
 
 Status decodeRecords(const record::RecordBatchView& batch, std::vector<Record>& records) {
-  KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(0));
+  constexpr std::size_t kMaxDecompressed = 32 * 1024 * 1024;
+  KLAMM_TRY_ASSIGN(record::RecordReader reader, batch.records(kMaxDecompressed));
   const record::BatchHeader& header = batch.header();
   auto kind = header.isTransactional() ? Record::Kind::Transactional : Record::Kind::Plain;
   if (const auto marker = broker::log::TransactionMarker::of(batch))

@@ -24,7 +24,7 @@ TEST(OriginalReader, AllReadersTogetherKeepAtMost64MiB) {
     EXPECT_EQ(reader.read(*source.log, 0).value.value().size(), kValueBytes);
     reader.limitMemory();
   }
-  EXPECT_EQ(*totalBytes / kValueBytes, 3U);
+  EXPECT_EQ(*totalBytes / kValueBytes, 2U) << "a third reader would need room for 32 MiB";
   EXPECT_EQ(readers.back().read(*source.log, 0).value.value().size(), kValueBytes) << "it reads the batch again";
   readers.clear();
   EXPECT_EQ(*totalBytes, 0U);
