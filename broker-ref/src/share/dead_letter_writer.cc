@@ -149,14 +149,14 @@ Status DeadLetterWriter::send() {
   Partition* source = environment_.replicas.find(key_.partition.topic, key_.partition.index);
   if (source == nullptr) return fail(ErrorCode::NotLeaderOrFollower);
   KLAMM_TRY_ASSIGN(const image::TopicImage* const topic, findTopic());
+  const std::int32_t index = deadLetterPartitionOf(key_, topic);
+  const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
+  if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
   const controller::ConfigView view(environment_.config, *environment_.image, environment_.brokerId);
   const std::int64_t maxBytes = view.topicNumber("max.message.bytes", environment_.image->topicConfigs(topic->name));
   const Result<Buffer> batch = buildBatch(*source, static_cast<std::size_t>(maxBytes));
   originals_.limitMemory();
   if (!batch) return fail(batch.error());
-  const std::int32_t index = deadLetterPartitionOf(key_, topic);
-  const std::int32_t leader = topic->partitions[static_cast<std::size_t>(index)].leader;
-  if (leader < 0) return fail(ErrorCode::LeaderNotAvailable);
   produce(*topic, index, leader, *batch);
   return {};
 }

@@ -252,38 +252,88 @@ TEST_F(ShareSchedule, ABatchIsReadOnceForAllOfItsDeadLettersAndTheirRetries) {
   EXPECT_LT(disk.bytesRead() - before, 2 * batch.size());
 }
 
-TEST_F(ShareSchedule, DeadLetterWritersTakeTurnsIfTheirBatchesDoNotFitInMemoryTogether) {
-  constexpr int kJobs = 40;
-  constexpr std::size_t kGroups = 5;
-  const auto valueOf = [](int job) { return fmt::format("job {:02}", job); };
-  record::BatchBuilder builder;
-  for (int job = 0; job <= kJobs; ++job) {
-    const auto key = job % 2 == 0 ? std::optional(asBytes("key")) : std::nullopt;  // each letter needs its own batch
-    const std::string value = job < kJobs ? valueOf(job) : std::string(20'000'000, ' ');
-    ASSERT_TRUE(builder.append(cluster.scheduler.clock().wallMillis(), key, asBytes(value)));
-  }
-  const Buffer batch = builder.close({.compression = {compress::CompressionType::Zstd}}).value();
-  cluster.node(3)->context().replicas.append(kOrders, batch, {}, [](const auto&) {});
-  std::list<Session> sessions;
-  while (sessions.size() < kGroups) {
-    const std::string group = fmt::format("group-{}", sessions.size());
-    configure(32, group, "share.auto.offset.reset", "earliest");
-    configure(32, group, "errors.deadletterqueue.topic.name", kDeadLetters);
-    configure(32, group, "errors.deadletterqueue.copy.record.enable", "true");
-    join(group);
-    ASSERT_EQ(fetchUpTo(sessions.emplace_back(cluster, 3, "first", group), 3 + kJobs).size(), 4U + kJobs);
+/// "orders" ends with a batch of 20 MB. The dead-letter writers of a broker have room for only two copies of it.
+class LargeOriginals : public ShareSchedule {
+ protected:
+  static constexpr int kJobs = 40;
+  static constexpr const char* kLocalLetters = "dlq.local";  ///< on broker 3, so its letters need no network
+
+  LargeOriginals() {
+    protocol::CreateTopicsRequest request;
+    request.topics.push_back({kLocalLetters, -1, -1, {{0, {3}}}, {{"errors.deadletterqueue.group.enable", "true"}}});
+    controller().controller.createTopics(request, [](const auto&) {});
+    record::BatchBuilder builder;
+    for (int job = 0; job <= kJobs; ++job) {
+      const auto key = job % 2 == 0 ? std::optional(asBytes("key")) : std::nullopt;  // each letter needs its own batch
+      const std::string value = job < kJobs ? valueOf(job) : std::string(20'000'000, ' ');
+      EXPECT_TRUE(builder.append(cluster.scheduler.clock().wallMillis(), key, asBytes(value)));
+    }
+    batch = builder.close({.compression = {compress::CompressionType::Zstd}}).value();
+    cluster.node(3)->context().replicas.append(kOrders, batch, {}, [](const auto&) {});
   }
 
+  static std::string valueOf(int job) { return fmt::format("job {:02}", job); }
+  /// Adds a group, and returns a session that holds all jobs.
+  Session& addGroup(const std::string& deadLetterTopic) {
+    const std::string group = fmt::format("group-{}", sessions.size());
+    configure(32, group, "share.auto.offset.reset", "earliest");
+    configure(32, group, "errors.deadletterqueue.topic.name", deadLetterTopic);
+    configure(32, group, "errors.deadletterqueue.copy.record.enable", "true");
+    join(group);
+    Session& session = sessions.emplace_back(cluster, 3, "first", group);
+    EXPECT_EQ(fetchUpTo(session, 3 + kJobs).size(), 4U + kJobs);
+    return session;
+  }
+  void rejectJobs(Session& session) { (void)startAcknowledging(session, 3, Types(kJobs, kReject)); }
+  std::size_t lettersOf(const std::string& topic, int job) {
+    return invariants.history({topic, 0}).find(valueOf(job)).size();
+  }
+
+  Buffer batch;
+  std::list<Session> sessions;
+};
+
+TEST_F(LargeOriginals, DeadLetterWritersTakeTurns) {
+  constexpr std::size_t kGroups = 5;
+  while (sessions.size() < kGroups) addGroup(kDeadLetters);
   const auto& disk = dynamic_cast<const test::FaultyDisk&>(cluster.disk(3));
   const std::uint64_t before = disk.bytesRead();
-  for (Session& session : sessions) (void)startAcknowledging(session, 3, Types(kJobs, kReject));
+  for (Session& session : sessions) rejectJobs(session);
   awaitHeld(ApiKey::Produce, false);
   cluster.pass(500ms);  // all writers start
   cluster.network.heal();
-  const PartitionHistory& letters = invariants.history({kDeadLetters, 0});
-  await("the last letters are written", [&] { return letters.find(valueOf(kJobs - 1)).size() == kGroups; });
-  for (int job = 0; job < kJobs; ++job) EXPECT_EQ(letters.find(valueOf(job)).size(), kGroups) << job;
+  await("the last letters are written", [&] { return lettersOf(kDeadLetters, kJobs - 1) == kGroups; });
+  for (int job = 0; job < kJobs; ++job) EXPECT_EQ(lettersOf(kDeadLetters, job), kGroups) << job;
   EXPECT_LT(disk.bytesRead() - before, 3 * kGroups * batch.size());
+}
+
+TEST_F(LargeOriginals, StuckWritersDelayAnotherForAtMostTenSeconds) {
+  Session& healthy = addGroup(kLocalLetters);
+  Session& first = addGroup(kDeadLetters);
+  Session& second = addGroup(kDeadLetters);
+  rejectJobs(first);
+  rejectJobs(second);
+  awaitHeld(ApiKey::Produce, false);
+  cluster.pass(500ms);
+  rejectJobs(healthy);
+  cluster.pass(9s);
+  ASSERT_EQ(lettersOf(kLocalLetters, 0), 0U) << "the stuck writers keep their batches";
+  cluster.pass(2s);
+  EXPECT_EQ(lettersOf(kLocalLetters, 0), 1U);
+}
+
+TEST_F(LargeOriginals, WritersWithoutALeaderDelayNobody) {
+  Session& healthy = addGroup(kLocalLetters);
+  Session& first = addGroup(kDeadLetters);
+  Session& second = addGroup(kDeadLetters);
+  stop(1);
+  await("the dead letters have no leader", [&] { return cluster.image()->partition(kDeadLetters, 0)->leader < 0; });
+  rejectJobs(first);
+  rejectJobs(second);
+  cluster.pass(500ms);
+  rejectJobs(healthy);
+  cluster.pass(2s);
+  EXPECT_EQ(lettersOf(kLocalLetters, kJobs - 1), 1U);
 }
 
 TEST_F(ShareSchedule, SessionsOfOneFetchDoNotAllStartAtTheSamePartition) {
