@@ -250,8 +250,7 @@ class Kit(Faults):
     def await_acknowledged(self, group: str, topic: str, *, timeout: float = TIMEOUT) -> None:
         """Waits until a share group has accepted, archived or skipped every record of a topic.
 
-        Unlike the group's lag, it ignores the transaction markers after the last record, and there also the aborted
-        records that the group skips.
+        Unlike the group's lag, it ignores transaction markers and skipped aborted records at the end of a partition.
 
         Raises KafkaTimeoutError after `timeout` seconds.
         """

@@ -149,7 +149,7 @@ class KLAMM_EXPORT Embedded final : public Faults {
   std::int64_t awaitCommitted(const std::string& group, const std::string& topic, int partition, std::int64_t offset,
                               std::chrono::milliseconds timeout = kTimeout) const;
   /// Waits until a share group has accepted, archived or skipped every record of a topic. Unlike the group's lag, it
-  /// ignores the transaction markers after the last record, and there also the aborted records that the group skips.
+  /// ignores transaction markers and skipped aborted records at the end of a partition.
   void awaitAcknowledged(const std::string& group, const std::string& topic,
                          std::chrono::milliseconds timeout = kTimeout) const;
 
