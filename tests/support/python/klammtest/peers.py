@@ -17,7 +17,7 @@ from .run import PEERS, ROOT
 SOURCES = ROOT / "tests" / "support" / "peers"
 CONFLUENT = "confluent-kafka==2.16.1"
 SCHEMAS = "confluent-kafka[avro,json,protobuf]==2.16.2 fastavro==1.14.0"
-SERDES = "fastavro==1.14.0 protobuf==7.37.1 jsonschema==4.26.0 pydantic==2.14.4 confluent-kafka[avro]"
+SERDES = "fastavro==1.14.0 protobuf==7.37.1 jsonschema==4.26.0 jsonschema-rs==0.68.0 pydantic==2.14.4 confluent-kafka[avro]"
 SERDES_TYPES = "fastavro==1.14.0 types-protobuf==7.37.0.20261227 types-jsonschema==4.26.0.20261006"  # for mypy
 AIOKAFKA = "aiokafka==0.15.0"
 KAFKA_PYTHON = "kafka-python==3.0.13"
@@ -28,6 +28,7 @@ OTEL_CPP = {
     "1.21.0-hd1b1c89_0": "b88de51fa55513483e7c80c43d38ddd3559f8d17921879e4c99909ba66e1c16b",
 }
 PYTEST = "pytest==9.2.0 pytest-xdist==3.9.0 gunicorn==27.0.1 mypy==2.5.0 uvloop==0.24.0 gevent==26.9.0"
+CLOCKS = "freezegun==1.5.5 time-machine==3.6.0"
 PACKERS = " ".join((ROOT / "packaging" / "dist" / "requirements.txt").read_text().split())
 FASTAPI = "fastapi==0.170.1 starlette==1.11.2 pydantic==2.14.4 uvicorn==0.58.0 httpx2==2.18.4 fastavro==1.14.0"
 PLAYWRIGHT = "playwright==1.66.1"
@@ -89,7 +90,7 @@ def kafka_python():
 
 def pytest():
     """Returns a Python that has pytest, the other Python clients and what else the Python package's tests use."""
-    return install("pytest", f"{PYTEST} {CONFLUENT} {AIOKAFKA} {KAFKA_PYTHON} {SERDES}") / "python3"
+    return install("pytest", f"{PYTEST} {CLOCKS} {CONFLUENT} {AIOKAFKA} {KAFKA_PYTHON} {SERDES}") / "python3"
 
 
 def otel_python():
