@@ -6,7 +6,7 @@
             producer.send("invoices", bill(record))
 
 The trace context travels in the record's headers. A null or malformed header is ignored. Spans never contain a record's
-key, value or headers.
+key, value or headers. A failed span therefore has the error's type, but not its message or traceback.
 """
 import contextlib
 import functools
@@ -156,13 +156,13 @@ class _Active:
     def __exit__(self, kind: object, error: BaseException | None, traceback: object) -> None:
         context.detach(self._token)
         if isinstance(error, Exception):
-            self._span.record_exception(error)
             _fail(self._span, error)
 
 
 def _fail(span: trace.Span, error: BaseException) -> None:
+    """Leaves out the message and the traceback, because they may quote the record."""
     span.set_attribute(_ERROR_TYPE, error.name if isinstance(error, KafkaError) else type(error).__qualname__)
-    span.set_status(trace.Status(trace.StatusCode.ERROR, str(error)))
+    span.set_status(trace.StatusCode.ERROR)
 
 
 def _extract(headers: Iterable[Any]) -> context.Context:

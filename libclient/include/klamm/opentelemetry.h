@@ -10,7 +10,7 @@
 //     parallel.run({"orders"}, klamm::otel::traced(handler));
 //
 // The trace context travels in the record's headers. A null or malformed header is ignored. Spans never contain a
-// record's key, value or headers.
+// record's key, value or headers. A failed span therefore has the error's type, but not its message.
 
 #include <klamm/detail/cxx20.h>
 
@@ -90,7 +90,7 @@ ProcessScope::ProcessScope(const ConsumerRecord<K, V>& record, const Options& op
       active_(span_.activate()) {}
 
 inline ProcessScope::~ProcessScope() {
-  if (std::uncaught_exceptions() > exceptions_) span_.fail("exception", "an exception left the scope");
+  if (std::uncaught_exceptions() > exceptions_) span_.fail("exception");
   span_.get().End();
 }
 

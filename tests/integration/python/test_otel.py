@@ -149,6 +149,20 @@ async def test_a_wrapped_handler_has_a_span_until_its_result_is_known(spans):
     assert trace.get_current_span() is trace.INVALID_SPAN
 
 
+@pytest.mark.parametrize("kind", [ValueError, errors.SerializationError, klamm.Reject])
+def test_a_failed_span_has_only_the_type_of_its_error(kafka, spans, kind):
+    def refuse(value):
+        raise kind(value) from KeyError(value)
+
+    with klamm.Producer(kafka.client_config(), value_serializer=refuse) as producer:
+        with pytest.raises(kind), otel.process(received(("name", b"secret"))):
+            producer.send("t", "secret", key="secret", headers={"name": "secret"})
+    assert error_types(spans) == [getattr(kind, "name", kind.__name__)] * 2
+    for span in spans():
+        assert not span.status.is_ok
+        assert "secret" not in span.to_json()
+
+
 def test_a_context_passes_through_without_sampling_and_without_an_sdk(kafka, producer, spans):
     headers = [("traceparent", SAMPLED[:-1] + b"0"), ("tracestate", b"a=b")]
     producer.send("t", b"v", headers=headers)

@@ -24,7 +24,6 @@ namespace klamm::test {
 namespace {
 
 using testing::ElementsAre;
-using testing::HasSubstr;
 using testing::IsEmpty;
 using testing::StartsWith;
 using Text = std::string;
@@ -38,7 +37,8 @@ Text traceparent(const Text& trace, const Text& span, const char* flags = "01") 
 }
 
 struct Ended {
-  Text name, trace, id, parent, error;
+  Text name, trace, id, parent;
+  bool hasFailed;
   opentelemetry::trace::SpanKind kind;
   std::map<Text, Text> attributes;
 };
@@ -48,11 +48,13 @@ class OpenTelemetry : public testing::Test {
   OpenTelemetry() { broker_.createTopic("t"); }
 
   void note(const trace_sdk::SpanData& span) {
+    EXPECT_EQ(Text(span.GetDescription()), "") << "a message may quote the record";
+    for (const auto& event : span.GetEvents()) EXPECT_TRUE(event.GetAttributes().empty());
     Ended ended{Text(span.GetName()),
                 hexOf(span.GetTraceId()),
                 hexOf(span.GetSpanId()),
                 hexOf(span.GetParentSpanId()),
-                span.GetStatus() == opentelemetry::trace::StatusCode::kError ? Text(span.GetDescription()) : "",
+                span.GetStatus() == opentelemetry::trace::StatusCode::kError,
                 span.GetSpanKind(),
                 {}};
     for (const auto& [name, value] : span.GetAttributes()) {
@@ -118,7 +120,7 @@ TEST_F(OpenTelemetry, ASendSpanHasTheRecordsResultAndReplacesItsContext) {
   EXPECT_EQ(all[0].name, "send t");
   EXPECT_EQ(all[0].kind, opentelemetry::trace::SpanKind::kProducer);
   EXPECT_EQ(all[0].parent, hexOf(request->GetContext().span_id()));
-  EXPECT_EQ(all[0].error, "");
+  EXPECT_FALSE(all[0].hasFailed);
   EXPECT_EQ(all[0].attributes, (std::map<Text, Text>{{"messaging.system", "kafka"},
                                                      {"messaging.operation.name", "send"},
                                                      {"messaging.operation.type", "send"},
@@ -140,7 +142,7 @@ TEST_F(OpenTelemetry, ARecordThatWaitsForMetadataKeepsTheContextOfItsSend) {
     sender.sendOrQueue({.topic = "t"}, nullptr);
   }
   ASSERT_EQ(spans().size(), 1U);
-  EXPECT_EQ(spans()[0].error, "");
+  EXPECT_FALSE(spans()[0].hasFailed);
   broker_.heal();
   sender.flush();
   ASSERT_EQ(spans().size(), 2U);
@@ -208,20 +210,21 @@ TEST_F(OpenTelemetry, AProcessSpanIsActiveInItsScopeAndFailsWithAnException) {
   EXPECT_EQ(all[1].name, "process t");
   EXPECT_EQ(all[1].kind, opentelemetry::trace::SpanKind::kConsumer);
   EXPECT_EQ(all[1].attributes["messaging.consumer.group.name"], "g");
-  EXPECT_NE(all[1].error, "");
+  EXPECT_TRUE(all[1].hasFailed);
 }
 
-TEST_F(OpenTelemetry, EachAttemptHasASpanAndTheDeadLetterKeepsTheTrace) {
+TEST_F(OpenTelemetry, EachAttemptHasASpanWithOnlyItsErrorTypeAndTheDeadLetterKeepsTheTrace) {
   sendUntraced({{"traceparent", traceparent(kTrace, kParent)}});
   ParallelConsumer<Text, Text> consumer(member(),
-                                        {.retry = {.attempts = 5, .backoff = Millis(1)}, .deadLetterTopic = "dead"});
+                                        {.retry = {.attempts = 6, .backoff = Millis(1)}, .deadLetterTopic = "dead"});
   std::promise<DeferredAttempt> deferred;
   const auto handler = [&](const auto&, Attempt& attempt) {
     EXPECT_EQ(hexOf(opentelemetry::trace::Tracer::GetCurrentSpan()->GetContext().trace_id()), kTrace);
     if (attempt.number() == 1) throw std::runtime_error("thrown");
     if (attempt.number() == 2) (void)attempt.defer();
     if (attempt.number() == 3) deferred.set_value(attempt.defer());
-    if (attempt.number() == 4) attempt.reject("hopeless");
+    if (attempt.number() == 4) throwError({ErrorCode::SerializationFailed, "v is not a number"});
+    if (attempt.number() == 5) attempt.reject("hopeless");
   };
   const std::jthread runner(
       [&](std::stop_token stop) { consumer.run({"t"}, otel::traced(handler, options_), std::move(stop)); });
@@ -233,10 +236,10 @@ TEST_F(OpenTelemetry, EachAttemptHasASpanAndTheDeadLetterKeepsTheTrace) {
   std::vector<Text> results;
   for (Ended& span : spans()) {
     EXPECT_EQ(span.parent, kParent);
-    results.push_back(span.attributes["klamm.attempt"] + " " + span.attributes["error.type"] + ": " + span.error);
+    results.push_back(span.attributes["klamm.attempt"] + " " + span.attributes["error.type"]);
+    EXPECT_TRUE(span.hasFailed);
   }
-  EXPECT_THAT(results, ElementsAre("1 exception: thrown", HasSubstr("2 failed: the deferred attempt was destroyed"),
-                                   "3 failed: later", "4 rejected: hopeless"));
+  EXPECT_THAT(results, ElementsAre("1 exception", "2 failed", "3 failed", "4 SERIALIZATION_FAILED", "5 rejected"));
   EXPECT_THAT(headersAt(0, "dead"), testing::Contains("traceparent=" + traceparent(kTrace, kParent)));
 }
 

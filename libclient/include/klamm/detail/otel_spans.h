@@ -153,9 +153,10 @@ class RecordSpan {
     if (offset >= 0) span_->SetAttribute(span_attribute::kOffset, offset);
   }
 
-  void fail(std::string_view type, std::string_view message) const noexcept {
+  /// Takes no message, because messages may quote the record.
+  void fail(std::string_view type) const noexcept {
     span_->SetAttribute(span_attribute::kErrorType, otelText(type));
-    span_->SetStatus(opentelemetry::trace::StatusCode::kError, otelText(message));
+    span_->SetStatus(opentelemetry::trace::StatusCode::kError);
   }
 
  private:
@@ -190,7 +191,7 @@ class SendSpans final : public ProducerInterceptor<K, V> {
     if (error.code() == ErrorCode::WouldBlock)  // back pressure must not look like lost records
       span.get().AddEvent("refused: the send would block");
     else if (error)
-      span.fail(errorName(error.code()), error.message());
+      span.fail(errorName(error.code()));
     span.get().End();
   }
 
@@ -219,7 +220,7 @@ class TracedDeferral final : public DeferredState {
 
   void finish(Verdict verdict, std::string_view reason) noexcept override {
     if (isFinished_.exchange(true)) return;
-    if (verdict != Verdict::Succeeded) span_.fail(verdict == Verdict::Rejected ? "rejected" : "failed", reason);
+    if (verdict != Verdict::Succeeded) span_.fail(verdict == Verdict::Rejected ? "rejected" : "failed");
     arrive();  // first, so that the span has ended when run() returns
     if (verdict == Verdict::Succeeded)
       original_.succeed();
@@ -259,7 +260,7 @@ class TracedAttempt final : public Attempt {
   bool isInterrupted() const noexcept override { return original_.isInterrupted(); }
   void reject(std::string_view reason) override {
     original_.reject(reason);
-    span_.fail("rejected", reason);
+    span_.fail("rejected");
     isRejected_ = true;
   }
   DeferredAttempt defer() override {
@@ -273,11 +274,9 @@ class TracedAttempt final : public Attempt {
     try {
       throw;
     } catch (const KafkaException& thrown) {
-      span_.fail(errorName(thrown.error().code()), thrown.what());
-    } catch (const std::exception& thrown) {
-      span_.fail("exception", thrown.what());
+      span_.fail(errorName(thrown.error().code()));
     } catch (...) {
-      span_.fail("exception", "the handler threw something that is not a std::exception");
+      span_.fail("exception");
     }
   }
 
