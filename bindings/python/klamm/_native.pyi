@@ -171,8 +171,10 @@ class Cursor:
     is_ready: bool  # lets the iterators take records without calling `wait`
     is_interrupted: bool  # overrides that; any thread may set it
     def __new__(cls, consumer: int, mailbox: Mailbox, /) -> Cursor: ...
-    def take(self, limit: int, /) -> None:
-        """Sets `taken` to the result of klamm_consumer_take()."""
+    def take(self, limit: int, /) -> tuple[ConsumerRecord, ...]:
+        """Sets `taken` to the result of klamm_consumer_take(), and returns it."""
+    def next_offsets(self) -> list[_Row]:
+        """Returns the result of klamm_records_next_offsets() for the last take()."""
     def detach(self) -> None:
         """Stops using the consumer."""
     def iterate(

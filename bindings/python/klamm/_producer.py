@@ -221,6 +221,7 @@ class ProducerBackend(Backend):
             await self._await_writable(waiter.deadline, problem, waiter.is_cancelled)
         except errors.KafkaError as error:
             if self._in_transaction and waiter.transaction == self._transaction:  # as in Java, it must not commit
+                error.abortable, error.retriable = not error.fatal, False
                 self._failed_send = copy.copy(error)
             raise
 

@@ -8,6 +8,7 @@ positions during any poll. Records are `taken` only inside a poll, while they ar
 """
 import asyncio
 import contextlib
+import dataclasses
 import sys
 import threading
 import time
@@ -31,6 +32,20 @@ _TIME_TO_FETCH = 5.0  # seconds for a record that was put back to come again
 def first_offsets(records: Sequence[ConsumerRecord]) -> Positions:
     first = {(record.topic, record.partition): record for record in reversed(records)}
     return {TopicPartition(*key): OffsetAndMetadata(one.offset, "", one.leader_epoch) for key, one in first.items()}
+
+
+@dataclasses.dataclass
+class _Progress:
+    """The records that a poll has taken from the library, and the offsets after them."""
+
+    records: Sequence[ConsumerRecord] = ()
+    offsets: Positions = dataclasses.field(default_factory=dict)
+
+    def offsets_after(self, count: int) -> Positions:
+        """Returns the offsets that cover only the first `count` records."""
+        left = first_offsets(self.records[count:])
+        begun = first_offsets(self.records[:count]) if left else {}
+        return {key: left.get(key, at) for key, at in self.offsets.items() if key in begun or key not in left}
 
 
 class Reader:
@@ -74,6 +89,13 @@ class Reader:
             self._seek({key: at for key, at in first.items() if at.offset < now.get(key, at).offset})
             self.finish()
 
+    def repeat_unfinished(self) -> None:
+        """Works like rewind(), but also undoes a seek or a reset that came after the unfinished records."""
+        self.cursor.is_ready = False
+        self.put_back()
+        self._seek(first_offsets(self.cursor.unfinished))
+        self.finish()
+
     def _seek(self, offsets: Positions) -> None:
         if offsets:
             c.consumer_seek_all(self._backend.handle, _library.partition_list(offsets))
@@ -110,6 +132,12 @@ class Reader:
     async def poll(self, timeout: float) -> Records:
         return self.hand_out(await self.take(timeout))
 
+    async def poll_with_offsets(self, timeout: float) -> tuple[Records, Positions]:
+        """Also returns the offsets to commit, and ends early if it has only passed markers or aborted records."""
+        progress = _Progress()
+        records = self.hand_out(await self.take(timeout, progress=progress))
+        return records, progress.offsets_after(len(records))
+
     def hand_out(self, records: Records) -> Records:
         """Python raises KeyboardInterrupt only at calls and loops, so none comes between this and a caller's return."""
         cursor = self.cursor
@@ -125,7 +153,7 @@ class Reader:
                 raise
             return []
 
-    async def take(self, timeout: float, is_step: bool = False) -> Records:
+    async def take(self, timeout: float, is_step: bool = False, progress: _Progress | None = None) -> Records:
         """Finishes the last records, and waits for more. The caller hands them out."""
         handle, cursor = self._backend.handle, self.cursor
         if self._thread is not None or self.listeners.is_caller():
@@ -140,10 +168,10 @@ class Reader:
                 await asyncio.sleep(0)  # a backlog must not starve other tasks
             while True:
                 was_blocked = self._blocked
-                records = self._take_now(handle, 1 if is_step else sys.maxsize)
+                records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)
                 if is_step and (was_blocked or self._blocked):
                     deadline = time.monotonic() + max(timeout, _TIME_TO_FETCH)
-                if records or time.monotonic() >= deadline:
+                if records or (progress and progress.offsets) or time.monotonic() >= deadline:
                     break
                 await self._wait(deadline - time.monotonic())
             cursor.is_ready = bool(records) and not self._blocked
@@ -151,7 +179,7 @@ class Reader:
         finally:
             self._thread = None
 
-    def _take_now(self, handle: _library.Handle, limit: int) -> Records:
+    def _take_now(self, handle: _library.Handle, limit: int, progress: _Progress | None) -> Records:
         backend, listeners = self._backend, self.listeners
         self.raise_wakeup()
         listeners.raise_exception()
@@ -164,7 +192,10 @@ class Reader:
             raise backend.closed_error()
         if not listeners.is_idle() or self._blocked:
             return []
-        self.cursor.take(limit)
+        taken = self.cursor.take(limit)
+        if progress:
+            progress.records = taken
+            progress.offsets = _library.offsets_in(self.cursor.next_offsets())
         return self._decode() if self._decoder else list(self.cursor.taken)
 
     async def _wait(self, left: float) -> None:

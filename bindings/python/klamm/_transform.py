@@ -13,7 +13,8 @@ from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import ConsumerRecord
 from ._producer import Producer, ProducerBackend, Transaction
-from ._types import K, OffsetAndMetadata, TopicPartition, V
+from ._reader import Positions, Records
+from ._types import K, TopicPartition, V
 
 _BACKOFF = 0.2  # seconds, times the number of failures in a row
 _POLL_TIMEOUT = 0.1  # seconds; resets are committed between polls
@@ -50,41 +51,55 @@ class TransformLoop:
                 c.consumer_hold_for_transactions(consumer.handle, 0)
 
     async def _step(self) -> None:
-        consumer = self._consumer
         try:
-            records = await consumer.reader.poll(_POLL_TIMEOUT)
-            read = {(record.topic, record.partition) for record in records}
-            positions = consumer.positions() if read else {}
-            offsets = {partition: at for partition, at in positions.items() if partition in read}
-            await self._commit_resets(read)  # first, because the function may raise
-            if records and not await self._attempt(records, offsets):
+            records, offsets = await self._poll()
+            await self._commit_resets(offsets)  # first, because the function may raise
+            if offsets and not await self._attempt(records, offsets):
                 self._put_back()
         except BaseException:
             self._put_back()
             raise
 
+    async def _poll(self) -> tuple[Records, Positions]:
+        try:
+            return await self._consumer.reader.poll_with_offsets(_POLL_TIMEOUT)
+        except errors.RecordDeserializationError:
+            await self._commit_resets([])
+            raise
+        except errors.RegistryUnavailableError as error:
+            self._failures += 1
+            if self._failures >= self._max_attempts:
+                raise
+            log.warning("cannot deserialize a record, and will try again: %s", error)
+        await self._back_off()
+        return [], {}
+
+    async def _back_off(self) -> None:
+        await self._consumer.pause_for(_BACKOFF * max(self._failures, 1))
+
     def _put_back(self) -> None:
         if not self._consumer.is_closing:
-            self._consumer.reader.rewind()
+            self._consumer.reader.repeat_unfinished()
 
-    async def _commit_resets(self, read: Collection[tuple[str, int]]) -> None:
+    async def _commit_resets(self, read: Collection[TopicPartition]) -> None:
         """Leaves out the partitions in `read`. They were read before their reset, so those offsets must come first."""
         held = _library.offsets_in(_library.rows(c.consumer_held_resets, self._consumer.handle))
         resets = {partition: at for partition, at in held.items() if partition not in read}
         if resets and await self._attempt([], resets):
             c.consumer_release_resets(self._consumer.handle, _library.partition_list(resets))
 
-    async def _attempt(self, records: list[ConsumerRecord], offsets: dict[TopicPartition, OffsetAndMetadata]) -> bool:
+    async def _attempt(self, records: Records, offsets: Positions) -> bool:
         """Runs one transaction. Returns False if it was aborted and can be repeated."""
         begun = time.monotonic()
         try:
             await self._transact(records, offsets)
         except errors.KafkaError as error:
             self._failures += not self._may_be_rebalance(error, begun)
-            if not error.abortable or self._failures >= self._max_attempts:
+            may_repeat = error.abortable or isinstance(error, errors.RegistryUnavailableError)
+            if not may_repeat or self._failures >= self._max_attempts:
                 raise
             log.warning("aborted a transaction, and will try again: %s", error)
-            await self._consumer.pause_for(_BACKOFF * max(self._failures, 1))
+            await self._back_off()
             return False
         self._failures, self._refused_since = 0, None
         return True
@@ -97,7 +112,7 @@ class TransformLoop:
             self._refused_since = begun
         return time.monotonic() - self._refused_since < self._consumer.seconds_of("max.poll.interval.ms", 300)
 
-    async def _transact(self, records: list[ConsumerRecord], offsets: dict[TopicPartition, OffsetAndMetadata]) -> None:
+    async def _transact(self, records: Records, offsets: Positions) -> None:
         consumer, producer = self._consumer, self._producer
         if not producer.in_block:
             await self._repeat(producer.end_last_transaction)
@@ -138,8 +153,8 @@ def consume_transform_produce(
     """Calls `transform` with each record, and commits what it sends together with the offsets, exactly once.
 
     Each poll is one transaction. A failed one is aborted and repeated up to `max_attempts` times, so `transform` may
-    see a record again. Failures because of a rebalance count only after max.poll.interval.ms. The offset that a reset
-    chooses is committed before its partition is read.
+    see a record again. The same limit applies to RegistryUnavailableError. Failures because of a rebalance count only
+    after max.poll.interval.ms. The offset that a reset chooses is committed before its partition is read.
 
     Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on. If
     the outcome of a commit is unknown, it closes the consumer; a new one resumes at the right offset.

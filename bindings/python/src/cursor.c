@@ -88,7 +88,17 @@ static bool take(Cursor* self, size_t limit) {
 
 static PyObject* cursor_take(Cursor* self, PyObject* number) {
   const size_t limit = PyLong_AsSize_t(number);
-  return !PyErr_Occurred() && take(self, limit) ? Py_NewRef(Py_None) : NULL;
+  return !PyErr_Occurred() && take(self, limit) ? Py_NewRef(self->taken) : NULL;
+}
+
+static PyObject* cursor_next_offsets(Cursor* self, PyObject* Py_UNUSED(argument)) {
+  if (self->records == NULL) return PyList_New(0);
+  klamm_partitions_t* offsets = NULL;
+  klamm_error_t* error = NULL;
+  if (klamm_records_next_offsets(self->records, &offsets, &error) != KLAMM_OK) return raise_error(error);
+  PyObject* rows = rows_of(offsets);
+  klamm_partitions_free(offsets);
+  return rows;
 }
 
 static PyObject* cursor_iterate(Cursor* self, PyObject* arguments) {
@@ -163,6 +173,7 @@ bool add_cursor(PyObject* module) {
                                   {"is_interrupted", T_BOOL, offsetof(Cursor, is_interrupted), 0, NULL},
                                   {0}};
   static PyMethodDef methods[] = {{"take", METHOD(cursor_take), METH_O, NULL},
+                                  {"next_offsets", METHOD(cursor_next_offsets), METH_NOARGS, NULL},
                                   {"iterate", METHOD(cursor_iterate), METH_VARARGS, NULL},
                                   {"detach", METHOD(cursor_detach), METH_NOARGS, NULL},
                                   {0}};

@@ -83,22 +83,10 @@ class TransformLoop {
 
   template <class Consumer, class Producer, class Transform>
   void run(Consumer& consumer, Producer& producer, Transform& transform) {
-    for (bool isWoken = false; !isWoken && !options_.stop.stop_requested();) {
-      decltype(consumer.poll(options_.stop)) records;
-      try {
-        records = consumer.poll(kPollTimeout, options_.stop);
-      } catch (const WakeupException&) {
-        isWoken = true;
-      } catch (const RecordDeserializationException& bad) {
-        commitResets(consumer, producer, {});
-        if (!options_.onBadRecord) throw;
-        passBadRecord(consumer, producer, bad);
-        continue;
-      } catch (const RegistryUnavailableException&) {
-        if (++failures_ >= options_.maxAttempts) throw;
-        backOff();
-      }
-      process(consumer, producer, std::as_const(records), transform);
+    try {
+      while (!options_.stop.stop_requested()) step(consumer, producer, transform);
+    } catch (const WakeupException&) {  // from the poll, or from a call that `transform` has made
+      commitResets(consumer, producer, {});
     }
   }
 
@@ -106,6 +94,23 @@ class TransformLoop {
   using Clock = std::chrono::steady_clock;
   /// A reset that could not be committed is tried again after a poll.
   static constexpr Millis kPollTimeout{100};
+
+  template <class Consumer, class Producer, class Transform>
+  void step(Consumer& consumer, Producer& producer, Transform& transform) {
+    decltype(consumer.poll(options_.stop)) records;
+    try {
+      records = consumer.poll(kPollTimeout, options_.stop);
+    } catch (const RecordDeserializationException& bad) {
+      commitResets(consumer, producer, {});
+      if (!options_.onBadRecord) throw;
+      passBadRecord(consumer, producer, bad);
+      return;
+    } catch (const RegistryUnavailableException&) {
+      if (++failures_ >= options_.maxAttempts) throw;
+      backOff();
+    }
+    process(consumer, producer, std::as_const(records), transform);
+  }
 
   template <class Consumer, class Producer, class Records, class Transform>
   void process(Consumer& consumer, Producer& producer, const Records& records, Transform& transform) {

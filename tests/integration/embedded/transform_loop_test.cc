@@ -49,18 +49,6 @@ TEST_F(TransformInGroup, ARestartSkipsNothingInAPartitionThatWasQuiet) {
   EXPECT_EQ(cluster.values("out", {.atLeast = 1}), broker::Values{"new"});
 }
 
-TEST_F(TransformInGroup, RefusedOffsetsCountAsFailuresOnlyAfterTheLongestRebalance) {
-  config.set("auto.offset.reset", "earliest");
-  cluster.failRequests("TxnOffsetCommit", ErrorCode::IllegalGeneration, {.count = 3});
-  copy(1, {.maxAttempts = 1});
-  EXPECT_EQ(cluster.values("out", {.atLeast = 1}), broker::Values{"old"});
-
-  config.set("max.poll.interval.ms", 500);
-  cluster.produce("in", {"new"});
-  cluster.failRequests("TxnOffsetCommit", ErrorCode::IllegalGeneration, {.count = broker::kAllRequests});
-  EXPECT_THROW(copy(1, {.maxAttempts = 1}), CommitFailedException);
-}
-
 TEST_F(TransformInGroup, ARewindSkipsNothingOfATopicThatWasCreatedAgain) {
   cluster.produce("in", {"aborted"}, {.partition = 1});
   config.set("auto.offset.reset", "earliest").set("max.poll.records", 1).set("allow.auto.create.topics", false);

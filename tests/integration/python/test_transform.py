@@ -1,0 +1,157 @@
+"""consume_transform_produce(), blocking and for asyncio. transform_schedules_test.cc explains the table."""
+import collections
+import concurrent.futures
+import contextlib
+import inspect
+
+import pytest
+from klammtest.tables import read_table
+
+import klamm
+from klamm import errors
+
+INPUT = [b"0", b"1", b"2", b"3"]
+READING = {"enable.auto.commit": False, "isolation.level": "read_committed"}
+ERRORS = {
+    "REGISTRY_UNAVAILABLE": errors.RegistryUnavailableError,
+    "REGISTRY_ACCESS_FAILED": errors.RegistryAccessError,
+    "WAKEUP": errors.WakeupError,
+    "exception": ArithmeticError,
+}
+
+
+async def result_of(call):
+    return await call if inspect.isawaitable(call) else call
+
+
+async def repeat_on_timeout(function, *arguments):
+    for _ in range(100):
+        with contextlib.suppress(errors.KafkaTimeoutError):
+            return await result_of(function(*arguments))
+    pytest.fail("the call always times out")
+
+
+class Schedule:
+    def __init__(self, kafka, api, row):
+        self.kafka, self.api, self.row = kafka, api, row
+        self.visits = collections.Counter()
+
+    async def open(self):
+        config = self.kafka.client_config() | {"retry.backoff.ms": 5}
+        reading = READING | {"group.id": "g", "auto.offset.reset": "earliest", "max.poll.records": 2}
+        reading |= {"fetch.max.wait.ms": 10, "heartbeat.interval.ms": 50} | self.row.get("consumer", {})
+        writing = {"transactional.id": "x"} | self.row.get("producer", {})
+        self.consumer = self.api.Consumer(config | reading, ["in"], value_deserializer=self.deserialize)
+        self.producer = self.api.Producer(config | writing, value_serializer=self.serialize)
+        await repeat_on_timeout(self.producer.init_transactions)
+        await repeat_on_timeout(self.producer.partitions_for, "out")
+
+    async def close(self):
+        await result_of(self.consumer.close())
+        await result_of(self.producer.close())
+
+    async def run(self):
+        transform = self.copy if self.api is klamm else self.copy_async
+        limit = self.row.get("max_attempts", 100)
+        try:
+            loop = self.api.consume_transform_produce(self.consumer, self.producer, transform, max_attempts=limit)
+            await result_of(loop)
+        except errors.RecordDeserializationError as error:
+            return "finishes" if error.record.value == b"end" else error.name
+        except errors.KafkaError as error:
+            return "abortable" if error.abortable else error.name
+        except ArithmeticError:
+            return "exception"
+        return "returns"
+
+    def deserialize(self, value):
+        if value == b"end":
+            raise EOFError
+        self.visit("deserializer", value)
+        return value
+
+    def serialize(self, value):
+        self.visit("serializer", value)
+        return value
+
+    def copy(self, record):
+        self.producer.send("out", record.value)
+        self.visit("transform", record.value)
+
+    async def copy_async(self, record):
+        await self.producer.send("out", record.value)
+        await result_of(self.visit("transform", record.value))
+
+    def visit(self, place, value):
+        row = self.row
+        if place != row.get("in") or value.decode() not in row["at"]:
+            return None
+        self.visits[value] += 1
+        if self.visits[value] > row.get("times", 1):
+            return None
+        if "faults" in row:
+            self.kafka.run_scenario(row["faults"])
+        if "raise" in row:
+            raise ERRORS[row["raise"]]("injected")
+        return self.act(row["do"]) if "do" in row else None
+
+    def act(self, action):
+        actions = {
+            "wake up": self.consumer._backend.wakeup,  # klamm.aio has no public wakeup()
+            "seek to the end": self.consumer.seek_to_end,
+            "send too much": lambda: self.producer.send("out", b"x" * 2_000_000),
+            "send to a missing partition": lambda: self.producer.send("out", b"x", partition=7),
+            "append an aborted record": self.append_aborted,
+        }
+        return actions[action]()
+
+    def append_aborted(self):
+        with klamm.Producer(self.kafka.client_config() | {"transactional.id": "other"}) as other:
+            other.init_transactions()
+            other.begin_transaction()
+            other.send_and_wait("in", b"aborted")
+            other.abort_transaction()
+
+
+def end_input(kafka, committed):
+    try:
+        kafka.await_committed("g", "in", 0, committed)
+    finally:
+        kafka.produce("in", ["end"])
+
+
+@pytest.mark.parametrize("api", [klamm, klamm.aio], ids=["blocking", "asyncio"])
+@pytest.mark.parametrize("row", read_table("transform_loop"), ids=lambda row: row["name"])
+async def test_a_schedule_copies_each_record_once(kafka, monkeypatch, api, row):
+    monkeypatch.setattr(klamm._transform, "_BACKOFF", 0.001)
+    monkeypatch.setattr(klamm._transform, "_POLL_TIMEOUT", 0.01)
+    kafka.create_topic("in")
+    kafka.create_topic("out")
+    kafka.produce("in", INPUT)
+    schedule = Schedule(kafka, api, row)
+    await schedule.open()
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        ending = pool.submit(end_input, kafka, row.get("end_after", 0))
+        assert await schedule.run() == row["outcome"]
+        if "committed" in row:
+            assert kafka.await_committed("g", "in", 0, row["committed"]) == row["committed"]
+        assert schedule.consumer._backend.is_closed or not row.get("python_closes_consumer")
+
+        kafka.heal()
+        schedule.row = {}
+        if row.get("restart"):
+            await schedule.close()
+            await schedule.open()
+        assert await schedule.run() == "finishes"
+    await schedule.close()
+    ending.result()
+    kafka.advance(0)
+    assert kafka.values("out") == INPUT
+
+
+def test_the_function_must_not_yield(kafka, member):
+    with klamm.Consumer(member | READING, ["t"]) as consumer:
+        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            producer.init_transactions()
+            with pytest.raises(TypeError, match="yield"):
+                klamm.consume_transform_produce(consumer, producer, lambda record: (yield record))
