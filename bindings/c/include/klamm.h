@@ -46,8 +46,10 @@
  * struct with its size set is valid and selects the defaults. In an array, the first element's struct_size applies
  * to all elements. The library rejects a struct with a nonzero field that it does not know.
  *
- * TEXT is NUL-terminated UTF-8. BYTES are a pointer and a size. A NULL pointer is Kafka's null (a tombstone, or no
- * key). Any other pointer with size 0 is an empty value. Each part of a record is limited to INT32_MAX bytes.
+ * TEXT is NUL-terminated UTF-8. If a name or a setting from the cluster contains a NUL, you get U+FFFD in its place.
+ *
+ * BYTES are a pointer and a size. A NULL pointer is Kafka's null (a tombstone, or no key). Any other pointer with
+ * size 0 is an empty value. Each part of a record is limited to INT32_MAX bytes.
  *
  * TIME is an int64_t in milliseconds. Timestamps count from the Unix epoch. A timeout is 0 or more, or
  * KLAMM_DEFAULT_TIMEOUT where documented. INT64_MAX waits forever.
@@ -191,6 +193,7 @@ typedef struct klamm_partition {
   int64_t offset;       /* -1 if there is none */
   int64_t timestamp;    /* for klamm_consumer_offsets_for_times() */
   const char* metadata; /* stored with a committed offset; NULL means "" */
+  size_t metadata_size; /* its size in bytes if it contains a NUL; 0 means that it ends at the first NUL */
 } klamm_partition_t;
 
 /* Creates an empty list. Returns NULL if out of memory. */

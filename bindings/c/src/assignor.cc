@@ -16,11 +16,13 @@ using namespace klamm;
 /// Implements klamm_rebalance_t. Its rows point into the arguments of assign(). Threading: the polling thread.
 struct klamm_rebalance : c::Handle<c::Kind::Rebalance> {
   struct Member {
+    std::string id = {};
     std::vector<const char*> topics = {};
     std::unique_ptr<klamm_partitions> owned = {};
     klamm_subscription_t row = {};
   };
   std::vector<Member> members = {};
+  c::Texts texts = {};
   klamm_topics topics = {};
   std::map<std::int32_t, const char*> racks = {};
   MemberAssignments result = {};
@@ -46,20 +48,23 @@ void addTopic(klamm_rebalance& rebalance, const std::string& name, const std::ve
   TopicDescription topic;
   for (const PartitionInfo& info : partitions) {
     topic.partitions.push_back({info.partition, info.leader, info.replicas, info.inSyncReplicas});
-    for (const Node& node : info.replicas) rebalance.racks[node.id] = c::textOrNull(node.rack);
+    for (const Node& node : info.replicas) {
+      if (!rebalance.racks.contains(node.id)) rebalance.racks[node.id] = rebalance.texts.keep(node.rack);
+    }
   }
   rebalance.topics.add(name, {}).describe(topic);
 }
 
 void addMember(klamm_rebalance& rebalance, const std::string& id, const MemberSubscription& subscription) {
   klamm_rebalance::Member& member = rebalance.members.emplace_back();
+  member.id = id;
   member.topics = pointersTo(subscription.topics);
   member.owned = c::listOf(subscription.ownedPartitions);
   klamm_subscription_t& row = member.row;
   row.struct_size = sizeof row;
-  row.member_id = id.c_str();
-  row.group_instance_id = c::textOrNull(subscription.groupInstanceId);
-  row.rack_id = c::textOrNull(subscription.rackId);
+  row.member_id = rebalance.texts.keep(id);
+  row.group_instance_id = rebalance.texts.keep(subscription.groupInstanceId);
+  row.rack_id = rebalance.texts.keep(subscription.rackId);
   row.topics = member.topics.data();
   row.topic_count = member.topics.size();
   row.user_data = subscription.userData.data();
@@ -164,7 +169,7 @@ int32_t klamm_rebalance_assign(klamm_rebalance_t* rebalance, size_t index, const
   return c::guarded(rebalance, error, [&]() -> Error {
     if (index >= rebalance->members.size()) return c::illegalArgument("the member's index is out of range");
     if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
-    rebalance->result[rebalance->members[index].row.member_id] = {c::partitionsIn(*partitions), copyOf(data, size)};
+    rebalance->result[rebalance->members[index].id] = {c::partitionsIn(*partitions), copyOf(data, size)};
     return {};
   });
 }

@@ -3,6 +3,7 @@
 #include <deque>
 
 #include "admin.h"
+#include "names.h"
 #include "partitions.h"
 
 using namespace klamm;
@@ -11,27 +12,24 @@ namespace klamm::c {
 
 /// One group's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
 struct GroupRow {
-  ClassicGroupDescription group = {};
-  std::string type = {};
+  Texts texts = {};
   klamm_error error = {};
   std::vector<std::unique_ptr<klamm_partitions>> assignments = {};
   std::vector<klamm_group_member_t> members = {};
   klamm_group_t seen = {};
 
-  void describe(ClassicGroupDescription from, std::string ofType) {
-    group = std::move(from);
-    type = std::move(ofType);
+  void describe(const ClassicGroupDescription& group, const std::string& type) {
     for (const MemberDescription& member : group.members) {
-      members.push_back({sizeof(klamm_group_member_t), member.memberId.c_str(), c::textOrNull(member.groupInstanceId),
-                         member.clientId.c_str(), member.host.c_str(),
+      members.push_back({sizeof(klamm_group_member_t), texts.keep(member.memberId), texts.keep(member.groupInstanceId),
+                         texts.keep(member.clientId), texts.keep(member.host),
                          assignments.emplace_back(c::listOf(member.assignment)).get()});
     }
     seen.struct_size = sizeof seen;
-    seen.group_id = group.groupId.c_str();
-    seen.type = type.c_str();
-    seen.state = group.state.c_str();
-    seen.protocol = group.protocol.c_str();
-    seen.partition_assignor = group.protocolData.c_str();
+    seen.group_id = texts.keep(group.groupId);
+    seen.type = texts.keep(type);
+    seen.state = texts.keep(group.state);
+    seen.protocol = texts.keep(group.protocol);
+    seen.partition_assignor = texts.keep(group.protocolData);
     seen.member_count = members.size();
     seen.coordinator = group.coordinator.id;
   }

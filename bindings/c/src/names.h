@@ -2,8 +2,10 @@
 // Converts C strings and arrays of them.
 
 #include <cstddef>
+#include <forward_list>
 #include <optional>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "error.h"
@@ -19,8 +21,27 @@ namespace klamm::c {
   return {};
 }
 
-[[nodiscard]] inline const char* textOrNull(const std::optional<std::string>& text) noexcept {
-  return text ? text->c_str() : nullptr;
-}
+/// Owns the C strings of a result. Threading: one thread at a time.
+class Texts {
+ public:
+  /// Returns a copy, or null for no text. Each NUL becomes U+FFFD, because a name that is cut may be another's name.
+  const char* keep(std::optional<std::string_view> text) {
+    if (!text) return nullptr;
+    std::string& copy = texts_.emplace_front();
+    for (const char byte : *text) {
+      if (byte == '\0')
+        copy += "\uFFFD";
+      else
+        copy += byte;
+    }
+    return copy.c_str();
+  }
+
+  /// Returns an exact copy, for a field that has a size.
+  const char* keepExact(std::string_view text) { return texts_.emplace_front(text).c_str(); }
+
+ private:
+  std::forward_list<std::string> texts_;
+};
 
 }  // namespace klamm::c

@@ -6,7 +6,17 @@
 
 using namespace klamm;
 
-const char* klamm_partitions::keep(const char* text) { return texts.emplace_back(text).c_str(); }
+namespace {
+
+std::string_view metadataIn(const klamm_partition_t& row) {
+  if (row.metadata == nullptr) return {};
+  if (row.metadata_size == 0) return row.metadata;
+  return {row.metadata, row.metadata_size};
+}
+
+}  // namespace
+
+const char* klamm_partitions::keep(std::string_view text) { return texts.emplace_back(text).c_str(); }
 
 void klamm_partitions::add(const klamm_partition_t& row) {
   klamm_partition_t copy = row;
@@ -14,7 +24,9 @@ void klamm_partitions::add(const klamm_partition_t& row) {
   // Consecutive rows usually have the same topic and can share its string.
   const bool sameTopic = !rows.empty() && std::strcmp(rows.back().topic, row.topic) == 0;
   copy.topic = sameTopic ? rows.back().topic : keep(row.topic);
-  copy.metadata = row.metadata == nullptr || *row.metadata == '\0' ? "" : keep(row.metadata);
+  const std::string_view metadata = metadataIn(row);
+  copy.metadata = metadata.empty() ? "" : keep(metadata);
+  copy.metadata_size = c::metadataSizeOf(metadata);
   rows.push_back(copy);
 }
 
@@ -47,7 +59,7 @@ TopicPartitions partitionsIn(const klamm_partitions_t& list) {
 OffsetAndMetadata offsetIn(const klamm_partition_t& row) {
   return {.offset = row.offset,
           .leaderEpoch = row.has_leader_epoch != 0 ? std::optional(row.leader_epoch) : std::nullopt,
-          .metadata = row.metadata};
+          .metadata = std::string(metadataIn(row))};
 }
 
 OffsetMap offsetsIn(const klamm_partitions_t& list) {
@@ -70,6 +82,7 @@ void add(klamm_partitions& list, const TopicPartition& partition, const OffsetAn
   row.offset = offset.offset;
   setEpoch(row, offset.leaderEpoch);
   row.metadata = offset.metadata.c_str();
+  row.metadata_size = offset.metadata.size();
   list.add(row);
 }
 
@@ -108,6 +121,7 @@ int32_t klamm_partitions_add_entry(klamm_partitions_t* partitions, const klamm_p
     if (row.topic == nullptr) return c::illegalArgument("the topic is NULL");
     if (row.partition < 0) return c::illegalArgument("the partition is negative");
     if (row.reserved != 0) return c::illegalArgument("reserved is not 0");
+    if (row.metadata_size > INT32_MAX) return c::illegalArgument("the metadata is too large");
     partitions->add(row);
     return {};
   });

@@ -9,6 +9,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include "error.h"
@@ -23,10 +24,16 @@ struct klamm_partitions : klamm::c::Handle<klamm::c::Kind::Partitions> {
   void add(const klamm_partition_t& row);
 
  private:
-  const char* keep(const char* text);
+  const char* keep(std::string_view text);
 };
 
 namespace klamm::c {
+
+/// Returns the value for metadata_size. It is 0 for plain text, so that a program that does not know the field can
+/// replace the metadata in its copy of a row.
+[[nodiscard]] inline std::size_t metadataSizeOf(std::string_view metadata) noexcept {
+  return metadata.find('\0') == std::string_view::npos ? 0 : metadata.size();
+}
 
 [[nodiscard]] TopicPartitions partitionsIn(const klamm_partitions_t& list);
 [[nodiscard]] OffsetAndMetadata offsetIn(const klamm_partition_t& row);

@@ -4,7 +4,6 @@
 #include <klamm/detail/admin_backend.h>
 
 #include <deque>
-#include <forward_list>
 #include <optional>
 #include <string>
 #include <variant>
@@ -12,6 +11,8 @@
 
 #include "error.h"
 #include "handle.h"
+#include "names.h"
+#include "partitions.h"
 
 namespace klamm::c {
 
@@ -22,10 +23,10 @@ struct ItemResult {
 
   klamm_result_t seen = {sizeof seen, nullptr, 0, KLAMM_OK, 0};
   klamm_error error = {};
-  std::forward_list<std::string> texts = {};
+  Texts texts = {};
   std::vector<Row> rows = {};
 
-  const char* keep(std::optional<std::string_view> text) { return text ? texts.emplace_front(*text).c_str() : nullptr; }
+  const char* keep(std::optional<std::string_view> text) { return texts.keep(text); }
 
   void add(const Row& row) {
     rows.push_back(row);
@@ -35,7 +36,7 @@ struct ItemResult {
   void add(const TopicPartition& partition, const OffsetAndMetadata& at, std::int64_t timestamp = -1) {
     add(klamm_partition_t{sizeof(klamm_partition_t), keep(partition.topic), partition.partition,
                           at.leaderEpoch.has_value(), at.leaderEpoch.value_or(-1), 0, at.offset, timestamp,
-                          keep(at.metadata)});
+                          texts.keepExact(at.metadata), metadataSizeOf(at.metadata)});
   }
 
   void add(const std::vector<AclBinding>& acls) {

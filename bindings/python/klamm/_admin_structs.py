@@ -1,4 +1,5 @@
 """Converts between the structs of klamm_admin.h and Python's values."""
+import ctypes
 import itertools
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any
@@ -85,7 +86,7 @@ def acls(name: str, values: Sequence[object], kind: type[object]) -> tuple[objec
 class Row:
     """Reads the fields of a struct in an output, which it keeps alive. Decodes the texts."""
 
-    def __init__(self, output: Handle, index: int, struct: object) -> None:
+    def __init__(self, output: Handle, index: int, struct: Any) -> None:
         self._output, self._index, self._struct = output, index, struct
 
     def __getattr__(self, name: str) -> Any:
@@ -110,6 +111,12 @@ def _known(number: int) -> int | None:
 
 def _epoch(row: Row) -> int | None:
     return int(row.leader_epoch) if row.has_leader_epoch else None
+
+
+def _metadata(row: Row) -> str:
+    """Reads the field as an address, because ctypes would end the text at its first NUL."""
+    address = ctypes.c_void_p.from_buffer(row._struct, c.Partition.metadata.offset)
+    return ctypes.string_at(address, row.metadata_size or -1).decode(errors="replace")
 
 
 def topic_in(item: Row) -> types.TopicDescription:
@@ -139,7 +146,7 @@ def group_in(item: Row) -> types.GroupDescription:
 
 def committed_in(item: Row) -> dict[TopicPartition, OffsetAndMetadata]:
     return {
-        TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, row.metadata, _epoch(row))
+        TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, _metadata(row), _epoch(row))
         for row in item.rows(c.results_offset)
     }
 

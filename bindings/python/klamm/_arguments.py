@@ -106,7 +106,7 @@ def offset(name: str, value: object) -> OffsetAndMetadata:
     number, metadata, epoch = value if isinstance(value, OffsetAndMetadata) else (value, "", None)
     return OffsetAndMetadata(
         integer(name, number, 64),
-        text(f"the metadata of {name}", metadata).decode(),
+        str.encode(instance(f"the metadata of {name}", metadata, str)).decode(),
         None if epoch is None else integer(f"the leader_epoch of {name}", epoch),
     )
 

@@ -1,10 +1,11 @@
 """Owns the objects of the C library, and converts its lists."""
 import ctypes
+import functools
 from collections.abc import Callable, Iterable, Mapping
 from ctypes import POINTER, byref, c_size_t, c_void_p
 from typing import Any, TypeAlias, TypeVarTuple
 
-from . import _native
+from . import _arguments, _native
 from . import _c as c
 from ._types import Metric, OffsetAndMetadata, TopicPartition
 
@@ -59,7 +60,8 @@ def partition_list(
         row = c.Partition(topic=partition.topic.encode(), partition=partition.partition, offset=-1)
         value = entries[partition] if isinstance(entries, Mapping) else 0
         if isinstance(value, OffsetAndMetadata):
-            row.offset, row.metadata = value.offset, value.metadata.encode()
+            metadata = value.metadata.encode()
+            row.offset, row.metadata, row.metadata_size = value.offset, metadata, len(metadata)
             row.has_leader_epoch, row.leader_epoch = value.leader_epoch is not None, value.leader_epoch or 0
         else:
             row.timestamp = value
@@ -90,10 +92,11 @@ def to_prometheus(metrics: Iterable[Metric]) -> str:
 
     Raises nothing for the results of metrics(). In Java, Prometheus's JMX exporter does this.
     """
+    encode = functools.partial(_arguments.text, "a name or tag in metrics")
     pointers = []
     for group, name, tags, value in metrics:
-        pairs = (c.Property * len(tags))(*(c.Property(key.encode(), tag.encode()) for key, tag in tags.items()))
-        row = c.Metric(group=group.encode(), name=name.encode(), tags=pairs, tag_count=len(tags), value=value)
+        pairs = (c.Property * len(tags))(*(c.Property(encode(key), encode(tag)) for key, tag in tags.items()))
+        row = c.Metric(group=encode(group), name=encode(name), tags=pairs, tag_count=len(tags), value=value)
         pointers.append(ctypes.pointer(row))
     given, length = ((POINTER(c.Metric) * len(pointers))(*pointers), len(pointers)), c_size_t()
     c.metrics_to_prometheus(*given, None, 0, length)

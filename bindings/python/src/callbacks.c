@@ -4,6 +4,11 @@
 
 #include "native.h"
 
+static PyObject* commit_metadata_of(const klamm_partition_t* row) {
+  if (row->metadata_size == 0) return text_of(row->metadata);
+  return PyUnicode_DecodeUTF8(row->metadata, (Py_ssize_t)row->metadata_size, "replace");
+}
+
 PyObject* rows_of(const klamm_partitions_t* partitions) {
   const size_t count = klamm_partitions_count(partitions);
   PyObject* rows = PyList_New(0);
@@ -11,7 +16,7 @@ PyObject* rows_of(const klamm_partitions_t* partitions) {
     const klamm_partition_t* at = klamm_partitions_at(partitions, i);
     PyObject* epoch = at->has_leader_epoch ? PyLong_FromLong(at->leader_epoch) : Py_NewRef(Py_None);
     PyObject* row = Py_BuildValue("NiLNNL", text_of(at->topic), at->partition, (long long)at->offset,
-                                  text_of(at->metadata != NULL ? at->metadata : ""), epoch, (long long)at->timestamp);
+                                  commit_metadata_of(at), epoch, (long long)at->timestamp);
     if (row == NULL || PyList_Append(rows, row) < 0) Py_CLEAR(rows);
     Py_XDECREF(row);
   }

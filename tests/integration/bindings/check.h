@@ -75,6 +75,7 @@ void test_free_in_a_callback(void);
 void test_fields_of_records(void);
 void test_group_of_two(void);
 void test_own_assignor(void);
+void test_nul_in_a_member_id(void);
 void test_failing_assignor(void);
 void test_removing_members(void);
 void test_consumer_protocol(void);

@@ -234,6 +234,7 @@ void test_commits(void) {
   OK(klamm_consumer_committed(consumer, list, KLAMM_DEFAULT_TIMEOUT, &committed, &error));
   CHECK(klamm_partitions_at(committed, 0)->offset == 3 &&
         strcmp(klamm_partitions_at(committed, 0)->metadata, "as far as this") == 0);
+  CHECK(klamm_partitions_at(committed, 0)->metadata_size == 0);
   klamm_partitions_free(committed);
 
   klamm_partitions_t* missing = one(new_name("missing"), 0, 1);

@@ -1,4 +1,6 @@
 /* Assignors, close options and the admin calls on groups. */
+#include <unistd.h>
+
 #include "check.h"
 
 static klamm_consumer_t* new_member(const char* group, const char* key, const char* value,
@@ -108,6 +110,40 @@ void test_own_assignor(void) {
   CHECK(klamm_groups_count(groups) == 2 && klamm_groups_member(groups, 0, 1) == NULL);
   group = klamm_groups_at(groups, 1);
   CHECK(group->error_code == KLAMM_GROUP_ID_NOT_FOUND && strcmp(group->group_id, names[1]) == 0 && !*group->state);
+  klamm_groups_free(groups);
+  klamm_admin_free(admin);
+  klamm_consumer_free(state.consumer);
+}
+
+/* A properties file is the only way to put a NUL into a setting. */
+static void load_line(klamm_config_t* config, const char* line) {
+  int ends[2];
+  char path[32];
+  CHECK(pipe(ends) == 0);
+  CHECK(write(ends[1], line, strlen(line)) > 0);
+  close(ends[1]);
+  snprintf(path, sizeof path, "/dev/fd/%d", ends[0]);
+  OK(klamm_config_load(config, path, &error));
+  close(ends[0]);
+}
+
+void test_nul_in_a_member_id(void) {
+  const char *topic = new_name("assigned"), *group = new_name("group");
+  create_topic(topic, 1);
+  const char* pairs[] = {"enable.auto.commit", "false", "group.id", group, "client.rack", "east", NULL};
+  klamm_config_t* config = config_with(pairs);
+  load_line(config, "client.id=x\\u0000y");
+  assignor_state_t state = {0};
+  const klamm_assignor_t assignor = {sizeof assignor, "last", assign_last, send_greeting, receive, &state, 1, 0};
+  OK(klamm_consumer_new_with_assignors(config, &assignor, 1, &state.consumer, &error));
+  klamm_config_free(config);
+  OK(klamm_consumer_subscribe(state.consumer, &topic, 1, NULL, &error));
+  OK(await_partitions(state.consumer, 1, &error));
+
+  klamm_admin_t* admin = new_admin();
+  klamm_groups_t* groups = NULL;
+  OK(klamm_admin_describe_classic_groups(admin, &group, 1, NULL, &groups, &error));
+  CHECK(strcmp(klamm_groups_member(groups, 0, 0)->client_id, "x\uFFFDy") == 0);
   klamm_groups_free(groups);
   klamm_admin_free(admin);
   klamm_consumer_free(state.consumer);

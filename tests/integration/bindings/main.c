@@ -31,6 +31,7 @@ int main(int argc, char** argv) {
       {"fields of records", test_fields_of_records},
       {"a group of two members", test_group_of_two},
       {"an assignor in C", test_own_assignor},
+      {"a member whose id contains a NUL", test_nul_in_a_member_id},
       {"an assignor that fails", test_failing_assignor},
       {"removing members", test_removing_members},
       {"a pattern that the broker resolves", test_consumer_protocol},

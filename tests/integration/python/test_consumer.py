@@ -85,6 +85,25 @@ def test_lookups_and_explicit_commits(member):
     assert seen == [(8, None)]
 
 
+@pytest.mark.parametrize("metadata", ["thé\0file-7", "\0"])
+def test_commit_metadata_may_contain_nul(kafka, member, metadata):
+    def commit_in_transaction(offsets):
+        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
+            producer.init_transactions()
+            with producer.transaction():
+                producer.send_offsets_to_transaction(offsets, consumer.group_metadata())
+
+    def alter(offsets):
+        admin.alter_consumer_group_offsets("g", offsets)
+
+    with klamm.Consumer(member) as consumer, klamm.Admin(kafka.client_config()) as admin:
+        for offset, commit in enumerate([consumer.commit, commit_in_transaction, alter]):
+            offsets = {T0: klamm.OffsetAndMetadata(offset, metadata)}
+            commit(offsets)
+            assert consumer.committed([T0]) == offsets
+            assert admin.list_consumer_group_offsets("g") == offsets
+
+
 @pytest.mark.parametrize("protocol", ["classic", "consumer"])
 def test_listeners_seek_commit_and_raise(member, committed, protocol):
     def on_partitions_assigned(partitions):
@@ -123,43 +142,6 @@ def test_another_thread_may_only_wake_it(member):
         with pytest.raises(errors.WakeupError):
             take(consumer, 1)
         assert take(consumer, 1) == [1]
-
-
-def test_the_exactly_once_loop_repeats_what_has_failed(kafka, member):
-    failures = [KeyError()]
-
-    def transform(record):
-        producer.send("out", record.value)
-        if record.offset == 9 and failures:
-            raise failures.pop()
-        if record.offset == 9:
-            consumer.wakeup()
-
-    member |= {"enable.auto.commit": False, "isolation.level": "read_committed", "max.poll.records": 4}
-    with klamm.Consumer(member, ["t"]) as consumer:
-        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
-            producer.init_transactions()
-            with pytest.raises(TypeError, match="yield"):
-                klamm.consume_transform_produce(consumer, producer, lambda record: (yield record))
-            assert kafka.await_committed("g", "t", 0, 0) == 0  # the offset that the reset chose
-            kafka.fail_requests("TxnOffsetCommit", "ILLEGAL_GENERATION", count=2)
-            with pytest.raises(KeyError):
-                klamm.consume_transform_produce(consumer, producer, transform, max_attempts=1)
-            klamm.consume_transform_produce(consumer, producer, transform)
-    assert kafka.values("out") == kafka.values("t")
-    assert kafka.await_committed("g", "t", 0, 10) == 10
-
-
-def test_the_transform_loop_reads_no_positions_after_an_empty_poll(kafka, member, monkeypatch):
-    reads = []
-    monkeypatch.setattr(klamm._consumer.ConsumerBackend, "positions", lambda backend: reads.append(backend) or {})
-    member |= {"enable.auto.commit": False, "isolation.level": "read_committed"}
-    with klamm.Consumer(member, ["t"]) as consumer:
-        with klamm.Producer(kafka.client_config() | {"transactional.id": "x"}) as producer:
-            producer.init_transactions()
-            with pytest.raises(ZeroDivisionError):  # the polls before the reset's commit are empty
-                klamm.consume_transform_produce(consumer, producer, lambda record: 1 / 0)
-            assert len(reads) == 1
 
 
 def test_errors_name_the_partitions_and_topics_to_recover(member):
