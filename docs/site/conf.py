@@ -27,7 +27,7 @@ breathe_show_include = False
 breathe_show_enumvalue_initializer = True
 
 autodoc_member_order = "bysource"
-autodoc_mock_imports = ["fastavro", "google", "jsonschema", "referencing"]
+autodoc_mock_imports = ["fastavro", "klamm.serdes._avro_logical", "google", "jsonschema_rs"]
 autoclass_content = "both"
 python_use_unqualified_type_names = True
 

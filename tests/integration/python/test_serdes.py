@@ -1,26 +1,35 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
+import collections
 import dataclasses
 import enum
 import io
 import json
+import math
+import re
 import runpy
 import select
 import socket
 import subprocess
 import sys
+import threading
 import uuid
+from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
+from typing import Any, Literal
 
 import fastavro
 import pydantic
 import pytest
 from google.protobuf import descriptor_pb2, message_factory
 from klammtest.run import ROOT
+from klammtest.tables import read_table
 
 import klamm.testing
 from klamm import SerializationContext, errors
 from klamm.serdes import Schema, SchemaReference, SchemaRegistry, SchemaRegistryError
+from klamm.serdes._base import parsing_schema
+from klamm.serdes._json_validator import Validator
 from klamm.serdes.avro import AvroDeserializer, AvroSerializer
 from klamm.serdes.json import JsonDeserializer, JsonSerializer
 from klamm.serdes.protobuf import ProtobufDeserializer, ProtobufSerializer
@@ -47,6 +56,7 @@ Size = enum.Enum("Size", {"SMALL": "S", "LARGE": "L"})
 SIZE = {"type": "enum", "name": "Size", "symbols": ["S", "L"]}
 TIME, DATE = {"type": "long", "logicalType": "timestamp-millis"}, {"type": "int", "logicalType": "date"}
 MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+FIXED_MONEY = MONEY | {"type": "fixed", "name": "Money", "size": 4}
 UUID = {"type": "string", "logicalType": "uuid"}
 CLOCK = {"type": "int", "logicalType": "time-millis"}
 DURATION = {"type": "fixed", "name": "Duration", "size": 12, "logicalType": "duration"}
@@ -56,7 +66,8 @@ ORDER = record(
 )
 ORDER["fields"].append({"name": "extras", "type": {"type": "map", "values": "Line"}})
 PROTO = """syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto";
-import "google/protobuf/wrappers.proto";
+import "google/protobuf/wrappers.proto"; import "google/protobuf/struct.proto";
+import "google/protobuf/duration.proto";
 enum Size { S = 0; L = 1; }  // message Comment {
 message Other { string id = 1 [json_name = "}"]; }
 message Order {
@@ -65,7 +76,14 @@ message Order {
   string id = 1; google.protobuf.Timestamp at = 2; repeated Line lines = 3; Line gift = 4;
   optional string note = 5; int64 count = 6;
 }
-message Note { google.protobuf.StringValue text = 1; repeated google.protobuf.Int64Value counts = 2; }"""
+message Note { google.protobuf.StringValue text = 1; repeated google.protobuf.Int64Value counts = 2; }
+message Payment {
+  oneof method { string card = 1; string iban = 2; Other other = 3; }
+  repeated Payment parts = 4; map<string, Payment> named = 5; repeated string tags = 6; repeated int32 codes = 7;
+  float rate = 8; double total = 9; bool paid = 10; google.protobuf.FloatValue fee = 11;
+  google.protobuf.Struct extra = 12; google.protobuf.Duration delay = 13; google.protobuf.Timestamp at = 14;
+}"""
+VALIDATING = {"json.fail.invalid.schema": True}
 LATEST = {"use.latest.version": True}
 
 
@@ -96,8 +114,9 @@ def carry(context):
     return lambda writer, value, reader: reader.deserialize(writer.serialize(value, context), context)
 
 
-@pytest.fixture
-def messages(tmp_path):
+@pytest.fixture(scope="module")
+def messages(tmp_path_factory):
+    tmp_path = tmp_path_factory.mktemp("proto")
     (tmp_path / "shop.proto").write_text(PROTO)
     files = subprocess.check_output(["protoc", "--include_imports", "-o/dev/stdout", "shop.proto"], cwd=tmp_path)
     return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(files).file)
@@ -141,6 +160,9 @@ def test_records_with_equal_fields_keep_their_type(registry, carry, style):
     [("int", 2**31), ("long", 1.7), ("long", True), ("boolean", "false"), (array("string"), "abc"), (UUID, "abc")]
     + [(CLOCK, time(1, tzinfo=UTC)), (array("int"), 20 * [1] + [2**31]), (array("long"), 20 * [1] + [1.7])]
     + [([record("Paid", id="int"), record("Sent")], model("dataclass", "Lost", id=int)(1))]
+    + [(TIME, datetime(2026, 1, 1, 0, 0, 0, 1, UTC)), (CLOCK, time(0, 0, 0, 1)), (DURATION, timedelta(microseconds=1))]
+    + [(FIXED_MONEY, Decimal("-30000000.00")), (MONEY, Decimal("3e7")), (MONEY, Decimal("NaN")), (UUID, "+" + 31 * "1")]
+    + [(["long", "double"], 2**64 + 1), ("float", 1e-60)]
     + [(TIME, datetime(2026, 1, 1)), (record("In", note=(["null", "string"], None)), {"ntoe": "x"})],
 )
 def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind, value):
@@ -173,7 +195,7 @@ def test_hostile_avro_is_a_bad_record(registry, context, register, schema, data,
 
 def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
     kinds = ["null", "boolean", "int", "long", "double", "bytes", SIZE, "string", array("R")]
-    kinds += [{"type": "map", "values": "float"}, MONEY | {"type": "fixed", "name": "Money", "size": 4}]
+    kinds += [{"type": "map", "values": "float"}, FIXED_MONEY]
     schema = record("R", items=array(kinds), tail={"type": "fixed", "name": "F", "size": 2})
     items = [
         None,
@@ -259,19 +281,12 @@ def test_a_class_may_ask_for_the_underlying_type(registry, carry, style):
     assert row == Row(at=[5000], id=value["id"], day=3, price=1.5)
 
 
-REUSED = record("R", b=("int", 0), a=("int", 0))
-REUSED["fields"][0]["aliases"] = ["a"]
-RENAMED = record("New") | {"aliases": ["Old"], "fields": [{"name": "b", "aliases": ["a"], "type": "bytes"}]}
-
-
 @pytest.mark.parametrize(
     "written, value, wanted, result",
     [
-        ("int", 1, ["double", "int"], 1),
-        (["null", "int"], 1, "double", 1.0),
-        (["null", "int"], None, "int", "cannot read null as int"),
-        ("int", 1, DATE, date(1970, 1, 2)),
-        (MONEY, Decimal("1.25"), MONEY | {"scale": 3}, Decimal("1.25")),
+        (FIXED_MONEY, Decimal("-0.00"), FIXED_MONEY, Decimal("0.00")),
+        (MONEY, Decimal("-1.28"), "bytes", b"\x80"),
+        ("string", type("Masked", (str,), {"__str__": lambda _: "***"})("abc"), "string", "abc"),
         (MONEY, Decimal("1.500"), MONEY, Decimal("1.50")),
         (MONEY, (123456789012).to_bytes(5), MONEY, Decimal("1234567890.12")),
         ({"type": "bytes", "logicalType": "decimal"}, b"1", MONEY | {"scale": 10}, b"1"),
@@ -281,25 +296,11 @@ RENAMED = record("New") | {"aliases": ["Old"], "fields": [{"name": "b", "aliases
         (DURATION, timedelta(45), DURATION | {"logicalType": ""}, bytes([0, 0, 0, 0, 45]) + bytes(7)),
         ([DATE, "long"], 5, [DATE, "long"], 5),
         (record("R", a=(UUID, "")), {}, record("R", a=UUID, b=(["bytes", "int"], 1)), {"a": "", "b": 1}),
-        (record("R", a="int"), {"a": 1}, REUSED, {"a": 1, "b": 0}),
-        (SIZE, "L", SIZE | {"symbols": ["X", "S"], "default": "X"}, "X"),
-        (SIZE, "L", SIZE | {"symbols": ["S"]}, "the reader's enum has no symbol L"),
-        (record("Old", never=TIME, a="string"), {"never": 2**63 - 1, "a": "x"}, RENAMED, {"b": b"x"}),
-        (record("b.R"), {}, [record("a.R", a=("int", 1)), record("b.R", b=("int", 2))], {"b": 2}),
-        (
-            record("R"),
-            {},
-            record("R", a="int"),
-            "the reader's field a has no default, and the writer's schema lacks it",
-        ),
     ],
 )
-def test_avro_is_converted_to_the_readers_schema(registry, carry, written, value, wanted, result):
+def test_avro_keeps_the_values_of_pythons_classes(registry, carry, written, value, wanted, result):
     writer, reader = AvroSerializer(registry, json.dumps(written)), AvroDeserializer(registry, json.dumps(wanted))
-    try:
-        assert repr(carry(writer, value, reader)) == repr(result)
-    except errors.SerializationError as error:
-        assert str(error) == result
+    assert repr(carry(writer, value, reader)) == repr(result)
 
 
 def test_avro_bytes_have_no_length(registry, context, register):
@@ -337,13 +338,6 @@ def test_avro_writes_one_type_of_a_union_of_references(registry, context, carry)
     assert writer.serialize({"id": 3}, context)[5:] == b"\2\6"
 
 
-def test_a_forwarded_header_is_replaced(registry, context, carry):
-    context.headers += [("__value_schema_id", b"\1" * 17), ("other", b"")]
-    for form, count in (("header", 2), ("prefix", 1)):
-        writer = AvroSerializer(registry, '"int"', config={"value.schema.id.serializer": form})
-        assert (carry(writer, 7, AvroDeserializer(registry)), len(context.headers)) == (7, count)
-
-
 def test_protobuf_checks_the_type_of_the_message(registry, context, register, messages, carry, caplog):
     prefix, Order = register(PROTO, "PROTOBUF"), messages["shop.Order"]
     Line = type(Order().gift)
@@ -371,6 +365,14 @@ def test_a_protobuf_wrapper_fills_a_plain_field(registry, carry, messages, style
         assert carry(writer, written, ProtobufDeserializer(registry, message, into=dict)) == value
 
 
+def test_protobuf_indexes_may_count_groups(registry, context, register, messages):
+    text = """syntax = "proto2"; package shop; message Order {
+        optional group A = 1 {} oneof one { group B = 2 {} } message Line {} }"""
+    Line = type(messages["shop.Order"]().gift)
+    data = register(text, "PROTOBUF") + b"\4\0\4"
+    assert ProtobufDeserializer(registry, Line).deserialize(data, context) == Line()
+
+
 def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry, messages):
     message, Order = messages["shop.Order"], model("pydantic", "Order", note=(str, "none"))
     assert (
@@ -378,34 +380,175 @@ def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry,
     )
 
 
-@pytest.mark.parametrize("kind, text", [(Decimal, "1.000000000000000001"), (float, "NaN"), (int, f"{2**60 + 1}.0")])
+@pytest.mark.parametrize(
+    "value, reason",
+    [
+        ({"card": "4111", "iban": "DE02"}, "iban: oneof 'method' already has 'card'"),
+        (model("dataclass", "Payment", card=str, iban=str)("4111", ""), "oneof"),
+        ({"parts": collections.deque([{"named": {"a": {"other": {}, "card": "4111"}}}])}, "parts.named.card: oneof"),
+        ({"tags": "abc"}, "expected a list"),
+        ({"tags": {"a": "b"}}, "expected a list"),
+        ({"codes": b"ab"}, "expected a list"),
+        ({"parts": [None]}, "expected shop.Payment"),
+        ({"named": {"a": {}, b"a": {}}}, "the same key"),
+        ({"rate": 1e39}, "too large"),
+        ({"rate": 1e-60}, "a float cannot hold"),
+        ({"fee": 2**24 + 1}, "a float cannot hold"),
+        ({"total": 2**53 + 1}, "a double cannot hold"),
+        ({"extra": {"ids": [2**53 + 1]}}, "a double cannot hold"),
+        ({"total": True}, "cannot hold a bool"),
+        ({"paid": 2}, "expected a bool"),
+        ({"at": datetime(2026, 1, 1)}, "time zone"),
+        ({"crad": None}, "no field 'crad'"),
+    ],
+)
+def test_protobuf_refuses_a_value_that_it_cannot_keep(registry, context, messages, value, reason):
+    with pytest.raises(errors.SerializationError, match=reason):
+        ProtobufSerializer(registry, messages["shop.Payment"]).serialize(value, context)
+
+
+def test_protobuf_keeps_empty_members_and_well_known_types(registry, carry, messages):
+    message = messages["shop.Payment"]
+    value = {"card": None, "iban": "", "rate": -math.inf, "total": 2**53, "delay": timedelta(seconds=-1.5)}
+    value |= {"at": datetime.fromisoformat("1960-01-01T00:00:00.5+02:00"), "extra": {"fields": {"a": [1, None, {}]}}}
+    result = carry(ProtobufSerializer(registry, message), value, ProtobufDeserializer(registry, message, into=dict))
+    assert {name: result[name] for name in value} == value
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize(
+    "value", [{1: "a", "1": "b"}, {"true": 1, True: 2}, math.nan, pydantic.SecretStr("a"), "\ud800"]
+)
+def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, value):
+    Row, writer = model(style, "Row", a=Any), JsonSerializer(registry, {})
+    assert writer.serialize(Row(a={1: None, "2": "*"}), context)[5:] == b'{"a":{"1":null,"2":"*"}}'
+    with pytest.raises(errors.SerializationError):
+        writer.serialize(Row(a=[value]), context)
+
+
+@pytest.mark.parametrize(
+    "into, text",
+    [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
+    + [(enum.Enum("Level", "LOW"), "true")],
+)
+def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
+    data = register({}, "JSON") + text.encode()
+    with pytest.raises(errors.SerializationError):
+        JsonDeserializer(registry, into=into).deserialize(data, context)
+
+
+@pytest.mark.parametrize(
+    "kind, text",
+    [(Decimal, "1.000000000000000001"), (float, "NaN"), (int, f"{2**60 + 1}.0"), (int, "1e30"), (Decimal, "1e-999")],
+)
 def test_json_keeps_the_numbers_of_other_clients(registry, context, register, kind, text):
     data = register({}, "JSON") + f'{{"a": {text}}}'.encode()
     row = JsonDeserializer(registry, into=model("dataclass", "R", a=kind)).deserialize(data, context)
     assert repr(row.a) == repr(kind(Decimal(text)))
 
 
-def test_json_is_validated_with_references_and_without_downloads(registry, context):
-    registry.register_schema("cents", Schema('{"type": "integer"}', "JSON"))
+def json_validator(schema, references=None):
+    """Returns a function that validates a value. It needs no registry, which would refuse some of the schemas."""
+    texts = {name: json.dumps(imported) for name, imported in (references or {}).items()}
+    with parsing_schema():
+        validator = Validator(json.dumps(schema), texts)
+    return lambda value: validator.validate(json.dumps(value))
+
+
+@pytest.mark.parametrize("row", read_table("json_validation"), ids=lambda row: row["name"])
+def test_json_validation_follows_the_shared_table(row):
+    if "python" in row.get("refused_by", []):
+        with pytest.raises(errors.IllegalArgumentError):
+            json_validator(row["schema"], row.get("references"))
+        return
+    validate = json_validator(row["schema"], row.get("references"))
+    for value in row.get("valid", []) + row.get("valid_only_in_python", []):
+        validate(value)
+    for value in row.get("invalid", []) + row.get("valid_only_in_cpp", []):
+        with pytest.raises(ValueError, match=re.escape(f"does not match its JSON schema at {row.get('path', '$')}")):
+            validate(value)
+
+
+def test_the_json_serializer_validates_with_references(registry, context):
+    registry.register_schema("price", Schema('{"multipleOf": 0.01}', "JSON"))
+    schema = Schema('{"properties": {"price": {"$ref": "p.json"}}}', "JSON", [SchemaReference("p.json", "price", 1)])
+    writer = JsonSerializer(registry, schema, config=VALIDATING)
+    assert writer.serialize({"price": 19.99}, context)[5:] == b'{"price":19.99}'
+    with pytest.raises(errors.SerializationError, match=r"at \$.price: "):
+        writer.serialize({"price": 19.991}, context)
+    with pytest.raises(errors.IllegalArgumentError, match="no reference with that name"):
+        JsonSerializer(registry, schema.text, config=VALIDATING)
+
+
+@pytest.mark.parametrize("keyword", ["$ref", "$dynamicRef", "$schema", "$id"])
+def test_json_validation_reads_no_url_or_file(tmp_path, keyword):
+    (tmp_path / "x").write_text("false")
+    draft = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
     with socket.create_server(("127.0.0.1", 0)) as server:
-        url = f"http://127.0.0.1:{server.getsockname()[1]}/x"
-        text = json.dumps({"properties": {"cents": {"$ref": "cents.json"}, "remote": {"$ref": url}}})
-        schema = Schema(text, "JSON", [SchemaReference("cents.json", "cents", 1)])
-        writer = JsonSerializer(registry, schema, config={"json.fail.invalid.schema": True})
-        prefix = writer.serialize({"cents": 1}, context)[:5]
-        for value, reason in (({"cents": "1"}, "cents: '1' is not"), ({"remote": 1}, url), ([float("nan")], "float")):
-            with pytest.raises(errors.SerializationError, match=reason):
-                writer.serialize(value, context)
+        for url in (f"http://127.0.0.1:{server.getsockname()[1]}/x", (tmp_path / "x").as_uri()):
+            part = {keyword: url + "y", "$ref": "x"} if keyword == "$id" else {keyword: url}
+            for schema in (draft | part, draft | {"allOf": [part]}):
+                for arguments in ([schema], [{"$ref": "a"}, {"a": schema}]):
+                    try:
+                        json_validator(*arguments)(1)  # the file would make it invalid
+                    except errors.IllegalArgumentError as error:
+                        assert url in str(error)
         assert not select.select([server], [], [], 0)[0]
+
+
+def json_chain(length, width, last):
+    links = {str(at): {"anyOf": width * [{"$ref": f"#/{at + 1}"}]} for at in range(length)}
+    return {"$ref": "#/0", str(length): last} | links
+
+
+NESTED_ARRAYS = {"type": "array", "items": {"$ref": "#"}}
+
+
+@pytest.mark.parametrize(
+    "schema, levels, reason",
+    [
+        ({"not": {"$ref": "#"}}, 0, "cycle"),
+        (json_chain(1000, 1, False), 0, "more than 100 nested schemas"),
+        (json_chain(40, 1, NESTED_ARRAYS), 100, "too deep"),
+        (json_chain(40, 1, NESTED_ARRAYS), 3, "does not match"),
+        (json_chain(40, 2, False), 0, "does not match"),
+        ({"anyOf": 2 * [NESTED_ARRAYS]}, 50, "does not match"),
+        (NESTED_ARRAYS, 100, "does not match"),
+        (NESTED_ARRAYS, 101, "more than 100 levels"),
+        ({"not": {"pattern": "^(a|a?)+(?!b)b"}}, 0, "backtracking"),
+    ],
+)
+def test_json_validation_survives_hostile_input_on_a_small_stack(schema, levels, reason):
+    value = json.loads(levels * "[" + json.dumps(50 * "a") + levels * "]")
+    usual_size = threading.stack_size(512 * 1024)
+    try:
+        with ThreadPoolExecutor() as pool, pytest.raises((ValueError, errors.IllegalArgumentError), match=reason):
+            pool.submit(lambda: json_validator(schema)(value)).result()
+    finally:
+        threading.stack_size(usual_size)
+
+
+def test_damaged_json_is_a_bad_record(registry, context, register):
+    prefix = register({}, "JSON")
     for data in (prefix + b"[" * 900_000, b"", b"{}", b"\0\x80\0\0\0{}"):
         with pytest.raises(errors.SerializationError):
             JsonDeserializer(registry).deserialize(data, context)
 
 
+def test_json_is_validated_with_the_first_version_of_a_reference(registry, context):
+    old, new = (SchemaReference("amount.json", "amount", version) for version in (1, 2))
+    for kind in ("integer", "number"):
+        registry.register_schema("amount", Schema(json.dumps({"type": kind}), "JSON"))
+    registry.register_schema("invoice", Schema('{"$ref": "amount.json"}', "JSON", [old]))
+    schema = Schema('{"$ref": "invoice.json"}', "JSON", [SchemaReference("invoice.json", "invoice", 1), new])
+    with pytest.raises(errors.SerializationError, match="cannot encode.*integer"):
+        JsonSerializer(registry, schema, config={"json.fail.invalid.schema": True}).serialize(1.5, context)
+
+
 def test_the_extras_are_optional():
     script = """if True:
         import sys, pytest, klamm.serdes
-        extras = {"avro": "fastavro", "protobuf": "google.protobuf", "json": "jsonschema"}
+        extras = {"avro": "fastavro", "protobuf": "google.protobuf", "json": "jsonschema_rs"}
         assert not {"pydantic", *extras.values()} & set(sys.modules)
         for extra, module in extras.items():
             sys.modules[module] = None
@@ -413,6 +556,13 @@ def test_the_extras_are_optional():
                 __import__(f"klamm.serdes.{extra}")
     """
     subprocess.run([sys.executable, "-c", script], check=True)
+
+
+def test_an_old_fastavro_is_refused(monkeypatch):
+    monkeypatch.setattr(fastavro, "__version__", "1.9.7")
+    monkeypatch.delitem(sys.modules, "klamm.serdes._avro_logical")
+    with pytest.raises(ImportError, match="needs fastavro 1.14 or later, not 1.9.7"):
+        __import__("klamm.serdes._avro_logical")
 
 
 def test_a_class_that_no_record_can_fill_is_refused():

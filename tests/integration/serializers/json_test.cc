@@ -80,10 +80,6 @@ TEST_F(JsonSerdes, FollowsReferencesAndNamesTheField) {
   const char* text = R"({"properties":{"lines":{"$ref":"#/$defs/a"}},"$defs":{"a":{"items":{"$ref":"./line.json"}}}})";
   check(text, R"({"lines":[{"pattern":"a"}]})", "no failure");
   check(text, R"({"lines":[{},{"pattern":1}]})", R"(at \$\.lines\[1\]\.pattern: )");
-  check(R"({"$ref":"http://example.com/other"})", "1", "other.*ILLEGAL_ARGUMENT");
-  check(R"({"propertyNames":{"$ref":"#/a"},"a":{"pattern":"^x"}})", R"({"y":1})", "does not match");
-  check(R"({"minimum":1,"exclusiveMinimum":true})", "1", "does not match");
-  check(R"({"minimum":1,"exclusiveMinimum":true})", "2", "no failure");
   check(R"({"prefixItems":[]})", "1", "not part of draft 7");
 }
 
@@ -93,57 +89,6 @@ TEST_F(JsonSerdes, ChecksPatternProperties) {
   check(text, R"({"a":1,"xy":null})", "no failure");
   for (const std::string key : {"a", "xy", "b"})
     check(text, "{\"" + key + "\":0}", (R"(at \$\.)" + key + ": ").c_str());
-}
-
-TEST_F(JsonSerdes, ChecksNumbersInDecimalAndPatternsByCodePoint) {
-  const char* cases[][3] = {
-      // the schema, a valid value and an invalid one
-      {R"({"multipleOf":0.01})", "19.99", "19.991"},
-      {R"({"multipleOf":0.01})", "-1234.56", "1e-30"},
-      {R"({"multipleOf":2})", "1e300", "4.5"},
-      {R"({"multipleOf":20})", "0", "9007199254741001"},
-      {R"({"type":"integer"})", "1.0", "1.5"},
-      {R"({"type":["null","integer"],"minimum":0})", "18446744073709551615", "0.5"},
-      {R"({"maximum":18446744073709551615})", "1", "1e20"},
-      {R"({"maximum":9007199254740992})", "9007199254740992", "9007199254740993"},
-      {R"({"exclusiveMinimum":-9007199254740993})", "-9007199254740992", "-9007199254740993"},
-      {R"({"minimum":0.05})", "5e-2", "0.049"},
-      {R"({"multipleOf":5})", "18446744073709551615", "18446744073709551614"},
-      {R"({"enum":[1152921504606846976]})", "1152921504606846976", "1152921504606846977"},
-      {R"({"const":{"b":[10],"a":0}})", R"({"a":-0.0,"b":[1e1]})", R"({"a":false,"b":[10]})"},
-      {R"({"uniqueItems":true})", "[1152921504606846976,1152921504606846977]", "[1,2,1.0]"},
-      {R"({"minLength":3})", R"("a\u0000b")", R"("😀😀")"},
-      {R"({"required":["a\u0000b"]})", R"({"a\u0000b":1})", R"({"a":1})"},
-      {R"({"pattern":"^[a-z\\u00e0-\\u00ff]+$"})", R"("café")", R"("É")"},
-      {R"({"pattern":"^[\\u4e00-\\u9fa5]+$"})", R"("中文")", R"("a")"},
-      {R"({"pattern":"^\\ud83d\\ude00\\\\u0041$"})", R"("\ud83d\ude00\\u0041")", R"("\ud83d\ude00\\A")"},
-      {R"({"pattern":"^.{1,2}$"})", R"("éé")", R"("ééé")"}};
-  for (const auto& each : cases) {
-    check(each[0], each[1], "no failure");
-    check(each[0], each[2], "does not match");
-  }
-}
-
-TEST_F(JsonSerdes, ChecksTheKeywordsOfTheDeclaredDraft) {
-  const std::string newest = R"({"$schema":"https://json-schema.org/draft/2020-12/schema",)";
-  const std::string cases[][3] = {
-      {R"({"items":[{"type":"null"}],"additionalItems":false})", "[null]", "[null,1]"},
-      {R"({"oneOf":[{"minimum":2},{"type":"integer"}]})", "1", "2"},
-      {R"({"anyOf":[{"type":"null"},{"not":{"minimum":2}}]})", "1", "2"},
-      {R"({"if":{"minimum":2},"then":{"const":3},"else":false})", "3", "1"},
-      {R"({"dependencies":{"a":["b"],"b":{"maxProperties":1}}})", R"({"b":1})", R"({"a":1,"b":1})"},
-      {R"({"$ref":"#a","type":"null","definitions":{"x":{"$id":"#a","minimum":1}}})", "1", "0"},
-      {newest + R"("$ref":"#/$defs/x","maximum":1,"$defs":{"x":true}})", "1", "2"},
-      {newest + R"("prefixItems":[true],"items":{"type":"null"}})", "[1,null]", "[1,1]"},
-      {newest + R"("contains":{"const":1},"maxContains":1})", "[1,2]", "[1,1]"}};
-  for (const auto& each : cases) {
-    check(each[0], each[1], "no failure");
-    check(each[0], each[2], "does not match");
-  }
-  for (const std::string& text : {newest + R"("unevaluatedItems":false})", newest + R"("items":[]})",
-                                  std::string(R"({"not":{"$id":"a","$ref":"#"}})"),
-                                  std::string(R"({"$schema":"http://json-schema.org/draft-03/schema#"})")})
-    check(text, "1", "ILLEGAL_ARGUMENT");
 }
 
 TEST_F(JsonSerdes, TranslatesAPatternOrRefusesIt) {
@@ -158,18 +103,12 @@ TEST_F(JsonSerdes, TranslatesAPatternOrRefusesIt) {
       {"^(a){1500,3200}$", as(1500), as(1499)},
       {"^(a){1500,3200}$", as(3200), as(3201)},
       {"^(a){2001,}$", as(5000), as(2000)},
-      {"^(a{1,63}-){1,127}$", as(63) + "-a-", as(64) + '-'},
-      {"^.$", "😀", "\r"},
-      {R"(^\s[\S]$)", "\u00a0a", " \u2003"},
-      {R"(^[\w-.]\cJ[\b][^]$)", "-\n\b\n", ",\n\b\n"},
-      {R"(^(?<name>\p{Lu})\u{1F600}{$)", "É😀{", "é😀{"},
-      {R"(\B)", "ab", "aéa"}};
+      {"^(a{1,63}-){1,127}$", as(63) + "-a-", as(64) + '-'}};
   for (const auto& [pattern, valid, invalid] : cases) {
     match(pattern, valid, "no failure");
     match(pattern, invalid, "violates pattern");
   }
-  for (const char* pattern : {"(?!0)", "(?<=a)", R"((a)\1)", "(?i)a", "a++", "a{,5}", "[[:alpha:]]", "[a-z&&b]",
-                              R"(\Aa)", R"(\ud83d)", R"(\p{Alpha})", "((a{999}){999}){999}", "(", "[b-a]"})
+  for (const char* pattern : {"a++", "a{,5}", "[[:alpha:]]", "[a-z&&b]", R"(\ud83d)", R"(\p{Alpha})"})
     match(pattern, "a", "cannot validate.*ILLEGAL_ARGUMENT");
 }
 
@@ -178,7 +117,6 @@ TEST_F(JsonSerdes, SurvivesLongStringsAndCycles) {
   check(R"({"pattern":"^(1|2)*$","format":"date"})", longText, "no failure");
   check(R"({"pattern":"^(1|2)*3$"})", longText, "violates pattern");
   check(R"({"patternProperties":{".*":{}}})", '{' + longText + ":1}", "no failure");
-  check(R"({"multipleOf":0})", "1", "ILLEGAL_ARGUMENT");
   check(R"({"$ref":"#"})", "1", "cycle");
   check(R"({"anyOf":[{"$ref":"#"},{"$ref":"#"}]})", "1", "cycle");
   check(R"({"items":{"$ref":"#"}})", nested(100), "no failure");

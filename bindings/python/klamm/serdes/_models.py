@@ -5,6 +5,7 @@ import datetime
 import decimal
 import enum
 import functools
+import math
 import typing
 import uuid
 from collections import abc
@@ -77,6 +78,14 @@ def fields_of(value: Any, mode: str = "python") -> Any:
     raise expected("a dict, a dataclass or a pydantic model", value)
 
 
+def unique_dict(pairs: list[tuple[Any, Any]]) -> dict[Any, Any]:
+    """Like dict(), but refuses to drop the value of a repeated key."""
+    result = dict(pairs)
+    if len(result) < len(pairs):
+        raise Mismatch("two keys of a dict become the same key")
+    return result
+
+
 class NamedFields(dict[str, Any]):
     """The fields of a model, with the name of its class or record."""
 
@@ -119,6 +128,8 @@ def _load_scalar(kind: type, value: Any) -> Any:
     is_number = found in (int, float, LongNumber, decimal.Decimal)
     if (found is str and kind in _FROM_TEXT) or (is_number and kind is decimal.Decimal):
         return _FROM_TEXT[kind](str(value))
+    if found is decimal.Decimal and kind is float and math.isinf(value):
+        raise Mismatch("the number is too large for a float")
     if (is_number and kind is float) or (found is uuid.UUID and kind is str):
         return kind(value)
     if is_number and kind is int and float(value).is_integer():
@@ -134,9 +145,22 @@ def _checked(value: Any, kind: type) -> Any:
     return value
 
 
+def _stands_for(choice: Any, value: Any) -> bool:
+    """Compares a literal or an enum's member with a plain value. Unlike ==, it does not take True for 1."""
+    plain = getattr(choice, "value", choice)
+    return bool(plain == value) and isinstance(plain, bool) == isinstance(value, bool)
+
+
+def _load_enum(kind: Any, value: Any) -> Any:
+    member = kind(value)
+    if member.value == value and not _stands_for(member, value):
+        raise expected(kind.__name__, value)
+    return member
+
+
 def _load_literal(choices: tuple[Any, ...], value: Any) -> Any:
     for choice in choices:
-        if getattr(choice, "value", choice) == value:
+        if _stands_for(choice, value):
             return choice
     raise Mismatch(f"expected one of {choices}")
 
@@ -145,7 +169,7 @@ def _fits(kind: Any, value: dict[str, Any]) -> bool:
     """Says whether a dict has a model's required fields and literals. Trying to load it could take exponential time."""
     for name, hint, is_required in _fields(kind):
         if name in value and typing.get_origin(hint) is typing.Literal:
-            if value[name] not in [getattr(choice, "value", choice) for choice in typing.get_args(hint)]:
+            if not any(_stands_for(choice, value[name]) for choice in typing.get_args(hint)):
                 return False
         elif is_required and name not in value:
             return False
@@ -219,7 +243,7 @@ class Loader:
         if is_union(hint):
             return self._union([_unwrapped(argument) for argument in arguments])
         if isinstance(kind, enum.EnumType):
-            return kind
+            return functools.partial(_load_enum, kind)
         if is_pydantic(kind):
             kind.model_rebuild()  # an unresolved annotation must fail now, not on each record
             return functools.partial(kind.model_validate, strict=False)
@@ -228,7 +252,7 @@ class Loader:
         if kind in (dict, abc.Mapping):
             key, item = map(self._compile, arguments or (Any, Any))
             key = int if arguments[:1] == (int,) else key  # JSON's keys are strings
-            return lambda value: {key(k): item(v) for k, v in _checked(value, dict).items()}
+            return lambda value: unique_dict([(key(k), item(v)) for k, v in _checked(value, dict).items()])
         if kind in (list, set, frozenset, abc.Sequence) or (kind is tuple and arguments[1:] == (...,)):
             item, make = self._compile(arguments[0] if arguments else Any), list if kind is abc.Sequence else kind
             return lambda value: make(map(item, _checked(value, list)))

@@ -1,23 +1,23 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
+import contextlib
 import datetime
 import decimal
 import enum
 import json
+import math
+import re
 import uuid
 from typing import Any, TypeVar, overload
-from urllib.parse import urljoin
 
 from .._types import Config
-from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, parsing_schema
-from ._models import Loader, LongNumber, fields_of, is_pydantic
+from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
+from ._json_validator import Validator
+from ._models import Loader, LongNumber, fields_of, is_pydantic, unique_dict
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
-
-with needs_extra("json"):
-    import jsonschema
-    import referencing.jsonschema
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
 _T = TypeVar("_T")
+_CONVERTED_KEY = re.compile(r'"(?:-?[0-9][0-9.e+-]*|true|false|null)":')
 
 
 def _plain(value: Any) -> Any:
@@ -27,25 +27,58 @@ def _plain(value: Any) -> Any:
         return value.isoformat()
     if isinstance(value, (uuid.UUID, decimal.Decimal)):
         return str(value)
-    return list(value) if isinstance(value, (set, frozenset)) else fields_of(value, "json")
+    if isinstance(value, (set, frozenset)):
+        return list(value)
+    fields = fields_of(value, "json")
+    if is_pydantic(value):
+        with contextlib.suppress(TypeError):  # pydantic can dump a set of models only as JSON
+            _check_dump(fields_of(value), fields)
+    return fields
 
 
-_encode = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
-_decode = json.JSONDecoder().decode  # takes NaN, which confluent-kafka writes
-_decode_exactly = json.JSONDecoder(parse_float=lambda text: LongNumber(text) if len(text) > 16 else float(text)).decode
+def _check_dump(value: Any, dumped: Any) -> None:
+    """Raises ValueError where pydantic's JSON mode has merged two keys, replaced NaN with null, or masked a secret."""
+    if isinstance(value, dict) and isinstance(dumped, dict):
+        if len(dumped) < len(value) and not all(type(key) is str for key in value):
+            raise ValueError("two keys of a dict become the same key")
+        _check_dump(list(value.values()), list(dumped.values()))
+    elif isinstance(value, (list, tuple)) and isinstance(dumped, list) and len(value) == len(dumped):
+        for item, dumped_item in zip(value, dumped):
+            _check_dump(item, dumped_item)
+    elif dumped is None and isinstance(value, float) and not math.isfinite(value):
+        raise ValueError("JSON cannot represent NaN or infinity")
+    elif hasattr(value, "get_secret_value") and isinstance(dumped, str) and set(dumped) == {"*"}:
+        raise ValueError("pydantic would write a secret as asterisks; give the field a serializer, or exclude it")
 
 
-def _validator(schema: Schema, imports: Imports) -> Any:
+def _parse_float(text: str) -> float:
+    number = float(text)
+    if math.isinf(number):
+        raise ValueError("a number is too large for a float")
+    return number
+
+
+def _parse_exactly(text: str) -> float:
+    number = _parse_float(text)
+    return LongNumber(text) if len(text) > 16 or "e" in text.lower() else number
+
+
+_to_text = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
+_check_keys = json.JSONDecoder(object_pairs_hook=unique_dict).decode
+_decode = json.JSONDecoder(parse_float=_parse_float).decode  # takes NaN, which confluent-kafka writes
+_decode_exactly = json.JSONDecoder(parse_float=_parse_exactly).decode
+
+
+def _encode(value: Any) -> str:
+    text = _to_text(value)
+    if _CONVERTED_KEY.search(text):  # 1 and "1" are the same key in JSON
+        _check_keys(text)
+    return text
+
+
+def _validator(schema: Schema, imports: Imports) -> Validator:
     with parsing_schema():
-        root = json.loads(schema.text)
-        kind = jsonschema.validators.validator_for(root, jsonschema.Draft7Validator)
-        kind.check_schema(root)
-        draft = referencing.jsonschema.specification_with(kind.META_SCHEMA["$schema"])
-        known: referencing.Registry[Any] = referencing.Registry()  # jsonschema's default would download a "$ref"
-        for name, text in imports:
-            resource = referencing.Resource.from_contents(json.loads(text), draft)
-            known = known.with_resources([(name, resource), (urljoin(draft.id_of(root) or "", name), resource)])
-        return kind(root, registry=known)
+        return Validator(schema.text, {name: text for name, text, _ in imports})
 
 
 class JsonSerializer(SchemaSerializer):
@@ -65,7 +98,7 @@ class JsonSerializer(SchemaSerializer):
         with parsing_schema():
             root = own and json.loads(own.text)
         super().__init__(registry, own, root.get("title", "") if isinstance(root, dict) else "", config)
-        if own and self._settings["json.fail.invalid.schema"]:
+        if own and not own.references and self._settings["json.fail.invalid.schema"]:
             _validator(own, [])
 
     def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
@@ -75,8 +108,7 @@ class JsonSerializer(SchemaSerializer):
 
         def write(value: Any) -> bytes:
             text = _encode(value)
-            if error := next(validator.iter_errors(_decode(text)), None):
-                raise ValueError(f"{error.json_path}: {error.message}")
+            validator.validate(text)
             return text.encode()
 
         return b"", write

@@ -2,10 +2,7 @@
 import base64
 import dataclasses
 import datetime
-import decimal
-import enum
 import re
-import uuid
 from collections.abc import Iterator, Mapping, MutableSequence
 from types import NoneType
 from typing import Any, TypeAlias, TypeVar, overload
@@ -15,6 +12,7 @@ from .._types import Config
 from ..errors import SerializationError
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, needs_extra, read_long, write_long
 from ._models import Choices, Loader, choices_of, field_choices, fields_of, is_model, item_choices
+from ._protobuf_writer import fill, is_wrapper
 from ._registry import Call, RegisteredSchema, Schema, SchemaReference, SchemaRegistry
 
 with needs_extra("protobuf"):
@@ -33,7 +31,7 @@ def _is_descriptor(text: str) -> bool:
     return bool(re.fullmatch(r"[A-Za-z0-9+/]+=*", text))
 
 
-def _messages(text: str, counts_maps: bool = False) -> dict[_Path, str]:
+def _messages(text: str, counts_implicit: bool = False) -> dict[_Path, str]:
     """Returns the full name at each path of indexes, for a .proto file or a descriptor in base64."""
 
     def walk(messages: Any, path: _Path) -> Iterator[tuple[_Path, str]]:
@@ -44,11 +42,11 @@ def _messages(text: str, counts_maps: bool = False) -> dict[_Path, str]:
     if _is_descriptor(text):
         file = descriptor_pb2.FileDescriptorProto.FromString(base64.b64decode(text))
     else:
-        file = _outline(text, counts_maps)
+        file = _outline(text, counts_implicit)
     return {path: f"{file.package}.{name}".lstrip(".") for path, name in walk(file.message_type, ())}
 
 
-def _outline(text: str, counts_maps: bool) -> descriptor_pb2.FileDescriptorProto:
+def _outline(text: str, counts_implicit: bool) -> descriptor_pb2.FileDescriptorProto:
     """Reads only the package and the messages' names. The protobuf package has no parser for .proto files."""
     file = descriptor_pb2.FileDescriptorProto()
     scopes: list[Any] = [file.message_type]  # None for a block that is not a message
@@ -58,8 +56,11 @@ def _outline(text: str, counts_maps: bool) -> descriptor_pb2.FileDescriptorProto
             words.append(token)
             continue
         scope = scopes[-1]
-        if counts_maps and scope is not None and words[:2] == ["map", "<"]:
-            scope.add()
+        is_group = token == "{" and "group" in words[:2] and len(words) > 3
+        if counts_implicit and (is_group or words[:2] == ["map", "<"]):  # protoc makes a message for each
+            owner = scopes[-2] if scope is None else scope  # a group may be in a oneof
+            if owner is not None:
+                owner.add()
         if token == "{":
             is_message = scope is not None and len(words) == 2 and words[0] == "message" and len(scopes) <= _MAX_NESTING
             scopes.append(scope.add(name=words[1]).nested_type if is_message else None)
@@ -92,36 +93,6 @@ def _decode_path(data: bytes) -> tuple[_Path, int]:
     raise ValueError("the Protobuf message indexes are invalid")
 
 
-def _is_wrapper(descriptor: Any) -> bool:
-    return descriptor is not None and descriptor.file.name == "google/protobuf/wrappers.proto"
-
-
-def _type_at(descriptor: Any, key: object) -> Any:
-    """Returns the message type of a field or of a map's value, or None."""
-    if descriptor is None:
-        return None
-    field = descriptor.fields_by_name.get("value" if descriptor.GetOptions().map_entry else key)
-    return field and field.message_type
-
-
-def _to_argument(value: Any, descriptor: Any) -> Any:
-    """Returns a value in a form that a message's constructor takes."""
-    if value is None or isinstance(value, Message):
-        return value
-    if isinstance(value, Mapping) or is_model(type(value)):
-        return {key: _to_argument(item, _type_at(descriptor, key)) for key, item in fields_of(value).items()}
-    if isinstance(value, (list, tuple, set, frozenset)):
-        return [_to_argument(item, descriptor) for item in value]
-    if _is_wrapper(descriptor):
-        return {"value": _to_argument(value, None)}
-    if isinstance(value, datetime.datetime):
-        if value.tzinfo is None:
-            raise ValueError("a Timestamp needs a datetime with a time zone")
-    elif isinstance(value, (uuid.UUID, decimal.Decimal, datetime.date, datetime.time)):
-        return str(value)
-    return value.value if isinstance(value, enum.Enum) else value
-
-
 def _from_message(message: Any, choices: Choices) -> Any:
     """Unlike MessageToDict(), keeps 64-bit numbers and bytes as they are."""
     match message.DESCRIPTOR.full_name:
@@ -131,7 +102,7 @@ def _from_message(message: Any, choices: Choices) -> Any:
             return message.ToTimedelta()
         case "google.protobuf.Struct":
             return json_format.MessageToDict(message)
-    if _is_wrapper(message.DESCRIPTOR) and any(kind in (bool, int, float, str, bytes) for kind in choices):
+    if is_wrapper(message.DESCRIPTOR) and any(kind in (bool, int, float, str, bytes) for kind in choices):
         return message.value
     hints, fields = next((field_choices(kind) for kind in choices if is_model(kind)), {}), {}
     for field in message.DESCRIPTOR.fields:
@@ -212,8 +183,10 @@ class ProtobufSerializer(SchemaSerializer):
 
     def _write(self, value: Any) -> bytes:
         if not isinstance(value, Message):
-            value = self._class(**_to_argument(fields_of(value), self._class.DESCRIPTOR))
-        elif type(value) is not self._class:
+            message = self._class()
+            fill(message, fields_of(value))
+            return bytes(message.SerializeToString())
+        if type(value) is not self._class:
             raise TypeError(f"expected {self._name}, but got {value.DESCRIPTOR.full_name}")
         return bytes(value.SerializeToString())
 
@@ -246,10 +219,10 @@ class ProtobufDeserializer(SchemaDeserializer[_T]):
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         name, messages = self._class.DESCRIPTOR.full_name, _messages(writer.schema.text)
         # A registry that folds a descriptor's map entries back into maps shifts the writer's indexes.
-        if shifted := _path_of(name, _messages(writer.schema.text, counts_maps=True)):
+        if shifted := _path_of(name, _messages(writer.schema.text, counts_implicit=True)):
             messages.setdefault(shifted, name)
         is_renamed = not shifted and not any(
-            name in _messages(text).values() for _, text in call.imports(writer.schema, writer.subject)
+            name in _messages(text).values() for _, text, _ in call.imports(writer.schema, writer.subject)
         )
         if is_renamed:
             log.warning("schema id %s has no message %s; assuming that it was renamed", writer.id or writer.guid, name)
