@@ -90,6 +90,19 @@ Status refuseRules(const RegisteredSchema& chosen, const RegistryCall& call) {
                           chosen.id, *call.rules().forWriters));
 }
 
+/// Returns true if the registry has neither granted nor refused the request.
+bool isInconclusive(const Error& error) {
+  return error.retriable() || error.code() == ErrorCode::Cancelled || error.code() == ErrorCode::Wakeup;
+}
+
+/// Fetches a schema's references. An invalid one comes from the registry, so it is not an illegal argument.
+Result<SchemaSource> sourceForWriting(const RegisteredSchema& stored, RegistryCall& call) {
+  auto source = call.resolve(stored.schema, stored.subject);
+  if (source || source.error().code() != ErrorCode::IllegalArgument) return source;
+  return fail(ErrorCode::SerializationFailed,
+              fmt::format("cannot write with schema id {}: {}", stored.id, source.error().context()));
+}
+
 Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& call) {
   const WriterSettings& settings = request.settings;
   ResolvedSchema result;
@@ -102,12 +115,12 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
                                  : call.lookUp(request.subject, own, settings.normalize));
     if (!call.rules().areKnown) {  // only the id came back, and the subject may have added rules
       const auto stored = call.byId({chosen.id}, request.subject);
-      if (!stored && stored.error().retriable()) return fail(stored.error());  // a writer may lack the right to read
+      if (!stored && isInconclusive(stored.error())) return fail(stored.error());  // a writer may lack read access
     }
     KLAMM_TRY(refuseRules(chosen, call));
     if (request.needsSource) {
       KLAMM_TRY_ASSIGN(const RegisteredSchema stored, call.byId({chosen.id}, request.subject, request.serialized));
-      KLAMM_TRY_ASSIGN(result.source, call.resolve(stored.schema, stored.subject));
+      KLAMM_TRY_ASSIGN(result.source, sourceForWriting(stored, call));
     }
   } else {
     KLAMM_TRY_ASSIGN(
@@ -115,7 +128,7 @@ Result<ResolvedSchema> chooseSchema(const WriterRequest& request, RegistryCall& 
                     ? call.byId({settings.id}, request.subject, request.serialized)
                     : call.version(request.subject, kLatestVersion, request.serialized ? "?format=serialized" : ""));
     KLAMM_TRY(refuseRules(chosen, call));
-    KLAMM_TRY_ASSIGN(result.source, call.resolve(chosen.schema, chosen.subject));
+    KLAMM_TRY_ASSIGN(result.source, sourceForWriting(chosen, call));
     if (settings.strict && request.schema) KLAMM_TRY(checkStrictly(request, chosen, call));
   }
   if (settings.form == WireForm::Header && chosen.guid.empty()) {  // not every response includes it
@@ -134,8 +147,7 @@ Result<ResolvedSchema> fetchSchema(const SchemaId& id, std::string_view subject,
   auto source = found ? call.resolve(found->schema, found->subject) : fail(found.error());
   if (source) return ResolvedSchema{*std::move(found), *std::move(source), std::move(readRule)};
   const Error& error = source.error();
-  if (error.retriable() || error.code() == ErrorCode::Cancelled || error.code() == ErrorCode::Wakeup)
-    return fail(error);
+  if (isInconclusive(error)) return fail(error);
   return fail(ErrorCode::RegistryAccessFailed, (found ? "the schema with " + id.text() + ": " : "") + error.context());
 }
 

@@ -21,6 +21,10 @@ const JsonTree& member(const JsonTree& object, std::string_view name) {
   return found == nullptr ? *null : *found;
 }
 
+bool isNullOr(JsonTree::Type type, const JsonTree& json) {
+  return json.type == type || json.type == JsonTree::Type::Null;
+}
+
 // These return nullopt if the JSON has another shape.
 
 std::optional<std::string> asString(const JsonTree& json) {
@@ -34,7 +38,7 @@ std::optional<std::int32_t> asInt(const JsonTree& json) {
 /// Takes null as an empty list, as servers in Go write it.
 template <class T, std::optional<T> (*AsItem)(const JsonTree&)>
 std::optional<std::vector<T>> asList(const JsonTree& json) {
-  if (json.type != JsonTree::Type::Array && json.type != JsonTree::Type::Null) return std::nullopt;
+  if (!isNullOr(JsonTree::Type::Array, json)) return std::nullopt;
   std::vector<T> list;
   for (const JsonTree& item : json.items) {
     std::optional<T> value = AsItem(item);
@@ -68,10 +72,14 @@ std::optional<RegisteredSchema> asRegistered(const JsonTree& json, std::string_v
 }
 
 /// Leaves out migration rules, which Confluent's readers also run only on request.
-DataRules dataRulesOf(const JsonTree& json) {
+std::optional<DataRules> asDataRules(const JsonTree& json) {
+  const JsonTree& ruleSet = member(json, "ruleSet");
+  if (!isNullOr(JsonTree::Type::Object, ruleSet)) return std::nullopt;
   DataRules rules{.areKnown = asString(member(json, "schema")).has_value()};
   for (const std::string_view kind : {"domainRules", "encodingRules"}) {
-    for (const JsonTree& rule : member(member(json, "ruleSet"), kind).items) {
+    const JsonTree& list = member(ruleSet, kind);
+    if (!isNullOr(JsonTree::Type::Array, list)) return std::nullopt;
+    for (const JsonTree& rule : list.items) {
       if (member(rule, "disabled").text == "true") continue;
       const std::string name = printableText(member(rule, "name").text);
       // The last action is the reader's. With NONE, the owner lets readers without a key see an encrypted field.
@@ -174,7 +182,9 @@ template <class T, class Parse>
 Result<T> RegistryCall::fetch(Request request, const Parse& parse) {
   std::optional<T> value;
   request.accept = [&](const JsonTree& json) {
-    rules_ = dataRulesOf(json);
+    const auto rules = asDataRules(json);
+    if (!rules) return false;
+    rules_ = *rules;
     return (value = parse(json)).has_value();
   };
   KLAMM_TRY(send(request));

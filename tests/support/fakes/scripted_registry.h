@@ -29,10 +29,14 @@ struct ScriptedRegistry {
     return status(200, body.append(more).append("}"));
   }
 
+  static std::string lineOf(const HttpRequest& request) {
+    return request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0);
+  }
+
   SchemaRegistry connect(const Config& config = {}) {
     const auto http = [this](const HttpRequest& request, const std::atomic<bool>&) {
       requests.push_back(request);
-      const std::string line = request.method + ' ' + request.url.substr(request.url.starts_with("http://r/") ? 8 : 0);
+      const std::string line = lineOf(request);
       auto found = responses.find(line);
       if (found == responses.end()) found = responses.find(line.substr(0, line.find("?subject=")));
       return found == responses.end() ? otherwise(request) : found->second;

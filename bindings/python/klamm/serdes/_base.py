@@ -88,6 +88,11 @@ def _refuse(reason: str, *_: object) -> NoReturn:
     raise ValueError(reason)
 
 
+def _refuse_rules(schema: RegisteredSchema) -> None:
+    if rules := schema._rules:  # ignoring one could send a secret field unencrypted
+        raise SerializationError(f"schema id {schema.id} has the rule {rules[0][0]!r}, and Klamm does not run rules")
+
+
 class SchemaSerializer(Serializer[Any]):
     """Chooses a schema the first time that it writes to a topic, and keeps that choice."""
 
@@ -141,31 +146,31 @@ class SchemaSerializer(Serializer[Any]):
         if "{name}" in strategy and not self._name:
             raise ConfigError(f"{role}.subject.name.strategy needs a schema with a name, or a JSON schema with a title")
         subject = strategy.format(topic=key[0], role=role, name=self._name)
-        chosen = stored = self._choose(call, subject)
-        if uses_header and not chosen.guid:  # not every response includes it
-            stored = call.find(subject, chosen.schema, self._settings["normalize.schemas"])
-        elif chosen._rules is None:
-            with contextlib.suppress(SchemaRegistryError, RegistryAccessError):  # a writer may lack the right to read
-                stored = call.by_id(chosen.id, subject)
-        if rules := chosen._rules or stored._rules:  # ignoring one could send a secret field unencrypted
-            raise SerializationError(
-                f"schema id {chosen.id} has the rule {rules[0][0]!r}, and Klamm does not run rules"
-            )
-        indexes, write = self._writer(call, chosen)
+        chosen = self._choose(call, subject)
+        try:
+            indexes, write = self._writer(call, chosen)
+        except (RegistryUnavailableError, RegistryAccessError, SerializationError):
+            raise
+        except Exception as error:
+            raise SerializationError(f"cannot write with schema id {chosen.id}: {_describe(error)}") from None
         if not uses_header:
             return chosen.id.to_bytes(5) + indexes, b"", write
-        if guid := chosen.guid or stored.guid:
-            return b"", b"\1" + guid.bytes + indexes, write
-        raise RegistryAccessError(f"the schema registry has no GUIDs; set {role}.schema.id.serializer to prefix")
+        if not chosen.guid:  # not every response includes it
+            chosen = call.find(subject, chosen.schema, self._settings["normalize.schemas"])
+            _refuse_rules(chosen)
+        if not chosen.guid:
+            raise RegistryAccessError(f"the schema registry has no GUIDs; set {role}.schema.id.serializer to prefix")
+        return b"", b"\1" + chosen.guid.bytes + indexes, write
 
     def _choose(self, call: Call, subject: str) -> RegisteredSchema:
         settings = self._settings
         if self._uses_own:
-            return call.find(subject, self._own_schema(call), settings["normalize.schemas"], self._registers)
+            return self._choose_own(call, subject)
         if settings["use.latest.version"]:
             chosen, strict = call.version(subject), "latest.compatibility.strict"
         else:
             chosen, strict = call.by_id(settings["use.schema.id"], subject), "id.compatibility.strict"
+        _refuse_rules(chosen)
         if chosen.schema.type != self._type:
             raise SerializationError(f"schema id {chosen.id} has the type {chosen.schema.type}, not {self._type}")
         if settings[strict] and self._schema:
@@ -175,6 +180,15 @@ class SchemaSerializer(Serializer[Any]):
                 raise SerializationError(
                     f"the schema is incompatible with version {version} of {subject!r} ({strict}): {reasons[0]}"
                 )
+        return chosen
+
+    def _choose_own(self, call: Call, subject: str) -> RegisteredSchema:
+        own = self._own_schema(call)
+        chosen = stored = call.find(subject, own, self._settings["normalize.schemas"], self._registers)
+        if chosen._rules is None:
+            with contextlib.suppress(SchemaRegistryError, RegistryAccessError):  # a writer may lack the right to read
+                stored = call.by_id(chosen.id, subject)
+        _refuse_rules(stored)
         return chosen
 
     def _find(self, call: Call, subject: str, schema: Schema) -> RegisteredSchema | None:

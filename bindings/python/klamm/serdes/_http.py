@@ -15,12 +15,15 @@ from typing import Any, TypeVar
 from urllib.parse import quote, unquote, urlsplit
 
 from ..errors import ConfigError, KafkaError, RegistryAccessError, RegistryUnavailableError, SerializationError
+from ._fork_guard import delaying_forks
 from ._settings import TLS, Settings
 
 T = TypeVar("T")
 _MAX_RESPONSE = 16 << 20
 _MEDIA_TYPE = "application/vnd.schemaregistry.v1+json"
 _ISSUER = "bearer.auth.issuer.endpoint.url"
+_FINAL_TOKEN_STATUSES = {*range(300, 416), 501, 505} - {408}
+_TOKEN_ERROR_FIELDS = ("error", "error_description", "errorCode", "errorSummary")  # RFC 6749's and Okta's
 _MALFORMED = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
 
 
@@ -41,7 +44,7 @@ def start_thread(target: Callable[[], None]) -> None:
 
 
 def _basic(user_info: str) -> str:
-    return "Basic " + base64.b64encode(user_info.encode()).decode()
+    return "Basic " + base64.b64encode(user_info.encode(errors="surrogateescape")).decode()
 
 
 def _split_user(url: str, key: str) -> tuple[str, str]:
@@ -50,13 +53,14 @@ def _split_user(url: str, key: str) -> tuple[str, str]:
     user, _, rest = rest.rpartition("@")
     with contextlib.suppress(ValueError):
         parts = urlsplit(f"{scheme}://{rest}")
-        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and not set(rest) & set(" #"):
-            return parts.geturl(), unquote(user if ":" in user or not user else user + ":")
+        has_valid_text = rest.isprintable() and (parts.path + parts.query).isascii() and not set(rest) & set(" #")
+        if parts.scheme in ("http", "https") and parts.hostname and parts.port != 0 and has_valid_text:
+            return parts.geturl(), unquote(user if ":" in user or not user else user + ":", errors="surrogateescape")
     raise ConfigError(f"{key} must have the form http://host:port or https://host:port")
 
 
-def _tls_context(settings: Settings) -> ssl.SSLContext:
-    """Reads the files each time, because certificates are renewed."""
+def _tls_context(settings: Settings, error_type: type[KafkaError]) -> ssl.SSLContext:
+    """Reads the files each time, because certificates are renewed. During a renewal, they may be unusable."""
     store = "truststore"
     try:
         file, text = settings[TLS + "truststore.location"], settings[TLS + "truststore.certificates"]
@@ -65,7 +69,7 @@ def _tls_context(settings: Settings) -> ssl.SSLContext:
         if file := settings[TLS + "keystore.location"]:
             context.load_cert_chain(file, password=settings[TLS + "key.password"])
     except OSError as error:
-        raise ConfigError(f"cannot load {TLS}{store}.* as PEM: {error}") from None
+        raise error_type(f"cannot load {TLS}{store}.* as PEM: {error}") from None
     context.verify_flags &= ~ssl.VERIFY_X509_STRICT  # since Python 3.13; it refuses CAs that Kafka's clients accept
     context.check_hostname = bool(settings[TLS + "endpoint.identification.algorithm"])
     return context
@@ -78,8 +82,11 @@ def _transport_error(url: str, error: Exception) -> KafkaError:
     return kind(f"cannot reach {urlsplit(url).netloc}: {str(error)[:200] or 'timed out'}")
 
 
-def _is_transient(status: int) -> bool:
-    return status < 300 or status >= 500 or status in (408, 429)
+def _read_body(response: http.client.HTTPResponse) -> bytes:
+    data, length = response.read(_MAX_RESPONSE), response.getheader("Content-Length", "")
+    if length.isdecimal() and len(data) < int(length):
+        raise ConnectionError("the response is incomplete, or larger than 16 MiB")
+    return data
 
 
 class Connection:
@@ -94,11 +101,14 @@ class Connection:
                 raise ConfigError("OAuth needs bearer.auth.client.id and bearer.auth.client.secret")
             if _split_user(settings[_ISSUER], _ISSUER)[1]:
                 raise ConfigError(f"{_ISSUER} must not have a user")
-        self._servers = [self._server(url) for url in settings["schema.registry.url"].split(",")]
+        urls = dict.fromkeys(url.strip() for url in settings["schema.registry.url"].split(","))
+        self._servers = [self._server(url) for url in urls if url]
+        if not self._servers:
+            raise ConfigError("schema.registry.url is not set")
         self._preferred = 0
         self._token = ("", 0.0)  # with the time to renew it
         if any(settings[TLS + key] for key in ("truststore.location", "truststore.certificates", "keystore.location")):
-            _tls_context(settings)
+            _tls_context(settings, ConfigError)
 
     def _server(self, url: str) -> tuple[str, dict[str, str]]:
         settings = self._settings
@@ -108,8 +118,10 @@ class Connection:
         given = [source for source, login in logins.items() if login]
         if len(given) > 1:
             raise ConfigError(f"the schema registry has credentials for {' and '.join(given)}: keep only one")
+        if not user:
+            given.append("URL")  # Java's default source, which needs no credentials
         for key in ("basic.auth.credentials.source", "bearer.auth.credentials.source"):
-            if settings[key] not in ("", *(given or ["URL"])):
+            if settings[key] not in ("", *given):
                 raise ConfigError(f"{key} is {settings[key]}, but those credentials are not set")
         if user and ":" not in user:
             raise ConfigError("basic.auth.user.info must be user:password")
@@ -160,16 +172,18 @@ class Connection:
                 raise RegistryUnavailableError(f"the response from {url} is malformed")
             except (RegistryUnavailableError, RegistryAccessError) as error:
                 failures.append(error)
+        self._preferred = first
         raise max(failures, key=lambda error: error.retriable)
 
     def _ask(self, url: str, headers: dict[str, str], body: str | None, deadline: float) -> tuple[int, Any]:
         if not self._uses_oauth:
             return self._exchange(url, headers, body, deadline)
         token, renew_at = self._token
-        if time.monotonic() < renew_at:
-            response = self._exchange(url, headers | {"Authorization": f"Bearer {token}"}, body, deadline)
-            if response[0] != 401:
-                return response
+        if time.monotonic() >= renew_at:
+            token = self._new_token(deadline)
+        response = self._exchange(url, headers | {"Authorization": f"Bearer {token}"}, body, deadline)
+        if response[0] != 401:
+            return response
         return self._exchange(url, headers | {"Authorization": f"Bearer {self._new_token(deadline)}"}, body, deadline)
 
     def _new_token(self, deadline: float) -> str:
@@ -180,13 +194,15 @@ class Connection:
         form = "grant_type=client_credentials" + (scope and f"&scope={scope}")
         status, content = self._exchange(settings[_ISSUER], headers | {"Accept": "application/json"}, form, deadline)
         with contextlib.suppress(*_MALFORMED):
-            token, lifetime = content["access_token"], float(content.get("expires_in") or 3600)
-            if status // 100 == 2 and token.isascii() and token.isprintable():
+            token, expires_in = content.get("access_token") or content["id_token"], str(content.get("expires_in"))
+            if status // 100 == 2 and token and token.isascii() and token.isprintable():
+                lifetime = float(expires_in) if expires_in.isdecimal() else 3600
                 margin = min(lifetime / 2, settings["bearer.auth.cache.expiry.buffer.seconds"])
                 self._token = (token, start + lifetime - margin)
                 return str(token)
-        kind = RegistryUnavailableError if _is_transient(status) else RegistryAccessError
-        raise kind(f"{_ISSUER} responded with status {status} and no token{self._detail(content, 'error')}")
+        kind = RegistryAccessError if status in _FINAL_TOKEN_STATUSES else RegistryUnavailableError
+        reasons = "".join(self._detail(content, name) for name in _TOKEN_ERROR_FIELDS)
+        raise kind(f"{_ISSUER} responded with status {status} and no token{reasons}")
 
     def _detail(self, content: Any, name: str) -> str:
         text = content.get(name) if isinstance(content, dict) else None
@@ -197,11 +213,11 @@ class Connection:
     def _refusal(self, url: str, status: int, content: Any) -> KafkaError:
         text = f"{url} responded with status {status}{self._detail(content, 'message')}"
         code = content.get("error_code") if isinstance(content, dict) else None
-        if _is_transient(status):
+        if status < 300 or status >= 500 or status in (408, 429):
             return RegistryUnavailableError(text)
         if status in (401, 403):
             return RegistryAccessError(f"{text}; check basic.auth.user.info or the bearer.auth.* keys")
-        if status < 400 or not isinstance(code, int) or (status == 404 and code // 100 != 404):
+        if status < 400 or type(code) is not int or code == 0 or (status == 404 and code // 100 != 404):
             return RegistryAccessError(f"{text}; check schema.registry.url")
         error = SchemaRegistryError(text)
         error.status, error.error_code = status, code
@@ -211,7 +227,8 @@ class Connection:
         scheme, address = urlsplit(url)[:2]
         if scheme == "http":
             return http.client.HTTPConnection(address, timeout=timeout)
-        tls, proxy = _tls_context(self._settings), urllib.request.getproxies_environment().get("https")
+        tls = _tls_context(self._settings, RegistryUnavailableError)
+        proxy = urllib.request.getproxies_environment().get("https")
         if not proxy or urllib.request.proxy_bypass(address):
             return http.client.HTTPSConnection(address, timeout=timeout, context=tls)
         proxy, user = _split_user(proxy if "://" in proxy else f"http://{proxy}", "https_proxy")
@@ -237,7 +254,7 @@ class Connection:
 
         def run() -> None:
             try:
-                with contextlib.ExitStack() as stack:
+                with delaying_forks(), contextlib.ExitStack() as stack:
                     client = self._client(url, limit("http.connect.timeout.ms"))
                     stack.callback(client.close)
                     client.connect()
@@ -246,9 +263,9 @@ class Connection:
                     sockets.append(stack.enter_context(duplicate))
                     client.sock.settimeout(limit("http.read.timeout.ms"))
                     path = urlsplit(url)._replace(scheme="", netloc="").geturl()
-                    client.request("GET" if body is None else "POST", path, body, headers)
+                    client.request("GET" if body is None else "POST", path, body, headers | {"User-Agent": "klamm"})
                     with client.getresponse() as response:
-                        result.set_result((response.status, response.read(_MAX_RESPONSE)))
+                        result.set_result((response.status, _read_body(response)))
             except Exception as error:
                 result.set_exception(error)
 

@@ -1,13 +1,13 @@
 """Runs the lookups of one serializer or deserializer on other threads, and keeps their results."""
 import copy
 import math
-import os
 import threading
 import time
 from collections.abc import Callable, Hashable
 from concurrent.futures import Future
 from typing import Any, Generic, TypeVar
 
+from .. import _native
 from .._serialization import WouldBlock
 from ..errors import KafkaError, RegistryUnavailableError, SerializationError
 from ._http import start_thread
@@ -29,7 +29,7 @@ def _put(cache: dict[Any, Any], key: object, value: object, capacity: int) -> No
 
 class _Lookup:
     def __init__(self) -> None:
-        self.records: set[int] = set()  # the hashes of the data that waits for it
+        self.records: set[Hashable] = set()  # identifies the records that wait for it
         self.outcome: Future[None] = Future()
         self.ended: Future[None] = Future()  # never fails
         for future in (self.outcome, self.ended):
@@ -48,18 +48,21 @@ class Lookups(Generic[K, V]):
         """The results that never expire. Callers try this first, without a lock."""
         self._fetch, self._capacity, self._lifetime = fetch, capacity + _SPARE_RESULTS, lifetime
         self._expiring: dict[K, tuple[V, float]] = {}
-        self._failures: dict[tuple[K, int | None], tuple[KafkaError, float]] = {}
+        self._failures: dict[tuple[K, Hashable], tuple[KafkaError, float]] = {}
         self._not_before = 0.0
         self._by_process: dict[int, tuple[threading.RLock, dict[K, _Lookup]]] = {}
 
     def _state(self) -> "tuple[threading.RLock, dict[K, _Lookup]]":
         """Returns the lock and the running lookups. A forked child has none of the threads, so it starts afresh."""
-        pid = os.getpid()
-        return self._by_process.get(pid) or self._by_process.setdefault(pid, (threading.RLock(), {}))
+        forks = _native.fork_count()  # a process id could be that of an ancestor that has ended
+        return self._by_process.get(forks) or self._by_process.setdefault(forks, (threading.RLock(), {}))
 
     def get(self, key: K, may_block: bool, data: bytes | None = None) -> V:
+        record: Hashable = None
+        if data is not None:  # threads may wait with equal data, and each must get the failure
+            record = object() if may_block else hash(data)
         while True:
-            result = self._poll(key, None if data is None else hash(data))
+            result = self._poll(key, record)
             if not isinstance(result, Future):
                 return result
             if not may_block:
@@ -67,7 +70,7 @@ class Lookups(Generic[K, V]):
             if error := result.exception():
                 raise copy.copy(error)
 
-    def _poll(self, key: K, record: int | None) -> V | Future[None]:
+    def _poll(self, key: K, record: Hashable) -> V | Future[None]:
         lock, running = self._state()
         new = None
         try:
@@ -89,7 +92,7 @@ class Lookups(Generic[K, V]):
             raise
         return lookup.outcome if record is None else lookup.ended
 
-    def _known(self, key: K, record: int | None) -> V | None:
+    def _known(self, key: K, record: Hashable) -> V | None:
         now = time.monotonic()
         error, expiry = self._failures.pop((key, record), (None, 0))
         if key in self.permanent:

@@ -1,5 +1,6 @@
 """The configuration keys. They are a subset of the C++ library's, in docs/config/serdes.md."""
 import difflib
+import re
 from typing import Any
 
 from .. import _arguments
@@ -86,7 +87,7 @@ def _value(key: str, value: object, allowed: range | dict[str, Any] | None) -> A
     if allowed is None:
         return text
     if isinstance(allowed, range):
-        if text.removeprefix("-").isdecimal() and int(text) in allowed:
+        if re.fullmatch(r"[+-]?\d+", text) and int(text) in allowed:
             return int(text)
         raise ConfigError(f"{key} must be an integer between {allowed[0]} and {allowed[-1]}")
     if text.startswith("io.confluent.kafka.serializers."):
@@ -101,12 +102,13 @@ def read_settings(config: Config, owner: str, inherited: Settings | None = None)
     """Returns a value for every key. A serializer inherits its registry's settings."""
     keys = SERIALIZER_KEYS if inherited else CONNECTION_KEYS | SERIALIZER_KEYS
     settings = dict(inherited or {key: default for key, (default, _) in keys.items()})
-    for name, value in _arguments.pairs("config", config):
+    given: dict[str, object] = dict(_arguments.pairs("config", config))
+    for name, value in given.items():
         key = name if name in keys else _arguments.instance("a key in config", name, str).removeprefix(PREFIX)
         if key not in keys:
             similar = difflib.get_close_matches(_FROM_CONFLUENT_KAFKA.get(key, name), keys, 1, 0.9)
             raise ConfigError(f"{owner} does not support {name}" + "".join(f"; did you mean {s}?" for s in similar))
-        settings[key] = _value(key, value, keys[key][1])
+        settings[key] = _value(key, given.get(PREFIX + key, value), keys[key][1])
     if bool(settings["auto.register.schemas"]) + settings["use.latest.version"] + (settings["use.schema.id"] >= 0) > 1:
         raise ConfigError("use only one of auto.register.schemas=true, use.latest.version=true and use.schema.id")
     if settings["latest.cache.ttl.sec"] == 0:  # the schema would expire before the waiting records could use it

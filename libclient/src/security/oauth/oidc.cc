@@ -149,6 +149,7 @@ Result<IssuedToken> requestToken(const HttpRequest& request, std::string_view se
   std::optional<std::chrono::seconds> lifetime;
   if (const Json& seconds = memberOf(body, "expires_in"); seconds.is_number_unsigned())
     lifetime.emplace(std::min<std::uint64_t>(seconds.get<std::uint64_t>(), INT32_MAX));
+  if (const auto seconds = parseDecimal<std::uint32_t>(textOf(body, "expires_in"))) lifetime.emplace(*seconds);
   for (const char* name : {"access_token", "id_token"}) {
     if (std::string token = textOf(body, name); !token.empty()) return IssuedToken{std::move(token), lifetime};
   }
