@@ -14,8 +14,15 @@
 
 namespace klamm::avro {
 
+/// A schema whose named types another one may use. Threading: value type.
+struct Import {
+  std::string_view text = {};
+  std::string origin = {};      ///< for messages, such as "version 2 of subject 'money'"
+  bool isOtherVersion = false;  ///< of an earlier import; its defaults may differ, because Java never parses it
+};
+
 /// Like AvroSchema::parse(), but fails with IllegalArgument. Use Lenient for a schema that comes from a registry.
-[[nodiscard]] Result<AvroSchema> parseSchema(std::string_view text, const std::vector<std::string_view>& imports = {},
+[[nodiscard]] Result<AvroSchema> parseSchema(std::string_view text, const std::vector<Import>& imports = {},
                                              AvroValidation validation = AvroValidation::Strict);
 
 /// Like AvroSchema::toString(). `normalize` also sorts properties, aliases and the keys in defaults.

@@ -25,6 +25,12 @@ bool Walk::missing(const Field& field) {
   return refuse("the field is missing and has no default") || inField(field.name);
 }
 
+bool Walk::checkUnrounded(const Node& node, std::int64_t value) {
+  const double stored = node.type == AvroType::Float ? static_cast<float>(value) : static_cast<double>(value);
+  const bool isExact = stored < 0x1p63 && static_cast<std::int64_t>(stored) == value;
+  return isExact || refuse("a {} cannot hold {}", node.label(), value);
+}
+
 bool Walk::inField(std::string_view name) { return inPart(fmt::format(".{}", name)); }
 bool Walk::inItem(std::size_t index) { return inPart(fmt::format("[{}]", index)); }
 bool Walk::inEntry(std::string_view key) { return inPart(fmt::format("[{}]", excerpt(key))); }

@@ -21,7 +21,10 @@ T valueOrThrow(Result<T> result) {
 
 AvroSchema AvroSchema::parse(std::string_view text, const std::vector<std::string_view>& imports,
                              AvroValidation validation) {
-  return valueOrThrow(avro::parseSchema(text, imports, validation));
+  std::vector<avro::Import> numbered;
+  for (const std::string_view import : imports)
+    numbered.push_back({import, "import " + std::to_string(numbered.size() + 1)});
+  return valueOrThrow(avro::parseSchema(text, numbered, validation));
 }
 
 AvroType AvroSchema::type() const noexcept { return state_->root->type; }

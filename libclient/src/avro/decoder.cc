@@ -123,6 +123,7 @@ class Decoder : public BinaryInput {
     float narrow = 0;
     std::int64_t whole = 0;
     if (step.from == AvroType::Float ? !readRaw(narrow) : !readInteger(step.from, whole)) return false;
+    if (step.resolution == Resolution::Exact && !checkUnrounded(*step.reader, whole)) return false;
     to = step.from == AvroType::Float ? narrow
          : step.to == AvroType::Float ? static_cast<float>(whole)
                                       : static_cast<T>(whole);

@@ -175,7 +175,7 @@ class Encoder : public BinaryOutput {
       case Kind::Float:
         return writeReal(node, *static_cast<const float*>(from));
       case Kind::Double:
-        return writeReal(node, *static_cast<const double*>(from));
+        return real(node, *static_cast<const double*>(from));
       case Kind::String:
         return writeText(node, *static_cast<const std::string*>(from));
       case Kind::Bytes:
@@ -207,6 +207,12 @@ class Encoder : public BinaryOutput {
     if (!binding.shape->isSigned && value < 0)
       return refuse("{} is out of range for a long", static_cast<std::uint64_t>(value));
     return writeInteger(*binding.node, value);
+  }
+
+  bool real(const Node& node, double value) {
+    if (node.type == AvroType::Float && value != 0 && static_cast<float>(value) == 0)
+      return refuse("{} is out of range for a float", value);
+    return writeReal(node, value);
   }
 
   bool enumerator(const Binding& binding, std::int64_t value) {
@@ -280,7 +286,7 @@ class Encoder : public BinaryOutput {
         return writeInteger(node, Access::integer(value));
       case AvroType::Float:
       case AvroType::Double:
-        return writeReal(node, Access::real(value));
+        return real(node, Access::real(value));
       case AvroType::Record:
         return record(node, value);
       case AvroType::Array:
@@ -302,12 +308,17 @@ class Encoder : public BinaryOutput {
     if (best != kNone) return writeCount(best) && write(*branches[best], value);
     int most = 0;
     int candidates = 0;
+    std::size_t lastBest = kNone;
     for (std::size_t i = 0; i < branches.size(); ++i) {
       const int score = branchScore(*branches[i], value);
       if (score > 0) ++candidates;
       if (score > most) best = i;
+      if (score >= most) lastBest = i;
       most = std::max(most, score);
     }
+    if (most > 1 && lastBest != best && value.type() == AvroType::Record)
+      return refuse("the value fits {} and {}; pass the record's full name to AvroValue::record()",
+                    branches[best]->label(), branches[lastBest]->label());
     // A single candidate gives the better message. Of several that do not fit, none is the right one.
     return most <= 1 && candidates != 1 ? mismatch(node, value) : writeCount(best) && write(*branches[best], value);
   }
@@ -336,6 +347,7 @@ class Encoder : public BinaryOutput {
     for (std::size_t i = 0; i < value.size(); ++i) {
       const std::size_t index = node.findOrAlias(value.keys()[i]);
       if (index == kNone) return unknown(node, value.keys()[i]);
+      if (values[index] != nullptr) return refuse("the field has two values") || inField(node.fields[index].name);
       values[index] = &value.items()[i];
     }
     for (std::size_t i = 0; i < values.size(); ++i) {

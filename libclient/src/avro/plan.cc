@@ -49,7 +49,8 @@ std::string Step::cause() const {
   return fmt::format("the writer's {} cannot be read as {}", writer->describe(), reader->describe());
 }
 
-Plan::Plan(AvroSchema writer, AvroSchema reader) : writer_(std::move(writer)), reader_(std::move(reader)) {
+Plan::Plan(AvroSchema writer, AvroSchema reader, Resolution resolution)
+    : writer_(std::move(writer)), reader_(std::move(reader)), resolution_(resolution) {
   stepFor(Access::root(writer_), Access::root(reader_), nullptr);
   // A queue instead of recursion, because a flat text can chain any number of named types.
   for (std::size_t i = 0; i < steps_.size() && work_ <= kMaxPlanWork; ++i) resolve(steps_[i]);
@@ -71,6 +72,7 @@ const Step* Plan::stepFor(const Node& writer, const Node& reader, const Step* pa
 void Plan::resolve(Step& step) {
   const Node& writer = *step.writer;
   const Node& reader = *step.reader;
+  step.resolution = resolution_;
   work_ += writer.positions.size() + reader.fields.size() + reader.aliases.size();
   if (step.from == AvroType::Union) {
     for (const Node* branch : writer.children) {
@@ -94,7 +96,8 @@ void Plan::resolve(Step& step) {
   if (step.from != AvroType::Enum) return;
   for (const std::string& symbol : writer.names->keys) {
     const std::size_t index = reader.find(symbol);
-    step.links.push_back({nullptr, index == kNone ? reader.defaultSymbol : index});
+    step.links.push_back(
+        {nullptr, index == kNone && resolution_ == Resolution::Standard ? reader.defaultSymbol : index});
   }
 }
 

@@ -16,6 +16,7 @@
 // decoder fails only when it reaches such a step, whereas the compatibility check lists them all.
 
 #include <cstddef>
+#include <cstdint>
 #include <deque>
 #include <map>
 #include <string>
@@ -26,6 +27,9 @@
 #include "avro/schema.h"
 
 namespace klamm::avro {
+
+/// Exact refuses a value that Standard would change: an unknown symbol, or an integer that a float or a double rounds.
+enum class Resolution : std::uint8_t { Standard, Exact };
 
 /// How to read one type of the writer as one type of the reader. Threading: immutable once planned.
 struct Step {
@@ -40,6 +44,7 @@ struct Step {
   AvroType from = AvroType::Null;  ///< the writer's type
   AvroType to = AvroType::Null;    ///< the reader's type
   bool fails = false;
+  Resolution resolution = Resolution::Standard;
   bool isDirect = false;  ///< neither type is a union, and the step does not fail
   /// One for each of the writer's fields, symbols or branches. Otherwise one, for the items or the reader's branch.
   std::vector<Link> links = {};
@@ -55,7 +60,7 @@ struct Step {
 /// Threading: immutable, so thread-safe.
 class Plan {
  public:
-  Plan(AvroSchema writer, AvroSchema reader);
+  Plan(AvroSchema writer, AvroSchema reader, Resolution resolution = Resolution::Standard);
   Plan(const Plan&) = delete;
 
   [[nodiscard]] const Step& root() const { return steps_.front(); }
@@ -73,6 +78,7 @@ class Plan {
 
   AvroSchema writer_;
   AvroSchema reader_;
+  Resolution resolution_;
   std::deque<Step> steps_;
   std::map<std::pair<const Node*, const Node*>, const Step*> known_;
   std::size_t work_ = 0;

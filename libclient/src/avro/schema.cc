@@ -75,7 +75,9 @@ class SchemaParser {
   SchemaParser(detail::AvroSchemaState& state, AvroValidation validation)
       : state_(state), isStrict_(validation == AvroValidation::Strict) {}
 
-  Status parse(std::string_view text, bool isImport) {
+  Status parse(const Import& document, bool isImport) {
+    document_ = &document;
+    const std::string_view text = document.text;
     budget_ += 16 * text.size();
     KLAMM_TRY_ASSIGN(state_.documents.emplace_back(), JsonTree::parse(text, kMaxJsonDepth, /*allowComments=*/true));
     const std::size_t first = state_.nodes.size();
@@ -223,25 +225,33 @@ class SchemaParser {
     Node& node = state_.nodes[position];
     setType(node, kind, json);
     const Node& first = state_.nodes[state_.named.emplace(node.label(), position).first->second];
+    definedIn_.emplace(&first, document_);
     KLAMM_TRY(aliases(json, namespaceOf(node.label()), node.aliases));
     KLAMM_TRY(kind == AvroType::Record ? fields(node, *body)
               : kind == AvroType::Enum ? symbols(node, *body)
                                        : size(node, *body));
-    if (&first != &node && !isCopy(first, node)) return invalid("the type " + excerpt(name) + " is defined twice");
+    if (&first != &node && !isCopy(first, node)) return definedTwice(first);
     path_.resize(outerPath);
     return &first;
   }
 
+  tl::unexpected<Error> definedTwice(const Node& first) const {
+    const Import* earlier = definedIn_.at(&first);
+    const std::string places =
+        earlier == document_ ? "" : fmt::format(", in {} and differently in {}", earlier->origin, document_->origin);
+    return invalid(fmt::format("the type {} is defined twice{}; use one definition", excerpt(first.label()), places));
+  }
+
   /// Returns true if a second definition of a name is an acceptable copy of the first. Generated schemas each contain a
   /// copy of the types that they share. A record may be copied only from an import.
-  static bool isCopy(const Node& first, const Node& second) {
+  bool isCopy(const Node& first, const Node& second) const {
     const auto defaultOf = [](const Field& field) {
       std::string text;
       if (const JsonTree* value = field.json->find("default")) value->print(text, true);
       return text;
     };
     return (first.isImported || first.type != AvroType::Record) && isSameType(first, second) &&
-           std::ranges::equal(first.fields, second.fields, {}, defaultOf, defaultOf);
+           (document_->isOtherVersion || std::ranges::equal(first.fields, second.fields, {}, defaultOf, defaultOf));
   }
 
   Status fields(Node& node, const JsonTree& list) {
@@ -297,6 +307,8 @@ class SchemaParser {
 
   detail::AvroSchemaState& state_;
   bool isStrict_;
+  const Import* document_ = nullptr;
+  std::map<const Node*, const Import*> definedIn_;
   std::string path_;
   std::map<std::string_view, Use> undefined_;
   std::size_t budget_ = 1 << 20;  // for the parts that can be much larger than their text
@@ -363,14 +375,13 @@ std::string Node::describe() const {
   return text + ']';
 }
 
-Result<AvroSchema> parseSchema(std::string_view text, const std::vector<std::string_view>& imports,
-                               AvroValidation validation) {
+Result<AvroSchema> parseSchema(std::string_view text, const std::vector<Import>& imports, AvroValidation validation) {
   auto state = std::make_shared<detail::AvroSchemaState>();
   SchemaParser parser(*state, validation);
-  for (const std::string_view import : imports)
+  for (const Import& import : imports)
     if (const Status status = parser.parse(import, true); !status)
       return fail(ErrorCode::IllegalArgument, "invalid referenced Avro schema: " + status.error().context());
-  if (const Status status = parser.parse(text, false); !status)
+  if (const Status status = parser.parse({text, "the schema itself"}, false); !status)
     return fail(ErrorCode::IllegalArgument, "invalid Avro schema: " + status.error().context());
   if (state->root->names) state->fullName = state->root->label();
   return Access::schema(std::move(state));

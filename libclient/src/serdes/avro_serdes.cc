@@ -1,11 +1,11 @@
 #include <klamm/serdes/avro.h>
 
 #include <cstddef>
+#include <memory>
 #include <optional>
 #include <utility>
-#include <vector>
 
-#include "avro/plan.h"
+#include "avro/codec.h"
 #include "base/bytes.h"
 #include "serdes/serializers.h"
 
@@ -13,9 +13,7 @@ namespace klamm::detail {
 namespace {
 
 AvroSchema parseAvroSource(const serdes::SchemaSource& source, AvroValidation validation) {
-  std::vector<std::string_view> imports;
-  for (const auto& import : source.imports) imports.emplace_back(import.text);
-  return AvroSchema::parse(source.text, imports, validation);
+  return serdes::orThrow(serdes::parseAvro(source, validation));
 }
 
 using WriteValue = decltype(serdes::PayloadWriter::write);
@@ -32,13 +30,16 @@ WriteValue converting(const WriteValue& write, const AvroSchema& own, const Avro
       ByteWriter(out).writeVarint(zigzag(static_cast<std::int64_t>(branch)));
       write(value, out);
     };
-  if (const Status status = avro::Plan(own, chosen).checkLogicalTypes(); !status) throwError(status.error());
-  constexpr AvroLimits kOwnData = {.baseBytes = 64U << 20U, .expansion = 1024};
-  const auto reader = AvroReader<>(chosen, kOwnData).forWriter(own);
-  return [write, reader, writer = AvroWriter<>(chosen)](const void* value, Bytes& out) {
+  const auto plan = std::make_shared<const avro::Plan>(own, chosen, avro::Resolution::Exact);
+  if (const Status status = plan->checkLogicalTypes(); !status) throwError(status.error());
+  return [write, plan, writer = AvroWriter<>(chosen)](const void* value, Bytes& out) {
+    constexpr AvroLimits kOwnData = {.baseBytes = 64U << 20U, .expansion = 1024};
     Bytes data;
     write(value, data);
-    writer.write(reader.read(data), out);
+    AvroValue converted;
+    const Status status = avro::decode(plan->root(), {.kind = AvroShape::Kind::Value}, data, kOwnData, &converted);
+    if (!status) throwError(status.error());
+    writer.write(converted, out);
   };
 }
 

@@ -97,7 +97,7 @@ void run(BytesView input) {
   demand(printed->incompatibilities(*writer).empty(), "a schema is incompatible with itself");
 
   auto reader = avro::parseSchema(readerText);
-  if (!reader) reader = avro::parseSchema(readerText, {writerText}).value_or(*printed);
+  if (!reader) reader = avro::parseSchema(readerText, {{.text = writerText}}).value_or(*printed);
   const std::string_view json = takeLine(rest);
   for (const avro::JsonStyle style : kStyles)
     if (Bytes data; avro::fromJson(*writer, json, style, data)) checkData(*writer, *reader, data, true);

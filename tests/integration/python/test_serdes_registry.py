@@ -1,31 +1,41 @@
 """klamm.serdes with a registry that is slow, fails or wants a login, alone and in the clients."""
 import asyncio
-import base64
 import http.server
 import json
+import multiprocessing
+import os
 import socket
 import ssl
 import subprocess
 import sys
 import threading
 import time
+from concurrent.futures import Future, ProcessPoolExecutor, ThreadPoolExecutor
 
 import pytest
-from klammtest.run import BIN, reserve_ports
+from klammtest.run import BIN
+from klammtest.tables import read_table
 
 import klamm
 from klamm import SerializationContext, WouldBlock
-from klamm.errors import ConfigError, RecordDeserializationError, SerializationError
+from klamm.errors import ConfigError, IllegalArgumentError, RecordDeserializationError, SerializationError
 from klamm.errors import RegistryAccessError as Denied
 from klamm.errors import RegistryUnavailableError as Down
 from klamm.serdes import SchemaRegistry
 from klamm.serdes.avro import AvroDeserializer, AvroSerializer
+from klamm.serdes.json import JsonSerializer
 
 SEVEN, EIGHT = b"\0\0\0\0\1\x0e", b"\0\0\0\0\1\x10"
 INT = {"id": 1, "schema": '"int"'}
 FOUND, MISSING = (200, INT), (404, {"error_code": 40403})
-ENCRYPTED = (200, INT | {"ruleSet": {"domainRules": [{"name": "secret", "mode": "WRITEREAD"}]}})
 BLOCKING, HURRIED = SerializationContext("t"), SerializationContext("t", may_block=False)
+ERRORS = {
+    "SERIALIZATION_FAILED": SerializationError,
+    "REGISTRY_UNAVAILABLE": Down,
+    "REGISTRY_ACCESS_FAILED": Denied,
+    "INVALID_CLIENT_CONFIG": ConfigError,
+    "ILLEGAL_ARGUMENT": IllegalArgumentError,
+}
 
 
 class Handler(http.server.BaseHTTPRequestHandler):
@@ -35,7 +45,14 @@ class Handler(http.server.BaseHTTPRequestHandler):
         self.server.arrived.set()
         self.server.gate.wait()
         status, content = response(self) if callable(response) else response
-        self.wfile.write(f"HTTP/1.0 {status} -\r\n\r\n{json.dumps(content)}".encode())
+        text = content if isinstance(content, str) else json.dumps(content)
+        if status:
+            self.wfile.write(f"HTTP/1.0 {status} -\r\n\r\n{text}".encode())
+
+    def line(self):
+        host = self.headers["Host"]
+        origin = "" if host == "r" else f"http://{host}"
+        return f"{self.command} {origin}{self.path}"
 
     do_POST = do_CONNECT = do_GET
 
@@ -78,28 +95,115 @@ def future_of(call, argument):
     return blocked.value.future
 
 
-def lost_reference(request):
-    references = [{"name": "a", "subject": "a", "version": 1}]
-    return (200, INT | {"references": references}) if "/ids/" in request.path else MISSING
+@pytest.fixture
+def advance_clock(monkeypatch):
+    return lambda seconds: monkeypatch.setattr(time, "monotonic", lambda before=time.monotonic: before() + seconds)
 
 
-@pytest.mark.parametrize(
-    "response, error",
-    [(MISSING, SerializationError), ((503, MISSING[1]), Down), ((429, {}), Down), ((200, "log in"), Down)]
-    + [((404, "nginx"), Denied), ((404, {"error_code": 404}), Denied), ((404, {"error_code": 40401}), Denied)]
-    + [((403, MISSING[1]), Denied), ((307, {}), Denied), ((200, {"schema": "{"}), Denied)]
-    + [(ENCRYPTED, Denied), (lost_reference, Denied)],
-)
-def test_only_a_missing_schema_makes_a_record_bad(server, response, error):
-    server.response = response
-    with pytest.raises(error):
+def headers_of(step, column):
+    return [(name, bytes.fromhex(value)) for name, value in step.get(column, [])]
+
+
+class Scenario:
+    """Runs a row of registry_rules.json. The row is the first step, and "then" has further steps for the same client.
+
+    config, overrides: the settings of the registry and of the serializer. The defaults are http://r and no retries.
+    format, schema: those of the serializer. The default is Avro's "string".
+    read, write: the data of the value "a", in hex. A row without either only creates the client.
+    topic, role, headers: those of the record. The default is a value in topic t. A write must leave "new_headers".
+    after: the seconds that pass before the step.
+    http: each expected request, with its response's status and body. The default response is "string" as version 1
+        with id 1. The status 0 closes the connection.
+    failures: the row runs once for each of these responses, which all requests after "http" get.
+    sent, body: some headers and the body of the last request.
+    error, message: the expected error, and a pattern for its text. No text may contain the secret hunter2.
+    cpp, python: the columns that differ in that language. docs/guide/python-schemas.md explains why.
+    """
+
+    def __init__(self, server, failure):
+        self.server, self.failure, self.reader, self.writer = server, failure, None, None
+
+    def create(self, row):
+        registry = self.server.registry({"schema.registry.url": "http://r"} | row.get("config", {}))
+        serializer = JsonSerializer if row.get("format") == "JSON" else AvroSerializer
+        self.reader = AvroDeserializer(registry)
+        self.writer = serializer(registry, row.get("schema", '"string"'), config=row.get("overrides"))
+
+    def act(self, step):
+        if not self.writer:
+            self.create(step)
+        headers = headers_of(step, "headers")
+        context = SerializationContext(step.get("topic", "t"), is_key=step.get("role") == "key", headers=headers)
+        if "read" in step:
+            assert self.reader.deserialize(bytes.fromhex(step["read"]), context) == "a"
+        if "write" in step:
+            assert self.writer.serialize("a", context) == bytes.fromhex(step["write"])
+            assert context.headers == headers_of(step, "new_headers")
+
+    def check_requests(self, step):
+        requests, expected = self.server.requests, [exchange[0] for exchange in step.get("http", [])]
+        assert [request.line() for request in requests[: len(expected)]] == expected
+        assert (len(requests) > len(expected)) == ("failures" in step)
+        assert all(request.headers["User-Agent"] == "klamm" for request in requests)
+        for name, value in step.get("sent", {}).items():
+            assert requests[-1].headers[name] == value
+        if "body" in step:
+            text = requests[-1].body.decode()
+            assert step["body"] == (text if isinstance(step["body"], str) else json.loads(text))
+
+    def run_step(self, step):
+        default = (200, {"id": 1, "version": 1, "schema": '"string"'})
+        responses = (exchange[1:] or default for exchange in step.get("http", []))
+        self.server.requests = []
+        self.server.response = lambda _: next(responses, self.failure)
+        if "error" in step:
+            with pytest.raises(ERRORS[step["error"]], match=step.get("message")) as raised:
+                self.act(step)
+            assert "hunter2" not in str(raised.value)
+        else:
+            self.act(step)
+        self.check_requests(step)
+
+
+@pytest.mark.parametrize("row", read_table("registry_rules"), ids=lambda row: row["name"])
+def test_the_rules_agree_with_cpp(server, monkeypatch, advance_clock, row):
+    addresses = socket.getaddrinfo(*server.server_address, type=socket.SOCK_STREAM)
+    monkeypatch.setattr(socket, "getaddrinfo", lambda *_: addresses)
+    row = row | row.get("python", {})
+    for failure in row.get("failures", [(500, "")]):
+        scenario = Scenario(server, failure)
+        for step in (row, *row.get("then", [])):
+            advance_clock(step.get("after", 0))
+            scenario.run_step(step)
+
+
+def test_a_response_that_breaks_off_is_transient(server):
+    def break_off(request):
+        request.wfile.write(b"HTTP/1.0 404 -\r\nContent-Length: 21\r\n\r\n{")
+        return 0, ""
+
+    server.response = break_off
+    with pytest.raises(Down):
         server.read()
 
 
-def test_a_writer_refuses_a_rule_that_only_the_stored_schema_shows(server):
-    server.response = lambda request: (200, {"id": 1}) if request.body else ENCRYPTED
-    with pytest.raises(SerializationError, match="rule 'secret'"):
-        AvroSerializer(server.registry(), '"int"').serialize(7, BLOCKING)
+def test_a_thousand_threads_share_one_request_and_its_failure(server, monkeypatch):
+    def wait(future, real=Future.exception):
+        waiting.release()
+        return real(future)
+
+    read, waiting = AvroDeserializer(server.registry()).deserialize, threading.Semaphore(0)
+    monkeypatch.setattr(Future, "exception", wait)
+    server.response = lambda _: (503, {}) if len(server.requests) == 1 else FOUND
+    server.gate.clear()
+    descriptors, threads = len(os.listdir("/dev/fd")), threading.active_count()
+    with ThreadPoolExecutor(1000) as pool:
+        calls = [pool.submit(read, SEVEN, BLOCKING) for _ in range(1000)]
+        assert all(waiting.acquire(timeout=60) for _ in calls) and server.arrived.wait(60)
+        new_descriptors, new_threads = len(os.listdir("/dev/fd")) - descriptors, threading.active_count() - threads
+        server.gate.set()
+    assert new_descriptors < 10 and new_threads < 1010
+    assert {type(call.exception()) for call in calls} == {Down}
 
 
 def test_callers_share_a_lookup_and_its_failure_delays_the_next(server):
@@ -139,20 +243,13 @@ def test_endless_ids_take_bounded_threads_and_memory(server):
     future_of(read, records[0]).result()
 
 
-def test_the_latest_schema_expires_but_not_before_its_first_use(server, monkeypatch):
+def test_the_latest_schema_expires_but_not_before_its_first_use(server, advance_clock):
     write = AvroSerializer(server.registry({"use.latest.version": True, "latest.cache.ttl.sec": 500})).serialize
     future_of(write, 7).result()
     server.response = (200, INT | {"id": 2})
     for number in (1, 2):
-        monkeypatch.setattr(time, "monotonic", lambda before=time.monotonic: before() + 501)
+        advance_clock(501)
         assert write(7, BLOCKING)[4] == number
-
-
-def test_retries_and_failover(server):
-    server.response = lambda _: FOUND if len(server.requests) == 3 else (500, {})
-    urls = [f"http://127.0.0.1:{reserve_ports(1)[0]}", f"{server.url}/contexts/.x/"]
-    assert server.read({"schema.registry.url": urls, "max.retries": 2, "retries.wait.ms": 1}) == 7
-    assert server.requests[0].path == "/contexts/.x/schemas/ids/1?subject=t-value"
 
 
 def test_the_time_limit_covers_a_trickling_response_and_dns(server, monkeypatch):
@@ -166,29 +263,6 @@ def test_the_time_limit_covers_a_trickling_response_and_dns(server, monkeypatch)
         monkeypatch.setattr(socket, "getaddrinfo", resolve)
         with pytest.raises(Down, match="timed out"):
             server.read({"schema.registry.timeout.ms": 200})
-
-
-def test_logins(server):
-    valid = ["Basic " + base64.b64encode(b"me:hunter2").decode(), "Bearer first"]
-
-    def respond(request):
-        if request.headers["Authorization"] not in valid:
-            return 401, {"message": request.headers["Authorization"], "error": "invalid_client"}
-        is_issuer = request.body == b"grant_type=client_credentials&scope=a%20b"
-        return (200, {"access_token": valid[1].split()[1]}) if is_issuer else FOUND
-
-    server.response = respond
-    assert server.read({"basic.auth.user.info": "me:hunter2"}) == server.read({"bearer.auth.token": "first"}) == 7
-    assert server.read({"schema.registry.url": server.url.replace("//", "//me:hunter%32@")}) == 7
-    with pytest.raises(Denied, match="status 401; check"):  # without the token that the server repeats
-        server.read({"bearer.auth.token": "wrong"})
-    oauth = {"bearer.auth.issuer.endpoint.url": server.url, "bearer.auth.client.id": "me", "bearer.auth.scope": "a b"}
-    with pytest.raises(Denied, match="invalid_client"):
-        server.read(oauth | {"bearer.auth.client.secret": "wrong"})
-    registry = server.registry(oauth | {"bearer.auth.client.secret": "hunter2"})
-    for token, requests in (("first", 2), ("first", 1), ("second", 3)):
-        valid[1], server.requests = f"Bearer {token}", []
-        assert (registry.get_schema_by_id(1).text, len(server.requests)) == ('"int"', requests)
 
 
 def test_tls_checks_both_sides(server, tmp_path, monkeypatch):
@@ -210,6 +284,17 @@ def test_tls_checks_both_sides(server, tmp_path, monkeypatch):
     assert server.read(config | {"schema.registry.ssl.endpoint.identification.algorithm": ""}) == 7
 
 
+def test_a_store_in_the_middle_of_its_renewal_is_a_transient_failure(server, tmp_path):
+    subprocess.run([BIN / "klamm-test-certificates", tmp_path], check=True)
+    config = {"schema.registry.url": "https://r", "schema.registry.ssl.truststore.location": tmp_path / "ca.pem"}
+    registry = server.registry(config)
+    (tmp_path / "ca.pem").write_text("")
+    with pytest.raises(Down, match="as PEM"):
+        registry.get_schema_by_id(1)
+    with pytest.raises(ConfigError, match="as PEM"):
+        server.registry(config)
+
+
 def test_a_proxy_gets_only_its_own_login(server, monkeypatch):
     monkeypatch.setenv("https_proxy", server.url.replace("//", "//a:b@"))
     monkeypatch.setenv("no_proxy", "")
@@ -221,30 +306,14 @@ def test_a_proxy_gets_only_its_own_login(server, monkeypatch):
     assert (request.path, logins) == ("registry.example:443", ["Basic YTpi", None])
 
 
-@pytest.mark.parametrize(
-    "config, message",
-    [
-        ({"rule.executors": "x"}, "does not support rule.executors$"),
-        ({"ssl.ca.location": "x"}, "did you mean schema.registry.ssl.truststore.location"),
-        ({"schema.registry.ssl.truststore.location": __file__}, "as PEM"),
-        ({"schema.registry.url": "localhost:8081"}, "http://host:port"),
-        ({"basic.auth.credentials.source": "USER_INFO"}, "not set"),
-        ({"basic.auth.user.info": "a:b", "bearer.auth.token": "c"}, "keep only one"),
-        ({"auto.register.schemas": True, "use.latest.version": True}, "only one"),
-    ],
-)
-def test_a_setting_is_never_ignored(server, config, message):
-    with pytest.raises(ConfigError, match=message):
-        server.registry(config)
-
-
 @pytest.mark.parametrize("prelude", ["", "import gevent.monkey; gevent.monkey.patch_all()"], ids=["threads", "gevent"])
-def test_a_stuck_lookup_delays_neither_a_forked_child_nor_the_exit(server, prelude):
+def test_a_stuck_lookup_blocks_neither_a_forked_child_nor_the_exit(server, prelude):
     script = f"""if True:
         {prelude}
         import os, select, klamm, klamm.serdes.avro
         config = {{"schema.registry.url": "{server.url}", "schema.registry.timeout.ms": 999_000}}
         config["http.read.timeout.ms"] = 999_000
+        klamm.serdes._fork_guard._MAX_WAIT = 0.1
         read = klamm.serdes.avro.AvroDeserializer(klamm.serdes.SchemaRegistry(config)).deserialize
         try:
             read({SEVEN}, klamm.SerializationContext("t", may_block=False))
@@ -262,6 +331,39 @@ def test_a_stuck_lookup_delays_neither_a_forked_child_nor_the_exit(server, prelu
             assert process.communicate(timeout=60)[0] == b"7\n"
         finally:
             finished.set()
+
+
+def test_a_fork_does_not_copy_a_lock_that_a_request_holds(server):
+    script = f"""if True:
+        import os, socket, threading, time, klamm.serdes
+        klamm.serdes._fork_guard._MAX_WAIT = 60
+        lock, entered = threading.Lock(), threading.Event()
+
+        def resolve(*arguments, real=socket.getaddrinfo):
+            with lock:
+                entered.set()
+                time.sleep(0.1)
+                return real(*arguments)
+
+        socket.getaddrinfo = resolve
+        registry = klamm.serdes.SchemaRegistry({{"schema.registry.url": "{server.url}"}})
+        threading.Thread(target=registry.get_schema_by_id, args=[1]).start()
+        entered.wait()
+        os.fork()
+        assert not lock.locked()
+        print(registry.get_schema_by_id(1).type)
+    """
+    assert subprocess.check_output([sys.executable, "-c", script], timeout=100).count(b"AVRO") == 2
+
+
+@pytest.mark.parametrize("method", ["forkserver", "spawn"])
+def test_a_registry_can_be_passed_to_a_worker(server, method):
+    registry = server.registry()
+    schema = registry.get_schema_by_id(1)
+    with ProcessPoolExecutor(1, multiprocessing.get_context(method)) as pool:
+        assert pool.submit(registry.get_schema_by_id, 1).result() == schema
+        server.response = MISSING
+        assert pool.submit(registry.get_schema_by_id, 1).exception().error_code == 40403
 
 
 def test_a_consumer_skips_bad_records_and_keeps_its_position_in_an_outage(server, kafka, member):
@@ -304,3 +406,41 @@ async def test_the_loop_runs_while_the_registry_hangs(server, kafka, member):
     async with klamm.aio.Consumer(member, ["u"], value_deserializer=read) as consumer:
         assert [record.value for record in await despite_hang(lambda: consumer.poll(60))] == [7]
     assert len(server.requests) == 2
+
+
+def serve_avro_row(server, row):
+    entries = {"/schemas/ids/1": row}
+    for subject, versions in row.get("subjects", {}).items():
+        entries |= {f"/subjects/{subject}/versions/{number}": entry for number, entry in enumerate(versions, 1)}
+
+    def respond(request):
+        entry = entries[request.path.partition("?")[0]]
+        return 200, {"id": 1, "schema": json.dumps(entry["schema"]), "references": entry.get("references", [])}
+
+    server.response = respond
+
+
+def run_avro_row(registry, row):
+    own = json.dumps(row["own"]) if "own" in row else None
+    prefix = (1).to_bytes(5)
+    if "read" in row:
+        return AvroDeserializer(registry, own).deserialize(prefix + bytes.fromhex(row["read"]), BLOCKING)
+    serializer = AvroSerializer(registry, own, config={"use.schema.id": 1, "id.compatibility.strict": False})
+    return serializer.serialize(row["write"], BLOCKING).removeprefix(prefix).hex()
+
+
+def as_json(value):
+    return json.dumps(value, sort_keys=True, default=lambda part: part.decode() if type(part) is bytes else str(part))
+
+
+@pytest.mark.parametrize("row", read_table("avro"), ids=lambda row: row["name"])
+def test_avro_follows_the_shared_table(server, row):
+    """unit/serdes/avro_serdes_test.cc describes the columns."""
+    serve_avro_row(server, row)
+    expected = row.get("python", row)
+    if "result" in expected:
+        assert as_json(run_avro_row(server.registry(), row)) == as_json(expected["result"])
+        return
+    error, column = (SerializationError, "error") if "error" in expected else (Denied, "unusable")
+    with pytest.raises(error, match=expected[column]):
+        run_avro_row(server.registry(), row)

@@ -82,6 +82,19 @@ TEST(ProtobufFormat, TakesJavasEntryNamesAndPublicImportWrappers) {
   EXPECT_EQ(proto("import public 'm.proto';", {{"m.proto", text}})->recordName({0}), "M");
 }
 
+TEST(ProtobufFormat, RefusesVersionsOfAnImportThatEncodeDifferently) {
+  const auto problemWith = [](const std::string& members) {
+    const Imports imports{{"m.proto", "message M { optional int32 a = 1; enum E { EUR = 0; } }", "version 1"},
+                          {"m.proto", "message M { " + members + " }", "version 2"}};
+    const auto schema = parseSchema({SchemaType::Protobuf, "import 'm.proto'; message N {}", imports});
+    return schema ? "" : schema.error().context();
+  };
+  EXPECT_EQ(problemWith("optional int32 renamed = 1; optional E added = 2; enum E { EUR = 0; CHF = 1; }"), "");
+  for (const char* members :
+       {"enum E { CHF = 0; EUR = 1; }", "optional int32 a = 2;", "optional sint32 b = 1;", "repeated int32 a = 1;"})
+    EXPECT_THAT(problemWith(members), HasSubstr("in version 1 and differently in version 2")) << members;
+}
+
 TEST(ProtobufFormat, LimitsASchemaTogetherWithItsImports) {
   KLAMM_NEEDS_PROTOBUF;
   Imports imports;

@@ -1,6 +1,8 @@
 #include <klamm/serdes/avro.h>
 
+#include "support/fixtures/hex.h"
 #include "support/fixtures/serdes_fixture.h"
+#include "support/fixtures/table.h"
 
 namespace klamm::test {
 namespace {
@@ -46,20 +48,6 @@ TEST_F(AvroSerdes, PrepareLeavesNoRequestForSend) {
   EXPECT_EQ(requests.size(), 1U);
 }
 
-TEST_F(AvroSerdes, StaleSchemaHeadersAreReplacedOrRemoved) {
-  const HeaderList forwarded{{"__value_schema_id", "old"}, {"__key_schema_id", "k"}, {"__value_schema_id", "older"}};
-  headers = forwarded;
-  write(orders(), {"tea"});
-  ASSERT_EQ(headers.size(), 1U);
-  EXPECT_EQ(headers.data()[0].key, "__key_schema_id");
-  headers = forwarded;
-  EXPECT_EQ(write(orders(inHeader), {"tea"}), "\6tea");
-  ASSERT_EQ(headers.size(), 2U);
-  EXPECT_EQ(asText(*headers.data()[1].value), "\1abcdefghijklmnop");
-  headers = {{"__value_schema_id", "old"}, headers.data()[1]};
-  EXPECT_EQ(read(avroDeserializer<Order>(registry, orderSchema()), "\6tea").item, "tea");
-}
-
 TEST_F(AvroSerdes, GuidsSurviveAResetRegistryAndIdsDoNot) {
   const auto reader = avroDeserializer(registry);
   const auto roundTrip = [&](const char* text, const Config& form) {
@@ -83,20 +71,6 @@ TEST_F(AvroSerdes, ReadsOlderAndNewerDataAndBlamesBadBytes) {
   for (const std::string& data : {""s, "\0\0\0\0"s, "plain text"s, framed(1, "\6te"), framed(3, "{}")})
     EXPECT_FAILS(read(reader, data), "SERIALIZATION_FAILED");
   EXPECT_FAILS(avroSerializer<Order>(registry, orderSchema(kCount)), "count.*ILLEGAL_ARGUMENT");
-}
-
-TEST_F(AvroSerdes, ChoosesTheSubjectAndTheRequest) {
-  otherwise = [](const auto&) { return schema(R"("long")", R"(,"id":1)"); };
-  const auto pathFor = [&](const Config& overrides) {
-    write(orders(overrides), {});
-    return requests.back().url.substr("http://r/subjects/"sv.size());
-  };
-  EXPECT_EQ(pathFor({{"value.subject.name.strategy", "io.confluent.kafka.serializers.subject.RecordNameStrategy"}}),
-            "shop.Order/versions");
-  EXPECT_EQ(pathFor({{"auto.register.schemas", false}, {"normalize.schemas", true}}), "t-value?normalize=true");
-  role = SerializationRole::Key;
-  EXPECT_EQ(pathFor({{"value.subject.name.strategy", "record"}}), "t-key/versions");
-  EXPECT_EQ(pathFor({{"key.subject.name.strategy", "topic_record"}}), "t-shop.Order/versions");
 }
 
 TEST_F(AvroSerdes, ConvertsToTheLatestSchemaOrAGivenId) {
@@ -168,6 +142,81 @@ TEST_F(AvroSerdes, ServesMoreTopicsThanItCaches) {
     EXPECT_EQ(write(serializer, {"a"}, std::to_string(id)), framed(id, "\2a"));
   }
   EXPECT_GE(requests.size(), 400U - 64 - 10);
+}
+
+/// Runs tables/avro.json, as integration/python/test_serdes_registry.py does. Its columns are:
+///
+///     schema, references   the registry's schema
+///     subjects             the versions of each referenced subject
+///     own                  the application's schema, if it is another one
+///     read, write          the data to read, in hex, or the value to write
+///     result               the value that was read, or the data that was written
+///     error, unusable      a pattern for a serialization error, or for an error that does not blame the record
+///     cpp, python          each language's outcome, where they differ on purpose
+struct AvroTable : SerdesTest {
+  static AvroValue valueOf(const JsonTree& json) {
+    if (json.type == JsonTree::Type::String) return json.text;
+    if (json.type == JsonTree::Type::Number)
+      return json.text.find_first_of(".e") == std::string::npos ? AvroValue(std::stoll(json.text)) : json.number;
+    AvroValue value = json.type == JsonTree::Type::Array ? AvroValue::array({}) : AvroValue::record();
+    for (const JsonTree& item : json.items) {
+      if (json.type == JsonTree::Type::Array)
+        value.append(valueOf(item));
+      else
+        value.set(item.key, valueOf(item));
+    }
+    return value;
+  }
+
+  static std::string sorted(const std::string& json) {
+    std::string text;
+    JsonTree::parse(json).value().print(text, /*sortKeys=*/true);
+    return text;
+  }
+
+  static Response responseFor(const JsonTree& entry) {
+    const std::string references = entry.find("references") ? cellJson(entry, "references") : "[]";
+    return schema(cellJson(entry, "schema"), R"(,"id":1,"references":)" + references);
+  }
+
+  void serve(const JsonTree& row) {
+    responses = {{"GET /schemas/ids/1", responseFor(row)}};
+    if (!row.find("subjects")) return;
+    for (const JsonTree& subject : row.find("subjects")->items) {
+      for (std::size_t i = 0; i < subject.items.size(); ++i) {
+        const std::string request = fmt::format("GET /subjects/{}/versions/{}?deleted=true", subject.key, i + 1);
+        responses[request] = responseFor(subject.items[i]);
+      }
+    }
+  }
+
+  /// Returns the result as JSON.
+  std::string run(const JsonTree& row) {
+    const std::string own = cellJson(row, "own");
+    if (const JsonTree* data = row.find("read")) {
+      const auto reader = own.empty() ? avroDeserializer(connect()) : avroDeserializer(connect(), own);
+      return read(reader, framed(1, asText(fromHex(data->text)))).toString();
+    }
+    const Config config{{"use.schema.id", 1}, {"id.compatibility.strict", false}};
+    const auto writer =
+        avroSerializer(connect(), own.empty() ? connect().getSchemaById(1) : Schema{.text = own}, config);
+    const std::string data = write(writer, valueOf(*row.find("write")));
+    return jsonString(toHex(asBytes(data).subspan(5)));
+  }
+};
+
+TEST_F(AvroTable, EachRowHasItsOutcome) {
+  for (const JsonTree& row : readTable("avro")) {
+    SCOPED_TRACE(cellText(row, "name"));
+    serve(row);
+    const JsonTree& expected = row.find("cpp") ? *row.find("cpp") : row;
+    if (expected.find("result"))
+      EXPECT_NO_THROW(EXPECT_EQ(sorted(run(row)), sorted(cellJson(expected, "result"))));
+    else if (expected.find("error"))
+      EXPECT_FAILS(run(row), cellText(expected, "error") + ".*SERIALIZATION_FAILED");
+    else
+      EXPECT_FAILS(run(row), cellText(expected, "unusable") + ".*REGISTRY_ACCESS_FAILED");
+  }
 }
 
 }  // namespace

@@ -4,7 +4,9 @@
 #include <thread>
 
 #include "client/config_table.h"
+#include "support/fixtures/hex.h"
 #include "support/fixtures/serdes_fixture.h"
+#include "support/fixtures/table.h"
 
 namespace klamm::test {
 namespace {
@@ -26,49 +28,135 @@ struct RegistryClient : SerdesTest {
   }
   bool sent(const std::string& header) { return std::ranges::count(requests.back().headers, header) == 1; }
 
-  const Config oauth{{"bearer.auth.issuer.endpoint.url", "http://r/token"},
-                     {"bearer.auth.client.id", "me"},
-                     {"bearer.auth.client.secret", "hunter2"}};
   std::shared_ptr<Deserializer<AvroValue>> reader = avroDeserializer(connect());
 };
 
-TEST_F(RegistryClient, OnlyADefiniteAnswerAboutTheIdBlamesTheRecord) {
-  const std::map<std::string, std::vector<Response>> cases = {
-      {"REGISTRY_UNAVAILABLE",
-       {fail(ErrorCode::NetworkException, "refused"), refusal(50001), status(503), status(408), refusal(42901),
-        status(200, "<html>"), status(200, "{}"), status(200, std::string(10'000, '[')),
-        status(502, R"({"error_code":40403})")}},
-      {"REGISTRY_ACCESS_FAILED",
-       {fail(ErrorCode::SaslAuthenticationFailed, "certificate"), status(401), refusal(40301), status(302),
-        status(404, "<html>"), status(404, R"({"error_code":404})"), refusal(40401),
-        status(400, R"({"error_code":40403})")}}};
-  const auto breakOnly = [&](const std::string& request, const Response& response) {
-    responses = {
-        {"POST /token", status(200, R"({"access_token":"a"})")},
-        {"GET /schemas/ids/1", schema(R"("long")", R"(,"references":[{"name":"n","subject":"s","version":2}])")},
-        {"GET /subjects/s/versions/2?deleted=true", schema(R"({"type":"fixed","name":"n","size":1})", R"(,"id":2)")}};
-    responses[request] = response;
-    start(oauth);
-  };
-  breakOnly("nothing", status(500));
-  EXPECT_EQ(readId(1), 7);
-  for (const auto& [request, good] : std::map(responses)) {
-    if (request == "nothing") continue;
-    for (const auto& [code, failures] : cases) {
-      for (const Response& response : failures) {
-        breakOnly(request, response);
-        EXPECT_FAILS(readId(1), code) << request;
-        EXPECT_FAILS(readId(1), code) << request << " again";
-      }
-    }
-    breakOnly(request, refusal(40403));
-    EXPECT_FAILS(readId(1), request == "GET /schemas/ids/1" ? "id 1.*SERIALIZATION_FAILED" : "REGISTRY_ACCESS_FAILED");
+/// Runs registry_rules.json. test_serdes_registry.py describes its columns.
+struct RegistryRules : RegistryClient {
+  static std::vector<JsonTree> itemsOf(const JsonTree& row, std::string_view column) {
+    const JsonTree* cell = row.find(column);
+    return cell ? cell->items : std::vector<JsonTree>();
   }
-  breakOnly("GET /schemas/ids/1", schema("{"));
+  static std::string bytesOf(std::string_view hex) { return std::string(asText(fromHex(hex).view())); }
+  static std::string bodyOf(const JsonTree& cell) {
+    if (cell.type == JsonTree::Type::String) return cell.text;
+    std::string text;
+    cell.print(text);
+    return text;
+  }
+  static Config configOf(const JsonTree& row, std::string_view column, Config config = {}) {
+    for (const JsonTree& setting : itemsOf(row, column)) config.set(setting.key, setting.text);
+    return config;
+  }
+  /// The list ends with a status and a body, unless it has only a request.
+  static Response responseOf(const std::vector<JsonTree>& list) {
+    if (list.size() == 1) return schema(R"("string")", R"(,"id":1,"version":1)");
+    const auto code = static_cast<long>(list[list.size() - 2].number);
+    return code == 0 ? fail(ErrorCode::NetworkException, "closed") : status(code, bodyOf(list.back()));
+  }
+
+  void create(const JsonTree& row) {
+    const auto registry = connect(configOf(row, "config", {{"max.retries", 0}}));
+    const Config overrides = configOf(row, "overrides");
+    const std::string text = row.find("schema") ? cellJson(row, "schema") : R"("string")";
+    reader = avroDeserializer(registry);
+    if (cellText(row, "format") == "JSON") {
+      value = R"("a")";
+      writer = detail::jsonTextSerializer(registry, {SchemaType::Json, text}, overrides);
+    } else {
+      value = "a";
+      writer = detail::untypedAvroSerializer(registry, &detail::describeAvro<std::string>, {.text = text}, overrides);
+    }
+  }
+
+  void act(const JsonTree& step) {
+    if (!writer) create(step);
+    const std::string topic = step.find("topic") ? cellText(step, "topic") : "t";
+    role = cellText(step, "role") == "key" ? SerializationRole::Key : SerializationRole::Value;
+    headers = {};
+    for (const JsonTree& pair : itemsOf(step, "headers")) headers.add(pair.items[0].text, bytesOf(pair.items[1].text));
+    if (const JsonTree* data = step.find("read")) {
+      EXPECT_EQ(read(reader, bytesOf(data->text), topic).asString(), "a");
+    }
+    if (const JsonTree* data = step.find("write")) {
+      Bytes out;
+      writer->serialize({topic, role, headers}, &value, out);
+      EXPECT_EQ(asText(out), bytesOf(data->text));
+      checkHeaders(itemsOf(step, "new_headers"));
+    }
+  }
+
+  void checkHeaders(const std::vector<JsonTree>& expected) {
+    ASSERT_EQ(headers.size(), expected.size());
+    for (std::size_t i = 0; i < expected.size(); ++i) {
+      EXPECT_EQ(headers.data()[i].key, expected[i].items[0].text);
+      EXPECT_EQ(asText(*headers.data()[i].value), bytesOf(expected[i].items[1].text));
+    }
+  }
+
+  void checkRequests(const JsonTree& step) {
+    const auto script = itemsOf(step, "http");
+    ASSERT_GE(requests.size(), script.size());
+    ASSERT_EQ(requests.size() > script.size(), step.find("failures") != nullptr);
+    for (std::size_t i = 0; i < script.size(); ++i) EXPECT_EQ(lineOf(requests[i]), script[i].items[0].text);
+    for (const JsonTree& header : itemsOf(step, "sent")) EXPECT_TRUE(sent(header.key + ": " + header.text));
+    if (const JsonTree* body = step.find("body")) {
+      EXPECT_EQ(requests.back().body, bodyOf(*body));
+    }
+  }
+
+  void runStep(const JsonTree& step, const Response& failure) {
+    if (const JsonTree* seconds = step.find("after")) clock.advance(1s * static_cast<int>(seconds->number));
+    requests.clear();
+    otherwise = [this, failure, script = itemsOf(step, "http")](const HttpRequest&) {
+      return requests.size() <= script.size() ? responseOf(script[requests.size() - 1].items) : failure;
+    };
+    const std::string result = failureOf([&] { act(step); });
+    const std::string pattern = cellText(step, "message") + ".*" + cellText(step, "error");
+    EXPECT_THAT(result, testing::ContainsRegex(step.find("error") ? pattern : "no failure"));
+    EXPECT_EQ(result.find("hunter2"), std::string::npos);
+    checkRequests(step);
+    if (step.find("failures")) {
+      EXPECT_FAILS(act(step), pattern) << "from the cache";
+    }
+  }
+
+  void runRow(const JsonTree& row, const Response& failure) {
+    writer = nullptr;
+    runStep(row, failure);
+    for (const JsonTree& step : itemsOf(row, "then")) runStep(step, failure);
+  }
+
+  std::unique_ptr<detail::UntypedSerializer> writer;
+  std::string value;
+};
+
+TEST_F(RegistryRules, AgreeWithPython) {
+  for (JsonTree& row : readTable("registry_rules")) {
+    SCOPED_TRACE(cellText(row, "name"));
+    for (const JsonTree& cell : itemsOf(row, "cpp")) row.items.push_back(cell);
+    if (!row.find("failures")) runRow(row, status(500));
+    for (const JsonTree& failure : itemsOf(row, "failures")) {
+      SCOPED_TRACE(bodyOf(failure));
+      runRow(row, responseOf(failure.items));
+    }
+  }
+}
+
+TEST_F(RegistryClient, NeitherABadCertificateNorADeepResponseBlamesTheRecord) {
+  responses = {{"GET /schemas/ids/1", fail(ErrorCode::SaslAuthenticationFailed, "certificate")},
+               {"GET /schemas/ids/2", status(200, std::string(10'000, '['))}};
   EXPECT_FAILS(readId(1), "REGISTRY_ACCESS_FAILED");
-  breakOnly("GET /subjects/s/versions/2?deleted=true",
-            schema("{}", R"(,"id":2,"references":[{"name":"n","subject":"s","version":2}])"));
-  EXPECT_FAILS(readId(1), "cycle.*REGISTRY_ACCESS_FAILED");
+  EXPECT_FAILS(readId(2), "REGISTRY_UNAVAILABLE");
+}
+
+TEST_F(RegistryClient, CloseDoesNotLetAWriterSkipTheCheckForRules) {
+  const SchemaRegistry registry = connect();
+  otherwise = [&](const auto&) {
+    registry.close();
+    return status(200, R"({"id":1})");
+  };
+  EXPECT_FAILS(write(avroSerializer(registry, R"("long")"), 1), "closed");
 }
 
 TEST_F(RegistryClient, ASilentRegistryCostsOneTimeLimitForAllPartitions) {
@@ -223,113 +311,6 @@ TEST_F(RegistryClient, RecordsThatArrivedTogetherShareAMissAndMissesEvictNoSchem
   EXPECT_EQ(requests.size(), 4U);
 }
 
-TEST_F(RegistryClient, AnIdBelongsToTheContextOfItsSubject) {
-  add(1);
-  responses["GET /schemas/ids/1?subject=linked-value"] = schema(R"("string")");
-  responses["GET /schemas/ids/1?subject=linked-key"] = refusal(40401);
-  responses["GET /schemas/ids/1?subject=dead-value"] = refusal(40403);
-  for (int i = 0; i < 2; ++i) {
-    role = SerializationRole::Value;
-    EXPECT_EQ(read(reader, framed(1, "\2"), "dead").asLong(), 1);
-    EXPECT_EQ(read(reader, framed(1, "\2x"), "linked").asString(), "x");
-    role = SerializationRole::Key;
-    EXPECT_EQ(read(reader, framed(1, "\2"), "linked").asLong(), 1);
-    EXPECT_EQ(requests.size(), 5U);
-  }
-}
-
-TEST_F(RegistryClient, ReferencesAreInTheContextOfTheSchemaThatHasThem) {
-  const auto reference = [](std::string_view name) {
-    return fmt::format(R"(,"id":1,"references":[{{"name":"{0}","subject":"{0}","version":1}}])", name);
-  };
-  responses = {{"GET /schemas/ids/1", schema(R"("a")", reference("a") + R"(,"subject":":.x:t-value")")},
-               {"GET /subjects/%3A.x%3Aa/versions/1?deleted=true",
-                schema(R"({"type":"record","name":"a","fields":[{"name":"f","type":"b"}]})", reference("b"))},
-               {"GET /subjects/%3A.x%3Ab/versions/1?deleted=true",
-                schema(R"({"type":"enum","name":"b","symbols":["X"]})", R"(,"id":2)")}};
-  EXPECT_FAILS(read(reader, framed(1, std::string(1, 0))), "no failure");
-}
-
-TEST_F(RegistryClient, WritersAndReadersRefuseASchemaWithRulesThatTheyWouldHaveToRun) {
-  constexpr const char* kAccepts = "no failure";
-  constexpr const char* kBlocks = "rule 'pii'.*REGISTRY_ACCESS_FAILED";  // the record may be good
-  const std::map<std::string, std::pair<const char*, const char*>> cases = {
-      {R"("domainRules":[{"disabled":true},{"name":"pii","mode":"WRITEREAD"}])", {"rule 'pii'", kBlocks}},
-      {R"("domainRules":[{"name":"pii","mode":"WRITEREAD","onFailure":"ERROR,NONE"}])", {"rule 'pii'", kAccepts}},
-      {R"("domainRules":[{"name":"check","mode":"WRITE"},{"name":"pii","mode":"READ"}])", {"rule 'check'", kBlocks}},
-      {R"("domainRules":[{"name":"check","mode":"WRITE"}])", {"rule 'check'", kAccepts}},
-      {R"("encodingRules":[{"name":"pii","disabled":false,"onFailure":"NONE"}])", {"rule 'pii'", kBlocks}},
-      {R"("domainRules":[{"disabled":true}],"encodingRules":null,"migrationRules":[{}])", {kAccepts, kAccepts}}};
-  responses["POST /subjects/t-value/versions"] = status(200, R"({"id":1})");
-  for (const auto& each : cases) {
-    otherwise = [&](const auto&) { return schema(R"("long")", R"(,"id":1,"ruleSet":{)" + each.first + '}'); };
-    for (const Config& config : {Config(), Config{{"auto.register.schemas", false}},
-                                 Config{{"use.latest.version", true}}, Config{{"use.schema.id", 1}}})
-      EXPECT_FAILS(write(avroSerializer(connect(config), R"("long")"), 1), each.second.first);
-    start();
-    EXPECT_FAILS(readId(1), each.second.second) << each.first;
-  }
-}
-
-TEST_F(RegistryClient, AcceptsSettingsThatDescribeWhatItDoes) {
-  const Config config{
-      {"skip.known.types", true},
-      {"value.schema.id.deserializer", "io.confluent.kafka.serializers.schema.id.DualSchemaIdDeserializer"}};
-  EXPECT_FAILS(connect(config), "no failure");
-  EXPECT_FAILS(avroSerializer(connect(), R"("long")", config), "no failure");
-  EXPECT_FAILS(connect({{"skip.known.types", false}}), "only skip.known.types=true");
-}
-
-TEST_F(RegistryClient, RenewsATokenBeforeItExpiresAndWhenItIsRejected) {
-  int issued = 0, valid = 1;
-  otherwise = [&](const HttpRequest& request) {
-    if (request.method == "POST")
-      return status(200, fmt::format(R"({{"access_token":"t{}","expires_in":900}})", ++issued));
-    return sent(fmt::format("Authorization: Bearer t{}", valid)) ? schema(R"("long")") : status(401);
-  };
-  start(oauth);
-  readId(1);
-  clock.advance(599s);
-  readId(2);
-  clock.advance(1s);
-  valid = 2;
-  readId(3);
-  EXPECT_EQ(requests.size(), 5U);
-  valid = 3;
-  readId(4);
-  valid = 0;
-  EXPECT_FAILS(readId(5), "401");
-  EXPECT_EQ(issued, 4);
-}
-
-TEST_F(RegistryClient, RefusesBadSettingsWithoutShowingSecrets) {
-  const std::vector<Config> configs = {
-      {{"schema.registry.url", ""}},
-      {{"schema.registry.url", "me:hunter2@r"}},
-      {{"schema.registry.url", "http://me:hunter2,hunter2@r"}},
-      {{"basic.auth.user.info", "hunter2"}},
-      {{"basic.auth.user.info", "me:hunter2"}, {"bearer.auth.token", "hunter2"}},
-      {{"basic.auth.user.info", "me:hunter2"}, {"basic.auth.credentials.source", "URL"}},
-      {{"basic.auth.userinfo", "me:hunter2"}},
-      {{"bearer.auth.client.secret", "hunter2"}},
-      {{"bearer.auth.credentials.source", "CUSTOM"}},
-      {{"schema.registry.ssl.ca.location", "ca.pem"}},
-      {{"schema.registry.max.retries", -1}},
-      {{"use.latest.with.metadata", "a=b"}},
-      {{"use.latest.version", true}, {"auto.register.schemas", true}},
-      {{"value.subject.name.strategy", "com.example.TopicNameStrategy"}}};
-  for (const Config& config : configs) {
-    const std::string failure = failureOf([&] { static_cast<void>(avroSerializer(connect(config), R"("long")")); });
-    EXPECT_TRUE(failure.ends_with("(INVALID_CLIENT_CONFIG)") && failure.find("hunter2") == std::string::npos)
-        << config.properties().begin()->first << ": " << failure;
-  }
-  EXPECT_FAILS(avroSerializer(connect(), R"("long")", {{"max.retries", 1}}),
-               "not a key that a serializer can override");
-  responses["GET /schemas/ids/1"] = status(401, R"({"message":"hun/ter2 is wrong"})");
-  start({{"schema.registry.url", "http://me:hun/ter2@r"}});
-  EXPECT_FAILS(readId(1), "id 1: http://r responded with status 401; check");
-}
-
 TEST_F(RegistryClient, SharesAConfigWithAProducer) {
   std::string warnings;
   Config config{{"linger.ms", 1},
@@ -355,23 +336,20 @@ TEST_F(RegistryClient, RefusesSubjectsThatWouldChangeThePath) {
   EXPECT_TRUE(requests.empty());
 }
 
-TEST(SchemaSource, PrefersADirectReferenceAndThenTheHighestVersion) {
-  const auto lookUp = [](const SchemaReference& reference) {
-    Schema schema{.text = reference.name + std::to_string(reference.version)};
-    if (reference.name < "c") schema.references = {{"c", "c", reference.version}};
-    if (schema.text == "c2") schema.references = {{"d", "d", 1}};
-    return schema;
-  };
-  const auto importsOf = [&](const std::vector<SchemaReference>& references) {
-    const auto source = serdes::resolveReferences({.references = references}, lookUp);
+TEST(SchemaSource, GoesDepthFirstAndKeepsLaterVersionsExceptForJson) {
+  const auto importsOf = [](SchemaType type) {
+    const auto lookUp = [type](const SchemaReference& reference) {
+      Schema schema{type, reference.name + std::to_string(reference.version)};
+      if (reference.name == "a") schema.references = {{"b", "b", 1}};
+      return schema;
+    };
+    const auto source = serdes::resolveReferences({type, "", {{"a", "a", 1}, {"b", "b", 2}, {"b", "b", 1}}}, lookUp);
     std::string texts;
     for (const auto& each : source.value().imports) texts += each.text;
     return texts;
   };
-  EXPECT_EQ(importsOf({{"a", "a", 1}, {"c", "c", 2}}), "d1c2a1");
-  EXPECT_EQ(importsOf({{"a", "a", 2}, {"c", "c", 1}}), "c1a2");
-  EXPECT_EQ(importsOf({{"a", "a", 2}, {"b", "b", 3}}), "c3a2b3");
-  EXPECT_EQ(importsOf({{"a", "a", 3}, {"b", "b", 2}}), "c3a3b2");
+  EXPECT_EQ(importsOf(SchemaType::Protobuf), "b1a1b2");
+  EXPECT_EQ(importsOf(SchemaType::Json), "b1a1");
 }
 
 TEST(SchemaSource, LimitsASchemaTogetherWithItsReferences) {

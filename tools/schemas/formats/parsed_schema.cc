@@ -50,10 +50,7 @@ class AvroFormat final : public SingleTypeSchema {
 ParseResult parseAnyFormat(const serdes::SchemaSource& source, AvroValidation validation, AvroStyle style) {
   if (source.type == SchemaType::Protobuf) return parseProtobuf(source);
   if (source.type == SchemaType::Json) return parseJsonSchema(source);
-  std::vector<std::string_view> imports;
-  imports.reserve(source.imports.size());
-  for (const auto& imported : source.imports) imports.emplace_back(imported.text);
-  KLAMM_TRY_ASSIGN(AvroSchema schema, avro::parseSchema(source.text, imports, validation));
+  KLAMM_TRY_ASSIGN(AvroSchema schema, serdes::parseAvro(source, validation));
   return std::make_shared<AvroFormat>(std::move(schema), style);
 }
 

@@ -10,6 +10,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <map>
 
 #include "base/encoding.h"
 #include "base/text.h"
@@ -204,6 +205,56 @@ Status setMapEntry(pb::MessageOptions& options, const pb::UninterpretedOption& o
   return {};
 }
 
+/// Compares the versions of one imported file. They may add, remove and rename fields and enum values. A name must keep
+/// its number, and a field's number must keep its type.
+class FileVersions {
+ public:
+  Status add(const pb::FileDescriptorProto& file, std::string_view origin) {
+    origin_ = origin;
+    for (const auto& type : file.message_type()) KLAMM_TRY(addMessage(type, type.name()));
+    for (const auto& type : file.enum_type()) KLAMM_TRY(addEnum(type, type.name()));
+    return {};
+  }
+
+ private:
+  struct Definition {
+    std::string encoding;
+    std::string_view origin;
+  };
+
+  /// Omits a type's scope, which one version may spell out and another may not.
+  static std::string typeName(const pb::FieldDescriptorProto& field) {
+    const std::string label = field.label() == pb::FieldDescriptorProto::LABEL_REPEATED ? "repeated " : "";
+    if (!field.has_type_name()) return label + pb::FieldDescriptorProto::Type_Name(field.type());
+    return label + field.type_name().substr(field.type_name().rfind('.') + 1);
+  }
+
+  Status addMessage(const pb::DescriptorProto& message, const std::string& name) {
+    for (const auto& field : message.field()) {
+      KLAMM_TRY(define(name + '.' + field.name(), std::to_string(field.number())));
+      KLAMM_TRY(define(fmt::format("field {} of {}", field.number(), name), typeName(field)));
+    }
+    for (const auto& type : message.nested_type()) KLAMM_TRY(addMessage(type, name + '.' + type.name()));
+    for (const auto& type : message.enum_type()) KLAMM_TRY(addEnum(type, name + '.' + type.name()));
+    return {};
+  }
+
+  Status addEnum(const pb::EnumDescriptorProto& type, const std::string& name) {
+    for (const auto& value : type.value()) KLAMM_TRY(define(name + '.' + value.name(), std::to_string(value.number())));
+    return {};
+  }
+
+  Status define(const std::string& name, const std::string& encoding) {
+    const Definition& first = definitions_.emplace(name, Definition{encoding, origin_}).first->second;
+    if (first.encoding == encoding) return {};
+    return invalidSchema(fmt::format("{} is defined twice, in {} and differently in {}; use one definition", name,
+                                     first.origin, origin_));
+  }
+
+  std::string_view origin_;
+  std::map<std::string, Definition> definitions_;
+};
+
 /// Builds files in a new pool. A pool that keeps undeclared options also accepts undeclared types. So a strict pass
 /// first checks the files without their custom options.
 class ProtoLoader {
@@ -213,10 +264,11 @@ class ProtoLoader {
   }
 
   Result<ProtoFile> load(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports) {
-    for (const auto& [name, imported] : imports) {
-      if (standardProto(name) || pool_->FindFileByName(name)) continue;
-      if (const Status added = add(name, imported); !added)
-        return invalidSchema(fmt::format("reference '{}': {}", name, added.error().context()));
+    for (const Import& import : imports) {
+      if (standardProto(import.name)) continue;
+      const bool hasOtherVersions = std::ranges::count(imports, import.name, &Import::name) > 1;
+      if (const Status added = addImport(import, hasOtherVersions); !added)
+        return invalidSchema(fmt::format("reference '{}': {}", import.name, added.error().context()));
     }
     std::string name = "default";
     while (pool_->FindFileByName(name)) name += '_';
@@ -228,7 +280,20 @@ class ProtoLoader {
   [[nodiscard]] bool droppedOptions() const { return droppedOptions_; }
 
  private:
+  using Import = serdes::SchemaSource::Import;
+
+  Status addImport(const Import& import, bool hasOtherVersions) {
+    KLAMM_TRY_ASSIGN(const pb::FileDescriptorProto file, parse(import.name, import.text, /*isImport=*/true));
+    if (hasOtherVersions) KLAMM_TRY(versions_[import.name].add(file, import.origin));
+    return pool_->FindFileByName(import.name) ? Status() : build(file);
+  }
+
   Status add(const std::string& name, std::string_view text, bool isImport = true) {
+    KLAMM_TRY_ASSIGN(const pb::FileDescriptorProto file, parse(name, text, isImport));
+    return build(file);
+  }
+
+  Result<pb::FileDescriptorProto> parse(const std::string& name, std::string_view text, bool isImport) {
     pb::FileDescriptorProto file;
     KLAMM_TRY_ASSIGN(const bool isDescriptor, readProto(text, file));
     file.clear_name();
@@ -241,7 +306,7 @@ class ProtoLoader {
       return invalidSchema(fmt::format(
           "it has custom options or extensions, and more than {} messages with its imports", kMaxMessagesWithOptions));
     file.set_name(name);
-    return build(file);
+    return file;
   }
 
   Status build(const pb::FileDescriptorProto& file) {
@@ -330,6 +395,7 @@ class ProtoLoader {
   bool isStrict_;
   bool normalize_;
   bool countedMapEntries_ = false;
+  std::map<std::string, FileVersions> versions_;
   bool droppedOptions_ = false;
   bool hasCustomOptions_ = false;
   int messages_ = 0;

@@ -1,6 +1,7 @@
 """Converts Avro's logical types. fastavro does most of it, but it rounds decimals and takes a month for 30 days."""
 import datetime
 import decimal
+import math
 import struct
 import uuid
 from typing import Any
@@ -10,8 +11,15 @@ from ._base import needs_extra
 from ._models import Convert, Mismatch, expected
 
 with needs_extra("avro"):
+    import fastavro
     from fastavro.read import LOGICAL_READERS
     from fastavro.write import LOGICAL_WRITERS
+
+# Earlier versions store some decimals as other numbers.
+if [int(number) for number in fastavro.__version__.split(".")[:2]] < [1, 14]:
+    raise ImportError(
+        f"klamm.serdes.avro needs fastavro 1.14 or later, not {fastavro.__version__}: pip install --upgrade fastavro"
+    )
 
 _CLASSES: dict[str, type] = {
     **{f"long-{local}timestamp-{unit}": datetime.datetime for local in ("", "local-") for unit in ("millis", "micros")},
@@ -21,6 +29,8 @@ _CLASSES: dict[str, type] = {
     "string-uuid": uuid.UUID,
     "fixed-duration": datetime.timedelta,
 }
+_NANOSECOND_TYPES = ("long-timestamp-nanos", "long-local-timestamp-nanos")  # too precise for datetime
+_NANOSECONDS = {"millis": 1_000_000, "micros": 1000, "nanos": 1}
 _EXACT = decimal.Context(decimal.MAX_PREC, Emin=decimal.MIN_EMIN, Emax=decimal.MAX_EMAX)
 _DURATION = struct.Struct("<III")  # months, days, milliseconds
 _MAX_DECIMAL_BYTES = 1024  # converting one takes quadratic time
@@ -30,24 +40,63 @@ def _key(node: Node) -> str:
     return f"{node['type']}-{node.get('logicalType')}"
 
 
+def _is_valid_decimal(node: Node) -> bool:
+    precision, scale = node.get("precision"), node.get("scale", 0)
+    most = math.log10(2) * (8 * node["size"] - 1) if node["type"] == "fixed" else math.inf
+    return type(precision) is int and type(scale) is int and 0 <= scale <= precision and 0 < precision <= most
+
+
 def logical_class(node: Node) -> type | None:
-    return _CLASSES.get(_key(node))
+    """Ignores an invalid logical type, as the specification demands."""
+    kind = _CLASSES.get(_key(node))
+    if (kind is decimal.Decimal and not _is_valid_decimal(node)) or (kind is datetime.timedelta and node["size"] != 12):
+        return None
+    return kind
+
+
+def _is_logical(node: Node) -> bool:
+    return bool(logical_class(node)) or _key(node) in _NANOSECOND_TYPES
+
+
+def _check_unit(nanoseconds: int, unit: str, name: str) -> None:
+    if nanoseconds % _NANOSECONDS[unit]:
+        raise Mismatch(f"the value is more precise than {name}: round it, or use a type with a finer unit")
+
+
+def _check_time(value: datetime.datetime | datetime.time, name: str) -> None:
+    if name == "date":
+        raise expected(name, value)
+    if (value.tzinfo is None) == name.startswith("timestamp"):
+        raise Mismatch(f"{name} needs a value {'without' if value.tzinfo else 'with'} a time zone")
+    nanoseconds = 1000 * value.microsecond + getattr(value, "nanosecond", 0)  # pandas has those
+    _check_unit(nanoseconds, name.rpartition("-")[2], name)
+
+
+def _write_decimal(value: decimal.Decimal, node: Node) -> bytes:
+    if not value.is_finite():
+        raise Mismatch(f"a decimal cannot be {value}")
+    data: bytes = LOGICAL_WRITERS[_key(node)](value.normalize(_EXACT), node)  # 1.500 fits a scale of 2
+    if node["type"] == "bytes" and data.startswith(b"\xff\x80"):  # a key's partition depends on Java's shortest form
+        return data[1:]
+    return data
+
+
+def _write_duration(value: datetime.timedelta) -> bytes:
+    if value.days < 0:
+        raise Mismatch("a duration cannot be negative")
+    _check_unit(1000 * value.microseconds + getattr(value, "nanoseconds", 0), "millis", "a duration")
+    return _DURATION.pack(0, value.days, value.seconds * 1000 + value.microseconds // 1000)
 
 
 def from_logical(value: Any, node: Node) -> Any:
     """Returns the underlying value for an instance of the node's logical class."""
     name = node["logicalType"]
+    if name == "decimal":
+        return _write_decimal(value, node)
+    if name == "duration":
+        return _write_duration(value)
     if isinstance(value, (datetime.datetime, datetime.time)):
-        if name == "date":
-            raise expected(name, value)
-        if (value.tzinfo is None) == name.startswith("timestamp"):
-            raise Mismatch(f"{name} needs a value {'without' if value.tzinfo else 'with'} a time zone")
-    elif name == "decimal":
-        value = value.normalize(_EXACT)  # 1.500 fits a scale of 2
-    elif name == "duration":
-        if value.days < 0:
-            raise Mismatch("a duration cannot be negative")
-        return _DURATION.pack(0, value.days, value.seconds * 1000 + value.microseconds // 1000)
+        _check_time(value, name)
     return LOGICAL_WRITERS[_key(node)](value, node)
 
 
@@ -58,14 +107,21 @@ def _read_duration(value: bytes, *_: object) -> datetime.timedelta:
     return datetime.timedelta(days, milliseconds=milliseconds)
 
 
-def to_logical(node: Node, is_required: bool) -> Convert:
-    """Unless the class is required, a value that it cannot hold stays as it is, such as a date after the year 9999."""
+def to_logical(node: Node, fallback: Convert | None = None) -> Convert:
+    """`fallback` gets a value that the class cannot hold, such as a date after the year 9999."""
     name = node["logicalType"]
     read: Any = _read_duration if name == "duration" else LOGICAL_READERS[_key(node)]
 
-    def read_decimal(value: bytes) -> decimal.Decimal:
+    def fall_back(value: Any) -> Any:
+        if fallback is None:
+            raise Mismatch(f"{_CLASSES[_key(node)].__name__} cannot hold the {name} {value!r}") from None
+        return fallback(value)
+
+    def read_decimal(value: bytes) -> Any:
         if len(value) > _MAX_DECIMAL_BYTES:
             raise ValueError(f"a decimal has more than {_MAX_DECIMAL_BYTES} bytes")
+        if not value:
+            return fall_back(value)
         return _EXACT.scaleb(int.from_bytes(value, signed=True), -node.get("scale", 0))
 
     def convert(value: Any) -> Any:
@@ -74,8 +130,27 @@ def to_logical(node: Node, is_required: bool) -> Convert:
                 raise ValueError
             return read(value, node, None)
         except (ValueError, OverflowError):
-            if is_required:
-                raise Mismatch(f"{_CLASSES[_key(node)].__name__} cannot hold the {name} {value!r}") from None
-            return value
+            return fall_back(value)
 
     return read_decimal if name == "decimal" else convert
+
+
+def rescaling(written: Node, wanted: Node) -> Convert | None:
+    """Returns a function that gives an underlying value the wanted unit or scale, or None if it has that already."""
+    if not _is_logical(written) or not _is_logical(wanted):
+        return None
+    old, new = written["logicalType"], wanted["logicalType"]
+    if old == new == "decimal" and written.get("scale", 0) != wanted.get("scale", 0):
+        read = to_logical(written)
+        return lambda value: _write_decimal(read(value), wanted)
+    old_clock, _, old_unit = old.rpartition("-")
+    new_clock, _, new_unit = new.rpartition("-")
+
+    def convert(value: int) -> int:
+        if not old_clock or old_clock != new_clock:
+            raise Mismatch(f"cannot convert {old} to {new}")
+        nanoseconds = value * _NANOSECONDS[old_unit]
+        _check_unit(nanoseconds, new_unit, new)
+        return nanoseconds // _NANOSECONDS[new_unit]
+
+    return None if old == new else convert

@@ -3,24 +3,28 @@
 fastavro's reader is not safe for a topic's data: it overflows the C stack on deep nesting, and believes any count of
 empty items. It also fails on good records if a reader's union names a type that the writer's schema defines in place.
 """
+import decimal
 import functools
 import struct
 from collections.abc import Callable
 from typing import Any, NoReturn, TypeAlias
 
-from ._avro_logical import from_logical, logical_class, to_logical
-from ._avro_schema import NAMED, PACKED, RANGES, RECORDS, AvroSchema, Node, label_of
+from ._avro_logical import logical_class, rescaling, to_logical
+from ._avro_schema import NAMED, PACKED, RANGES, REALS, RECORDS, AvroSchema, Node, label_of, short_name
+from ._avro_writer import Branch
 from ._base import read_long
-from ._models import Choices, Convert, Loader, NamedFields, field_choices, has_literal, in_field, is_model, item_choices
+from ._models import Choices, Convert, Loader, field_choices, has_literal, in_field, is_model, item_choices
 
 Step: TypeAlias = Callable[[bytes, int, int, list[int]], tuple[Any, int]]
 """Takes the data, a position, the depth and a cell with the number of values left. Returns a value and its end."""
 
 _MAX_DEPTH = 100
 _BASE_VALUES, _VALUES_PER_BYTE = 1 << 16, 4
+_BAD_BOOLEAN = "a boolean must be 0 or 1"
+_DROPPED_TEXT = {"type": "bytes"}  # it need not be valid UTF-8
 _UNDERLYING = {"int": int, "long": int, "string": str, "bytes": bytes, "fixed": bytes}
 _PROMOTIONS: dict[tuple[str, str], Convert] = {
-    **{(written, wanted): float for written in ("int", "long", "float") for wanted in ("float", "double")},
+    **{(written, wanted): float for written in ("int", "long", "float") for wanted in REALS},
     ("int", "long"): int,
     ("string", "bytes"): str.encode,
     ("bytes", "string"): bytes.decode,
@@ -59,8 +63,21 @@ def _converted(inner: Step, convert: Convert | None) -> Step:
     return step
 
 
+def _read_boolean(data: bytes, at: int, depth: int, left: list[int]) -> tuple[bool, int]:
+    if data[at] > 1:
+        raise ValueError(_BAD_BOOLEAN)
+    return data[at] == 1, at + 1
+
+
+def _read_rest(data: bytes, at: int, depth: int, left: list[int]) -> tuple[bytes, int]:
+    """Confluent's clients write a value of the schema "bytes" without its length."""
+    return data, len(data)
+
+
 def _scalar(node: Node) -> Step:
     kind = node["type"]
+    if kind == "boolean":
+        return _read_boolean
     if kind == "null":
         return _constant(None)
     if kind in PACKED:
@@ -106,6 +123,8 @@ def _blocks(item: Step, key: Step | None = None, packed: struct.Struct | None = 
                 count, at = -count, read_long(data, at)[1]
             _spend(count, depth, left)
             if packed:
+                if packed is PACKED["boolean"] and data[at : at + count].strip(b"\0\1"):
+                    raise ValueError(_BAD_BOOLEAN)
                 items += struct.unpack_from(f"<{count}{packed.format[-1]}", data, at)
                 at += count * packed.size
                 continue
@@ -120,36 +139,47 @@ def _blocks(item: Step, key: Step | None = None, packed: struct.Struct | None = 
     return step
 
 
-def _enum(written: Node, wanted: Node) -> Step:
+def _enum(written: Node, wanted: Node, uses_default: bool) -> Step:
     known = {symbol: _constant(symbol) for symbol in wanted["symbols"]}
-    default = known.get(wanted.get("default"))
-    steps = [known.get(s) or default or _failing(f"the reader's enum has no symbol {s}") for s in written["symbols"]]
+    default = known[wanted["default"]] if uses_default and wanted.get("default") in wanted["symbols"] else None
+    steps = [known.get(s) or default or _failing(f"{wanted['name']} has no symbol {s}") for s in written["symbols"]]
     return _choice("enum", steps)
 
 
-def _conversion(inner: Step, written: Node, wanted: Node | None, choices: Choices) -> Step:
-    if wanted is None:
-        return inner
+def _to_underlying(written: Node, wanted: Node) -> Convert | None:
     promote = None if written["type"] == wanted["type"] else _PROMOTIONS[written["type"], wanted["type"]]
-    if not (kind := logical_class(wanted)):
-        return _converted(inner, promote)
-    takes_underlying = _UNDERLYING[wanted["type"]] in choices
-    if takes_underlying and kind not in choices:
-        if logical_class(written) is kind and any(written.get(k) != wanted.get(k) for k in ("logicalType", "scale")):
-            return _converted(_converted(inner, to_logical(written, True)), lambda value: from_logical(value, wanted))
-        return _converted(inner, promote)
+    return rescaling(written, wanted) or promote
+
+
+def _conversion(inner: Step, written: Node, wanted: Node, choices: Choices) -> Step:
+    kind, convert = logical_class(wanted), _to_underlying(written, wanted)
+    takes_underlying = _UNDERLYING.get(wanted["type"]) in choices
+    if not kind or (takes_underlying and kind not in choices):
+        return _converted(inner, convert)
     is_required = kind in choices and not takes_underlying
+    keep = _UNDERLYING[wanted["type"]]
     if logical_class(written):  # the writer knows the unit and the scale
-        return _converted(inner, to_logical(written, is_required))
-    return _converted(_converted(inner, promote), to_logical(wanted, is_required))
+        return _converted(inner, to_logical(written, None if is_required else convert or keep))
+    return _converted(_converted(inner, convert), to_logical(wanted, None if is_required else keep))
+
+
+def _conversion_for_encoder(inner: Step, written: Node, wanted: Node) -> Step:
+    if wanted["type"] in REALS:  # the encoder refuses an integer that it would round
+        return inner
+    are_decimals = [logical_class(node) is decimal.Decimal for node in (written, wanted)]
+    if all(are_decimals):  # the encoder checks the precision
+        return _converted(inner, to_logical(written))
+    if any(are_decimals) and written["type"] != wanted["type"]:
+        return _failing("cannot convert between a string and a decimal")
+    return _converted(inner, _to_underlying(written, wanted))
 
 
 def _models_for(record: Node, union: list[Node], choices: Choices) -> list[Any] | None:
     """Returns the classes that a record may become, or None if they are meant for other records."""
     models = list(filter(is_model, choices))
-    if named := [kind for kind in models if kind.__name__ == record["name"].rpartition(".")[2]]:
+    if named := [kind for kind in models if kind.__name__ == short_name(record["name"])]:
         models = named
-    elif any(kind.__name__ == label_of(other).rpartition(".")[2] for kind in models for other in union):
+    elif any(kind.__name__ == short_name(label_of(other)) for kind in models for other in union):
         return None
     return models if len(models) < 2 or all(map(has_literal, models)) else None
 
@@ -159,28 +189,38 @@ def _sources(written: Node, wanted: Node) -> dict[str, Node]:
     names = {field["name"] for field in written["fields"]}
     found = {field["name"]: field for field in wanted["fields"] if field["name"] in names}
     for field in wanted["fields"]:
-        aliases = [alias for alias in field.get("aliases", ()) if alias in names and alias not in found]
+        aliases = [alias for alias in field["aliases"] if alias in names and alias not in found]
         if aliases and field["name"] not in names:
             found[aliases[0]] = field
     return found
 
 
 def _similarity(written: Node, wanted: Node) -> int:
-    """Returns 0 if `wanted` cannot read `written`. In a reader's union, the first of the most similar types wins."""
+    """Returns 0 if `wanted` cannot read `written`. A closer match gets a higher number."""
     if written["type"] != wanted["type"] and not (written["type"] in RECORDS and wanted["type"] in RECORDS):
         return (written["type"], wanted["type"]) in _PROMOTIONS
     if written["type"] == "fixed" and written["size"] != wanted["size"]:
         return 0
     if written["type"] not in NAMED or written["name"] == wanted["name"]:
+        return 4
+    if written["name"] in wanted["aliases"]:
         return 3
-    name, aliases = written["name"].rpartition(".")[2], wanted.get("aliases", ())
-    return 2 if written["name"] in aliases or name in aliases else name == wanted["name"].rpartition(".")[2]
+    name = short_name(written["name"])
+    return 2 if name == short_name(wanted["name"]) else name in map(short_name, wanted["aliases"])
+
+
+def _closest(written: Node, union: list[Node]) -> Node | None:
+    """Like Java, takes the last of equally similar records, and the first of other types."""
+    candidates = [branch for branch in union if _similarity(written, branch)]
+    if written["type"] in RECORDS:
+        candidates.reverse()
+    return max(candidates, key=functools.partial(_similarity, written), default=None)
 
 
 class Decoder:
     """`choices` decide between a union's classes, and between a logical type and its underlying type.
 
-    With `for_encoder`, records keep their names and get no defaults.
+    With `for_encoder`, a union's value names its branch, nothing is rounded, and no default applies.
     """
 
     def __init__(self, writer: AvroSchema, reader: AvroSchema, choices: Choices = (), for_encoder: bool = False):
@@ -199,22 +239,31 @@ class Decoder:
     def _compile(self, written: Any, wanted: Any, choices: Choices) -> Step:
         """`wanted` is None for a value that the reader drops."""
         written = self._writer.node(written)
+        is_union = wanted is not None and self._reader.node(wanted)["type"] == "union"
+        union = [] if wanted is None else self._reader.branches(self._reader.node(wanted))
+
+        def resolve(branch: Node) -> Step:
+            if wanted is None:
+                return self._value(branch, None, union, choices)
+            # Searching a large union takes quadratic time.
+            target = branch if self._reader is self._writer else _closest(branch, union)
+            if target is None:
+                return _failing(f"cannot read {label_of(branch)} as {' or '.join(map(label_of, union))}")
+            step = self._value(branch, target, union, choices)
+            if self._for_encoder and is_union:
+                return _converted(step, functools.partial(Branch, label_of(target)))
+            return step
+
+        steps = list(map(resolve, self._writer.branches(written)))
+        return _choice("union", steps) if written["type"] == "union" else steps[0]
+
+    def _value(self, written: Node, wanted: Node | None, union: list[Node], choices: Choices) -> Step:
         kind = written["type"]
-        if kind == "union":
-            wanted = wanted if wanted is None else self._reader.node(wanted)
-            return _choice("union", [self._compile(branch, wanted, choices) for branch in written["branches"]])
-        union: list[Node] = []
-        if wanted is not None:
-            node = self._reader.node(wanted)
-            union, wanted = node["branches"] if node["type"] == "union" else [node], written
-            if self._reader is not self._writer:  # searching a large union takes quadratic time
-                wanted = max(union, key=lambda branch: _similarity(written, branch), default=node)
-            if not _similarity(written, wanted):
-                return _failing(f"cannot read {label_of(written)} as {' or '.join(map(label_of, union))}")
         if kind in RECORDS:
             return self._model(written, wanted, union, choices)
         if kind == "enum":
-            return self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written))
+            uses_default = not self._for_encoder
+            return self._once((id(written), id(wanted)), lambda: _enum(written, wanted or written, uses_default))
         if kind == "array":
             items = self._writer.node(written["items"])
             item = self._compile(items, wanted and wanted["items"], item_choices(choices, of_map=False))
@@ -222,10 +271,13 @@ class Decoder:
             return _blocks(item, packed=PACKED.get(items["type"]) if is_same else None)
         if kind == "map":
             item = self._compile(written["values"], wanted and wanted["values"], item_choices(choices, of_map=True))
-            return _blocks(item, _scalar({"type": "string"}))
-        if kind == "bytes" and written is self._writer.root:  # Confluent's clients write it without its length
-            return _conversion(lambda data, *_: (data, len(data)), written, wanted, choices)
-        return _conversion(_scalar(written), written, wanted, choices)
+            return _blocks(item, _scalar({"type": "string"} if wanted else _DROPPED_TEXT))
+        if wanted is None:
+            return _scalar(_DROPPED_TEXT if kind == "string" else written)
+        step = _read_rest if kind == "bytes" and written is self._writer.root else _scalar(written)
+        if self._for_encoder:
+            return _conversion_for_encoder(step, written, wanted)
+        return _conversion(step, written, wanted, choices)
 
     def _once(self, key: tuple[object, ...], make: Callable[[], Step]) -> Step:
         if key not in self._named:
@@ -238,8 +290,6 @@ class Decoder:
         if models is None:
             return _failing(f"the record {label_of(wanted or written)} needs exactly one class of that name")
         step = self._once((id(written), id(wanted), *models), lambda: self._record(written, wanted, models or []))
-        if wanted and self._for_encoder:
-            return _converted(step, functools.partial(NamedFields, wanted["name"]))
         is_chosen = len(models) == 1 < sum(map(is_model, choices))
         return _converted(step, Loader(models[0]).load if is_chosen else None)
 

@@ -1,18 +1,27 @@
-"""Parses an Avro schema with fastavro, and gives its parts one form."""
+"""Parses an Avro schema.
+
+fastavro's parser refuses schemas that Java accepts and registries hold. It also lets one reference replace the types of
+another.
+"""
 import contextlib
 import json
-import math
-from collections.abc import Iterator
+from collections import Counter
+from collections.abc import Iterable, Iterator
 from struct import Struct
 from typing import Any, TypeAlias
 
-from ._base import needs_extra, parsing_schema, write_long
+from .._arguments import instance
+from ._base import parsing_schema, write_long
 from ._registry import Imports, Schema
 
-with needs_extra("avro"):
-    from fastavro import parse_schema
-
 Node: TypeAlias = dict[str, Any]
+"""A type's JSON object, with full names. A union has the type "union", and "branches"."""
+Part: TypeAlias = Node | str
+"""A type inside another one. A named type appears as its full name, so nodes form no cycles."""
+
+_PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
+_ITEM_KEYS = {"array": "items", "map": "values"}
+REALS = ("float", "double")
 RECORDS = ("record", "error")
 NAMED = (*RECORDS, "enum", "fixed")
 PACKED = {"boolean": Struct("?"), "float": Struct("<f"), "double": Struct("<d")}
@@ -31,49 +40,146 @@ def label_of(node: Node) -> str:
     return str(node["name"] if node["type"] in NAMED else node["type"])
 
 
-def _is_valid_decimal(node: Node) -> bool:
-    precision, scale = node.get("precision"), node.get("scale", 0)
-    most = math.log10(2) * (8 * node["size"] - 1) if node.get("type") == "fixed" else math.inf
-    return type(precision) is int and type(scale) is int and 0 <= scale <= precision and 0 < precision <= most
+def short_name(name: str) -> str:
+    return name.rpartition(".")[2]
 
 
-def _lenient(node: Node) -> Node:
-    """Drops an invalid logical type, as the specification demands."""
-    name = node.get("logicalType")
-    if (name == "decimal" and not _is_valid_decimal(node)) or (name == "duration" and node.get("size") != 12):
-        del node["logicalType"]
-    return node
+def _qualified(name: str, namespace: str) -> str:
+    if name.rfind(".") == 0:
+        return name[1:]
+    return f"{namespace}.{name}" if namespace and "." not in name else name
 
 
-def _without_default(node: Node) -> Node:
-    node.pop("default", None)
-    return _lenient(node)
+def full_name(definition: Node, outer_namespace: str = "") -> str:
+    namespace = definition.get("namespace")
+    name = instance("a type's name", definition["name"], str)
+    return _qualified(name, namespace if isinstance(namespace, str) else outer_namespace)
+
+
+def _aliases(owner: Node, namespace: str) -> list[str]:
+    aliases = instance("aliases", owner.get("aliases", []), list)
+    return [_qualified(instance("an alias", alias, str), namespace) for alias in aliases]
+
+
+def _check_names(noun: str, names: Iterable[str]) -> None:
+    for name, count in Counter(names).items():
+        instance(f"a {noun}'s name", name, str)
+        if count > 1:
+            raise ValueError(f"the {noun} {name!r} appears twice")
+
+
+def _encoding(part: Part) -> object:
+    """Returns the attributes that decide a value's bytes and their meaning."""
+    if isinstance(part, str):
+        return part
+    kind, logical = part["type"], part.get("logicalType")
+    if kind in RECORDS:
+        return "record", [(field["name"], _encoding(field["type"])) for field in part["fields"]]
+    if kind == "union":
+        return kind, list(map(_encoding, part["branches"]))
+    if kind in _ITEM_KEYS:
+        return kind, _encoding(part[_ITEM_KEYS[kind]])
+    if kind == "enum":
+        return kind, part["symbols"]
+    size = part["size"] if kind == "fixed" else None
+    scale = part.get("scale", 0) if logical == "decimal" else None
+    return kind, size, logical, scale
+
+
+class _Parser:
+    """Parses a schema's imports, and then the schema. As in Java, the first definition of a name counts."""
+
+    def __init__(self) -> None:
+        self.named: dict[str, Node] = {}
+        self._origins: dict[str, str] = {}  # also has the records whose fields are still being parsed
+        self._undefined: set[str] = set()
+        self._origin = ""
+
+    def parse(self, text: str, origin: str) -> Part:
+        self._origin = origin
+        root = self._type(json.loads(text), "")
+        if self._undefined:
+            raise ValueError(f"unknown type {min(self._undefined)!r}; define it, or reference its schema")
+        return root
+
+    def _type(self, source: Any, namespace: str) -> Part:
+        if isinstance(source, list):
+            return self._union(source, namespace)
+        if not isinstance(source, dict):
+            return {"type": source} if source in _PRIMITIVES else self._reference(source, namespace)
+        kind = instance("type", source["type"], str)
+        if kind in NAMED:
+            return self._definition(source, namespace)
+        if key := _ITEM_KEYS.get(kind):
+            return {"type": kind, key: self._type(source[key], namespace)}
+        return source if kind in _PRIMITIVES else self._reference(kind, namespace)
+
+    def _union(self, sources: list[Any], namespace: str) -> Node:
+        if any(isinstance(source, list) for source in sources):
+            raise ValueError("a union contains a union")
+        branches = [self._type(source, namespace) for source in sources]
+        _check_names("branch", (branch if isinstance(branch, str) else branch["type"] for branch in branches))
+        return {"type": "union", "branches": branches}
+
+    def _reference(self, name: str, namespace: str) -> str:
+        qualified = _qualified(instance("a type", name, str), namespace)
+        for candidate in (qualified, name):
+            if candidate in self._origins:
+                return candidate
+        self._undefined.add(qualified)  # its definition may follow
+        return qualified
+
+    def _definition(self, source: Node, outer_namespace: str) -> str:
+        name = full_name(source, outer_namespace)
+        namespace = name.rpartition(".")[0]
+        first_origin = self._origins.setdefault(name, self._origin)
+        self._undefined.discard(name)
+        node: Node = source | {"name": name, "aliases": _aliases(source, namespace)}
+        if node["type"] in RECORDS:
+            node["fields"] = [self._field(field, namespace) for field in instance("fields", source["fields"], list)]
+            _check_names("field", (field["name"] for field in node["fields"]))
+        elif node["type"] == "enum":
+            _check_names("symbol", instance("symbols", node["symbols"], list))
+        elif type(node["size"]) is not int or node["size"] < 0:
+            raise ValueError(f"the size of {name} must be an integer, 0 or more")
+        first = self.named.setdefault(name, node)
+        if _encoding(first) != _encoding(node):
+            places = f", in {first_origin} and differently in {self._origin}" if first_origin != self._origin else ""
+            raise ValueError(f"the type {name!r} is defined twice{places}; use one definition")
+        return name
+
+    def _field(self, source: Node, namespace: str) -> Node:
+        return source | {"type": self._type(source["type"], namespace), "aliases": _aliases(source, "")}
 
 
 class AvroSchema:
-    """A writer's schema needs no defaults. Registries hold schemas with invalid ones, and their data is readable."""
+    """Checks a default only when it is used. Registries hold schemas with invalid ones, and their data is readable."""
 
-    def __init__(self, schema: Schema, imports: Imports, has_defaults: bool = True) -> None:
-        self.named: dict[str, Any] = {}
+    def __init__(self, schema: Schema, imports: Imports) -> None:
+        parser = _Parser()
         with parsing_schema():
-            for text in [*(text for _, text in imports), schema.text]:
-                root = json.loads(text, object_hook=_lenient if has_defaults else _without_default)
-                self.root = self.node(parse_schema(root, self.named))
+            for imported in imports:
+                parser.parse(imported.text, imported.origin)
+            root = parser.parse(schema.text, "the schema itself")
+        self.named = parser.named
+        self.root = self.node(root)
 
-    def node(self, part: Any) -> Node:
-        """Returns any part of the schema as a dict with a "type"."""
-        if isinstance(part, list):
-            if any(isinstance(branch, list) for branch in part):
-                raise ValueError("a union contains a union")
-            return {"type": "union", "branches": list(map(self.node, part))}
-        return part if isinstance(part, dict) else self.named.get(part) or {"type": part}
+    def node(self, part: Part) -> Node:
+        return self.named[part] if isinstance(part, str) else part
 
-    def default(self, part: Any, value: Any) -> bytes:
+    def branches(self, node: Node) -> list[Node]:
+        """Returns the types of a union, or any other type alone."""
+        return list(map(self.node, node["branches"])) if node["type"] == "union" else [node]
+
+    def default(self, part: Part, value: Any) -> bytes:
         """Encodes a default from JSON. In a union, it has the first type that fits."""
         node = self.node(part)
         match node["type"], value:
             case "union", _:
-                for index, branch in enumerate(node["branches"]):
+                branches = list(enumerate(self.branches(node)))
+                if isinstance(value, str):  # "12" is a number only if no other type takes it
+                    branches.sort(key=lambda pair: pair[1]["type"] in REALS)
+                for index, branch in branches:
                     with contextlib.suppress(ValueError):
                         return write_long(index) + self.default(branch, value)
             case "record" | "error", dict():
@@ -100,13 +206,14 @@ class AvroSchema:
 
     def alternatives(self) -> Iterator[list[str]]:
         """Yields the names of the records in each union that has several."""
-        pending = [field["type"] for node in self.named.values() for field in node.get("fields", ())]
+        records = [node for node in self.named.values() if node["type"] in RECORDS]
+        pending = [field["type"] for record in records for field in record["fields"]]
         pending.append(self.root)
         while pending:
             node = self.node(pending.pop())
-            if node["type"] in ("array", "map"):
-                pending.append(node["items" if node["type"] == "array" else "values"])
+            if key := _ITEM_KEYS.get(node["type"]):
+                pending.append(node[key])
             elif node["type"] == "union":
                 pending += node["branches"]
-                if len(names := [branch["name"] for branch in node["branches"] if branch["type"] in RECORDS]) > 1:
+                if len(names := [branch["name"] for branch in self.branches(node) if branch["type"] in RECORDS]) > 1:
                     yield names

@@ -4,16 +4,18 @@ fastavro's writer turns 1.7 into the long 1, and "false" into true. Checking a v
 here, except in a long array of one primitive type.
 """
 import contextlib
+import dataclasses
 import enum
 import io
+import math
 import numbers
 import struct
 import uuid
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from typing import Any
 
 from ._avro_logical import from_logical, logical_class
-from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, block, label_of, with_length
+from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, block, label_of, short_name, with_length
 from ._base import Write, needs_extra, write_long
 from ._models import Convert, Mismatch, NamedFields, expected, fields_of, in_field, is_model, named_fields_of
 
@@ -31,6 +33,16 @@ _PRIMITIVES: dict[str, tuple[type, ...]] = {
     "bytes": (bytes, bytearray),
 }
 _LONG_ARRAY = 16
+_FLOAT_UNDERFLOW = 2.0**-150  # the largest number that a float rounds to 0
+_FLOAT_OVERFLOW = 2.0**128 - 2.0**103  # the smallest that it rounds to infinity
+
+
+@dataclasses.dataclass(slots=True)
+class Branch:
+    """A union's value with the label of its type. Unlike a tuple, it cannot be mistaken for an array."""
+
+    label: str
+    value: Any
 
 
 def _write_text(text: str) -> bytes:
@@ -38,8 +50,31 @@ def _write_text(text: str) -> bytes:
     return write_long(len(data)) + data
 
 
+def _out_of_range(value: float) -> Mismatch:
+    return Mismatch(f"{value} is out of range for a float")
+
+
+def _write_float(value: float) -> bytes:
+    if not _FLOAT_UNDERFLOW < abs(value) < _FLOAT_OVERFLOW and value and math.isfinite(value):
+        raise _out_of_range(value)
+    return PACKED["float"].pack(value)
+
+
+def _as_real(value: Any, kind: str) -> float:
+    """Converts a number to Python's float. Refuses an integer or a Fraction that Avro's type would round."""
+    is_small_int = type(value) is int and abs(value) <= 1 << 24
+    if is_small_int or not isinstance(value, numbers.Rational):
+        return float(value)
+    with contextlib.suppress(OverflowError):
+        stored: float = PACKED[kind].unpack(PACKED[kind].pack(float(value)))[0]
+        if stored.as_integer_ratio() == (value.numerator, value.denominator):
+            return stored
+    raise Mismatch(f"a {kind} cannot hold {value}")
+
+
 _ENCODERS: dict[str, Write] = {"null": lambda _: b"", "string": _write_text, "bytes": with_length, "fixed": bytes}
 _ENCODERS |= dict.fromkeys(RANGES, write_long) | {kind: packed.pack for kind, packed in PACKED.items()}
+_ENCODERS["float"] = _write_float
 
 
 def _scalar(node: Node, encode: Write) -> Write:
@@ -59,10 +94,15 @@ def _scalar(node: Node, encode: Write) -> Write:
                 value = str(value)
             if isinstance(value, bool) or not isinstance(value, classes):
                 raise expected(name, value)
-            value = usual(value)
+            if usual is float:
+                value = _as_real(value, kind)
+            elif usual is not str:  # a subclass's __str__() may return other text
+                value = usual(value)
         if (allowed is not None and value not in allowed) or (size is not None and len(value) != size):
             raise Mismatch(f"{value!r} is not a valid {name}")
-        return encode(str(uuid.UUID(value)) if logical is uuid.UUID else value)
+        if logical is uuid.UUID and str(uuid.UUID(value)) != value.lower():
+            raise Mismatch(f"{value!r} is not in a UUID's standard form: pass a uuid.UUID")
+        return encode(value)
 
     if usual is int:
         least, limit = RANGES[kind].start, RANGES[kind].stop
@@ -74,16 +114,25 @@ class _Encoded(bytes):
     """A field's default."""
 
 
-def _shortcuts(node: Node) -> dict[type, tuple[bytes, Write]]:
+def _shortcuts(schema: AvroSchema, node: Node) -> dict[type, tuple[bytes, Write]]:
     """Returns the classes whose instances need no check and no search, each with its union index and its encoder."""
     found: dict[type, tuple[bytes, Write]] = {_Encoded: (b"", bytes)}
     is_union = node["type"] == "union"
-    for index, branch in enumerate(node["branches"] if is_union else [node]):
+    for index, branch in enumerate(schema.branches(node)):
         if (kind := branch["type"]) in ("enum", "fixed"):  # it takes some of the strings or bytes
             break
         if kind in ("null", "boolean", "double", "string", "bytes") and not logical_class(branch):
             found[_PRIMITIVES[kind][0]] = write_long(index) if is_union else b"", _ENCODERS[kind]
     return found
+
+
+def _packed_array(kind: str, values: Collection[Any]) -> bytes:
+    data = struct.pack(f"<{len(values)}{PACKED[kind].format[-1]}", *values)
+    if kind == "float" and b"\0\0\0" in data:  # struct refuses an overflow, but turns an underflow into 0
+        for value in values:
+            if value and abs(value) <= _FLOAT_UNDERFLOW:
+                raise _out_of_range(value)
+    return write_long(len(values)) + data + b"\0"
 
 
 def _array(node: Node, item: Write) -> Write:
@@ -95,7 +144,7 @@ def _array(node: Node, item: Write) -> Write:
             raise expected("a list", value)
         if usual and len(value) >= _LONG_ARRAY and set(map(type, value)) == {usual}:
             if kind in PACKED:
-                return write_long(len(value)) + struct.pack(f"<{len(value)}{PACKED[kind].format[-1]}x", *value)
+                return _packed_array(kind, value)
             if usual is not int or (min(value) in RANGES[kind] and max(value) in RANGES[kind]):
                 schemaless_writer(out := io.BytesIO(), {"type": "array", "items": kind}, list(value))
                 return out.getvalue()
@@ -106,13 +155,13 @@ def _array(node: Node, item: Write) -> Write:
 
 def _rank(node: Node) -> int:
     """Orders a union's types. A logical type changes the meaning of a plain value, and floats lose digits."""
-    return 1 if logical_class(node) else {"double": 2, "float": 3}.get(node["type"], 0)
+    return 3 if logical_class(node) else {"double": 1, "float": 2}.get(node["type"], 0)
 
 
 def _choose_record(records: list[Node], value: Any) -> str | None:
     """Returns the record with the name of the value's class, or else the only one with the value's fields."""
     name = value.name if isinstance(value, NamedFields) else type(value).__name__
-    found = [record["name"] for record in records if name in (record["name"], record["name"].rpartition(".")[2])]
+    found = [record["name"] for record in records if name in (record["name"], short_name(record["name"]))]
     if not found and len(records) > 1 and (isinstance(value, NamedFields) or is_model(type(value))):
         raise Mismatch(f"the union has no record {name}: rename the class, or pass a tuple of a name and the value")
     if len(found) != 1:
@@ -143,7 +192,7 @@ class _Compiler:
         if node["type"] == "array":
             return _array(self._schema.node(node["items"]), self.compile(node["items"]))
         if node["type"] == "map":
-            key, item = self.compile("string"), self.compile(node["values"])
+            key, item = self.compile({"type": "string"}), self.compile(node["values"])
             return lambda value: block([key(k) + item(v) for k, v in fields_of(value).items()])
         if node["type"] == "enum":
             return _scalar(node, {symbol: write_long(i) for i, symbol in enumerate(node["symbols"])}.__getitem__)
@@ -176,13 +225,13 @@ class _Compiler:
 
         self._records[id(node)] = write
         fields = [
-            (f["name"], _shortcuts(self._schema.node(f["type"])), (b"", self.compile(f["type"])))
+            (f["name"], _shortcuts(self._schema, self._schema.node(f["type"])), (b"", self.compile(f["type"])))
             for f in node["fields"]
         ]
         return write
 
     def _union(self, union: Node) -> Write:
-        nodes, shortcuts = union["branches"], _shortcuts(union)
+        nodes, shortcuts = self._schema.branches(union), _shortcuts(self._schema, union)
         indexes = {label_of(node): write_long(index) for index, node in enumerate(nodes)}
         nodes = sorted(nodes, key=_rank)
         labels = list(map(label_of, nodes))
@@ -196,6 +245,8 @@ class _Compiler:
                 return shortcut[0] + shortcut[1](value)
             if value is None and "null" in branches:
                 return indexes["null"]
+            if type(value) is Branch:
+                return indexes[value.label] + branches[value.label](value.value)
             if type(value) is tuple and len(value) == 2 and value[0] in labels:
                 if "array" not in branches or value[0] not in others:  # otherwise it may be an array of strings
                     return indexes[value[0]] + branches[value[0]](value[1])

@@ -4,7 +4,7 @@ import json
 import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar
+from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar, get_args
 from urllib.parse import quote
 
 from .._arguments import instance, integer, items, wrong_type
@@ -54,9 +54,15 @@ class RegisteredSchema:
     _rules: tuple[tuple[str, bool], ...] | None = dataclasses.field(default=None, repr=False, compare=False)
 
 
+class Import(NamedTuple):
+    name: str
+    text: str
+    origin: str  # for messages
+
+
 AnySchema: TypeAlias = Schema | str | Mapping[str, Any] | list[Any]
-Imports: TypeAlias = list[tuple[str, str]]
-"""The name and text of each schema that another one needs. Each follows its own imports."""
+Imports: TypeAlias = list[Import]
+"""The schemas that another one needs. Each follows its own imports."""
 
 
 def as_schema(schema: AnySchema, kind: SchemaType) -> Schema:
@@ -77,23 +83,42 @@ def _rules(rule_set: Any) -> tuple[tuple[str, bool], ...]:
         for rule in rule_set.get(kind) or ():
             # The last action is the reader's. With NONE, readers without a key may see an encrypted field.
             may_fail = kind == "domainRules" and (rule.get("onFailure") or "").split(",")[-1].strip().upper() == "NONE"
-            if not rule.get("disabled"):
+            if rule.get("disabled") not in (True, "true"):
                 rules.append((str(rule.get("name")), rule.get("mode") != "WRITE" and not may_fail))
     return tuple(rules)
 
 
+def _reference(content: Any) -> SchemaReference:
+    return SchemaReference(
+        instance("name", content["name"], str),
+        instance("subject", content["subject"], str),
+        integer("version", content["version"], least=-1),
+    )
+
+
+def _schema(content: Any) -> Schema:
+    kind: SchemaType = content.get("schemaType") or "AVRO"
+    if kind not in get_args(SchemaType):
+        raise ValueError("the schema's type is unknown")
+    return Schema(content["schema"], kind, [_reference(one) for one in content.get("references") or ()])
+
+
+def _guid(text: object) -> uuid.UUID | None:
+    try:
+        return uuid.UUID(str(text))
+    except ValueError:
+        return None
+
+
 def _registered(content: Any, subject: str = "", schema: Schema | None = None) -> RegisteredSchema:
     """The arguments stand in for the parts that a response may omit."""
-    references = [
-        SchemaReference(instance("name", r["name"], str), instance("subject", r["subject"], str), int(r["version"]))
-        for r in content.get("references") or ()
-    ]
+    version = content.get("version")
     return RegisteredSchema(
         integer("id", content["id"]),
-        uuid.UUID(content["guid"]) if content.get("guid") else None,
+        _guid(content.get("guid")),
         subject or str(content.get("subject") or ""),
-        int(content.get("version") or 0),
-        schema or Schema(content["schema"], content.get("schemaType") or "AVRO", references),
+        version if isinstance(version, int) else 0,
+        schema or _schema(content),
         _rules(content.get("ruleSet") or {}) if content.get("schema") else None,
     )
 
@@ -114,8 +139,11 @@ class Call:
     def _request(self, action: str, path: str, parse: Callable[[Any], T], schema: Schema | None = None) -> T:
         body: dict[str, Any] | None = None
         if schema:
-            body = {"schema": schema.text, "references": [one._asdict() for one in schema.references]}
-            body |= {} if schema.type == "AVRO" else {"schemaType": schema.type}
+            body = {"schema": schema.text}
+            if schema.type != "AVRO":
+                body["schemaType"] = schema.type
+            if schema.references:
+                body["references"] = [one._asdict() for one in schema.references]
         try:
             return self._connection.request(path, body, parse, self._deadline)
         except KafkaError as error:
@@ -148,26 +176,33 @@ class Call:
 
     def incompatibilities(self, subject: str, schema: Schema, version: int) -> list[str]:
         def reasons(content: Any) -> list[str]:
-            return [] if content["is_compatible"] else list(content.get("messages") or ["the registry gave no reason"])
+            if instance("is_compatible", content["is_compatible"], bool):
+                return []
+            return instance("messages", content.get("messages") or ["the registry gave no reason"], list)
 
         path = f"/compatibility{_path(subject)}/versions/{version}?verbose=true"
         return self._request(f"test the schema against subject {subject!r}", path, reasons, schema)
 
     def imports(self, schema: Schema, subject: str = "") -> Imports:
+        """Follows the references, depth first. If several share a name, the first one counts, as in Java.
+
+        Except for JSON, whose bytes do not depend on the schema, the result has the others too.
+        """
         found: Imports = []
-        sizes: dict[tuple[str, str, int], int] = {}
+        sizes: dict[object, int] = {}
 
         def visit(schema: Schema, owner: str, depth: int) -> None:
             context = owner[: owner.find(":", 2) + 1] if owner.startswith(":.") else ""
             for name, subject, version in schema.references:
                 subject = subject if subject.startswith(":.") else context + subject
-                if (name, subject, version) not in sizes:
+                key = name if schema.type == "JSON" else (name, subject, version)
+                if key not in sizes:
                     imported = self.version(subject, version, "?deleted=true").schema
-                    sizes[name, subject, version] = len(imported.text)
+                    sizes[key] = len(imported.text)
                     if depth > 100 or len(sizes) > 1000 or sum(sizes.values()) > 2 << 20:
                         raise SerializationError("the references exceed 100 levels, 1,000 schemas or 2 MiB")
                     visit(imported, subject, depth + 1)
-                    found.append((name, imported.text))
+                    found.append(Import(name, imported.text, f"version {version} of subject {subject!r}"))
 
         visit(schema, subject, 1)
         return found

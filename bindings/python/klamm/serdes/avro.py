@@ -5,7 +5,7 @@ from typing import Any, TypeVar, overload
 
 from .._types import Config
 from ._avro_reader import Decoder
-from ._avro_schema import AvroSchema
+from ._avro_schema import AvroSchema, full_name
 from ._avro_writer import encoder
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
 from ._models import Loader, choices_of
@@ -46,8 +46,8 @@ class AvroSerializer(SchemaSerializer):
     def __init__(self, registry: SchemaRegistry, schema: AnySchema | None = None, *, config: Config | None = None):
         own, name = _checked(schema), ""
         with parsing_schema():
-            if own and isinstance(root := json.loads(own.text), dict) and (name := root.get("name", "")):
-                name = f"{root['namespace']}.{name}" if root.get("namespace") and "." not in name else name
+            if own and isinstance(root := json.loads(own.text), dict) and "name" in root:
+                name = full_name(root)
         super().__init__(registry, own, name, config)
 
     def _writer(self, call: Call, chosen: RegisteredSchema) -> tuple[bytes, Write]:
@@ -90,7 +90,7 @@ class AvroDeserializer(SchemaDeserializer[_T]):
             _check_fields(json.loads(self._schema.text), into)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
-        written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject), has_defaults=False)
+        written = AvroSchema(writer.schema, call.imports(writer.schema, writer.subject))
         reader = AvroSchema(self._schema, call.imports(self._schema)) if self._schema else written
         decode, load = Decoder(written, reader, self._choices).decode, self._load
         return lambda data, header: load(decode(data))
