@@ -193,7 +193,6 @@ typedef struct klamm_partition {
   int64_t offset;       /* -1 if there is none */
   int64_t timestamp;    /* for klamm_consumer_offsets_for_times() */
   const char* metadata; /* stored with a committed offset; NULL means "" */
-  size_t metadata_size; /* its size in bytes if it contains a NUL; 0 means that it ends at the first NUL */
 } klamm_partition_t;
 
 /* Creates an empty list. Returns NULL if out of memory. */
@@ -211,6 +210,11 @@ KLAMM_API const klamm_partition_t* klamm_partitions_at(const klamm_partitions_t*
 /* Returns the entry for a partition, or NULL if there is none. */
 KLAMM_API const klamm_partition_t* klamm_partitions_find(const klamm_partitions_t* partitions, const char* topic,
                                                          int32_t partition);
+/* Returns the size of an entry's metadata, which may contain NUL, or 0 if `index` is out of range. */
+KLAMM_API size_t klamm_partitions_metadata_size(const klamm_partitions_t* partitions, size_t index);
+/* Replaces an entry's metadata with `size` bytes. klamm_partitions_add_entry() reads it only up to its first NUL. */
+KLAMM_API int32_t klamm_partitions_set_metadata(klamm_partitions_t* partitions, size_t index, const char* metadata,
+                                                size_t size, klamm_error_t** error);
 
 /* ---- Producer ---------------------------------------------------------------------------------------------------- */
 

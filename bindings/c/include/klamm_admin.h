@@ -216,6 +216,8 @@ KLAMM_API int32_t klamm_admin_delete_records(klamm_admin_t* admin, const klamm_p
                                              const klamm_admin_options_t* options, klamm_results_t** results,
                                              klamm_error_t** error);
 KLAMM_API const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, size_t index, size_t row);
+/* Returns the size of that row's metadata, which may contain NUL, or 0 if there is no such row. */
+KLAMM_API size_t klamm_results_metadata_size(const klamm_results_t* results, size_t index, size_t row);
 
 /* ---- Share groups ------------------------------------------------------------------------------------------------ */
 

@@ -22,7 +22,7 @@ template <class ValueOf>
 auto byPartition(const klamm_partitions_t* list, ValueOf valueOf) {
   c::require(c::isA(list), "the partitions are not a valid handle");
   std::map<TopicPartition, decltype(valueOf(list->rows[0]))> values;
-  for (const klamm_partition_t& row : list->rows)
+  for (const c::PartitionRow& row : list->rows)
     c::require(values.try_emplace({row.topic, row.partition}, valueOf(row)).second, "a partition appears twice");
   return values;
 }
@@ -88,7 +88,12 @@ const klamm_result_t* klamm_results_at(const klamm_results_t* results, size_t in
 }
 
 const klamm_partition_t* klamm_results_offset(const klamm_results_t* results, size_t index, size_t row) {
-  return rowAt<klamm_partition_t>(results, index, row);
+  return rowAt<c::PartitionRow>(results, index, row);
+}
+
+size_t klamm_results_metadata_size(const klamm_results_t* results, size_t index, size_t row) {
+  const auto* found = rowAt<c::PartitionRow>(results, index, row);
+  return found != nullptr ? found->metadataSize : 0;
 }
 
 const klamm_share_partition_offset_info_t* klamm_results_share_offset(const klamm_results_t* results, size_t index,
@@ -136,7 +141,7 @@ int32_t klamm_admin_alter_consumer_group_offsets(klamm_admin_t* admin, const cha
                                                  klamm_error_t** error) {
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
     c::require(group != nullptr, "the group is NULL");
-    const OffsetMap request = byPartition(offsets, [](const klamm_partition_t& row) {
+    const OffsetMap request = byPartition(offsets, [](const c::PartitionRow& row) {
       c::require(row.offset >= 0, "an offset is negative");
       return c::offsetIn(row);
     });

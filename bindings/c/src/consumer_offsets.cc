@@ -81,7 +81,7 @@ int32_t klamm_consumer_seek(klamm_consumer_t* consumer, const char* topic, int32
 int32_t klamm_consumer_seek_all(klamm_consumer_t* consumer, const klamm_partitions_t* offsets, klamm_error_t** error) {
   return c::guarded(consumer, error, [&]() -> Error {
     if (!c::isA(offsets)) return c::illegalArgument("the list is NULL");
-    for (const klamm_partition_t& row : offsets->rows) {
+    for (const c::PartitionRow& row : offsets->rows) {
       if (Error wrong = consumer->backend->seek({.topic = row.topic, .partition = row.partition}, c::offsetIn(row)))
         return wrong;
     }

@@ -6,28 +6,21 @@
 
 using namespace klamm;
 
-namespace {
-
-std::string_view metadataIn(const klamm_partition_t& row) {
-  if (row.metadata == nullptr) return {};
-  if (row.metadata_size == 0) return row.metadata;
-  return {row.metadata, row.metadata_size};
-}
-
-}  // namespace
-
 const char* klamm_partitions::keep(std::string_view text) { return texts.emplace_back(text).c_str(); }
 
 void klamm_partitions::add(const klamm_partition_t& row) {
-  klamm_partition_t copy = row;
-  copy.struct_size = sizeof copy;
+  c::PartitionRow copy{row};
+  copy.struct_size = sizeof row;
   // Consecutive rows usually have the same topic and can share its string.
   const bool sameTopic = !rows.empty() && std::strcmp(rows.back().topic, row.topic) == 0;
   copy.topic = sameTopic ? rows.back().topic : keep(row.topic);
-  const std::string_view metadata = metadataIn(row);
-  copy.metadata = metadata.empty() ? "" : keep(metadata);
-  copy.metadata_size = c::metadataSizeOf(metadata);
+  setMetadata(copy, row.metadata != nullptr ? row.metadata : "");
   rows.push_back(copy);
+}
+
+void klamm_partitions::setMetadata(c::PartitionRow& row, std::string_view metadata) {
+  row.metadata = metadata.empty() ? "" : keep(metadata);
+  row.metadataSize = metadata.size();
 }
 
 namespace klamm::c {
@@ -56,16 +49,15 @@ TopicPartitions partitionsIn(const klamm_partitions_t& list) {
   return partitions;
 }
 
-OffsetAndMetadata offsetIn(const klamm_partition_t& row) {
+OffsetAndMetadata offsetIn(const PartitionRow& row) {
   return {.offset = row.offset,
           .leaderEpoch = row.has_leader_epoch != 0 ? std::optional(row.leader_epoch) : std::nullopt,
-          .metadata = std::string(metadataIn(row))};
+          .metadata = std::string(row.metadata, row.metadataSize)};
 }
 
 OffsetMap offsetsIn(const klamm_partitions_t& list) {
   OffsetMap offsets;
-  for (const klamm_partition_t& row : list.rows)
-    offsets[{.topic = row.topic, .partition = row.partition}] = offsetIn(row);
+  for (const PartitionRow& row : list.rows) offsets[{.topic = row.topic, .partition = row.partition}] = offsetIn(row);
   return offsets;
 }
 
@@ -81,9 +73,8 @@ void add(klamm_partitions& list, const TopicPartition& partition, const OffsetAn
   klamm_partition_t row = rowOf(partition);
   row.offset = offset.offset;
   setEpoch(row, offset.leaderEpoch);
-  row.metadata = offset.metadata.c_str();
-  row.metadata_size = offset.metadata.size();
   list.add(row);
+  list.setMetadata(list.rows.back(), offset.metadata);
 }
 
 void add(klamm_partitions& list, const TopicPartition& partition, const std::optional<OffsetAndTimestamp>& found) {
@@ -121,7 +112,6 @@ int32_t klamm_partitions_add_entry(klamm_partitions_t* partitions, const klamm_p
     if (row.topic == nullptr) return c::illegalArgument("the topic is NULL");
     if (row.partition < 0) return c::illegalArgument("the partition is negative");
     if (row.reserved != 0) return c::illegalArgument("reserved is not 0");
-    if (row.metadata_size > INT32_MAX) return c::illegalArgument("the metadata is too large");
     partitions->add(row);
     return {};
   });
@@ -133,6 +123,21 @@ size_t klamm_partitions_count(const klamm_partitions_t* partitions) {
 
 const klamm_partition_t* klamm_partitions_at(const klamm_partitions_t* partitions, size_t index) {
   return index < klamm_partitions_count(partitions) ? &partitions->rows[index] : nullptr;
+}
+
+size_t klamm_partitions_metadata_size(const klamm_partitions_t* partitions, size_t index) {
+  return index < klamm_partitions_count(partitions) ? partitions->rows[index].metadataSize : 0;
+}
+
+int32_t klamm_partitions_set_metadata(klamm_partitions_t* partitions, size_t index, const char* metadata, size_t size,
+                                      klamm_error_t** error) {
+  return c::guarded(partitions, error, [&]() -> Error {
+    if (index >= partitions->rows.size()) return c::illegalArgument("the index is out of range");
+    if (metadata == nullptr && size > 0) return c::illegalArgument("the metadata is NULL, but its size is not 0");
+    if (size > INT32_MAX) return c::illegalArgument("the metadata is too large");
+    partitions->setMetadata(partitions->rows[index], {metadata, size});
+    return {};
+  });
 }
 
 const klamm_partition_t* klamm_partitions_find(const klamm_partitions_t* partitions, const char* topic,

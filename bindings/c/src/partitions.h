@@ -15,13 +15,24 @@
 #include "error.h"
 #include "handle.h"
 
+namespace klamm::c {
+
+/// A row that the library owns. klamm_partition_t must not grow, because programs copy our rows, with our struct_size,
+/// and pass them back.
+struct PartitionRow : klamm_partition_t {
+  std::size_t metadataSize = 0;
+};
+
+}  // namespace klamm::c
+
 /// Implements klamm_partitions_t: the rows and the strings they point to. Threading: one thread at a time.
 struct klamm_partitions : klamm::c::Handle<klamm::c::Kind::Partitions> {
   std::deque<std::string> texts = {};  // a deque keeps addresses stable
-  std::vector<klamm_partition_t> rows = {};
+  std::vector<klamm::c::PartitionRow> rows = {};
 
   /// Adds a deep copy of the row.
   void add(const klamm_partition_t& row);
+  void setMetadata(klamm::c::PartitionRow& row, std::string_view metadata);
 
  private:
   const char* keep(std::string_view text);
@@ -29,14 +40,8 @@ struct klamm_partitions : klamm::c::Handle<klamm::c::Kind::Partitions> {
 
 namespace klamm::c {
 
-/// Returns the value for metadata_size. It is 0 for plain text, so that a program that does not know the field can
-/// replace the metadata in its copy of a row.
-[[nodiscard]] inline std::size_t metadataSizeOf(std::string_view metadata) noexcept {
-  return metadata.find('\0') == std::string_view::npos ? 0 : metadata.size();
-}
-
 [[nodiscard]] TopicPartitions partitionsIn(const klamm_partitions_t& list);
-[[nodiscard]] OffsetAndMetadata offsetIn(const klamm_partition_t& row);
+[[nodiscard]] OffsetAndMetadata offsetIn(const PartitionRow& row);
 [[nodiscard]] OffsetMap offsetsIn(const klamm_partitions_t& list);
 
 void add(klamm_partitions& list, const TopicPartition& partition);

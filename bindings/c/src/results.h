@@ -18,8 +18,8 @@ namespace klamm::c {
 
 /// One item's C rows and the data they point to. Must not move once filled. Threading: one thread at a time.
 struct ItemResult {
-  using Row = std::variant<klamm_partition_t, klamm_config_entry_t, klamm_acl_t, klamm_node_t,
-                           klamm_share_partition_offset_info_t>;
+  using Row =
+      std::variant<PartitionRow, klamm_config_entry_t, klamm_acl_t, klamm_node_t, klamm_share_partition_offset_info_t>;
 
   klamm_result_t seen = {sizeof seen, nullptr, 0, KLAMM_OK, 0};
   klamm_error error = {};
@@ -34,9 +34,16 @@ struct ItemResult {
   }
 
   void add(const TopicPartition& partition, const OffsetAndMetadata& at, std::int64_t timestamp = -1) {
-    add(klamm_partition_t{sizeof(klamm_partition_t), keep(partition.topic), partition.partition,
-                          at.leaderEpoch.has_value(), at.leaderEpoch.value_or(-1), 0, at.offset, timestamp,
-                          texts.keepExact(at.metadata), metadataSizeOf(at.metadata)});
+    const klamm_partition_t row{sizeof(klamm_partition_t),
+                                keep(partition.topic),
+                                partition.partition,
+                                at.leaderEpoch.has_value(),
+                                at.leaderEpoch.value_or(-1),
+                                0,
+                                at.offset,
+                                timestamp,
+                                texts.keepExact(at.metadata)};
+    add(PartitionRow{row, at.metadata.size()});
   }
 
   void add(const std::vector<AclBinding>& acls) {

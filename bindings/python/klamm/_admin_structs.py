@@ -113,10 +113,11 @@ def _epoch(row: Row) -> int | None:
     return int(row.leader_epoch) if row.has_leader_epoch else None
 
 
-def _metadata(row: Row) -> str:
+def _metadata(item: Row, row: Row) -> str:
     """Reads the field as an address, because ctypes would end the text at its first NUL."""
     address = ctypes.c_void_p.from_buffer(row._struct, c.Partition.metadata.offset)
-    return ctypes.string_at(address, row.metadata_size or -1).decode(errors="replace")
+    size = c.results_metadata_size(item._output, item._index, row._index)
+    return ctypes.string_at(address, size).decode(errors="replace")
 
 
 def topic_in(item: Row) -> types.TopicDescription:
@@ -146,7 +147,7 @@ def group_in(item: Row) -> types.GroupDescription:
 
 def committed_in(item: Row) -> dict[TopicPartition, OffsetAndMetadata]:
     return {
-        TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, _metadata(row), _epoch(row))
+        TopicPartition(row.topic, row.partition): OffsetAndMetadata(row.offset, _metadata(item, row), _epoch(row))
         for row in item.rows(c.results_offset)
     }
 

@@ -56,16 +56,17 @@ def partition_list(
 ) -> Handle:
     """Makes a klamm_partitions_t of partitions, of their offsets, or of their timestamps (plain numbers)."""
     handle = Handle("partitions", c.partitions_new())
-    for partition in entries:
+    for index, partition in enumerate(entries):
         row = c.Partition(topic=partition.topic.encode(), partition=partition.partition, offset=-1)
         value = entries[partition] if isinstance(entries, Mapping) else 0
         if isinstance(value, OffsetAndMetadata):
-            metadata = value.metadata.encode()
-            row.offset, row.metadata, row.metadata_size = value.offset, metadata, len(metadata)
+            row.offset = value.offset
             row.has_leader_epoch, row.leader_epoch = value.leader_epoch is not None, value.leader_epoch or 0
         else:
             row.timestamp = value
         c.partitions_add_entry(handle, row)
+        if isinstance(value, OffsetAndMetadata) and (metadata := value.metadata.encode()):
+            c.partitions_set_metadata(handle, index, metadata, len(metadata))
     return handle
 
 

@@ -4,19 +4,16 @@
 
 #include "native.h"
 
-static PyObject* commit_metadata_of(const klamm_partition_t* row) {
-  if (row->metadata_size == 0) return text_of(row->metadata);
-  return PyUnicode_DecodeUTF8(row->metadata, (Py_ssize_t)row->metadata_size, "replace");
-}
-
 PyObject* rows_of(const klamm_partitions_t* partitions) {
   const size_t count = klamm_partitions_count(partitions);
   PyObject* rows = PyList_New(0);
   for (size_t i = 0; i < count && rows != NULL; i++) {
     const klamm_partition_t* at = klamm_partitions_at(partitions, i);
     PyObject* epoch = at->has_leader_epoch ? PyLong_FromLong(at->leader_epoch) : Py_NewRef(Py_None);
-    PyObject* row = Py_BuildValue("NiLNNL", text_of(at->topic), at->partition, (long long)at->offset,
-                                  commit_metadata_of(at), epoch, (long long)at->timestamp);
+    const Py_ssize_t size = (Py_ssize_t)klamm_partitions_metadata_size(partitions, i);
+    PyObject* metadata = PyUnicode_DecodeUTF8(at->metadata, size, "replace");
+    PyObject* row = Py_BuildValue("NiLNNL", text_of(at->topic), at->partition, (long long)at->offset, metadata, epoch,
+                                  (long long)at->timestamp);
     if (row == NULL || PyList_Append(rows, row) < 0) Py_CLEAR(rows);
     Py_XDECREF(row);
   }

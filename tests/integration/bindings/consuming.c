@@ -234,7 +234,9 @@ void test_commits(void) {
   OK(klamm_consumer_committed(consumer, list, KLAMM_DEFAULT_TIMEOUT, &committed, &error));
   CHECK(klamm_partitions_at(committed, 0)->offset == 3 &&
         strcmp(klamm_partitions_at(committed, 0)->metadata, "as far as this") == 0);
-  CHECK(klamm_partitions_at(committed, 0)->metadata_size == 0);
+  OK(klamm_partitions_set_metadata(committed, 0, "a\0b", 3, &error));
+  CHECK(klamm_partitions_metadata_size(committed, 0) == 3 && klamm_partitions_metadata_size(committed, 1) == 0);
+  CHECK(klamm_partitions_set_metadata(committed, 1, "", 0, NULL) == KLAMM_ILLEGAL_ARGUMENT);
   klamm_partitions_free(committed);
 
   klamm_partitions_t* missing = one(new_name("missing"), 0, 1);
