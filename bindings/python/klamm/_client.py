@@ -9,15 +9,16 @@ import ctypes
 import functools
 import inspect
 import math
+import multiprocessing.util
 import os
 import threading
-import time
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
 from typing import Any, ClassVar, Concatenate, Generic, NoReturn, ParamSpec, Self, TypeVar
 
 from . import _arguments, _library, _native, errors
 from . import _c as c
+from ._clock import monotonic
 from ._driver import LEVELS, Driver, apply_log_variable, log, run
 from ._library import Handle
 from ._reports import Reports
@@ -75,7 +76,8 @@ class _TokenSource:
                 out, _arguments.text("value", token.value), _arguments.millis("expires_at", token.expires_at)
             )
         except Exception as error:
-            c.oauth_bearer_token_set_failure(out, f"{type(error).__name__}: {error}".encode(errors="replace"))
+            reason = f"{type(error).__name__}: {error}".replace("\0", "\\0")
+            c.oauth_bearer_token_set_failure(out, reason.encode(errors="replace"))
 
     def _wait(self) -> object:
         if not inspect.isbuiltin(_thread.start_new_thread):  # gevent's thread would end with the library's
@@ -87,7 +89,7 @@ class _TokenSource:
             except RuntimeError:  # Python 3.12 starts no thread at exit
                 self._run(call)
         while not concurrent.futures.wait([call], 0.2).done:
-            if time.monotonic() > self.deadline:
+            if monotonic() > self.deadline:
                 raise TimeoutError("the callback has not returned yet")
         self._call = None
         return call.result()
@@ -135,11 +137,14 @@ class Backend(abc.ABC):
         """Closes the client without waiting for a broker."""
         getattr(c, f"{self.kind}_close")(handle, 0)
 
+    def prepare_exit(self) -> None:
+        """Is called when the process ends, before any client is closed."""
+
     @contextlib.contextmanager
     def closing_step(self) -> Iterator[None]:
         """Surrounds a call that may complete the close, and then waits for a running token callback."""
         if self._tokens:
-            self._tokens.deadline = time.monotonic() + 1
+            self._tokens.deadline = monotonic() + 1
         try:
             yield
         finally:
@@ -199,9 +204,9 @@ class Backend(abc.ABC):
 
     async def raise_failures(self) -> None:
         for _ in range(0 if self.blocks else _TURNS_TO_READ):
-            if self.reports.failures():
+            if self.reports.failures.has_records_for_caller():
                 await asyncio.sleep(0)
-        self.reports.raise_failures()
+        self.reports.failures.raise_for_caller()
 
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
@@ -276,9 +281,40 @@ class Backend(abc.ABC):
 @atexit.register
 def _close_all() -> None:
     """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
-    deadline = time.monotonic() + EXIT_TIMEOUT
+    deadline = monotonic() + EXIT_TIMEOUT
+    for backend in _open.copy():
+        backend.prepare_exit()
     for backend in sorted(_open.copy(), key=lambda backend: backend.kind != "producer"):
-        backend.abandon(max(deadline - time.monotonic(), 1), at_exit=True)
+        backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
+
+
+def _other_threads() -> list[threading.Thread]:
+    """Returns the threads that keep the process alive, apart from the main one and the caller."""
+    others = set(threading.enumerate()) - {threading.main_thread(), threading.current_thread()}
+    return [thread for thread in others if thread.is_alive() and not thread.daemon]
+
+
+def _close_all_after_threads() -> None:
+    while threads := _other_threads():
+        threads[0].join()
+    _close_all()
+
+
+def _on_worker_exit() -> None:
+    if _other_threads():  # before Python 3.12.4, a worker stops its executors and waits for its threads only afterwards
+        threading.Thread(target=_close_all_after_threads, name="klamm-exit", daemon=False).start()
+    else:
+        _close_all()
+
+
+def _at_worker_exit(function: Callable[[], None]) -> None:
+    multiprocessing.util.Finalize(None, function, exitpriority=-1)
+
+
+# A forked worker of multiprocessing skips the atexit functions and the finalizers from before its start.
+multiprocessing.util.register_after_fork(_on_worker_exit, _at_worker_exit)
+if multiprocessing.parent_process():
+    _at_worker_exit(_on_worker_exit)
 
 
 class Client(Generic[C]):

@@ -1,7 +1,6 @@
 """The consumer's operations."""
 import contextlib
 import math
-import time
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from typing import Any, ClassVar, Generic
 
@@ -10,6 +9,7 @@ from . import _arguments, _library, errors
 from . import _c as c
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, BlockingClient, C, Client, Backend, blocking, plain
+from ._clock import monotonic
 from ._driver import Call, log, run
 from ._library import Handle, Rows, partition_list
 from ._native import ConsumerRecord
@@ -218,7 +218,7 @@ class ConsumerBackend(Backend):
             try:
                 return _library.number(c.consumer_position, self.handle, topic.encode(), index, 0)
             except errors.KafkaTimeoutError:
-                if time.monotonic() >= deadline:
+                if monotonic() >= deadline:
                     raise
             await self.pause_for(0.005)
         return unread.offset
@@ -237,7 +237,7 @@ class ConsumerBackend(Backend):
 
     def _deadline(self, timeout: float | None) -> float:
         limit = seconds("timeout", timeout, self.seconds_of("default.api.timeout.ms", 60))
-        return min(time.monotonic() + limit, self._close_deadline)
+        return min(monotonic() + limit, self._close_deadline)
 
     async def pause_for(self, duration: float) -> None:
         await self.driver.until(self.reader.is_woken, duration)
@@ -246,7 +246,7 @@ class ConsumerBackend(Backend):
     async def _request(self, function: Callable[..., None], argument: object, timeout: float | None) -> Rows:
         driver = self.driver
         if self.is_closing:
-            timeout = max(self._deadline(timeout) - time.monotonic(), 0)
+            timeout = max(self._deadline(timeout) - monotonic(), 0)
         request = driver.start(function, self.handle, argument, millis("timeout", timeout))
         await driver.until(lambda: request.is_done() or self.reader.is_woken())
         self.reader.raise_wakeup()
@@ -345,15 +345,15 @@ class ConsumerBackend(Backend):
         backoff = self.seconds_of("retry.backoff.ms", 0.1)
         limit = self.seconds_of("retry.backoff.max.ms", max(backoff, 1))
         while True:
-            left = max(deadline - time.monotonic(), 0)
+            left = max(deadline - monotonic(), 0)
             try:
                 return _library.partitions_in(await self._request(c.consumer_partitions_for_async, name, left))
             except errors.KafkaError as error:
                 if not error.retriable:
                     raise
-                await self.pause_for(min(backoff, deadline - time.monotonic()))
+                await self.pause_for(min(backoff, deadline - monotonic()))
                 backoff = min(2 * backoff, limit)
-                if time.monotonic() >= deadline:
+                if monotonic() >= deadline:
                     raise errors.KafkaTimeoutError(
                         f"no metadata for topic {topic!r} arrived in time: {error}"
                     ) from None
@@ -401,15 +401,15 @@ class ConsumerBackend(Backend):
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle, listeners = self.driver, self.handle, self._listeners
-        deadline = self._close_deadline = time.monotonic() + seconds("timeout", timeout, 30)
+        deadline = self._close_deadline = monotonic() + seconds("timeout", timeout, 30)
         self._drop_records()
         closed = driver.start(c.consumer_close_async, handle, millis("timeout", timeout), self._membership)
-        while not closed.is_done() and time.monotonic() < deadline:
+        while not closed.is_done() and monotonic() < deadline:
             with self.closing_step(), contextlib.suppress(errors.ClosedError):
                 self.reader.run_events(handle)
             listeners.raise_interruption()
             await driver.until(closed.is_done, 0.05, self.reader.descriptor)  # in slices: a poll may take it over
-        await driver.until(listeners.is_idle, deadline - time.monotonic())
+        await driver.until(listeners.is_idle, deadline - monotonic())
         with self.closing_step():
             self.stop(handle)
         self.reader.run_commit_callbacks()

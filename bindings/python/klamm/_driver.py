@@ -3,6 +3,9 @@
 Each operation is written once, as a coroutine that makes non-blocking calls and awaits Driver.until(). A blocking
 driver waits in poll(2) and never suspends, so run() finishes the coroutine in one step. Python handles signals during
 poll(2), which is why Ctrl-C interrupts every call.
+
+Only one of a client's waiting threads polls, and the others wait on locks. Each of them looks again now and then,
+so none depends on a thread that a signal handler, a callback or Ctrl-C has held up.
 """
 import asyncio
 import concurrent.futures
@@ -17,8 +20,9 @@ import time
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeAlias, TypeVar, TypeVarTuple
 
-from . import _library, _native, errors
+from . import _clock, _library, _native, errors
 from . import _c as c
+from ._clock import monotonic
 from ._reports import LEVELS as LEVELS
 from ._reports import Reports
 from ._reports import log as log
@@ -27,6 +31,7 @@ T = TypeVar("T")
 Ts = TypeVarTuple("Ts")
 Condition: TypeAlias = Callable[[], object]
 _SLICE = 0.2  # a signal that another thread receives does not interrupt poll(2)
+_IDLE_WAKEUPS_PER_SECOND = 250  # of all threads that wait on locks, or they would use up the GIL
 
 
 @functools.cache
@@ -65,10 +70,35 @@ class Pipe:
         with contextlib.suppress(BlockingIOError):
             os.write(self.ends[1], b"\0")
 
+    def drain(self) -> None:
+        with contextlib.suppress(BlockingIOError):
+            os.read(self.ends[0], 4096)
+
     def __del__(self, close: Callable[[int], None] = os.close, forks: Callable[[], int] = _native.fork_count) -> None:
         for end in getattr(self, "ends", ()):
             if self._forks == forks():  # a daemon may have closed and reused the numbers
                 close(end)
+
+
+class _BlockedThread:
+    """A thread that waits in poll(2) or on a lock. Any thread or signal handler may wake it."""
+
+    def __init__(self, wakeups: Pipe) -> None:
+        self.ident = threading.get_ident()
+        self.polls_since: float | None = None
+        self._wakeups = wakeups
+        self._lock = threading.Lock()
+        self._lock.acquire()
+
+    def sleep(self, seconds: float) -> None:
+        self._lock.acquire(timeout=seconds)
+
+    def wake(self) -> None:
+        if self.polls_since is not None:
+            self._wakeups.signal()
+        elif self._lock.locked():
+            with contextlib.suppress(RuntimeError):  # another thread was faster
+                self._lock.release()
 
 
 class Call:
@@ -106,7 +136,9 @@ class Driver:
         self._mail = self.pipe.ends[0]
         self._calls: set[Call] = set()  # the library points to these, even if their callers were interrupted
         self._sleepers: dict[Callable[[], None], Condition] = {}
-        self._spare_pipes: list[Pipe] = []
+        self._wakeups = Pipe()
+        self._blocked: set[_BlockedThread] = set()
+        self._poller: _BlockedThread | None = None  # the last thread that began to poll
         self._forks = _native.fork_count()
 
     def is_inherited(self) -> bool:
@@ -137,7 +169,7 @@ class Driver:
     async def until(self, condition: Condition, timeout: float = math.inf, descriptor: int | None = None) -> None:
         """Waits until the condition holds, the seconds have passed or the descriptor is readable."""
         if self.blocks:
-            self._block(condition, time.monotonic() + timeout, descriptor)
+            self._block(condition, monotonic() + timeout, descriptor)
         else:
             await self._suspend(condition, timeout, descriptor)
 
@@ -146,8 +178,10 @@ class Driver:
 
     def run_callbacks(self) -> None:
         """Returns once all reports that have arrived are dispatched."""
-        while not self.mailbox.dispatch(True):
-            time.sleep(0.001)  # another thread is running them
+        pause = 0.001
+        while not self.mailbox.dispatch(True):  # another thread is running them
+            time.sleep(pause)
+            pause = min(1.25 * pause, _SLICE)
 
     def wake(self) -> None:
         """Wakes the waiters whose conditions hold."""
@@ -162,8 +196,7 @@ class Driver:
             if self.blocks:
                 self.wake()
             elif loop := self.loop:
-                with contextlib.suppress(RuntimeError):  # the loop is closed
-                    loop.call_soon_threadsafe(self.wake)
+                _clock.call_from_thread(loop, self.wake)
 
         future.add_done_callback(on_done)
 
@@ -191,33 +224,68 @@ class Driver:
         self.wake()
 
     def _block(self, condition: Condition, deadline: float, descriptor: int | None) -> None:
+        thread = _BlockedThread(self._wakeups)
         try:
-            pipe = self._spare_pipes.pop()
-        except IndexError:
-            pipe = Pipe()
-        watched = select.poll()
-        for one in (pipe.ends[0], self._results, *(() if descriptor is None else (descriptor,))):
-            watched.register(one, select.POLLIN)
-        try:
-            self._sleepers[pipe.signal] = condition
+            self._sleepers[thread.wake] = condition
+            self._blocked.add(thread)
             while True:
                 is_free = self.mailbox.dispatch(False)
-                left = deadline - time.monotonic()
+                left = deadline - monotonic()
                 if condition() or left <= 0:
                     return
-                watched.register(self._mail, select.POLLIN if is_free else 0)
-                ready = dict(watched.poll(1000 * min(left, _SLICE if is_free else 0.001)))
-                if self.is_inherited():
-                    raise errors.IllegalStateError("the process forked during the call")
-                if pipe.ends[0] in ready:
-                    os.read(pipe.ends[0], 4096)
+                if descriptor is None and self._has_other_poller():
+                    thread.sleep(min(left, self._longest_sleep(thread)))
+                    self._check_process()
+                    continue
+                thread.polls_since = monotonic()
+                self._poller = thread
+                if condition():  # wake() may have released the lock meanwhile
+                    return
+                seconds = min(left, _SLICE if is_free else 0.001)
+                ready = self._poll(seconds, self._mail if is_free else None, descriptor)
+                thread.polls_since = None
                 if self._results in ready:
                     self.collect()
                 if descriptor in ready:
                     return
         finally:
-            self._sleepers.pop(pipe.signal, None)
-            self._spare_pipes.append(pipe)
+            thread.polls_since = None
+            self._blocked.discard(thread)
+            self._sleepers.pop(thread.wake, None)
+            self._wake_next_poller()
+
+    def _poll(self, seconds: float, *descriptors: int | None) -> set[int]:
+        """Waits for a result, a wakeup or one of the descriptors. Returns those that are readable."""
+        watched = select.poll()
+        for descriptor in (self._results, self._wakeups.ends[0], *descriptors):
+            if descriptor is not None:
+                watched.register(descriptor, select.POLLIN)
+        ready = {descriptor for descriptor, _ in watched.poll(1000 * seconds)}
+        self._check_process()
+        if self._wakeups.ends[0] in ready:
+            self._wakeups.drain()
+        return ready
+
+    def _longest_sleep(self, thread: _BlockedThread) -> float:
+        if thread.ident == threading.main_thread().ident:
+            return _SLICE
+        return max(_SLICE, len(self._blocked) / _IDLE_WAKEUPS_PER_SECOND)
+
+    def _check_process(self) -> None:
+        if self.is_inherited():
+            raise errors.IllegalStateError("the process forked during the call")
+
+    def _has_other_poller(self) -> bool:
+        """Does not count a thread that is overdue. It probably runs a signal handler, which may wait for the caller."""
+        poller = self._poller
+        if poller is None or poller.ident == threading.get_ident():
+            return False
+        since = poller.polls_since
+        return since is not None and monotonic() < since + 2 * _SLICE
+
+    def _wake_next_poller(self) -> None:
+        if not self._has_other_poller() and not self.is_inherited() and (threads := self._blocked.copy()):
+            threads.pop().wake()
 
     async def _suspend(self, condition: Condition, timeout: float, descriptor: int | None) -> None:
         if condition():
@@ -229,7 +297,7 @@ class Driver:
             if not woken.done() and not loop.is_closed():
                 woken.set_result(None)
 
-        timer = loop.call_later(timeout, wake) if timeout < math.inf else None
+        timer = _clock.call_later(loop, timeout, wake) if timeout < math.inf else None
         try:
             self._sleepers[wake] = condition
             if descriptor is not None:

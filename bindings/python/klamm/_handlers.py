@@ -13,7 +13,7 @@ from types import CoroutineType, coroutine
 from typing import TYPE_CHECKING, Any
 
 from . import _c as c
-from . import errors
+from . import _clock, errors
 from ._driver import Call, Driver, log, run
 from ._native import Attempt, ConsumerRecord, take_attempt
 from ._serialization import Decoder, WouldBlock
@@ -79,7 +79,6 @@ class Handlers(abc.ABC):
     def __init__(self, consumer: "ParallelBackend", handler: Callable[[Any], object]) -> None:
         self._consumer, self._handler = consumer, handler
         self._native = consumer.handle
-        self._context = contextvars.copy_context()
         self.fatal: BaseException | None = None  # run() raises it
         self.cause: BaseException | None = None  # of the library's RecordProcessingError
         self._unclaimed: dict[Attempt, bool] = {}  # the thread or task that removes an attempt must end it
@@ -225,7 +224,7 @@ class Threads(Handlers):
 
     def _work(self) -> None:
         while not self._consumer.is_inherited() and (attempt := self._attempts.get()):
-            self._context.copy().run(run, self._handle(attempt))
+            contextvars.Context().run(run, self._handle(attempt))
         self._attempts.put(None)  # for the next thread
 
     async def _complete(self, result: object) -> object:
@@ -259,7 +258,7 @@ class Tasks(Handlers):
         task = asyncio.current_task()
         assert task
         for left in reversed(range(_ATTEMPTS_PER_TASK)):
-            has_suspended = await _run_in(self._context.copy(), self._handle(attempt))
+            has_suspended = await _run_in(contextvars.Context(), self._handle(attempt))
             is_reusable = left and has_suspended and not task.cancelling() and task not in self._cancelled
             if not is_reusable or not (following := self._take()):
                 return
@@ -295,7 +294,7 @@ class Tasks(Handlers):
             self._cancelled.add(task)
             # asyncio.run() cancels all tasks. But the count may also be a timeout's, so only defer the cancellation.
             if task.cancelling() and self._is_run_cancelled():
-                self._loop.call_later(self._consumer.drain_timeout, task.cancel)
+                _clock.call_later(self._loop, self._consumer.drain_timeout, task.cancel)
             else:
                 task.cancel()
 
@@ -335,7 +334,7 @@ class Tasks(Handlers):
         waiter = asyncio.wrap_future(future)
         waiter.add_done_callback(lambda done: done.cancelled() or done.exception())  # or asyncio would log it
         while attempt._may_start() and not waiter.done():
-            await asyncio.wait([waiter], timeout=CHECK_INTERVAL)
+            await _clock.wait([waiter], CHECK_INTERVAL)
 
 
 @coroutine

@@ -2,6 +2,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Generic, TypeAlias, final
 
+from ._failures import SenderId
 from ._reports import Reports
 from ._types import DeliveryCallback, Headers, K, KeyIn, TimestampType, V, ValueIn
 from .errors import KafkaError
@@ -35,8 +36,12 @@ def acknowledge(consumer: int, records: tuple[ConsumerRecord[Any, Any], ...], ty
 def fork_count() -> int:
     """Returns a number that is one higher in a forked child than in its parent."""
 
+def monotonic() -> float:
+    """Like time.monotonic(), but no library replaces it."""
+
 def try_send(
     mailbox: Mailbox | None,
+    sender: SenderId,
     topic: str,
     value: object,
     key: object,
@@ -156,10 +161,14 @@ class Owner:
 @final
 class Mailbox:
     def __new__(cls, owner: Reports, read_end: int, write_end: int, /) -> Mailbox: ...
-    def attach(self, producer: int, /) -> None:
-        """Sets the address of the producer that try_send() uses."""
+    def attach(self, producer: int, current_sender: Callable[[], int], has_real_threads: bool, /) -> None:
+        """Sets the address of the producer that try_send() uses, and those two members of its Failures."""
+    def current_sender(self) -> int:
+        """Is a faster form of Failures.current_sender()."""
     def detach(self) -> None:
         """Stops using the producer and the read end."""
+    def is_in_callback(self) -> bool:
+        """Returns whether this thread is inside dispatch()."""
     def dispatch(self, may_nest: bool, /) -> bool:
         """Passes on the log lines and reports. Returns False if another call is doing that."""
 

@@ -1,11 +1,10 @@
 """The parallel consumer. The C library polls, schedules and commits, and _handlers.py runs the attempts."""
-import atexit
 import threading
 from collections.abc import Callable, Iterable, Mapping
 from ctypes import Array, c_int64
 from typing import Any, ClassVar, Literal
 
-from . import _arguments, _client, _library, errors
+from . import _arguments, _library, errors
 from . import _c as c
 from ._client import Backend, Client
 from ._driver import Call, Driver, log, run
@@ -58,6 +57,9 @@ class ParallelBackend(Backend):
         self.is_stopping = True
         if handle := self._handle:
             c.parallel_consumer_stop(handle, milliseconds)
+
+    def prepare_exit(self) -> None:
+        self.request_stop(0)  # a handler that uses a closed client must not blame its record
 
     async def finish(self, timeout: float | None) -> None:
         self.request_stop(0)
@@ -117,14 +119,6 @@ def _failure_of(handle: Handle, ended: Call, handlers: Handlers) -> BaseExceptio
         (row,) = _library.rows(c.parallel_consumer_failed_record, handle)
         error.topic_partition, error.offset, error.__cause__ = TopicPartition(*row[:2]), row[2], handlers.cause
     return error
-
-
-@atexit.register
-def _stop_all() -> None:
-    """Runs before the other clients are closed, so that a handler that uses one does not blame its record."""
-    for backend in _client._open.copy():
-        if isinstance(backend, ParallelBackend):
-            backend.request_stop(0)
 
 
 class ParallelBase(Client[ParallelBackend]):
@@ -230,7 +224,7 @@ class ParallelConsumer(ParallelBase):
         """Calls handler(record) for each record until stop(), like subscribe() and poll() of Confluent's consumer.
 
         The handler returns to finish the record, raises an exception to have it retried, or raises Reject. Each call
-        gets a copy of the caller's context variables. At the end, run() commits and leaves the group, waits for all
+        starts without any context variables. At the end, run() commits and leaves the group, waits for all
         handlers, and closes the consumer. Ctrl-C works like stop(), but does not wait for abandoned handlers.
 
         Raises RecordProcessingError if a failed record has nowhere to go, and TypeError if the handler returns an

@@ -8,22 +8,21 @@ import copy
 import dataclasses
 import math
 import operator
-import sys
-import threading
-import time
 from collections.abc import Awaitable, Callable
 from typing import Any, Generic, TypeAlias
 
-from . import _arguments, _library, _native, errors
+from . import _arguments, _clock, _library, _native, errors
 from . import _c as c
 from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, plain
+from ._clock import monotonic
 from ._consumer import ConsumerGroupMetadata
 from ._driver import Call, Condition, log, run
+from ._failures import SenderId
 from ._native import RecordMetadata
 from ._serialization import AnySerializer, Encoder, WouldBlock
 from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback, TopicPartition, ValueIn
 
-Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox
+Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox and the sender
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
 _PARTITIONER_KEYS = {"partitioner", "partitioner.class"}
 
@@ -33,6 +32,7 @@ class _Waiter:
     """A record that may have to wait for a schema, metadata or buffer space."""
 
     record: Outgoing
+    sender: SenderId
     deadline: float
     transaction: int
     encoder: Encoder | None  # until the record is serialized
@@ -68,18 +68,10 @@ class ProducerBackend(Backend):
         self._successors: dict[int, ProducerBackend] = {}
         super().__init__(config, token_callback, blocks)
         self.mailbox = self.driver.mailbox
-        self.mailbox.attach(self.handle.address)
+        failures = self.reports.failures
+        self.mailbox.attach(self.handle.address, failures.current_sender, failures.has_real_threads)
         self.direct_mailbox = self.mailbox if encoder is None and partitioner is None else None
         self._max_block = self.seconds_of("max.block.ms", 60)
-        self._at_worker_exit: Any = None
-        multiprocessing = sys.modules.get("multiprocessing.util")
-        if multiprocessing and multiprocessing.process.parent_process():  # its workers end without atexit
-            self._at_worker_exit = multiprocessing.Finalize(None, self._on_worker_exit, exitpriority=-1)
-
-    def _on_worker_exit(self) -> None:
-        if any(not thread.daemon and thread is not threading.current_thread() for thread in threading.enumerate()):
-            getattr(threading, "_shutdown")()  # early Python versions wait for the threads only afterwards
-        self.abandon(at_exit=True)
 
     def options(self) -> tuple[object, ...]:
         return (c.ProducerOptions(on_delivery=_native.on_delivery, user=id(self.driver.mailbox)),)
@@ -98,10 +90,11 @@ class ProducerBackend(Backend):
 
     # ---- sending
 
-    def start_send(self, record: Outgoing, was_refused: bool = False) -> _Waiter | None:
+    def start_send(self, sender: SenderId, record: Outgoing, was_refused: bool = False) -> _Waiter | None:
         """Queues a record, or returns the argument for wait_and_send()."""
         topic = _arguments.instance("topic", record[0], str)
-        waiter = _Waiter(record, time.monotonic() + self._max_block + _GRACE, self._transaction, self._encoder)
+        deadline = monotonic() + self._max_block + _GRACE
+        waiter = _Waiter(record, sender, deadline, self._transaction, self._encoder)
         may_send = self._serialize(waiter) and not was_refused and topic not in self.waiting
         return None if may_send and self._try_send(waiter) else waiter
 
@@ -129,7 +122,7 @@ class ProducerBackend(Backend):
         self.mailbox.dispatch(False)  # so that no callback runs between the check and the send
         if waiter.transaction != self._transaction:
             raise errors.TransactionAbortedError("the transaction ended while the record waited")
-        return _native.try_send(self.mailbox, *waiter.record)
+        return _native.try_send(self.mailbox, waiter.sender, *waiter.record)
 
     def _partition_count(self, topic: str) -> int | None:
         try:
@@ -144,17 +137,17 @@ class ProducerBackend(Backend):
 
         Raises KafkaTimeoutError if the topic does not appear within max.block.ms, and AuthorizationError.
         """
-        deadline = time.monotonic() + self._max_block + _GRACE
+        deadline = monotonic() + self._max_block + _GRACE
         while not (count := self._partition_count(topic)):
             await self._await_writable(deadline, f"no metadata for topic {topic!r}")
         return [TopicPartition(topic, index) for index in range(count)]
 
     async def _await_writable(self, deadline: float, problem: str, is_cancelled: Condition = bool) -> None:
         driver = self.driver
-        if time.monotonic() >= deadline:
+        if monotonic() >= deadline:
             raise errors.KafkaTimeoutError(f"{problem} within max.block.ms")
         writable = driver.start(c.producer_when_writable, self.handle)
-        await driver.until(lambda: writable.is_done() or is_cancelled(), deadline - time.monotonic())
+        await driver.until(lambda: writable.is_done() or is_cancelled(), deadline - monotonic())
         if writable.is_done():
             await driver.result(writable)
 
@@ -208,7 +201,7 @@ class ProducerBackend(Backend):
                 return
 
     async def _await_lookup(self, waiter: _Waiter) -> None:
-        topic, lookup, left = waiter.record[0], waiter.lookup, waiter.deadline - time.monotonic()
+        topic, lookup, left = waiter.record[0], waiter.lookup, waiter.deadline - monotonic()
         assert lookup
         if left <= 0:
             raise errors.KafkaTimeoutError(f"the serializer for topic {topic!r} was not ready within max.block.ms")
@@ -227,33 +220,34 @@ class ProducerBackend(Backend):
 
     async def _await_sends(self, timeout: float | None) -> float | None:
         """Waits for the sends that other tasks have started. Returns what is left of the timeout."""
-        deadline = time.monotonic() + _arguments.seconds("timeout", timeout)
+        deadline = monotonic() + _arguments.seconds("timeout", timeout)
         if self.waiting and not self.blocks:
             sends = [waiter.accepted for waiters in self.waiting.values() for waiter in waiters if waiter.accepted]
-            await asyncio.wait(sends, timeout=timeout)
-        return None if timeout is None else max(deadline - time.monotonic(), 0)
+            await _clock.wait(sends, deadline - monotonic())
+        return None if timeout is None else max(deadline - monotonic(), 0)
 
     async def send_and_wait(self, *record: Any) -> RecordMetadata:
         driver = self.driver
         results: list[RecordMetadata | errors.KafkaError] = []
+        sender = self.mailbox.current_sender()
         is_waiting = True
 
         def report(metadata: RecordMetadata, error: errors.KafkaError | None) -> None:
             results.append(error or metadata)
             if error and not is_waiting:
-                driver.reports.on_failed_records(1, error)
+                driver.reports.on_failed_records(sender, 1, error)
             driver.wake()
 
         try:
-            if waiter := self.start_send((*record, report)):
+            if waiter := self.start_send(sender, (*record, report)):
                 await self.wait_and_send(waiter)
             while not results:
-                await driver.until(lambda: results, 0.1)
+                await driver.until(lambda: results, 0.1 if self.mailbox.is_in_callback() else math.inf)
                 self.mailbox.dispatch(True)  # the wait does not, if a callback has called us
         except BaseException:
             is_waiting = False
             if results and isinstance(results[0], errors.KafkaError):
-                driver.reports.on_failed_records(1, results[0])
+                driver.reports.on_failed_records(sender, 1, results[0])
             raise
         if isinstance(results[0], errors.KafkaError):
             raise results[0]
@@ -269,9 +263,12 @@ class ProducerBackend(Backend):
     async def flush(self, timeout: float | None = None, *, check: bool = True) -> None:
         """Sends all queued records now, and waits for their results.
 
-        Then raises the KafkaError of the first record that has failed, unless it had a callback, or you have awaited or
-        read its future's result. The error's notes count the others, and none of them is raised again. An exception of
-        a callback is raised in the same way. With check=False it only waits, like Java's flush().
+        Then raises the KafkaError of a record that has failed, unless it had a callback, or you have awaited or read
+        its future's result. The error's notes count the others. An exception of a callback is raised in the same way.
+        With check=False it only waits, like Java's flush().
+
+        A failure goes to the next caller. If another thread or task sent the record, that one's next flush() raises it
+        once too. So on a shared producer, only a send's own result says whether its record was stored.
 
         Raises KafkaTimeoutError after `timeout` seconds, and the records stay queued. None has no limit.
         """
@@ -296,11 +293,6 @@ class ProducerBackend(Backend):
         if not closed.is_done():
             log.warning("the producer is closing, and still waits for the brokers to acknowledge its records")
         await driver.result(closed)
-
-    def stop(self, handle: _library.Handle) -> None:
-        super().stop(handle)
-        if self._at_worker_exit:
-            self._at_worker_exit.cancel()
 
     # ---- transactions
 
@@ -381,7 +373,7 @@ class ProducerBackend(Backend):
             raise
         self._ending = None
         if name == "abort_transaction":
-            self.reports.forget_failures()
+            self.reports.failures.forget_records()
 
     async def end_last_transaction(self) -> None:
         """Completes a commit or abort that was interrupted or has timed out. Its caller has had an exception."""
@@ -514,7 +506,7 @@ class Producer(_native.Sender[KeyIn, ValueIn], ProducerBase[KeyIn, ValueIn], Blo
 
     def _send(self, *record: Any) -> None:
         backend = self._use()
-        if waiter := backend.start_send(record):
+        if waiter := backend.start_send(backend.mailbox.current_sender(), record):
             run(backend.wait_and_send(waiter))
 
     def send_and_wait(

@@ -4,7 +4,6 @@ import os
 import shlex
 import signal
 import threading
-import time
 from collections.abc import Iterator
 from typing import Any
 
@@ -12,6 +11,7 @@ import pytest
 from _pytest.runner import runtestprotocol  # pytest has no public way to repeat a test with new fixtures
 
 from . import _arguments, errors
+from ._clock import monotonic
 from ._explorer import Session
 from .testing import Cluster, ProgramError
 
@@ -52,7 +52,7 @@ class _Watchdog:
         previous = signal.signal(signal.SIGUSR2, self._interrupt)  # pytest-timeout has SIGALRM
         thread.start()
         try:
-            self._deadline = time.monotonic() + self._timeout
+            self._deadline = monotonic() + self._timeout
             yield
         finally:
             self._deadline = float("inf")
@@ -63,20 +63,20 @@ class _Watchdog:
     @contextlib.contextmanager
     def paused(self) -> Iterator[None]:
         """A program has its own timeout."""
-        left, self._deadline = self._deadline - time.monotonic(), float("inf")
+        left, self._deadline = self._deadline - monotonic(), float("inf")
         try:
             yield
         finally:
-            self._deadline = time.monotonic() + left
+            self._deadline = monotonic() + left
 
     def _watch(self, done: threading.Event, main: int) -> None:
         while not done.wait(0.1):
-            if time.monotonic() >= self._deadline:
+            if monotonic() >= self._deadline:
                 signal.pthread_kill(main, signal.SIGUSR2)
 
     def _interrupt(self, *ignored: object) -> None:
-        if time.monotonic() >= self._deadline:
-            self._deadline = time.monotonic() + _INTERRUPT_AGAIN
+        if monotonic() >= self._deadline:
+            self._deadline = monotonic() + _INTERRUPT_AGAIN
             self.has_fired = True
             pytest.fail(self.message)
 

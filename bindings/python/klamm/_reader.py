@@ -11,13 +11,13 @@ import contextlib
 import dataclasses
 import sys
 import threading
-import time
 from collections.abc import Callable, Iterator, Sequence
 from typing import Any, TypeAlias
 
 from . import _c as c
 from . import _library, _native, errors
 from ._client import Backend
+from ._clock import monotonic
 from ._driver import Call
 from ._listeners import Listeners
 from ._native import ConsumerRecord
@@ -162,7 +162,7 @@ class Reader:
             self._thread, cursor.is_ready, cursor.unfinished = threading.get_ident(), False, ()
             if cursor.taken:  # Ctrl-C has interrupted the last poll
                 self.put_back()
-            deadline = time.monotonic() + timeout
+            deadline = monotonic() + timeout
             if not self._backend.blocks:
                 self._backend.driver.attach()
                 await asyncio.sleep(0)  # a backlog must not starve other tasks
@@ -170,10 +170,10 @@ class Reader:
                 was_blocked = self._blocked
                 records = self._take_now(handle, 1 if is_step else sys.maxsize, progress)
                 if is_step and (was_blocked or self._blocked):
-                    deadline = time.monotonic() + max(timeout, _TIME_TO_FETCH)
-                if records or (progress and progress.offsets) or time.monotonic() >= deadline:
+                    deadline = monotonic() + max(timeout, _TIME_TO_FETCH)
+                if records or (progress and progress.offsets) or monotonic() >= deadline:
                     break
-                await self._wait(deadline - time.monotonic())
+                await self._wait(deadline - monotonic())
             cursor.is_ready = bool(records) and not self._blocked
             return records
         finally:

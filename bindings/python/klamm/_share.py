@@ -1,7 +1,6 @@
 """The share consumer's operations."""
 import contextlib
 import enum
-import time
 from collections.abc import Iterable, Iterator
 from typing import Any
 
@@ -10,6 +9,7 @@ from . import _arguments, _library, _native, errors
 from . import _c as c
 from ._arguments import millis, seconds
 from ._client import EXIT_TIMEOUT, Backend, BlockingClient, blocking, plain, setting
+from ._clock import monotonic
 from ._consumer import Subscriber
 from ._driver import Call, run
 from ._library import Handle
@@ -182,9 +182,9 @@ class ShareBackend(Backend):
 
     async def finish(self, timeout: float | None) -> None:
         driver, handle = self.check_usable()
-        deadline = time.monotonic() + seconds("timeout", timeout, 30)
+        deadline = monotonic() + seconds("timeout", timeout, 30)
         closed = driver.start(c.share_consumer_close_async, handle, millis("timeout", timeout))
-        while not closed.is_done() and time.monotonic() < deadline:
+        while not closed.is_done() and monotonic() < deadline:
             with self.closing_step(), contextlib.suppress(errors.ClosedError):
                 _library.create("records", c.share_consumer_poll, handle, 0)
             await driver.until(closed.is_done, 0.05, self.reader.descriptor)  # in slices: a poll may take it over

@@ -11,12 +11,12 @@ Ctrl-C can interrupt any call. So each change of state is one assignment, and th
 import asyncio
 import sys
 import threading
-from time import monotonic
 from typing import Any
 
 from . import _c as c
 from . import _library, _native, errors
 from ._client import Backend
+from ._clock import monotonic
 from ._library import Handle
 from ._native import ConsumerRecord
 from ._reader import Records

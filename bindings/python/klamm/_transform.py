@@ -3,12 +3,12 @@ import contextlib
 import functools
 import inspect
 import itertools
-import time
 from collections.abc import Awaitable, Callable, Collection
 from typing import Any
 
 from . import _arguments, _library, errors
 from . import _c as c
+from ._clock import monotonic
 from ._consumer import Consumer, ConsumerBackend
 from ._driver import log, run
 from ._native import ConsumerRecord
@@ -90,7 +90,7 @@ class TransformLoop:
 
     async def _attempt(self, records: Records, offsets: Positions) -> bool:
         """Runs one transaction. Returns False if it was aborted and can be repeated."""
-        begun = time.monotonic()
+        begun = monotonic()
         try:
             await self._transact(records, offsets)
         except errors.KafkaError as error:
@@ -110,7 +110,7 @@ class TransformLoop:
             return False
         if self._refused_since is None:
             self._refused_since = begun
-        return time.monotonic() - self._refused_since < self._consumer.seconds_of("max.poll.interval.ms", 300)
+        return monotonic() - self._refused_since < self._consumer.seconds_of("max.poll.interval.ms", 300)
 
     async def _transact(self, records: Records, offsets: Positions) -> None:
         consumer, producer = self._consumer, self._producer

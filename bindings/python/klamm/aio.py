@@ -3,14 +3,15 @@
 A client may be created outside a loop. Use it only on the loop's thread, except for metrics().
 """
 import asyncio
+from asyncio import current_task
 from collections.abc import AsyncIterator, Awaitable, Callable, Iterable
 from threading import get_ident
-from time import monotonic
 from typing import Any
 
 from . import _arguments, _consumer, _share
 from ._admin import AdminBackend
 from ._client import AsyncClient, awaiting
+from ._clock import monotonic
 from ._consumer import ConsumerBase, ConsumerBackend
 from ._native import ConsumerRecord, RecordMetadata, try_send
 from ._parallel import ParallelBase
@@ -92,15 +93,17 @@ class Producer(ProducerBase[KeyIn, ValueIn], AsyncClient[ProducerBackend]):
         backend = self._backend
         driver = backend._driver
         loop = driver.loop if driver and driver.thread == get_ident() else None
-        if loop is None or not loop.is_running():  # get_running_loop() costs a system call in Python 3.11
+        if loop is None or (task := current_task(loop)) is None:  # in Python 3.11, get_running_loop() is a system call
             loop = self._use().driver.attach()
+            task = current_task(loop)
         future = SendFuture(loop=loop)
         must_queue = backend.waiting and _arguments.instance("topic", topic, str) in backend.waiting
-        if must_queue or not try_send(self._mailbox, topic, value, key, headers, partition, timestamp, future):
+        if must_queue or not try_send(self._mailbox, task, topic, value, key, headers, partition, timestamp, future):
             if backend is not self._use():  # a forked child has another loop
                 backend, future = self._backend, SendFuture(loop=self._backend.driver.attach())
+                task = current_task()
             record = topic, value, key, headers, partition, timestamp, future
-            if waiter := backend.start_send(record, was_refused=self._mailbox is not None):
+            if waiter := backend.start_send(task, record, was_refused=self._mailbox is not None):
                 await backend.wait_and_send(waiter)
         self._sends_left -= 1
         if not self._sends_left:

@@ -26,6 +26,7 @@ from typing import Any, Self
 from . import Admin, ConfigResource, ConfigResourceType, Consumer, ConsumerRecord, NewTopic, OffsetSpec, Producer
 from . import TopicPartition, _arguments, errors
 from ._client import setting
+from ._clock import monotonic
 from ._explorer import KLAMM, Session
 from ._faults import TIMEOUT, Faults, Peer, RecordedRequest, RequestFilter
 from ._types import Config, Data, Headers
@@ -54,7 +55,7 @@ class _Call:
 
     def __init__(self, config: Config, timeout: float) -> None:
         self.timeout = min(_arguments.seconds("timeout", timeout, TIMEOUT), _HOUR)
-        self._end = time.monotonic() + self.timeout
+        self._end = monotonic() + self.timeout
         self.config = {
             **config,
             "client.id": "klamm-fault-injector",  # the nodes apply no link or request fault to it
@@ -75,10 +76,10 @@ class _Call:
 
     def left(self) -> float:
         """Returns the time limit for a request. It is never tiny, so that check() can report the last response."""
-        return max(self._end - time.monotonic(), 5)
+        return max(self._end - monotonic(), 5)
 
     def check(self, state: str) -> None:
-        if time.monotonic() >= self._end:
+        if monotonic() >= self._end:
             raise errors.KafkaTimeoutError(f"{state} (waited {self.timeout:g} s)")
 
     def end_offsets(self, topic: str) -> dict[TopicPartition, int]:
@@ -109,9 +110,9 @@ class _Call:
             return True
         reader.assign([part])
         reader.seek(part, offset)
-        deadline = time.monotonic() + self.left()
+        deadline = monotonic() + self.left()
         while reader.position(part, timeout=self.left()) < end:
-            if reader.poll(_RETRY_MS / 1000) or time.monotonic() >= deadline:
+            if reader.poll(_RETRY_MS / 1000) or monotonic() >= deadline:
                 return True
         return False
 

@@ -1,7 +1,6 @@
 /* Carries log lines and delivery reports from a client's I/O thread, which never takes the GIL, to Python. */
 #include <pthread.h>
 #include <stdatomic.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "native.h"
@@ -11,30 +10,51 @@ enum {
   MAX_BACKLOG = 4 << 20 /* bytes; beyond this, other threads' sends wait for the callbacks */
 };
 
-/* The `user` of a record that has an observer. Its address is marked with the lowest bit. */
+/* The lowest bits of a record's `user` say what the other bits are. */
+enum { USER_IS_RECEIVER, USER_IS_OBSERVED, USER_IS_SENDER, USER_KINDS = 4 };
+
+/* Only threads with the GIL allocate, read and free it. */
 typedef struct {
-  PyObject *receiver, *observer;
+  PyObject* target; /* a callback or a future */
+  PyObject* sender; /* a number or a task */
+} Receiver;
+
+typedef struct {
+  PyObject* observer;
+  void* user; /* what the record would have without an observer */
 } Observed;
 
-/* A delivery report, or a log line if it has no receiver. */
+typedef enum { LOG_LINE, FOR_RECEIVER, FOR_OBSERVER, FAILED_RECORDS } MessageKind;
+
 typedef struct {
-  PyObject* receiver;
-  int64_t offset, timestamp;
+  union {
+    Receiver* receiver;
+    PyObject* observer;
+    Py_ssize_t sender; /* of FAILED_RECORDS, which have no receiver */
+  };
+  int64_t offset;
+  int64_t timestamp; /* for an observer, the time of the result in nanoseconds */
   Failure failure;
-  int32_t number; /* the partition, or the log level */
-  uint32_t size : 31;
-  uint32_t is_for_observer : 1; /* the timestamp is then the time of the result, in nanoseconds */
-  char text[];                  /* the topic, or the line */
+  int32_t number; /* the partition, the log level, or the count of failed records */
+  uint32_t size : 30;
+  uint32_t kind : 2;
+  char text[]; /* the topic, or the line */
 } Message;
+
+typedef struct {
+  PyObject* sender; /* NULL if it is unknown */
+  Py_ssize_t count;
+  Failure first;
+} FailedRecords;
 
 /* Messages are contiguous, because one CPU core writes them and another reads them. A linked list costs 100 ns more
  * for each message. */
 typedef struct {
   char* bytes;
   size_t begin, end, capacity;
+  size_t last; /* where the last message begins */
   Py_ssize_t lines;
-  Py_ssize_t failed; /* records without a receiver */
-  Failure first_failure;
+  FailedRecords failed; /* are being dispatched, or there was no memory for their messages */
 } Mail;
 
 struct Mailbox {
@@ -42,7 +62,11 @@ struct Mailbox {
   /* Guarded by the GIL. */
   PyObject* owner;
   klamm_producer_t* producer;
-  PyObject* topic; /* of the last report */
+  PyObject* current_sender; /* that of the producer's Failures */
+  int has_real_threads;
+  uint64_t last_thread;  /* the id of the last thread state that has sent outside an event loop */
+  PyObject* last_sender; /* its number */
+  PyObject* topic;       /* of the last report */
   Mail taken;
   unsigned long dispatcher; /* the thread that runs callbacks, while depth is not 0 */
   int depth;                /* greenlets may end their calls in any order */
@@ -55,7 +79,7 @@ struct Mailbox {
 };
 
 PyTypeObject* mailbox_type;
-static PyObject *set_result, *threading, *get_ident;
+static PyObject *set_result, *threading, *get_ident, *get_running_loop;
 unsigned forks;
 
 static void count_fork(void) { forks++; }
@@ -90,36 +114,67 @@ static Message* post(Mail* mail, const Message* message, const char* text) {
   *posted = *message;
   posted->size = (uint32_t)size;
   memcpy(posted->text, text, length);
+  mail->last = mail->end;
   mail->end += size;
   return posted;
 }
 
-/* Posts a separate report for the observer. Returns the record's receiver. */
-static PyObject* report_to_observer(Mailbox* self, const klamm_delivery_t* delivery) {
-  Observed* observed = (Observed*)((char*)delivery->user - 1);
-  PyObject* receiver = observed->receiver;
+static int kind_of(const void* user) { return (int)((uintptr_t)user % USER_KINDS); }
+
+/* Returns false if there is no memory. */
+static bool post_result(Mail* mail, const Message* message, const char* text, const klamm_error_t* error) {
+  Message* posted = post(mail, message, text);
+  if (posted != NULL && error != NULL) posted->failure = copy_failure(error);
+  return posted != NULL;
+}
+
+/* A run of similar failures takes one message. Returns false if there is no memory. */
+static bool post_failed_record(Mail* mail, Py_ssize_t sender, const klamm_error_t* error) {
+  Message* last = mail->end > 0 ? (Message*)(mail->bytes + mail->last) : NULL;
+  if (last != NULL && last->kind == FAILED_RECORDS && last->sender == sender &&
+      last->failure.code == klamm_error_code(error) && last->number < INT32_MAX) {
+    last->number++;
+    return true;
+  }
+  return post_result(mail, &(Message){.kind = FAILED_RECORDS, .sender = sender, .number = 1}, "", error);
+}
+
+/* Posts a separate report for the observer. Returns the record's own `user`. */
+static void* report_to_observer(Mailbox* self, const klamm_delivery_t* delivery) {
+  Observed* observed = (Observed*)((char*)delivery->user - USER_IS_OBSERVED);
+  void* user = observed->user;
   struct timespec now;
   clock_gettime(CLOCK_REALTIME, &now);
-  const Message report = {observed->observer, delivery->offset, (int64_t)now.tv_sec * 1000000000 + now.tv_nsec,
-                          .number = delivery->partition, .is_for_observer = 1};
+  const Message report = {.kind = FOR_OBSERVER,
+                          .observer = observed->observer,
+                          .offset = delivery->offset,
+                          .timestamp = (int64_t)now.tv_sec * 1000000000 + now.tv_nsec,
+                          .number = delivery->partition};
   free(observed);
   pthread_mutex_lock(&self->mutex);
-  Message* posted = post(&self->posted, &report, "");
-  if (posted != NULL && delivery->error != NULL) posted->failure = copy_failure(delivery->error);
+  post_result(&self->posted, &report, "", delivery->error);
   signal_and_unlock(self);
-  return receiver;
+  return user;
+}
+
+static bool post_delivery(Mail* mail, void* user, const klamm_delivery_t* delivery) {
+  if (kind_of(user) == USER_IS_SENDER)
+    return post_failed_record(mail, (Py_ssize_t)((uintptr_t)user / USER_KINDS), delivery->error);
+  const Message report = {.kind = FOR_RECEIVER,
+                          .receiver = user,
+                          .offset = delivery->offset,
+                          .timestamp = delivery->timestamp,
+                          .number = delivery->partition};
+  return post_result(mail, &report, delivery->topic, delivery->error);
 }
 
 static void on_delivery(const klamm_delivery_t* delivery, void* mailbox) {
   Mailbox* self = mailbox;
-  PyObject* receiver = (uintptr_t)delivery->user & 1 ? report_to_observer(self, delivery) : delivery->user;
-  if (receiver == NULL && delivery->error == NULL) return;
-  const Message report = {receiver, delivery->offset, delivery->timestamp, .number = delivery->partition};
+  void* user = kind_of(delivery->user) == USER_IS_OBSERVED ? report_to_observer(self, delivery) : delivery->user;
+  if (kind_of(user) == USER_IS_SENDER && delivery->error == NULL) return;
   pthread_mutex_lock(&self->mutex);
-  Message* posted = report.receiver != NULL ? post(&self->posted, &report, delivery->topic) : NULL;
-  if (posted != NULL && delivery->error != NULL) posted->failure = copy_failure(delivery->error);
-  if (posted == NULL && self->posted.failed++ == 0)
-    self->posted.first_failure =
+  if (!post_delivery(&self->posted, user, delivery) && self->posted.failed.count++ == 0)
+    self->posted.failed.first =
         delivery->error != NULL ? copy_failure(delivery->error) : (Failure){.code = KLAMM_OUT_OF_MEMORY};
   signal_and_unlock(self);
 }
@@ -129,7 +184,7 @@ static void on_log(int32_t level, const char* text, void* mailbox) {
   if (self->forks != forks) return;
   pthread_mutex_lock(&self->mutex);
   if (++self->posted.lines == MAX_LINES) text = "dropping further log lines until the client is used again";
-  if (self->posted.lines <= MAX_LINES) post(&self->posted, &(Message){.number = level}, text);
+  if (self->posted.lines <= MAX_LINES) post(&self->posted, &(Message){.kind = LOG_LINE, .number = level}, text);
   signal_and_unlock(self);
 }
 
@@ -140,20 +195,28 @@ static bool discard(PyObject* result) {
   return result != NULL;
 }
 
-static bool resolve_future(Mailbox* self, PyObject* future, PyObject* metadata, PyObject* error) {
-  if (error != Py_None) return discard(PyObject_CallMethod(self->owner, "on_failed_future", "OO", future, error));
-  if (discard(PyObject_CallMethodObjArgs(future, set_result, metadata, NULL))) return true;
+static void free_receiver(Receiver* receiver) {
+  Py_DECREF(receiver->target);
+  Py_DECREF(receiver->sender);
+  PyMem_Free(receiver);
+}
+
+static bool resolve_future(Mailbox* self, const Receiver* future, PyObject* metadata, PyObject* error) {
+  if (error != Py_None)
+    return discard(PyObject_CallMethod(self->owner, "on_failed_future", "OOO", future->sender, future->target, error));
+  if (discard(PyObject_CallMethodObjArgs(future->target, set_result, metadata, NULL))) return true;
   if (!PyErr_ExceptionMatches(PyExc_Exception)) return false;
   PyErr_Clear(); /* the future was cancelled, or its loop is closed */
   return true;
 }
 
-static bool run_callback(Mailbox* self, PyObject* callback, PyObject* metadata, PyObject* error) {
-  PyObject* result = PyObject_CallFunctionObjArgs(callback, metadata, error, NULL);
+static bool run_callback(Mailbox* self, const Receiver* callback, PyObject* metadata, PyObject* error) {
+  PyObject* result = PyObject_CallFunctionObjArgs(callback->target, metadata, error, NULL);
   if (result != NULL && result != Py_None)
     result = PyObject_CallMethod(self->owner, "check_callback_result", "(N)", result);
   if (discard(result)) return true;
-  return discard(PyObject_CallMethod(self->owner, "on_callback_error", "NO", take_exception(), error));
+  return discard(
+      PyObject_CallMethod(self->owner, "on_callback_error", "ONO", callback->sender, take_exception(), error));
 }
 
 static PyObject* metadata_of(Mailbox* self, const Message* report) {
@@ -165,10 +228,26 @@ static bool run_observer(const Message* report) {
   PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
   free((char*)report->failure.message);
   const bool ok =
-      error != NULL && discard(PyObject_CallFunction(report->receiver, "iLLO", report->number,
+      error != NULL && discard(PyObject_CallFunction(report->observer, "iLLO", report->number,
                                                      (long long)report->offset, (long long)report->timestamp, error));
   Py_XDECREF(error);
-  Py_DECREF(report->receiver);
+  Py_DECREF(report->observer);
+  return ok;
+}
+
+/* Takes over the reference to the metadata. */
+static bool run_receiver(Mailbox* self, const Message* report, PyObject* metadata) {
+  Receiver* receiver = report->receiver;
+  PyObject* error = report->failure.code != KLAMM_OK ? exception_of(report->failure) : Py_NewRef(Py_None);
+  if (error == NULL && self->taken.failed.count++ == 0) /* after Ctrl-C, flush() reports it instead */
+    self->taken.failed = (FailedRecords){.sender = Py_NewRef(receiver->sender), .count = 1, .first = report->failure};
+  else if (report->failure.message != NULL)
+    free((char*)report->failure.message);
+  const bool ok = error != NULL &&
+                  (PyCallable_Check(receiver->target) ? run_callback : resolve_future)(self, receiver, metadata, error);
+  Py_XDECREF(error);
+  Py_DECREF(metadata);
+  free_receiver(receiver);
   return ok;
 }
 
@@ -176,43 +255,38 @@ static bool run_observer(const Message* report) {
 static bool dispatch_message(Mailbox* self) {
   const Message* stored = (Message*)(self->taken.bytes + self->taken.begin);
   const Message message = *stored;
-  if (message.is_for_observer) {
-    self->taken.begin += message.size;
-    return run_observer(&message);
-  }
-  PyObject* content = message.receiver != NULL ? metadata_of(self, stored) : text_of(stored->text);
+  PyObject* content = Py_None;
+  if (message.kind == FOR_RECEIVER) content = metadata_of(self, stored);
+  if (message.kind == LOG_LINE) content = text_of(stored->text);
+  if (message.kind == FAILED_RECORDS) content = PyLong_FromSsize_t(message.sender);
   if (content == NULL) return false;
   self->taken.begin += message.size;
-  if (message.receiver == NULL)
+  if (message.kind == FOR_RECEIVER) return run_receiver(self, &message, content);
+  if (message.kind == FOR_OBSERVER) return run_observer(&message);
+  if (message.kind == LOG_LINE)
     return discard(PyObject_CallMethod(self->owner, "on_log", "iN", message.number, content));
-  PyObject* error = message.failure.code != KLAMM_OK ? exception_of(message.failure) : Py_NewRef(Py_None);
-  if (error == NULL && self->taken.failed++ == 0) /* after Ctrl-C, flush() reports it instead */
-    self->taken.first_failure = message.failure;
-  else if (message.failure.message != NULL)
-    free((char*)message.failure.message);
-  const bool ok = error != NULL && (PyCallable_Check(message.receiver) ? run_callback : resolve_future)(
-                                       self, message.receiver, content, error);
-  Py_XDECREF(error);
-  Py_DECREF(content);
-  Py_DECREF(message.receiver);
-  return ok;
+  self->taken.failed = (FailedRecords){.sender = content, .count = message.number, .first = message.failure};
+  return true;
 }
 
 /* Clears the count last, so that Ctrl-C can repeat a failure but never hide it. */
 static bool dispatch_failures(Mailbox* self) {
-  const Py_ssize_t count = self->taken.failed;
-  if (!discard(
-          PyObject_CallMethod(self->owner, "on_failed_records", "nN", count, exception_of(self->taken.first_failure))))
+  const FailedRecords failed = self->taken.failed;
+  PyObject* sender = Py_NewRef(failed.sender != NULL ? failed.sender : Py_None);
+  if (!discard(PyObject_CallMethod(self->owner, "on_failed_records", "NnN", sender, failed.count,
+                                   exception_of(failed.first))))
     return false;
-  if (self->taken.failed > 0) free((char*)self->taken.first_failure.message);
-  self->taken.failed = 0;
+  free((char*)self->taken.failed.first.message);
+  sender = self->taken.failed.sender; /* a nested call may have cleared it */
+  self->taken.failed = (FailedRecords){0};
+  Py_XDECREF(sender);
   return true;
 }
 
 static bool dispatch_taken(Mailbox* self) {
   bool ok = true;
-  while (ok && (self->taken.begin < self->taken.end || self->taken.failed > 0) && self->forks == forks)
-    ok = self->taken.failed > 0 ? dispatch_failures(self) : dispatch_message(self);
+  while (ok && (self->taken.begin < self->taken.end || self->taken.failed.count > 0) && self->forks == forks)
+    ok = self->taken.failed.count > 0 ? dispatch_failures(self) : dispatch_message(self);
   return ok;
 }
 
@@ -257,19 +331,52 @@ int mailbox_prepare_send(Mailbox* self) {
   return has_room || self->dispatcher == thread;
 }
 
-int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* receiver, PyObject* observer) {
+/* Remembers the last thread, because even a threading.local would add a fifth to the cost of a send. */
+PyObject* mailbox_current_sender(Mailbox* self) {
+  PyObject* loop = PyObject_CallNoArgs(get_running_loop);
+  const bool is_thread = loop == Py_None && self->has_real_threads;
+  if (!discard(loop)) return NULL;
+  const uint64_t thread = PyThreadState_GetID(PyThreadState_Get()); /* is never used again */
+  if (is_thread && thread == self->last_thread) return Py_NewRef(self->last_sender);
+  PyObject* sender = PyObject_CallNoArgs(self->current_sender);
+  if (is_thread && sender != NULL) {
+    Py_XDECREF(self->last_sender);
+    self->last_sender = Py_NewRef(sender);
+    self->last_thread = thread;
+  }
+  return sender;
+}
+
+static PyObject* current_sender(Mailbox* self, PyObject* Py_UNUSED(argument)) { return mailbox_current_sender(self); }
+
+/* Returns NULL if there is no memory. */
+static void* new_user(PyObject* sender, PyObject* target) {
+  if (target == Py_None) return (void*)(PyLong_AsSize_t(sender) * USER_KINDS + USER_IS_SENDER);
+  Receiver* receiver = PyMem_Malloc(sizeof *receiver);
+  if (receiver != NULL) *receiver = (Receiver){.target = Py_NewRef(target), .sender = Py_NewRef(sender)};
+  return receiver;
+}
+
+int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sender, PyObject* receiver,
+                 PyObject* observer) {
   if (self->producer == NULL) return 0;
   Observed* observed = NULL;
   if (observer != NULL && (observed = malloc(sizeof *observed)) == NULL) return PyErr_NoMemory(), -1;
-  record->user = receiver = receiver != Py_None ? Py_NewRef(receiver) : NULL;
+  void* user = new_user(sender, receiver);
+  if (user == NULL) {
+    free(observed);
+    PyErr_NoMemory();
+    return -1;
+  }
+  record->user = user;
   if (observed != NULL) {
-    *observed = (Observed){receiver, Py_NewRef(observer)};
-    record->user = (char*)observed + 1;
+    *observed = (Observed){.observer = Py_NewRef(observer), .user = user};
+    record->user = (char*)observed + USER_IS_OBSERVED;
   }
   klamm_error_t* error = NULL;
   const int32_t code = klamm_producer_try_send(self->producer, record, 1, NULL, &error);
   if (code == KLAMM_OK) return 1;
-  Py_XDECREF(receiver);
+  if (kind_of(user) == USER_IS_RECEIVER) free_receiver(user);
   Py_XDECREF(observer);
   free(observed);
   if (code != KLAMM_WOULD_BLOCK) return raise_error(error), -1;
@@ -299,6 +406,8 @@ static void mailbox_free(Mailbox* self) {
     pthread_mutex_destroy(&self->mutex);
   }
   Py_DECREF(self->owner);
+  Py_XDECREF(self->current_sender);
+  Py_XDECREF(self->last_sender);
   Py_XDECREF(self->topic);
   free_object(self);
 }
@@ -310,7 +419,15 @@ static PyObject* mailbox_dispatch(Mailbox* self, PyObject* may_nest) {
   return dispatch(self, thread) ? Py_NewRef(Py_True) : NULL;
 }
 
-static PyObject* mailbox_attach(Mailbox* self, PyObject* address) {
+static PyObject* mailbox_is_in_callback(Mailbox* self, PyObject* Py_UNUSED(argument)) {
+  const unsigned long thread = current_thread();
+  return thread != 0 ? PyBool_FromLong(self->depth > 0 && self->dispatcher == thread) : NULL;
+}
+
+static PyObject* mailbox_attach(Mailbox* self, PyObject* arguments) {
+  PyObject *address, *function;
+  if (!PyArg_ParseTuple(arguments, "OOp", &address, &function, &self->has_real_threads)) return NULL;
+  self->current_sender = Py_NewRef(function);
   self->producer = PyLong_AsVoidPtr(address);
   return PyErr_Occurred() ? NULL : Py_NewRef(Py_None);
 }
@@ -327,7 +444,9 @@ static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(arg
 
 bool add_mailbox(PyObject* module) {
   static PyMethodDef methods[] = {{"dispatch", METHOD(mailbox_dispatch), METH_O, NULL},
-                                  {"attach", METHOD(mailbox_attach), METH_O, NULL},
+                                  {"is_in_callback", METHOD(mailbox_is_in_callback), METH_NOARGS, NULL},
+                                  {"attach", METHOD(mailbox_attach), METH_VARARGS, NULL},
+                                  {"current_sender", METHOD(current_sender), METH_NOARGS, NULL},
                                   {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
                                   {0}};
   static PyType_Slot slots[] = {{Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {0}};
@@ -335,7 +454,10 @@ bool add_mailbox(PyObject* module) {
   static PyMethodDef functions[] = {{"fork_count", fork_count, METH_NOARGS, NULL}, {0}};
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
   if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
-  return (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
+  PyObject* asyncio = PyImport_ImportModule("asyncio");
+  get_running_loop = asyncio != NULL ? PyObject_GetAttrString(asyncio, "_get_running_loop") : NULL;
+  Py_XDECREF(asyncio);
+  return get_running_loop != NULL && (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
          (get_ident = PyUnicode_InternFromString("get_ident")) != NULL &&
          (threading = PyImport_ImportModule("threading")) != NULL &&
          (mailbox_type = add_type(module, &mailbox)) != NULL && PyModule_AddFunctions(module, functions) == 0 &&

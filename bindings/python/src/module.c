@@ -94,7 +94,14 @@ static PyObject* exception_at(PyObject* Py_UNUSED(module), PyObject* address) {
   return PyErr_Occurred() ? NULL : exception_of(failure_of(error));
 }
 
-static PyMethodDef functions[] = {{"exception_at", exception_at, METH_O, NULL}, {0}};
+static PyObject* monotonic(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(argument)) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return PyFloat_FromDouble((double)now.tv_sec + (double)now.tv_nsec * 1e-9);
+}
+
+static PyMethodDef functions[] = {
+    {"exception_at", exception_at, METH_O, NULL}, {"monotonic", monotonic, METH_NOARGS, NULL}, {0}};
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "klamm._native", .m_size = -1,
                                  .m_methods = functions};
 

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <structmember.h>
+#include <time.h>
 
 #define METHOD(function) ((PyCFunction)(void (*)(void))(function))
 #define FINAL_TYPE (Py_TPFLAGS_DEFAULT | Py_TPFLAGS_IMMUTABLETYPE)
@@ -74,8 +75,12 @@ extern PyTypeObject* mailbox_type;
 extern unsigned forks; /* one more in a child than in its parent */
 
 bool mailbox_has_mail(Mailbox* mailbox);
+/* Returns the number of the calling task or thread. */
+PyObject* mailbox_current_sender(Mailbox* mailbox);
 /* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
 int mailbox_prepare_send(Mailbox* mailbox);
 /* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above.
+ * The sender is a number, or may be a task if there is a receiver.
  * An observer, unless it is NULL, also gets the result. It does not count as a receiver. */
-int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* receiver, PyObject* observer);
+int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* sender, PyObject* receiver,
+                 PyObject* observer);

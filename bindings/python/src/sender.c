@@ -104,8 +104,8 @@ static bool read_record(Outgoing* out, PyObject* const* given, PyObject* headers
          read_number("timestamp", given[TIMESTAMP], INT64_MAX, &record->has_timestamp, &record->timestamp);
 }
 
-/* Returns 1 if the record was accepted, 0 if it has to wait, and -1 on error. */
-static int send_through(PyObject* mailbox, PyObject* const* given) {
+/* Returns 1 if the record was accepted, 0 if it has to wait, and -1 on error. A NULL sender means the caller. */
+static int send_through(PyObject* mailbox, PyObject* sender, PyObject* const* given) {
   if (mailbox == NULL || Py_TYPE(mailbox) != mailbox_type) return 0;
   Py_INCREF(mailbox); /* a callback may replace it */
   Outgoing out = {.record.struct_size = sizeof out.record};
@@ -113,18 +113,20 @@ static int send_through(PyObject* mailbox, PyObject* const* given) {
       Py_TYPE(given[HEADERS]) == observed_headers_type ? (ObservedHeaders*)given[HEADERS] : NULL;
   PyObject* headers = observed != NULL ? observed->headers : given[HEADERS];
   PyObject* observer = observed != NULL ? observed->observer : NULL;
-  int result = read_record(&out, given, headers) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
-  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, given[RECEIVER], observer);
+  sender = sender != NULL ? Py_NewRef(sender) : mailbox_current_sender((Mailbox*)mailbox);
+  int result = sender != NULL && read_record(&out, given, headers) ? mailbox_prepare_send((Mailbox*)mailbox) : -1;
+  if (result > 0) result = mailbox_send((Mailbox*)mailbox, &out.record, sender, given[RECEIVER], observer);
   if (observed != NULL) observed->is_queued = result > 0;
   if (out.record.headers != NULL) PyMem_Free((void*)out.record.headers);
   Py_XDECREF(out.temporaries);
+  Py_XDECREF(sender);
   Py_DECREF(mailbox);
   return result;
 }
 
 static PyObject* try_send(PyObject* Py_UNUSED(module), PyObject* const* given, Py_ssize_t count) {
-  if (count != 1 + ARGUMENTS) return PyErr_Format(PyExc_TypeError, "try_send() takes %d arguments", 1 + ARGUMENTS);
-  const int result = send_through(given[0], given + 1);
+  if (count != 2 + ARGUMENTS) return PyErr_Format(PyExc_TypeError, "try_send() takes %d arguments", 2 + ARGUMENTS);
+  const int result = send_through(given[0], given[1], given + 2);
   return result < 0 ? NULL : PyBool_FromLong(result);
 }
 
@@ -159,7 +161,7 @@ static PyObject* sender_send(Sender* self, PyObject* const* arguments, Py_ssize_
     return PyErr_Format(PyExc_TypeError, "send() is missing the argument '%s'", names[given[TOPIC] != NULL]);
   if (given[RECEIVER] != Py_None && !PyCallable_Check(given[RECEIVER]))
     return wrong_type("on_delivery", "callable or None", given[RECEIVER]), NULL;
-  const int result = send_through(self->mailbox, given);
+  const int result = send_through(self->mailbox, NULL, given);
   if (result != 0) return result < 0 ? NULL : Py_NewRef(Py_None);
   return PyObject_CallMethod((PyObject*)self, "_send", "OOOOOOO", given[TOPIC], given[VALUE], given[KEY],
                              given[HEADERS], given[PARTITION], given[TIMESTAMP], given[RECEIVER]);

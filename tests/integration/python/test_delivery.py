@@ -11,7 +11,9 @@ import inspect
 import itertools
 import subprocess
 import sys
+import threading
 import time
+import tracemalloc
 import types
 
 import pytest
@@ -287,7 +289,7 @@ async def test_flush_raises_unless_the_future_was_read(kafka, runtime):
         for name, (use, is_raised) in USES.items():
             with contextlib.suppress(errors.RecordTooLargeError):
                 await done(use(await producer.send("t", TOO_LARGE)))
-            results = [*await asyncio.gather(producer.flush(), return_exceptions=True), await producer.flush()]
+            results = [await raised_by(producer.flush), await raised_by(producer.flush)]
             assert list(map(bool, results)) == [is_raised, False], name
 
 
@@ -304,6 +306,104 @@ async def test_a_failure_is_raised_once_after_the_work_is_done(kafka, runtime, c
         with pytest.raises(errors.RecordTooLargeError, match="3 records"):
             await done(getattr(producer, call)())
         assert len(kafka.values("t")) == 297
+
+
+async def raised_by(call):
+    try:
+        await done(call())
+    except Exception as error:
+        return type(error)
+
+
+async def raised_elsewhere(runtime, call):
+    """Makes the call in another thread or task, which then ends."""
+    if runtime != "blocking":
+        return await asyncio.Task(raised_by(call))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        return pool.submit(RUNTIMES[runtime], raised_by(call)).result()
+
+
+shared_producers = table(
+    "runtime, package", [("blocking", klamm), ("asyncio", klamm), ("asyncio", aio), ("uvloop", aio)]
+)
+
+
+@shared_producers
+@on_runtime
+async def test_a_sender_learns_of_its_failure_after_anothers_flush(kafka, runtime, package):
+    kafka.create_topic("small", configs={"max.message.bytes": 100})
+    kafka.create_topic("keyed", configs={"cleanup.policy": "compact"})
+    async with block(package.Producer(kafka.client_config())) as producer:
+        for call in (producer.flush, producer.flush, producer.close):  # the first send waits for metadata
+            await done(producer.send("small", bytes(1000)))
+            assert await raised_elsewhere(runtime, producer.flush) is errors.RecordTooLargeError
+            assert await raised_elsewhere(runtime, producer.flush) is None
+            await raised_elsewhere(runtime, lambda: producer.send("keyed", b""))
+            with pytest.raises(errors.RecordTooLargeError, match="(?s)1 of them: .*1 record of this thread or task"):
+                await done(call())
+            await done(call())
+
+
+@shared_producers
+@on_runtime
+async def test_failures_of_ended_senders_are_raised_and_take_no_memory(kafka, runtime, package):
+    async def memory_after(senders):
+        for _ in range(senders):
+            await raised_elsewhere(runtime, lambda: producer.send("t", TOO_LARGE))
+        await done(producer.flush(check=False))
+        gc.collect()
+        return tracemalloc.get_traced_memory()[0]
+
+    async with block(package.Producer(kafka.client_config())) as producer:
+        tracemalloc.start()
+        before, after = await memory_after(50), await memory_after(450)
+        tracemalloc.stop()
+        with pytest.raises(errors.RecordTooLargeError, match="500 records"):
+            await done(producer.flush())
+        assert after - before < 450 * 200
+
+
+@shared_producers
+@on_runtime
+async def test_an_abort_settles_the_failures_of_every_sender(kafka, runtime, package):
+    async with block(package.Producer(kafka.client_config() | {"transactional.id": "x"})) as producer:
+        await done(producer.init_transactions())
+        producer.begin_transaction()
+        await done(producer.send("t", TOO_LARGE))
+        assert await raised_elsewhere(runtime, producer.flush) is errors.RecordTooLargeError
+        assert await raised_elsewhere(runtime, producer.abort_transaction) is None
+        await done(producer.flush())
+
+
+async def test_reading_a_future_after_anothers_flush_settles_its_failure(kafka):
+    async with aio.Producer(kafka.client_config()) as producer:
+        future = await producer.send("t", TOO_LARGE)
+        assert await raised_elsewhere("asyncio", producer.flush) is errors.RecordTooLargeError
+        assert future.exception()
+        await producer.flush()
+
+
+@table("value, raised", [(b"", ZeroDivisionError), (TOO_LARGE, errors.RecordTooLargeError)], ids=["stored", "failed"])
+async def test_a_sender_learns_that_its_callback_has_raised_on_another_thread(kafka, value, raised):
+    with klamm.Producer(kafka.client_config()) as producer:
+        producer.send("t", value, on_delivery=lambda *_: 1 / 0)
+        assert await raised_elsewhere("blocking", producer.flush) is raised
+        assert await raised_by(producer.flush) is raised
+
+
+def test_blocking_senders_whose_records_fail_together_each_learn_of_theirs(kafka):
+    def request(count):
+        for _ in range(count):
+            producer.send("keyed", b"")
+        all_sent.wait()
+        with pytest.raises(errors.KafkaError, match=f"{count} records of this thread"):
+            producer.flush()
+
+    kafka.create_topic("keyed", configs={"cleanup.policy": "compact"})
+    all_sent = threading.Barrier(3, timeout=60)
+    with klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
+            list(pool.map(request, [2, 3, 4]))
 
 
 def test_blocking_callbacks_may_yield(kafka):

@@ -36,15 +36,28 @@ def metric(consumer, name):
 
 
 @both
+def test_a_handler_gets_no_context_variable_of_its_caller_or_of_another_handler(kind, member):
+    consumer, inherited, session = kind(member, concurrency=1), [], contextvars.ContextVar("session")
+    session.set("the caller's")
+
+    def handle(record):
+        inherited.append(session.get(None))
+        session.set("a handler's")
+        if record.offset == 9:
+            consumer.stop()
+
+    run(consumer, handle)
+    assert inherited == [None] * 10
+
+
+@both
 def test_retries_rejections_and_bad_records(kind, kafka, member, committed, caplog):
     kafka.produce("t", [b"\xff", None], key="k", headers={"shop": "north"})
     options = STRICT | {"attempts": 2, "backoff": 0, "spring_headers": True}
     consumer = kind(member, **options, key_deserializer=bytes.decode, value_deserializer=int)
-    seen, variable = [], contextvars.ContextVar("variable")
-    variable.set("the caller's")
+    seen = []
 
     def handle(record):
-        assert variable.set("changed").old_value == "the caller's"
         seen.append((record.value, klamm.current_attempt().number))
         if seen[-1] == (0, 1) or record.value == 1:
             raise OSError("busy \0\ud800")

@@ -1,4 +1,6 @@
-"""Exit, Ctrl-C and fork."""
+"""Exit, Ctrl-C, fork, many threads and frozen clocks."""
+import concurrent.futures
+import multiprocessing
 import os
 import signal
 import socket
@@ -42,6 +44,38 @@ def script(kafka, text):
 def test_exit_delivers(kafka, text):
     assert "Traceback" not in script(kafka, text)
     assert kafka.values("t") == [b"tea"]
+
+
+WORKER = """
+    import concurrent.futures, threading
+    producer = klamm.Producer(config)
+
+    def send_last():
+        threading.main_thread().join()
+        producer.send('t', 'thread')
+
+    def work(has_thread):
+        global pool
+        pool = concurrent.futures.ThreadPoolExecutor()  # its idle thread must not delay the exit
+        if has_thread:
+            pool.submit(int)
+            threading.Thread(target=send_last).start()
+        else:
+            producer.send('t', 'worker')
+
+    if __name__ == '__main__':
+        multiprocessing.set_start_method(sys.argv[1])
+        multiprocessing.set_forkserver_preload(sys.argv[2:])
+        for has_thread in (False, True):
+            multiprocessing.Process(target=work, args=[has_thread]).start()
+"""
+
+
+@pytest.mark.parametrize("start", [*multiprocessing.get_all_start_methods(), "forkserver klamm", "forkserver __main__"])
+def test_a_worker_delivers_at_its_exit(kafka, tmp_path, start):
+    (tmp_path / "service.py").write_text(source(kafka, WORKER))
+    subprocess.run([sys.executable, tmp_path / "service.py", *start.split()], check=True, timeout=100)
+    assert sorted(kafka.values("t")) == [b"thread", b"worker"]
 
 
 def test_exit_reports_what_it_cannot_deliver(kafka):
@@ -102,12 +136,95 @@ def test_gunicorn_workers_produce_after_a_fork(kafka, tmp_path):
     assert len({record.key for record in records}) >= 4
 
 
+def await_polling_main_thread():
+    frames = sys._current_frames
+    wait_until(lambda: frames()[threading.main_thread().ident].f_code.co_name == "_poll", "the call waits")
+
+
+def test_a_thousand_waiting_threads_need_no_descriptors(kafka):
+    kafka.create_topic("t")
+    producer = klamm.Producer(kafka.client_config() | {"linger.ms": 80_000})
+    with producer, concurrent.futures.ThreadPoolExecutor(1000) as pool:
+        producer.send("t", b"")
+        producer.flush()
+        before = len(os.listdir("/dev/fd"))
+        calls = [pool.submit(producer.send_and_wait, "t", b"") for _ in range(1000)]
+        wait_until(lambda: len(producer._backend.driver._sleepers) > 900, "the threads wait")
+        during = len(os.listdir("/dev/fd"))
+        wait_until(lambda: producer.flush() or all(call.done() for call in calls), "all records are sent")
+    assert during <= before
+    assert sorted(call.result().offset for call in calls) == list(range(1, 1001))
+
+
+def test_a_thread_that_stops_polling_wakes_another(kafka, monkeypatch):
+    def send_and_flush(_):
+        producer.send("t", b"")
+        producer.flush()
+
+    monkeypatch.setattr(klamm._driver, "_SLICE", 3600)  # so a lost wakeup hangs
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor(4) as pool:
+        for _ in range(100):
+            list(pool.map(send_and_flush, range(4)))
+
+
+def test_a_signal_handler_on_the_polling_thread_can_wait_for_the_others(kafka):
+    def work():
+        await_polling_main_thread()
+        os.kill(os.getpid(), signal.SIGUSR1)
+        assert in_handler.wait(60)
+        producer.send("t", b"worker")
+        producer.flush()
+
+    def shut_down(*_):
+        in_handler.set()
+        worker.result(60)
+        producer.send("t", b"handler")
+        producer.flush()
+        sys.exit()
+
+    in_handler, previous = threading.Event(), signal.signal(signal.SIGUSR1, shut_down)
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor() as pool:
+        worker = pool.submit(work)
+        with pytest.raises(SystemExit):
+            producer.poll(60)
+    signal.signal(signal.SIGUSR1, previous)
+    assert kafka.values("t") == [b"worker", b"handler"]
+
+
+@pytest.mark.parametrize("frozen", ["freezegun.freeze_time('2020-01-31')", "time_machine.travel(0, tick=False)"])
+def test_timeouts_expire_while_the_time_is_frozen(kafka, frozen):
+    text = f"""
+        import freezegun, klamm.testing, pytest, time_machine
+        member = config | {{'group.id': 'g'}}
+
+        async def main():
+            async with klamm.aio.Consumer(member, ['t']) as consumer, klamm.aio.Producer(config) as producer:
+                assert await consumer.poll(0.1) == []
+                waiting = asyncio.create_task(producer.send('t', b'', partition=7))
+                await asyncio.sleep(0)
+                with pytest.raises(TimeoutError):
+                    await producer.flush(0.1)
+                waiting.cancel()
+
+        with {frozen}:
+            for kind in (klamm.Consumer, klamm.ShareConsumer):
+                with kind(member | {{'group.id': kind.__name__}}, ['t']) as consumer:
+                    assert consumer.poll(0.1) == []
+            with klamm.Producer(config) as producer:
+                producer.poll(0.1)
+            with klamm.testing.Cluster() as cluster, pytest.raises(TimeoutError):
+                cluster.records('t', at_least=1, timeout=0.1)
+            asyncio.run(main())
+    """
+    kafka.create_topic("t")
+    assert "Traceback" not in script(kafka, text)
+
+
 def interrupt(call):
     """Sends SIGINT once the call waits."""
 
     def send():
-        frames = sys._current_frames
-        wait_until(lambda: frames()[threading.main_thread().ident].f_code.co_name == "_block", "the call waits")
+        await_polling_main_thread()
         os.kill(os.getpid(), signal.SIGINT)
 
     previous = signal.signal(signal.SIGINT, signal.default_int_handler)  # a shell's background jobs ignore it

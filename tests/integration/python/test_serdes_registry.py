@@ -97,7 +97,11 @@ def future_of(call, argument):
 
 @pytest.fixture
 def advance_clock(monkeypatch):
-    return lambda seconds: monkeypatch.setattr(time, "monotonic", lambda before=time.monotonic: before() + seconds)
+    def advance(seconds):
+        for module in (klamm.serdes._http, klamm.serdes._lookups, klamm.serdes._registry):
+            monkeypatch.setattr(module, "monotonic", lambda before=module.monotonic: before() + seconds)
+
+    return advance
 
 
 def headers_of(step, column):

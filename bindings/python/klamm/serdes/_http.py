@@ -14,6 +14,7 @@ from collections.abc import Callable
 from typing import Any, TypeVar
 from urllib.parse import quote, unquote, urlsplit
 
+from .._clock import monotonic
 from ..errors import ConfigError, KafkaError, RegistryAccessError, RegistryUnavailableError, SerializationError
 from ._fork_guard import delaying_forks
 from ._settings import TLS, Settings
@@ -151,7 +152,7 @@ class Connection:
             except RegistryUnavailableError:
                 wait = min(wait, self._settings["retries.max.wait.ms"])
                 pause = wait / 1000 * random.SystemRandom().uniform(0.8, 1)
-                if retries == 0 or time.monotonic() + pause >= deadline:
+                if retries == 0 or monotonic() + pause >= deadline:
                     raise
             time.sleep(pause)
             retries, wait = retries - 1, 2 * wait
@@ -162,7 +163,7 @@ class Connection:
         for tried in range(count):
             self._preferred = index = (first + tried) % count
             url, headers = self._servers[index]
-            now = time.monotonic()
+            now = monotonic()
             try:  # a silent server must leave time for the others
                 status, content = self._ask(url + path, headers, body, now + (deadline - now) / (count - tried))
                 if status // 100 != 2:
@@ -179,7 +180,7 @@ class Connection:
         if not self._uses_oauth:
             return self._exchange(url, headers, body, deadline)
         token, renew_at = self._token
-        if time.monotonic() >= renew_at:
+        if monotonic() >= renew_at:
             token = self._new_token(deadline)
         response = self._exchange(url, headers | {"Authorization": f"Bearer {token}"}, body, deadline)
         if response[0] != 401:
@@ -187,7 +188,7 @@ class Connection:
         return self._exchange(url, headers | {"Authorization": f"Bearer {self._new_token(deadline)}"}, body, deadline)
 
     def _new_token(self, deadline: float) -> str:
-        settings, start = self._settings, time.monotonic()
+        settings, start = self._settings, monotonic()
         login = _basic(f"{settings['bearer.auth.client.id']}:{settings['bearer.auth.client.secret']}")
         headers = {"Authorization": login, "Content-Type": "application/x-www-form-urlencoded"}
         scope = quote(settings["bearer.auth.scope"], safe="")
@@ -248,7 +249,7 @@ class Connection:
         sockets: list[socket.socket] = []
 
         def limit(key: str) -> float:
-            if (left := deadline - time.monotonic()) <= 0:
+            if (left := deadline - monotonic()) <= 0:
                 raise TimeoutError
             return float(min(left, self._settings[key] / 1000))
 
@@ -271,7 +272,7 @@ class Connection:
 
         start_thread(run)
         try:
-            status, data = result.result(max(0, deadline - time.monotonic()))
+            status, data = result.result(max(0, deadline - monotonic()))
         except Exception as error:
             raise _transport_error(url, error) from None
         finally:

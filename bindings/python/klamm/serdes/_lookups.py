@@ -8,6 +8,7 @@ from concurrent.futures import Future
 from typing import Any, Generic, TypeVar
 
 from .. import _native
+from .._clock import monotonic
 from .._serialization import WouldBlock
 from ..errors import KafkaError, RegistryUnavailableError, SerializationError
 from ._http import start_thread
@@ -93,7 +94,7 @@ class Lookups(Generic[K, V]):
         return lookup.outcome if record is None else lookup.ended
 
     def _known(self, key: K, record: Hashable) -> V | None:
-        now = time.monotonic()
+        now = monotonic()
         error, expiry = self._failures.pop((key, record), (None, 0))
         if key in self.permanent:
             return self.permanent[key]
@@ -107,7 +108,7 @@ class Lookups(Generic[K, V]):
     def _run(self, key: K, lookup: _Lookup) -> None:
         lock, failure = self._state()[0], None
         try:
-            time.sleep(max(0, self._not_before - time.monotonic()))
+            time.sleep(max(0, self._not_before - monotonic()))
             earlier = lookup.records.copy()
             value = self._fetch(key)
             with lock:
@@ -118,7 +119,7 @@ class Lookups(Generic[K, V]):
         except Exception as error:
             is_ours = isinstance(error, KafkaError)
             failure = copy.copy(error) if is_ours else RegistryUnavailableError(f"cannot look up a schema: {error!r}")
-            is_miss, now = bool(lookup.records) and isinstance(error, SerializationError), time.monotonic()
+            is_miss, now = bool(lookup.records) and isinstance(error, SerializationError), monotonic()
             with lock:
                 self._not_before = now + (_PAUSE_AFTER_MISS if is_miss else _PAUSE_AFTER_FAILURE)
                 # An id may be assigned at any moment, so a miss says nothing about a record that came later.

@@ -1,13 +1,13 @@
 """The registry's API."""
 import dataclasses
 import json
-import time
 import uuid
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Literal, NamedTuple, TypeAlias, TypeVar, get_args
 from urllib.parse import quote
 
 from .._arguments import instance, integer, items, wrong_type
+from .._clock import monotonic
 from .._types import Config
 from ..errors import IllegalArgumentError, KafkaError, SerializationError
 from ._http import Connection, SchemaRegistryError
@@ -134,7 +134,7 @@ class Call:
 
     def __init__(self, registry: "SchemaRegistry") -> None:
         self._connection = registry._connection
-        self._deadline = time.monotonic() + registry._settings["schema.registry.timeout.ms"] / 1000
+        self._deadline = monotonic() + registry._settings["schema.registry.timeout.ms"] / 1000
 
     def _request(self, action: str, path: str, parse: Callable[[Any], T], schema: Schema | None = None) -> T:
         body: dict[str, Any] | None = None
