@@ -9,7 +9,6 @@ import ctypes
 import functools
 import inspect
 import math
-import multiprocessing.util
 import os
 import threading
 import warnings
@@ -206,7 +205,11 @@ class Backend(abc.ABC):
         for _ in range(0 if self.blocks else _TURNS_TO_READ):
             if self.reports.failures.has_records_for_caller():
                 await asyncio.sleep(0)
-        self.reports.failures.raise_for_caller()
+        try:
+            self.reports.failures.raise_for_caller()
+        finally:
+            if self.is_closed:
+                self.reports.failures.forget_callback_errors()
 
     async def leave(self, error: BaseException | None) -> None:
         """Ends a `with` block. A failure to close must not hide the block's exception."""
@@ -278,7 +281,6 @@ class Backend(abc.ABC):
         return config
 
 
-@atexit.register
 def _close_all() -> None:
     """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
     deadline = monotonic() + EXIT_TIMEOUT
@@ -288,33 +290,34 @@ def _close_all() -> None:
         backend.abandon(max(deadline - monotonic(), 1), at_exit=True)
 
 
-def _other_threads() -> list[threading.Thread]:
-    """Returns the threads that keep the process alive, apart from the main one and the caller."""
-    others = set(threading.enumerate()) - {threading.main_thread(), threading.current_thread()}
-    return [thread for thread in others if thread.is_alive() and not thread.daemon]
-
-
-def _close_all_after_threads() -> None:
-    while threads := _other_threads():
-        threads[0].join()
-    _close_all()
-
-
 def _on_worker_exit() -> None:
-    if _other_threads():  # before Python 3.12.4, a worker stops its executors and waits for its threads only afterwards
-        threading.Thread(target=_close_all_after_threads, name="klamm-exit", daemon=False).start()
-    else:
-        _close_all()
+    if getattr(threading, "_SHUTTING_DOWN", True):
+        return _close_all()
+
+    # Before Python 3.12.4, a worker waits for its threads only after its finalizers, and has no later hook.
+    def shut_down(join_threads: Callable[[], None] = getattr(threading, "_shutdown")) -> None:
+        try:
+            join_threads()
+        finally:
+            _close_all()
+
+    setattr(threading, "_shutdown", shut_down)
 
 
-def _at_worker_exit(function: Callable[[], None]) -> None:
-    multiprocessing.util.Finalize(None, function, exitpriority=-1)
+def _register_exit_functions() -> None:
+    atexit.register(_close_all)
+    import multiprocessing.util  # only now, so that its own atexit function waits for the children before we close
+
+    def at_worker_exit(function: Callable[[], None]) -> None:
+        multiprocessing.util.Finalize(None, function, exitpriority=-1)
+
+    # A forked worker skips the atexit functions and the finalizers from before its start.
+    multiprocessing.util.register_after_fork(_on_worker_exit, at_worker_exit)
+    if multiprocessing.parent_process():
+        at_worker_exit(_on_worker_exit)
 
 
-# A forked worker of multiprocessing skips the atexit functions and the finalizers from before its start.
-multiprocessing.util.register_after_fork(_on_worker_exit, _at_worker_exit)
-if multiprocessing.parent_process():
-    _at_worker_exit(_on_worker_exit)
+_register_exit_functions()
 
 
 class Client(Generic[C]):

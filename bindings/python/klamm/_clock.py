@@ -32,13 +32,18 @@ def call_from_thread(loop: asyncio.AbstractEventLoop, callback: Callable[[], obj
 
 async def wait(futures: Iterable[asyncio.Future[Any]], timeout: float) -> None:
     """Waits until all futures are done, or the seconds have passed. It neither reads nor cancels them."""
+    deadline = monotonic() + timeout
+    for future in futures:
+        while not future.done() and (left := deadline - monotonic()) > 0:  # uvloop's timers can be early
+            await _wait_for_one(future, left)
+
+
+async def _wait_for_one(future: asyncio.Future[Any], timeout: float) -> None:
     loop = asyncio.get_running_loop()
     expired = loop.create_future()
     timer = call_later(loop, timeout, expired.cancel) if timeout < math.inf else None
     try:
-        for future in futures:
-            if not future.done() and not expired.done():
-                await asyncio.wait([future, expired], return_when=asyncio.FIRST_COMPLETED)
+        await asyncio.wait([future, expired], return_when=asyncio.FIRST_COMPLETED)
     finally:
         if timer:
             timer.cancel()

@@ -179,7 +179,8 @@ class Driver:
     def run_callbacks(self) -> None:
         """Returns once all reports that have arrived are dispatched."""
         pause = 0.001
-        while not self.mailbox.dispatch(True):  # another thread is running them
+        last_round = self.mailbox.rounds + 2  # if another thread is running them, its current round may miss some
+        while self.mailbox.rounds < last_round and not self.mailbox.dispatch(True):
             time.sleep(pause)
             pause = min(1.25 * pause, _SLICE)
 

@@ -15,8 +15,10 @@ from typing import Any, TypeAlias
 
 from . import errors
 
-SenderId: TypeAlias = int | asyncio.Task[Any] | None
-"""A record without a callback or a future has its sender's number, because nothing would release a reference."""
+Caller: TypeAlias = int | asyncio.Task[Any] | None
+"""A sender's number, or its task, which klamm.aio can find faster."""
+SenderId: TypeAlias = int | weakref.ref[asyncio.Task[Any]] | None
+"""What a queued record keeps of its Caller."""
 _MAX_MESSAGES = 20  # further failures are counted by their code
 
 
@@ -82,6 +84,14 @@ def _sender_of(owner: Any) -> _Sender:
     return sender
 
 
+def _find(sender_id: SenderId) -> _Sender | None:
+    """Returns None if the sender has been freed."""
+    if isinstance(sender_id, int):
+        return _senders.get(sender_id)
+    task = sender_id() if sender_id else None
+    return _sender_of(task) if task else None
+
+
 class Failures:
     def __init__(self) -> None:
         self._thread = threading.local()  # is not global, because gevent may replace the class after the import
@@ -110,9 +120,13 @@ class Failures:
 
     def forget_records(self) -> None:
         self._for_anyone.take_records()
-        for reference in _senders.valuerefs():
-            if (sender := reference()) and self in sender.pending:
-                sender.pending[self].take_records()
+        for pending in self._for_senders():
+            pending.take_records()
+
+    def forget_callback_errors(self) -> None:
+        """Is for a closed producer, which their tracebacks would keep alive."""
+        for pending in self._for_senders():
+            pending.take_callback_error()
 
     def raise_for_caller(self) -> None:
         """Raises the caller's first failure, or else anyone's. The notes count the others."""
@@ -123,10 +137,15 @@ class Failures:
         if own or anyones:
             error = (own or anyones)[0].error
             _add_notes(error, anyones, "")
-            _add_notes(error, own, " of this thread or task")
+            if _summary(own) != _summary(anyones):
+                _add_notes(error, own, " of this thread or task")
             raise error from raised
         if raised:
             raise raised
+
+    def _for_senders(self) -> list[_Pending]:
+        senders = [reference() for reference in _senders.valuerefs()]
+        return [sender.pending[self] for sender in senders if sender and self in sender.pending]
 
     def _for_caller(self) -> _Pending:
         return self._caller().pending.get(self, _Pending())
@@ -137,10 +156,13 @@ class Failures:
         return _sender_of(task or self._thread)
 
     def _recipients(self, sender_id: SenderId) -> list[_Pending]:
-        sender = _senders.get(sender_id) if isinstance(sender_id, int) else sender_id and _sender_of(sender_id)
-        if sender:
+        if sender := _find(sender_id):
             return [self._for_anyone, sender.pending.setdefault(self, _Pending())]
         return [self._for_anyone]
+
+
+def _summary(failures: list[FailedRecords]) -> dict[str, int]:
+    return {str(one.error): one.count for one in failures}
 
 
 def _add_notes(error: errors.KafkaError, failures: list[FailedRecords], whose: str) -> None:

@@ -2,7 +2,7 @@ import asyncio
 from collections.abc import Callable, Iterable, Iterator
 from typing import Any, Generic, TypeAlias, final
 
-from ._failures import SenderId
+from ._failures import Caller
 from ._reports import Reports
 from ._types import DeliveryCallback, Headers, K, KeyIn, TimestampType, V, ValueIn
 from .errors import KafkaError
@@ -41,7 +41,7 @@ def monotonic() -> float:
 
 def try_send(
     mailbox: Mailbox | None,
-    sender: SenderId,
+    sender: Caller,
     topic: str,
     value: object,
     key: object,
@@ -160,6 +160,7 @@ class Owner:
 
 @final
 class Mailbox:
+    rounds: int  # counts the outermost calls of dispatch() that have succeeded
     def __new__(cls, owner: Reports, read_end: int, write_end: int, /) -> Mailbox: ...
     def attach(self, producer: int, current_sender: Callable[[], int], has_real_threads: bool, /) -> None:
         """Sets the address of the producer that try_send() uses, and those two members of its Failures."""

@@ -17,7 +17,7 @@ from ._client import EXIT_TIMEOUT, BlockingClient, Client, Backend, blocking, pl
 from ._clock import monotonic
 from ._consumer import ConsumerGroupMetadata
 from ._driver import Call, Condition, log, run
-from ._failures import SenderId
+from ._failures import Caller
 from ._native import RecordMetadata
 from ._serialization import AnySerializer, Encoder, WouldBlock
 from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback, TopicPartition, ValueIn
@@ -32,7 +32,7 @@ class _Waiter:
     """A record that may have to wait for a schema, metadata or buffer space."""
 
     record: Outgoing
-    sender: SenderId
+    sender: Caller
     deadline: float
     transaction: int
     encoder: Encoder | None  # until the record is serialized
@@ -90,7 +90,7 @@ class ProducerBackend(Backend):
 
     # ---- sending
 
-    def start_send(self, sender: SenderId, record: Outgoing, was_refused: bool = False) -> _Waiter | None:
+    def start_send(self, sender: Caller, record: Outgoing, was_refused: bool = False) -> _Waiter | None:
         """Queues a record, or returns the argument for wait_and_send()."""
         topic = _arguments.instance("topic", record[0], str)
         deadline = monotonic() + self._max_block + _GRACE

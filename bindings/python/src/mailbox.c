@@ -16,7 +16,7 @@ enum { USER_IS_RECEIVER, USER_IS_OBSERVED, USER_IS_SENDER, USER_KINDS = 4 };
 /* Only threads with the GIL allocate, read and free it. */
 typedef struct {
   PyObject* target; /* a callback or a future */
-  PyObject* sender; /* a number or a task */
+  PyObject* sender; /* a SenderId */
 } Receiver;
 
 typedef struct {
@@ -68,8 +68,9 @@ struct Mailbox {
   PyObject* last_sender; /* its number */
   PyObject* topic;       /* of the last report */
   Mail taken;
-  unsigned long dispatcher; /* the thread that runs callbacks, while depth is not 0 */
-  int depth;                /* greenlets may end their calls in any order */
+  unsigned long dispatcher;  /* the thread that runs callbacks, while depth is not 0 */
+  int depth;                 /* greenlets may end their calls in any order */
+  unsigned long long rounds; /* counts the outermost calls of dispatch() that have succeeded */
   unsigned forks;
   int read_end, write_end; /* the pipe holds one byte while has_mail is set */
   atomic_bool has_mail;
@@ -314,6 +315,7 @@ static bool dispatch(Mailbox* self, unsigned long thread) {
     ok = dispatch_taken(self);
   }
   self->depth--;
+  if (ok && self->depth == 0) self->rounds++;
   return ok;
 }
 
@@ -449,7 +451,9 @@ bool add_mailbox(PyObject* module) {
                                   {"current_sender", METHOD(current_sender), METH_NOARGS, NULL},
                                   {"detach", METHOD(mailbox_detach), METH_NOARGS, NULL},
                                   {0}};
-  static PyType_Slot slots[] = {{Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {0}};
+  static PyMemberDef members[] = {{"rounds", T_ULONGLONG, offsetof(Mailbox, rounds), READONLY, NULL}, {0}};
+  static PyType_Slot slots[] = {
+      {Py_tp_new, mailbox_new}, {Py_tp_dealloc, mailbox_free}, {Py_tp_methods, methods}, {Py_tp_members, members}, {0}};
   static PyType_Spec mailbox = {"klamm._native.Mailbox", sizeof(Mailbox), 0, FINAL_TYPE, slots};
   static PyMethodDef functions[] = {{"fork_count", fork_count, METH_NOARGS, NULL}, {0}};
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */

@@ -80,7 +80,7 @@ PyObject* mailbox_current_sender(Mailbox* mailbox);
 /* Runs the waiting callbacks. Returns 1 if the caller may send, 0 if it must wait or has forked, and -1 on error. */
 int mailbox_prepare_send(Mailbox* mailbox);
 /* Sends a record, whose result goes to a callback, a future or nowhere (None). Returns the same as the above.
- * The sender is a number, or may be a task if there is a receiver.
+ * The sender is a SenderId, and must be a number if there is no receiver.
  * An observer, unless it is NULL, also gets the result. It does not count as a receiver. */
 int mailbox_send(Mailbox* mailbox, klamm_producer_record_t* record, PyObject* sender, PyObject* receiver,
                  PyObject* observer);

@@ -126,7 +126,12 @@ static int send_through(PyObject* mailbox, PyObject* sender, PyObject* const* gi
 
 static PyObject* try_send(PyObject* Py_UNUSED(module), PyObject* const* given, Py_ssize_t count) {
   if (count != 2 + ARGUMENTS) return PyErr_Format(PyExc_TypeError, "try_send() takes %d arguments", 2 + ARGUMENTS);
-  const int result = send_through(given[0], given[1], given + 2);
+  /* A queued record must not keep its task, whose result may be large. */
+  const bool is_task = given[1] != Py_None && !PyLong_CheckExact(given[1]);
+  PyObject* sender = is_task ? PyWeakref_NewRef(given[1], NULL) : Py_NewRef(given[1]);
+  if (sender == NULL) return NULL;
+  const int result = send_through(given[0], sender, given + 2);
+  Py_DECREF(sender);
   return result < 0 ? NULL : PyBool_FromLong(result);
 }
 

@@ -15,6 +15,7 @@ import threading
 import time
 import tracemalloc
 import types
+import weakref
 
 import pytest
 import uvloop
@@ -404,6 +405,53 @@ def test_blocking_senders_whose_records_fail_together_each_learn_of_theirs(kafka
     with klamm.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
         with concurrent.futures.ThreadPoolExecutor(3) as pool:
             list(pool.map(request, [2, 3, 4]))
+
+
+async def test_a_queued_record_does_not_keep_its_task(kafka):
+    async with aio.Producer(kafka.client_config() | {"linger.ms": 60_000}) as producer:
+        await producer.partitions_for("t")
+        task = weakref.ref(asyncio.create_task(producer.send("t", b"")))
+        await asyncio.sleep(0)
+        assert task() is None
+
+
+def test_a_callbacks_exception_does_not_keep_a_closed_producer(kafka):
+    producer = klamm.Producer(kafka.client_config() | {"linger.ms": 60_000})
+    producer._backend.reports._quiet_until = float("inf")  # pytest keeps logged tracebacks
+    driver = weakref.ref(producer._backend.driver)
+    producer.send("t", b"", on_delivery=lambda *_: 1 / 0)
+    assert asyncio.run(raised_by(producer.close)) is ZeroDivisionError
+    gc.collect()
+    assert driver() is None
+
+
+def test_flush_ends_while_another_thread_keeps_running_callbacks(kafka):
+    def send_next(*_):
+        started.set()
+        if not flushed.is_set():
+            producer.send("t", TOO_LARGE, on_delivery=send_next)
+            time.sleep(0.05)
+
+    started, flushed = threading.Event(), threading.Event()
+    with klamm.Producer(kafka.client_config()) as producer, concurrent.futures.ThreadPoolExecutor() as pool:
+        producer.send("t", TOO_LARGE, on_delivery=send_next)
+        flush = pool.submit(lambda: started.wait(60) and producer.flush())
+        deadline = time.monotonic() + 30
+        while not flush.done() and time.monotonic() < deadline:
+            producer.send("t", b"")
+        flushed.set()
+        assert flush.result(0) is None
+
+
+async def test_flush_times_out_for_a_waiting_send_although_the_loops_timer_is_early(kafka, monkeypatch):
+    loop = asyncio.get_running_loop()
+    async with aio.Producer(kafka.client_config()) as producer:
+        waiting = asyncio.create_task(producer.send("t", b"", partition=7))
+        await asyncio.sleep(0)
+        monkeypatch.setattr(loop, "call_later", lambda seconds, call: loop.call_at(loop.time() + seconds / 2, call))
+        raised = await raised_by(lambda: producer.flush(0.1))
+        waiting.cancel()
+    assert raised is errors.KafkaTimeoutError
 
 
 def test_blocking_callbacks_may_yield(kafka):

@@ -39,6 +39,8 @@ def script(kafka, text):
         "asyncio.run(klamm.aio.Producer(config).send('t', 'tea'))",
         "p = klamm.Producer(config)\n"
         "multiprocessing.get_context('fork').Process(target=p.send, args=('t', 'tea')).start()",
+        "p = klamm.Producer(config); import multiprocessing.util\n"
+        "multiprocessing.util.Finalize(None, p.send, ('t', 'tea'), exitpriority=0)",
     ],
 )
 def test_exit_delivers(kafka, text):
@@ -52,6 +54,8 @@ WORKER = """
 
     def send_last():
         threading.main_thread().join()
+        for thread in set(threading.enumerate()) - {threading.current_thread()}:
+            thread.join()
         producer.send('t', 'thread')
 
     def work(has_thread):
