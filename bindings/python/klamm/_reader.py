@@ -93,7 +93,8 @@ class Reader:
         """Works like rewind(), but also undoes a seek or a reset that came after the unfinished records."""
         self.cursor.is_ready = False
         self.put_back()
-        self._seek(first_offsets(self.cursor.unfinished))
+        assigned = set(_library.partitions_in(_library.rows(c.consumer_assignment, self._backend.handle)))
+        self._seek({key: at for key, at in first_offsets(self.cursor.unfinished).items() if key in assigned})
         self.finish()
 
     def _seek(self, offsets: Positions) -> None:

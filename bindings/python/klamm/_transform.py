@@ -156,8 +156,9 @@ def consume_transform_produce(
     see a record again. The same limit applies to RegistryUnavailableError. Failures because of a rebalance count only
     after max.poll.interval.ms. The offset that a reset chooses is committed before its partition is read.
 
-    Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on. If
-    the outcome of a commit is unknown, it closes the consumer; a new one resumes at the right offset.
+    Returns after consumer.wakeup(). If `transform` raises, the loop aborts, rewinds and passes the exception on, but
+    returns for a WakeupError. If the outcome of a commit is unknown, it closes the consumer; a new one resumes at the
+    right offset.
 
     Java has no counterpart. Raises ConfigError unless the consumer has enable.auto.commit=false and
     isolation.level=read_committed. Also raises the errors of poll(), and that of the last attempt.

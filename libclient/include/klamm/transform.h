@@ -56,6 +56,7 @@ struct TransformOptions {
 /// Blocks until `options.stop` is requested or Consumer::wakeup() is called. If `transform` throws, the loop aborts,
 /// rewinds and rethrows, and you may call it again. After any KafkaException other than
 /// RecordDeserializationException, close both clients. The next run resumes after the last committed transaction.
+/// A WakeupException from `transform` also aborts and rewinds, but the loop then returns.
 template <class InKey, class InValue, class OutKey, class OutValue,
           std::invocable<const ConsumerRecord<InKey, InValue>&> Transform>
 void consumeTransformProduce(Consumer<InKey, InValue>& consumer, Producer<OutKey, OutValue>& producer,
@@ -118,8 +119,10 @@ class TransformLoop {
       for (const auto& record : records) transform(record);
     };
     const auto rewind = [&] {
+      const auto assigned = consumer.assignment();  // `transform` may have changed it
       for (const PartitionRun& one : records.data_.partitions) {
-        if (one.next.offset > one.from) consumer.seek(*one.partition, one.from);
+        const bool isAssigned = std::find(assigned.begin(), assigned.end(), *one.partition) != assigned.end();
+        if (isAssigned && one.next.offset > one.from) consumer.seek(*one.partition, one.from);
       }
     };
     try {

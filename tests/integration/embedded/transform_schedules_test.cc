@@ -6,6 +6,7 @@
 //     in, at, times        the function, the values, and how often the event happens for each value
 //     faults, raise, do    the event: fault commands, an error, or an action
 //     consumer, producer   further settings
+//     assigned             whether the consumer assigns its partition instead of subscribing
 //     end_after            the offset that the group must commit before "end" is written
 //     outcome, committed   how the first run ends, and the group's offset after it
 //     restart              whether the second run needs new clients; with python_closes_consumer, Python enforces that
@@ -115,7 +116,10 @@ class Schedule {
     reading.set("group.id", "g").set("auto.offset.reset", "earliest").set("max.poll.records", 2);
     reading.set("fetch.max.wait.ms", 10).set("heartbeat.interval.ms", 50);
     consumer_.emplace(reading, ConsumerOptions<Text, Text>{.valueDeserializer = observed});
-    consumer_->subscribe({"in"});
+    if (cellText(row_, "assigned") == "true")
+      consumer_->assign({{"in", 0}});
+    else
+      consumer_->subscribe({"in"});
     const Config writing = configOf("producer").set("transactional.id", "x");
     producer_.emplace(writing, ProducerOptions<Text, Text>{.valueSerializer = observed});
     repeatOnTimeout([&] { producer_->initTransactions(); });
@@ -145,8 +149,8 @@ class Schedule {
     if (std::ranges::count(row_.find("at")->items, value, &JsonTree::text) == 0) return;
     if (++visits_[value] > number("times", 1)) return;
     if (const JsonTree* faults = row_.find("faults")) cluster_.runScenario(faults->text);
-    if (const JsonTree* error = row_.find("raise")) throwNamed(error->text);
     if (const JsonTree* action = row_.find("do")) act(action->text);
+    if (const JsonTree* error = row_.find("raise")) throwNamed(error->text);
   }
 
   void act(const Text& action) {
@@ -154,6 +158,8 @@ class Schedule {
       consumer_->wakeup();
     else if (action == "seek to the end")
       consumer_->seekToEnd({{"in", 0}});
+    else if (action == "assign another topic")
+      consumer_->assign({{"out", 0}});
     else if (action == "send too much")
       producer_->send({.topic = "out", .value = Text(2'000'000, 'x')}, nullptr);
     else if (action == "send to a missing partition")

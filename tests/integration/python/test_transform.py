@@ -41,7 +41,11 @@ class Schedule:
         reading = READING | {"group.id": "g", "auto.offset.reset": "earliest", "max.poll.records": 2}
         reading |= {"fetch.max.wait.ms": 10, "heartbeat.interval.ms": 50} | self.row.get("consumer", {})
         writing = {"transactional.id": "x"} | self.row.get("producer", {})
-        self.consumer = self.api.Consumer(config | reading, ["in"], value_deserializer=self.deserialize)
+        self.consumer = self.api.Consumer(config | reading, value_deserializer=self.deserialize)
+        if self.row.get("assigned"):
+            self.consumer.assign([("in", 0)])
+        else:
+            self.consumer.subscribe(["in"])
         self.producer = self.api.Producer(config | writing, value_serializer=self.serialize)
         await repeat_on_timeout(self.producer.init_transactions)
         await repeat_on_timeout(self.producer.partitions_for, "out")
@@ -91,14 +95,16 @@ class Schedule:
             return None
         if "faults" in row:
             self.kafka.run_scenario(row["faults"])
+        result = self.act(row["do"]) if "do" in row else None
         if "raise" in row:
             raise ERRORS[row["raise"]]("injected")
-        return self.act(row["do"]) if "do" in row else None
+        return result
 
     def act(self, action):
         actions = {
             "wake up": self.consumer._backend.wakeup,  # klamm.aio has no public wakeup()
             "seek to the end": self.consumer.seek_to_end,
+            "assign another topic": lambda: self.consumer.assign([("out", 0)]),
             "send too much": lambda: self.producer.send("out", b"x" * 2_000_000),
             "send to a missing partition": lambda: self.producer.send("out", b"x", partition=7),
             "append an aborted record": self.append_aborted,
