@@ -10,6 +10,7 @@ import functools
 import inspect
 import math
 import os
+import sys
 import threading
 import warnings
 from collections.abc import Callable, Coroutine, Iterator
@@ -281,6 +282,7 @@ class Backend(abc.ABC):
         return config
 
 
+@atexit.register
 def _close_all() -> None:
     """Closes the producers first, because a consumer's last commit may cover the inputs of their records."""
     deadline = monotonic() + EXIT_TIMEOUT
@@ -291,10 +293,11 @@ def _close_all() -> None:
 
 
 def _on_worker_exit() -> None:
-    if getattr(threading, "_SHUTTING_DOWN", True):
+    main = threading.main_thread()
+    if not main.is_alive() or all(thread.daemon or thread is main for thread in threading.enumerate()):
         return _close_all()
 
-    # Before Python 3.12.4, a worker waits for its threads only after its finalizers, and has no later hook.
+    # In early versions of Python, a worker waits for its threads only after its finalizers, and has no later hook.
     def shut_down(join_threads: Callable[[], None] = getattr(threading, "_shutdown")) -> None:
         try:
             join_threads()
@@ -304,20 +307,19 @@ def _on_worker_exit() -> None:
     setattr(threading, "_shutdown", shut_down)
 
 
-def _register_exit_functions() -> None:
-    atexit.register(_close_all)
-    import multiprocessing.util  # only now, so that its own atexit function waits for the children before we close
-
-    def at_worker_exit(function: Callable[[], None]) -> None:
-        multiprocessing.util.Finalize(None, function, exitpriority=-1)
-
-    # A forked worker skips the atexit functions and the finalizers from before its start.
-    multiprocessing.util.register_after_fork(_on_worker_exit, at_worker_exit)
-    if multiprocessing.parent_process():
+def _register_worker_exit() -> None:
+    """A forked worker of multiprocessing skips the atexit functions and the finalizers from before its start."""
+    util = sys.modules.get("multiprocessing.util")  # an import would change the order of the atexit functions
+    if util is None:
+        return
+    at_worker_exit = functools.partial(util.Finalize, None, exitpriority=-1)
+    util.register_after_fork(_on_worker_exit, at_worker_exit)
+    if util.process.parent_process():
         at_worker_exit(_on_worker_exit)
 
 
-_register_exit_functions()
+_register_worker_exit()
+os.register_at_fork(after_in_child=_register_worker_exit)
 
 
 class Client(Generic[C]):

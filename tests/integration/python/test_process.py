@@ -39,7 +39,8 @@ def script(kafka, text):
         "asyncio.run(klamm.aio.Producer(config).send('t', 'tea'))",
         "p = klamm.Producer(config)\n"
         "multiprocessing.get_context('fork').Process(target=p.send, args=('t', 'tea')).start()",
-        "p = klamm.Producer(config); import multiprocessing.util\n"
+        # Klamm must not change the order of the exit functions, in which those of multiprocessing come first.
+        "p = klamm.Producer(config); import atexit; atexit.register(p.close); import multiprocessing.util\n"
         "multiprocessing.util.Finalize(None, p.send, ('t', 'tea'), exitpriority=0)",
     ],
 )
