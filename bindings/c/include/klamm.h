@@ -47,6 +47,7 @@
  * to all elements. The library rejects a struct with a nonzero field that it does not know.
  *
  * TEXT is NUL-terminated UTF-8. If a name or a setting from the cluster contains a NUL, you get U+FFFD in its place.
+ * A topic's name, which cannot legally contain one, may end there instead.
  *
  * BYTES are a pointer and a size. A NULL pointer is Kafka's null (a tombstone, or no key). Any other pointer with
  * size 0 is an empty value. Each part of a record is limited to INT32_MAX bytes.
