@@ -16,7 +16,7 @@ import uuid
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
-from typing import Any, Literal
+from typing import Annotated, Any, Literal
 
 import fastavro
 import pydantic
@@ -415,9 +415,10 @@ def test_protobuf_keeps_empty_members_and_well_known_types(registry, carry, mess
     assert {name: result[name] for name in value} == value
 
 
-@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
 @pytest.mark.parametrize(
-    "value", [{1: "a", "1": "b"}, {"true": 1, True: 2}, math.nan, pydantic.SecretStr("a"), "\ud800"]
+    "style, value",
+    [("dataclass", value) for value in ({1: "a", "1": "b"}, {"true": 1, True: 2}, pydantic.SecretStr("a"))]
+    + [(style, value) for style in ("dataclass", "pydantic") for value in (math.nan, {math.inf}, "\ud800")],
 )
 def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, value):
     Row, writer = model(style, "Row", a=Any), JsonSerializer(registry, {})
@@ -435,6 +436,32 @@ def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, cont
     data = register({}, "JSON") + text.encode()
     with pytest.raises(errors.SerializationError):
         JsonDeserializer(registry, into=into).deserialize(data, context)
+
+
+def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
+    class Custom(pydantic.BaseModel, ser_json_bytes="hex"):
+        day: Annotated[datetime, pydantic.WrapSerializer(lambda value, dump: dump(value)[:10])] = datetime(2026, 1, 2)
+        rate: Annotated[float, pydantic.PlainSerializer(lambda _: None, when_used="json")] = math.nan
+        secret: pydantic.SecretStr = pydantic.SecretStr("a")
+        raw: Any = pydantic.Field(b"a", alias="hex")
+
+    class Lenient(pydantic.BaseModel, ser_json_inf_nan="null"):
+        rate: Any = math.nan
+
+    class Sparse(Custom):
+        def model_dump(self, **options):
+            return super().model_dump(exclude_unset=True, **options)
+
+    data = JsonSerializer(registry, {}).serialize([Custom(), Lenient(), Sparse()], context)
+    custom = {"day": "2026-01-02", "rate": None, "secret": 10 * "*", "hex": "61"}
+    assert json.loads(data[5:]) == [custom, {"rate": None}, {}]
+
+
+@pytest.mark.parametrize("kind", [int | float, Decimal | float, Any])
+def test_json_reads_a_number_with_an_exponent_as_a_float(registry, context, register, kind):
+    data = register({}, "JSON") + b'{"id": 1, "a": [1e+30, 1e-05]}'
+    row = JsonDeserializer(registry, into=model("dataclass", "R", id=int, a=list[kind])).deserialize(data, context)
+    assert list(map(type, row.a)) == [float, float]
 
 
 @pytest.mark.parametrize(
@@ -501,6 +528,20 @@ def json_chain(length, width, last):
     return {"$ref": "#/0", str(length): last} | links
 
 
+def unevaluated_chain(length, last):
+    links = {str(at): {"contains": {"$ref": f"#/{at + 1}", "unevaluatedItems": False}} for at in range(length)}
+    return {"$schema": "https://json-schema.org/draft/2020-12/schema", "$ref": "#/0", str(length): last} | links
+
+
+def dynamic_chain(draft, anchor, reference):
+    """Returns a long chain that only the dynamic scope leads to, and only on one of the paths to the reference."""
+    outer = {"$id": "outer", "entry": {"$ref": "inner"}} | anchor | json_chain(100, 1, False)
+    inner = {"$id": "inner", "items": reference} | anchor
+    paths = [{"$ref": name} for name in ("inner", "outer#/entry", "inner")]
+    url = f"https://json-schema.org/draft/{draft}/schema"
+    return {"$schema": url, "allOf": paths, "$defs": {"outer": outer, "inner": inner}}
+
+
 NESTED_ARRAYS = {"type": "array", "items": {"$ref": "#"}}
 
 
@@ -513,8 +554,12 @@ NESTED_ARRAYS = {"type": "array", "items": {"$ref": "#"}}
         (json_chain(40, 1, NESTED_ARRAYS), 3, "does not match"),
         (json_chain(40, 2, False), 0, "does not match"),
         ({"anyOf": 2 * [NESTED_ARRAYS]}, 50, "does not match"),
-        (NESTED_ARRAYS, 100, "does not match"),
-        (NESTED_ARRAYS, 101, "more than 100 levels"),
+        (NESTED_ARRAYS, 127, "does not match"),
+        (NESTED_ARRAYS, 128, "more than 127 levels"),
+        (dynamic_chain("2020-12", {"$dynamicAnchor": "a"}, {"$dynamicRef": "#a"}), 1, "more than 100 nested"),
+        (dynamic_chain("2019-09", {"$recursiveAnchor": True}, {"$recursiveRef": "#"}), 1, "more than 100 nested"),
+        (unevaluated_chain(200, {}), 0, "may nest more than"),
+        (unevaluated_chain(200, {"$ref": "#"}), 0, "may nest more than"),
         ({"not": {"pattern": "^(a|a?)+(?!b)b"}}, 0, "backtracking"),
     ],
 )

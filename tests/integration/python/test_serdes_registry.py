@@ -360,6 +360,19 @@ def test_a_fork_does_not_copy_a_lock_that_a_request_holds(server):
     assert subprocess.check_output([sys.executable, "-c", script], timeout=100).count(b"AVRO") == 2
 
 
+def test_a_child_forgets_the_running_requests_after_an_interrupted_wait():
+    script = """if True:
+        import os, signal
+        from klamm.serdes import _fork_guard
+        signal.signal(signal.SIGINT, signal.default_int_handler)
+        _fork_guard.concurrent.futures.wait = lambda *_: signal.raise_signal(signal.SIGINT)
+        with _fork_guard.delaying_forks():
+            if os.fork() == 0:
+                print(len(_fork_guard._running))
+    """
+    assert subprocess.check_output([sys.executable, "-c", script], timeout=100) == b"0\n"
+
+
 @pytest.mark.parametrize("method", ["forkserver", "spawn"])
 def test_a_registry_can_be_passed_to_a_worker(server, method):
     registry = server.registry()

@@ -40,6 +40,7 @@ def _after_fork_in_parent() -> None:
 def _after_fork_in_child() -> None:
     global _fork_lock
     _fork_lock = threading.RLock()
+    _running.clear()  # a signal may have interrupted _before_fork()
 
 
 os.register_at_fork(before=_before_fork, after_in_parent=_after_fork_in_parent, after_in_child=_after_fork_in_child)

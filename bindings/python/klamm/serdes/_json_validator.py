@@ -3,15 +3,17 @@
 The library follows "$ref" on the native stack without a limit, and an overflow would end the process. To explain a
 failure, it also tries every path through the schema, which can take exponential time. `_Graph` predicts both costs.
 """
+import contextlib
 import dataclasses
 import decimal
 import functools
 import graphlib
+import itertools
 import json
 import re
 from collections.abc import Container, Iterator
 from typing import Any, NamedTuple, NoReturn
-from urllib.parse import quote, urljoin
+from urllib.parse import quote, unquote, urljoin
 
 from ._base import needs_extra
 
@@ -20,13 +22,17 @@ with needs_extra("json"):
 
 _ROOT = "https://schema.invalid/"  # relative names need a base
 _DRAFT_7 = "http://json-schema.org/draft-07/schema#"
-_MAX_LEVELS = 100
-_MAX_NESTED_SCHEMAS = 400  # fits a stack of 512 KiB
+_MAX_SCHEMA_LEVELS = 100
+_MAX_VALUE_LEVELS = 127  # the limit of the library's parser
+_MAX_PATTERN_BYTES = 64 << 20
+_MAX_NESTED_SCHEMAS = 400  # validating them fits a stack of 512 KiB, and loading them 4 MiB
 _MAX_CHAINED_SCHEMAS = 100  # those that apply to the same part of a value
 _MAX_EXPLAINED_SCHEMAS = 200  # an explanation needs larger stack frames
 _MAX_EXPLAINED_BYTES = 5_000_000
 _MAX_VISITS = 10_000
 _DRAFT_URL = re.compile(r"https?://json-schema\.org/(draft-0[3467]|draft/2019-09|draft/2020-12)/schema#?")
+_URL_PARTS = re.compile(r"(\w+://\[[\w:.]+\]|)([^#]*)(#?)(.*)", re.DOTALL)
+_LONE_PERCENT = re.compile(r"%(?![0-9A-Fa-f]{2})")
 _DRAFTS = {
     "draft-04": jsonschema_rs.Draft4,
     "draft-06": jsonschema_rs.Draft6,
@@ -40,18 +46,18 @@ _FOR_VALUE = {"allOf", "anyOf", "oneOf", "not", "if", "then", "else", "dependenc
 _FOR_ITEMS = {"items", "prefixItems", "additionalItems", "unevaluatedItems", "contains"}
 _FOR_MEMBERS = {"properties", "patternProperties", "additionalProperties", "unevaluatedProperties", "propertyNames"}
 _WITH_SUBSCHEMAS = _FOR_VALUE | _FOR_ITEMS | _FOR_MEMBERS
-_WITH_NAMES = {"properties", "patternProperties", "dependencies", "dependentSchemas"}
+_WITH_NAMES = {"properties", "patternProperties", "dependencies", "dependentSchemas", "definitions", "$defs"}
 
 
-def _checked_levels(value: Any) -> int:
+def _checked_levels(value: Any, limit: int) -> int:
     """Returns how deep the arrays and objects nest. Raises ValueError beyond the limit."""
     values = [value]
-    for levels in range(_MAX_LEVELS + 1):
+    for levels in range(limit + 1):
         containers = [one.values() if type(one) is dict else one for one in values if type(one) in (dict, list)]
         if not containers:
             return levels
         values = [item for container in containers for item in container]
-    raise ValueError(f"the JSON is more than {_MAX_LEVELS} levels deep")
+    raise ValueError(f"the JSON is more than {limit} levels deep")
 
 
 def _text_at(schema: Any, keyword: str) -> str:
@@ -75,43 +81,65 @@ def _draft_of(schema: Any, default: int) -> int:
 
 def _escaped(url: str) -> str:
     """Generators put names such as Page<Order> into URLs. Registries accept those, but the library does not."""
-    return quote(url, safe="%/:?#@!$&'()*+,;=")
+    ipv6_origin, name, separator, fragment = _URL_PARTS.findall(_LONE_PERCENT.sub("%25", url))[0]
+    safe = "%/:?@!$&'()*+,;="
+    return f"{ipv6_origin}{quote(name, safe)}{separator}{quote(fragment, safe)}"
 
 
-def _parse(text: str, url: str, known_urls: Container[str], default_draft: str) -> Any:
-    """Returns a document with a known draft. It makes the names of references absolute, so that no id hides them."""
+def _possible_schemas(value: Any) -> Iterator[dict[str, Any]]:
+    """Yields each object that a "$ref" may lead to, except the constants that values are compared with."""
+    if isinstance(value, list):
+        for item in value:
+            yield from _possible_schemas(item)
+    elif isinstance(value, dict):
+        yield value
+        for keyword, member in value.items():
+            if keyword in _WITH_NAMES and isinstance(member, dict):
+                yield from _possible_schemas(list(member.values()))
+            elif keyword not in ("const", "enum"):
+                yield from _possible_schemas(member)
 
-    def with_valid_urls(members: dict[str, Any]) -> dict[str, Any]:
-        for keyword in ("$id", "$ref"):
-            if _text_at(members, keyword):
-                members[keyword] = _escaped(members[keyword])
-        name, _, fragment = _text_at(members, "$ref").partition("#")
-        for base in (url, _ROOT):
+
+def _make_references_absolute(document: Any, bases: list[str], known_urls: Container[str]) -> None:
+    """Keeps an id from hiding the name of a reference."""
+    for schema in _possible_schemas(document):
+        name, _, fragment = _text_at(schema, "$ref").partition("#")
+        for base in bases:
             if name and urljoin(base, name) in known_urls:
-                return members | {"$ref": f"{urljoin(base, name)}#{fragment}"}
-        return members
+                schema["$ref"] = f"{urljoin(base, name)}#{fragment}"
+                break
 
-    schema = json.loads(text, parse_float=decimal.Decimal, object_hook=with_valid_urls)
+
+def _parse(text: str, default_draft: str) -> Any:
+    """Returns a document with a known draft and valid URLs."""
+    schema = json.loads(text, parse_float=decimal.Decimal)
     if isinstance(schema, bool):
         schema = {} if schema else {"not": {}}
     if not isinstance(schema, dict):
         raise ValueError("it must be an object, true or false")
-    _checked_levels(schema)
+    _checked_levels(schema, _MAX_SCHEMA_LEVELS)
     if not _DRAFT_URL.fullmatch(_text_at(schema, "$schema")):
         schema["$schema"] = default_draft
+    for part, keyword in itertools.product(_possible_schemas(schema), ("id", "$id", "$ref")):
+        if _text_at(part, keyword):
+            part[keyword] = _escaped(part[keyword])
     return schema
 
 
 def _parse_all(text: str, references: dict[str, str]) -> dict[str, Any]:
     """Returns the documents by URL. A reference's name also counts as relative to the schema's id."""
-    urls = {name: urljoin(_ROOT, _escaped(name)) for name in references}
-    root = _parse(text, _ROOT, urls.values(), _DRAFT_7)
+    root = _parse(text, _DRAFT_7)
     base = urljoin(_ROOT, _id_of(root, jsonschema_rs.Draft7))
+    imports = {_escaped(name): _parse(imported, root["$schema"]) for name, imported in references.items()}
+    ids = {name: _id_of(document, jsonschema_rs.Draft7) for name, document in imports.items()}
+    known_urls = {base, *ids.values(), *(urljoin(_ROOT, name) for name in imports)}
+    _make_references_absolute(root, [_ROOT], known_urls)
     documents = {}
-    for name, imported in references.items():
-        document = _parse(imported, urls[name], urls.values(), root["$schema"])
-        documents[urls[name]] = document
-        documents.setdefault(urljoin(base, _escaped(name)), document)
+    for name, document in imports.items():
+        url, alias = urljoin(_ROOT, name), urljoin(base, name)
+        _make_references_absolute(document, [url, _ROOT] if ids[name] else [url, _ROOT, alias], known_urls)
+        documents[url] = document
+        documents.setdefault(alias, document)
     return documents | {_ROOT: root}
 
 
@@ -155,33 +183,76 @@ class _Graph:
     def __init__(self, registry: jsonschema_rs.Registry) -> None:
         self._targets: dict[tuple[str, str], _Node] = {}
         self._pending: list[tuple[_Node, Any, jsonschema_rs.Resolver, int]] = []
-        self._root = self._target(registry.resolver(_ROOT), "$ref", "#")
-        sorter: graphlib.TopologicalSorter[_Node] = graphlib.TopologicalSorter()
-        while self._pending:
-            node, schema, resolver, draft = self._pending.pop()
-            if isinstance(schema, dict):
-                self._add_edges(node, schema, resolver, draft)
-            sorter.add(node, *node.same)
+        self._resolvers: dict[str, jsonschema_rs.Resolver] = {}
+        self._dynamic_anchors: dict[str, _Node] = {}
+        self._has_unevaluated = False
+        self._root = self._target(registry.resolver(_ROOT), "#")
+        nodes = self._explore()
         try:
-            self._nodes = list(sorter.static_order())
+            self._nodes = list(graphlib.TopologicalSorter({node: node.same for node in nodes}).static_order())
         except graphlib.CycleError:
             raise ValueError("its $ref keywords form a cycle") from None
         if any(cost.depth > _MAX_CHAINED_SCHEMAS for cost in self._costs(0).values()):
             raise ValueError(f"it applies more than {_MAX_CHAINED_SCHEMAS} nested schemas to the same value")
+        # While loading, the library limits its recursion through "$ref", except for these keywords.
+        if self._has_unevaluated and self._longest_path() > _MAX_NESTED_SCHEMAS:
+            raise ValueError(f"it has an unevaluated* keyword and may nest more than {_MAX_NESTED_SCHEMAS} schemas")
 
-    def _target(self, resolver: jsonschema_rs.Resolver, keyword: str, reference: str) -> _Node:
+    def _explore(self) -> list[_Node]:
+        nodes = []
+        while self._pending:
+            node, schema, resolver, draft = self._pending.pop()
+            nodes.append(node)
+            self._resolvers[resolver.base_uri] = resolver
+            if isinstance(schema, dict):
+                self._add_edges(node, schema, resolver, draft)
+            if not self._pending:
+                self._link_dynamic_anchors()
+        return [*nodes, *self._dynamic_anchors.values()]
+
+    def _link_dynamic_anchors(self) -> None:
+        """A dynamic reference may lead to its anchor in any resource. The anchor of "$recursiveRef" has no name."""
+        for name, node in self._dynamic_anchors.items():
+            owners = [resolver for resolver in self._resolvers.values() if _has_dynamic_anchor(resolver, name)]
+            node.same = [self._target(resolver, f"#{name}") for resolver in owners]
+
+    def _longest_path(self) -> int:
+        """Returns an upper bound for a path that repeats no schema. It counts each schema that leads to a cycle."""
+        sorter = graphlib.TopologicalSorter({node: node.same + node.properties + node.inner for node in self._nodes})
+        with contextlib.suppress(graphlib.CycleError):
+            sorter.prepare()
+        length = len(self._nodes)
+        while layer := sorter.get_ready():
+            length -= len(layer) - 1  # a path has at most one schema of each layer
+            sorter.done(*layer)
+        return length
+
+    def _target(self, resolver: jsonschema_rs.Resolver, reference: str) -> _Node:
         key = (resolver.base_uri, reference)
         if key not in self._targets:
-            found = resolver.lookup_dynamic_ref(reference) if keyword == "$dynamicRef" else resolver.lookup(reference)
+            found = resolver.lookup(reference)
             self._targets[key] = _Node()
             self._pending.append((self._targets[key], found.contents, found.resolver, found.draft))
         return self._targets[key]
 
+    def _dynamic_target(self, resolver: jsonschema_rs.Resolver, reference: str) -> _Node:
+        name = unquote(reference.partition("#")[2])
+        owner = resolver.lookup(reference).resolver
+        if not _has_dynamic_anchor(owner, name):
+            return self._target(resolver, reference)
+        self._resolvers[owner.base_uri] = owner
+        return self._dynamic_anchors.setdefault(name, _Node())
+
     def _add_edges(self, node: _Node, schema: dict[str, Any], resolver: jsonschema_rs.Resolver, draft: int) -> None:
         draft = _draft_of(schema, draft)
-        for keyword in ["$ref"] if draft in _OLD_DRAFTS else ["$ref", "$dynamicRef", "$recursiveRef"]:
-            if keyword in schema:
-                node.same.append(self._target(resolver, keyword, schema[keyword]))
+        if "$ref" in schema:
+            node.same.append(self._target(resolver, schema["$ref"]))
+        if draft not in _OLD_DRAFTS:
+            self._has_unevaluated |= "unevaluatedItems" in schema or "unevaluatedProperties" in schema
+            if "$dynamicRef" in schema:
+                node.same.append(self._dynamic_target(resolver, schema["$dynamicRef"]))
+            if "$recursiveRef" in schema:
+                node.same.append(self._dynamic_target(resolver, "#"))  # the library ignores the keyword's value
         if _is_only_reference(schema, draft):
             return
         for keyword, subschema in _subschemas(schema):
@@ -208,6 +279,14 @@ class _Graph:
                 costs[node] = _Cost(1 + depth, min(1 + visits, _MAX_VISITS))
             below = costs
         return below
+
+
+def _has_dynamic_anchor(resolver: jsonschema_rs.Resolver, name: str) -> bool:
+    try:
+        schema = resolver.lookup(f"#{quote(name)}").contents
+    except jsonschema_rs.ReferencingError:
+        return False
+    return isinstance(schema, dict) and bool(schema.get("$dynamicAnchor" if name else "$recursiveAnchor"))
 
 
 def _is_only_reference(schema: dict[str, Any], draft: int) -> bool:
@@ -238,12 +317,13 @@ class Validator:
             base_uri=_ROOT,
             offline=True,
             validate_formats=False,
+            pattern_options=jsonschema_rs.FancyRegexOptions(size_limit=_MAX_PATTERN_BYTES),
             keywords={"contentEncoding": _Unchecked, "contentMediaType": _Unchecked},
         )
 
     def validate(self, text: str) -> None:
         """Raises ValueError if the JSON does not match, or is too deep."""
-        cost = self._cost(_checked_levels(json.loads(text)))
+        cost = self._cost(_checked_levels(json.loads(text), _MAX_VALUE_LEVELS))
         if cost.depth > _MAX_NESTED_SCHEMAS:
             raise ValueError(f"it is too deep to validate within {_MAX_NESTED_SCHEMAS} nested schemas")
         if self._validator.is_valid(text):

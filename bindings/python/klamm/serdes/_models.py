@@ -139,6 +139,14 @@ def _load_scalar(kind: type, value: Any) -> Any:
     raise expected(kind.__name__, value)
 
 
+def _load_json_int(value: Any) -> Any:
+    """Reads 1e30 as 10**30, not as the nearest float."""
+    if type(value) is int:
+        return value
+    is_whole_float = type(value) is float and value.is_integer()
+    return _load_scalar(int, decimal.Decimal(str(value)) if is_whole_float else value)
+
+
 def _checked(value: Any, kind: type) -> Any:
     if not isinstance(value, kind):
         raise expected(kind.__name__, value)
@@ -225,7 +233,8 @@ def has_literal(kind: Any) -> bool:
 class Loader:
     """Makes instances of a type from plain values. An unsupported annotation raises TypeError in the constructor."""
 
-    def __init__(self, into: Any) -> None:
+    def __init__(self, into: Any, is_json: bool = False) -> None:
+        self._is_json = is_json
         self._models: dict[Any, Convert] = {}
         self.needs_digits = False
         self.load = self._compile(Any if into is None else into)
@@ -237,7 +246,7 @@ class Loader:
             return lambda value: value
         if kind in _SCALARS:
             self.needs_digits |= kind in (int, decimal.Decimal)
-            return functools.partial(_load_scalar, kind)
+            return _load_json_int if kind is int and self._is_json else functools.partial(_load_scalar, kind)
         if kind is typing.Literal:
             return functools.partial(_load_literal, arguments)
         if is_union(hint):

@@ -70,6 +70,16 @@ def _scalar(field: Any, value: Any) -> Any:
     return value
 
 
+def _reals(field: Any, values: Any) -> list[float]:
+    """Skips the slow checks for the floats that fit any field, because a vector has hundreds."""
+    if hasattr(values, "tolist") and str(getattr(values, "dtype", "")) in ("float32", "float64"):  # NumPy
+        values = values.tolist()
+    return [
+        value if type(value) is float and (1e-38 < abs(value) < 1e38 or value == 0) else _scalar(field, value)
+        for value in values
+    ]
+
+
 def _json(value: Any) -> Any:
     """Returns a value for a Struct, in which each number is a double."""
     value = _plain(value)
@@ -102,6 +112,8 @@ def _fill_repeated(container: Any, field: Any, value: Any) -> None:
     elif field.message_type:
         for item in value:
             fill(container.add(), item)
+    elif field.cpp_type in (field.CPPTYPE_FLOAT, field.CPPTYPE_DOUBLE):
+        container.extend(_reals(field, value))
     else:
         container.extend([_scalar(field, item) for item in value])
 

@@ -1,18 +1,19 @@
 """JSON with a Schema Registry. It needs the extra klamm[json]."""
-import contextlib
 import datetime
 import decimal
 import enum
+import functools
 import json
 import math
 import re
+import sys
 import uuid
 from typing import Any, TypeVar, overload
 
 from .._types import Config
 from ._base import Read, SchemaDeserializer, SchemaSerializer, Write, parsing_schema
 from ._json_validator import Validator
-from ._models import Loader, LongNumber, fields_of, is_pydantic, unique_dict
+from ._models import Convert, Loader, LongNumber, fields_of, is_pydantic, unique_dict
 from ._registry import AnySchema, Call, Imports, RegisteredSchema, Schema, SchemaRegistry, as_schema
 
 __all__ = ["JsonDeserializer", "JsonSerializer"]
@@ -29,26 +30,18 @@ def _plain(value: Any) -> Any:
         return str(value)
     if isinstance(value, (set, frozenset)):
         return list(value)
-    fields = fields_of(value, "json")
-    if is_pydantic(value):
-        with contextlib.suppress(TypeError):  # pydantic can dump a set of models only as JSON
-            _check_dump(fields_of(value), fields)
-    return fields
+    return _dumper(value.__class__)(value) if is_pydantic(value) else fields_of(value)
 
 
-def _check_dump(value: Any, dumped: Any) -> None:
-    """Raises ValueError where pydantic's JSON mode has merged two keys, replaced NaN with null, or masked a secret."""
-    if isinstance(value, dict) and isinstance(dumped, dict):
-        if len(dumped) < len(value) and not all(type(key) is str for key in value):
-            raise ValueError("two keys of a dict become the same key")
-        _check_dump(list(value.values()), list(dumped.values()))
-    elif isinstance(value, (list, tuple)) and isinstance(dumped, list) and len(value) == len(dumped):
-        for item, dumped_item in zip(value, dumped):
-            _check_dump(item, dumped_item)
-    elif dumped is None and isinstance(value, float) and not math.isfinite(value):
-        raise ValueError("JSON cannot represent NaN or infinity")
-    elif hasattr(value, "get_secret_value") and isinstance(dumped, str) and set(dumped) == {"*"}:
-        raise ValueError("pydantic would write a secret as asterisks; give the field a serializer, or exclude it")
+@functools.lru_cache(1024)
+def _dumper(kind: Any) -> Convert:
+    """Returns a dump function that keeps NaN for the encoder to refuse. In an Any field, model_dump() makes it None."""
+    pydantic = sys.modules.get("pydantic")
+    if not pydantic or kind.model_dump is not pydantic.BaseModel.model_dump:
+        return functools.partial(fields_of, mode="json")
+    config = {"ser_json_inf_nan": "constants"} | kind.model_config
+    adapter = pydantic.TypeAdapter(kind | None, config=config)  # it takes no config for a bare model
+    return functools.partial(adapter.dump_python, mode="json", by_alias=True)
 
 
 def _parse_float(text: str) -> float:
@@ -60,7 +53,8 @@ def _parse_float(text: str) -> float:
 
 def _parse_exactly(text: str) -> float:
     number = _parse_float(text)
-    return LongNumber(text) if len(text) > 16 or "e" in text.lower() else number
+    may_lose_digits = len(text) > 16 or (abs(number) < 1e-307 and "e" in text.lower())
+    return LongNumber(text) if may_lose_digits else number
 
 
 _to_text = json.JSONEncoder(ensure_ascii=False, allow_nan=False, separators=(",", ":"), default=_plain).encode
@@ -134,7 +128,7 @@ class JsonDeserializer(SchemaDeserializer[_T]):
 
     def __init__(self, registry: SchemaRegistry, *, into: Any = None):
         super().__init__(registry)
-        self._into, self._loader = into, Loader(into)
+        self._into, self._loader = into, Loader(into, is_json=True)
 
     def _reader(self, call: Call, writer: RegisteredSchema) -> Read:
         if is_pydantic(self._into):
