@@ -17,8 +17,7 @@ namespace klamm::avro {
 /// A schema whose named types another one may use. Threading: value type.
 struct Import {
   std::string_view text = {};
-  std::string origin = {};      ///< for messages, such as "version 2 of subject 'money'"
-  bool isOtherVersion = false;  ///< of an earlier import; its defaults may differ, because Java never parses it
+  std::string origin = {};  ///< for messages, such as "version 2 of subject 'money'"
 };
 
 /// Like AvroSchema::parse(), but fails with IllegalArgument. Use Lenient for a schema that comes from a registry.

@@ -11,6 +11,7 @@
 
 #include "avro/avro.h"
 #include "avro/from_json.h"
+#include "avro/logical.h"
 #include "base/peer_text.h"
 #include "base/text.h"
 
@@ -66,6 +67,28 @@ void setType(Node& node, AvroType kind, const JsonTree& json) {
   };
   node.scale = number("scale");
   if (node.scale >= 0 && node.scale <= number("precision")) node.precision = number("precision");
+}
+
+/// Returns the logical type if it changes what the stored value means.
+std::string_view meaningOf(const Node& node) {
+  const LogicalType::Kind kind = logicalTypeOf(node).kind;
+  if (kind == LogicalType::Kind::None || kind == LogicalType::Kind::Uuid) return {};
+  return node.logicalType;
+}
+
+/// Compares two definitions in one schema. The named types in them have one node each, and were compared already.
+bool encodesAlike(const Node& first, const Node& second) {
+  if (first.type != second.type) return false;
+  if (first.type == AvroType::Enum) {  // either may have more symbols at its end
+    const auto [a, b] = std::ranges::mismatch(first.names->keys, second.names->keys);
+    return a == first.names->keys.end() || b == second.names->keys.end();
+  }
+  const auto arePartsAlike = [](const Node* a, const Node* b) {
+    return a->names || b->names ? a == b : encodesAlike(*a, *b);
+  };
+  return first.positions == second.positions && first.size == second.size && first.scale == second.scale &&
+         meaningOf(first) == meaningOf(second) && std::ranges::equal(first.children, second.children, arePartsAlike) &&
+         std::ranges::equal(first.fields, second.fields, arePartsAlike, &Field::type, &Field::type);
 }
 
 /// Parses a schema's imports, and then the schema. A named type may be used before its definition, so its first use
@@ -244,14 +267,9 @@ class SchemaParser {
 
   /// Returns true if a second definition of a name is an acceptable copy of the first. Generated schemas each contain a
   /// copy of the types that they share. A record may be copied only from an import.
-  bool isCopy(const Node& first, const Node& second) const {
-    const auto defaultOf = [](const Field& field) {
-      std::string text;
-      if (const JsonTree* value = field.json->find("default")) value->print(text, true);
-      return text;
-    };
-    return (first.isImported || first.type != AvroType::Record) && isSameType(first, second) &&
-           (document_->isOtherVersion || std::ranges::equal(first.fields, second.fields, {}, defaultOf, defaultOf));
+  static bool isCopy(const Node& first, const Node& second) {
+    if (first.isImported) return encodesAlike(first, second);
+    return first.type != AvroType::Record && isSameType(first, second);
   }
 
   Status fields(Node& node, const JsonTree& list) {

@@ -203,7 +203,7 @@ class SchemaLinker {
 Status JsonSchemaGraph::load(JsonTree schema, const std::vector<SchemaSource::Import>& imports) {
   SchemaLinker linker(*this);
   documents.reserve(imports.size() + 1);  // the linker points to them
-  for (const auto& [name, imported, origin] : imports) {
+  for (const auto& [name, imported, origin, isUnused] : imports) {
     auto document = JsonTree::parse(imported, kMaxJsonSchemaDepth);
     if (!document) return malformedSchema(fmt::format("reference '{}': {}", name, document.error().context()));
     KLAMM_TRY(linker.add(documents.emplace_back(*std::move(document)), name));

@@ -37,24 +37,30 @@ struct ReferenceWalk {
   }
 
   /// Appends a schema after those that it uses.
-  Status follow(const SchemaReference& reference, int depth) {
-    // A JSON value has the same bytes with any version, so only the first one is needed.
-    const SchemaReference key = source.type == SchemaType::Json ? SchemaReference{reference.name} : reference;
-    const auto [entry, isNew] = finished.emplace(std::tuple(key.name, key.subject, key.version), false);
+  Status follow(const SchemaReference& reference, int depth, bool isUnused) {
+    const std::tuple key(reference.name, reference.subject, reference.version);
+    if (!isUnused && names.contains(reference.name) && !finished.contains(key)) {
+      laterVersions.push_back(reference);
+      return {};
+    }
+    names.insert(reference.name);
+    const auto [entry, isNew] = finished.emplace(key, false);
     if (!isNew) return entry->second ? Status() : refuse(reference, "is part of a cycle");
     if (depth > kMaxDepth) return refuse(reference, "is nested more than 100 levels deep");
     if (finished.size() > kMaxImports) return refuse(reference, "exceeds the limit of 1,000 references");
     KLAMM_TRY_ASSIGN(Schema schema, fetch(reference));
-    for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1));
+    for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1, isUnused));
     entry->second = true;
     std::string origin = fmt::format("version {} of subject '{}'", reference.version, printableText(reference.subject));
-    source.imports.push_back({reference.name, std::move(schema.text), std::move(origin)});
+    source.imports.push_back({reference.name, std::move(schema.text), std::move(origin), isUnused});
     return {};
   }
 
   const ReferenceLookUp& lookUp;
   SchemaSource source = {};
   std::map<std::tuple<std::string, std::string, std::int32_t>, bool> finished = {};
+  std::set<std::string> names = {};
+  std::vector<SchemaReference> laterVersions = {};
   std::size_t bytes = source.text.size();
 };
 
@@ -62,17 +68,17 @@ struct ReferenceWalk {
 
 Result<SchemaSource> resolveReferences(const Schema& schema, const ReferenceLookUp& lookUp) {
   ReferenceWalk walk{lookUp, {schema.type, schema.text}};
-  for (const SchemaReference& reference : schema.references) KLAMM_TRY(walk.follow(reference, 1));
+  for (const SchemaReference& reference : schema.references) KLAMM_TRY(walk.follow(reference, 1, /*isUnused=*/false));
+  if (schema.type != SchemaType::Json) {  // a JSON value has the same bytes with any version
+    for (const SchemaReference& reference : walk.laterVersions) KLAMM_TRY(walk.follow(reference, 1, /*isUnused=*/true));
+  }
   return std::move(walk.source);
 }
 
 Result<AvroSchema> parseAvro(const SchemaSource& source, AvroValidation validation) {
-  std::set<std::string_view> names;
   std::vector<avro::Import> imports;
-  for (const SchemaSource::Import& import : source.imports) {
-    imports.push_back({import.text, import.origin, names.contains(import.name)});
-    names.insert(import.name);
-  }
+  imports.reserve(source.imports.size());
+  for (const SchemaSource::Import& import : source.imports) imports.push_back({import.text, import.origin});
   return avro::parseSchema(source.text, imports, validation);
 }
 

@@ -21,6 +21,7 @@ struct SchemaSource {
     std::string name = {};  ///< the reference's name
     std::string text = {};
     std::string origin = {};  ///< for messages, such as "version 2 of subject 'money'"
+    bool isUnused = false;    ///< true for a later version of a name, and for a schema that only such versions use
   };
 
   SchemaType type = SchemaType::Avro;
@@ -31,7 +32,7 @@ struct SchemaSource {
 using ReferenceLookUp = std::function<Result<Schema>(const SchemaReference&)>;
 
 /// Follows the references, depth first. If several share a name, the first one counts, as in Java. For Avro and
-/// Protobuf, the result has the others too, so that the parser can refuse versions that encode differently.
+/// Protobuf, the result ends with the others, so that the parser can refuse versions that encode differently.
 ///
 /// Passes on the errors of `lookUp`. Fails with IllegalArgument for a cycle, for a reference to another type of schema,
 /// and beyond 100 levels, 1,000 lookups, or 2 MiB together with the schema.

@@ -196,6 +196,39 @@ def test_a_signal_handler_on_the_polling_thread_can_wait_for_the_others(kafka):
     assert kafka.values("t") == [b"worker", b"handler"]
 
 
+def test_deserializers_take_freezeguns_classes_for_the_real_ones(kafka):
+    text = """
+        import datetime, freezegun, klamm.testing
+        from google.protobuf.timestamp_pb2 import Timestamp
+
+        def check(registry):
+            from klamm.serdes import avro, json, protobuf
+            at = datetime.datetime(2026, 1, 31, tzinfo=datetime.UTC)
+            date, time = {'type': 'int', 'logicalType': 'date'}, {'type': 'long', 'logicalType': 'timestamp-millis'}
+            for topic, writer, reader, value, wanted in [
+                ('date', avro.AvroSerializer(registry, date),
+                 avro.AvroDeserializer(registry, into=datetime.date), at.date(), at.date()),
+                ('time', avro.AvroSerializer(registry, time),
+                 avro.AvroDeserializer(registry, into=int | datetime.datetime), at, at),
+                ('json', json.JsonSerializer(registry, {}),
+                 json.JsonDeserializer(registry, into=datetime.datetime), at, at),
+                ('protobuf', protobuf.ProtobufSerializer(registry, Timestamp),
+                 protobuf.ProtobufDeserializer(registry, Timestamp, into=datetime.datetime),
+                 Timestamp(seconds=int(at.timestamp())), at),
+            ]:
+                context = klamm.SerializationContext(topic)
+                assert reader.deserialize(writer.serialize(value, context), context) == wanted, topic
+
+        with klamm.testing.Cluster(registry=True) as cluster:
+            with freezegun.freeze_time('2020-01-31'):
+                from klamm.serdes import SchemaRegistry
+                registry = SchemaRegistry({'schema.registry.url': cluster.registry_url})
+                check(registry)
+            check(registry)
+    """
+    script(kafka, text)
+
+
 @pytest.mark.parametrize("frozen", ["freezegun.freeze_time('2020-01-31')", "time_machine.travel(0, tick=False)"])
 def test_timeouts_expire_while_the_time_is_frozen(kafka, frozen):
     text = f"""

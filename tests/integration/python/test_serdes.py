@@ -170,6 +170,21 @@ def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind
         AvroSerializer(registry, record("R", field=kind)).serialize({"field": value}, context)
 
 
+@pytest.mark.parametrize(
+    "schema", [record("R", a=(["null", "double"], "x")), SIZE | {"symbols": ["a-b"]}, SIZE | {"default": "XL"}]
+)
+@pytest.mark.parametrize("kind", [AvroSerializer, AvroDeserializer])
+def test_the_applications_avro_schema_needs_valid_defaults_and_symbols(registry, kind, schema):
+    with pytest.raises(errors.IllegalArgumentError, match="is not a valid"):
+        kind(registry, schema)
+
+
+def test_a_union_says_why_its_matching_type_refuses_a_value(registry, context):
+    writer = AvroSerializer(registry, json.dumps(["null", "string", DATE, TIME]))
+    with pytest.raises(errors.SerializationError, match="more precise than timestamp-millis: round it"):
+        writer.serialize(datetime(2026, 1, 31, microsecond=1, tzinfo=UTC), context)
+
+
 def doubling(levels):
     return record(f"R{levels}", a=doubling(levels - 1), b=f"R{levels - 1}") if levels else record("R0")
 
@@ -237,6 +252,8 @@ def test_avro_agrees_with_fastavro_on_random_schemas(registry, monkeypatch):
     for seed in range(150):
         case, context = harness["Case"](seed, 4), SerializationContext(f"random-{seed}")
         texts = [json.dumps(record("R", a=part)).replace("logicalType", "plain") for part in (case.writer, case.reader)]
+        if '"size": 0' in "".join(texts):  # fastavro 1.15 refuses it, unlike Java
+            continue
         (written, wanted), writer = map(json.loads, texts), AvroSerializer(registry, texts[0])
         same, converting = AvroDeserializer(registry), AvroDeserializer(registry, wanted)
         for value in case.values:
@@ -427,17 +444,6 @@ def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, valu
         writer.serialize(Row(a=[value]), context)
 
 
-@pytest.mark.parametrize(
-    "into, text",
-    [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
-    + [(enum.Enum("Level", "LOW"), "true")],
-)
-def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
-    data = register({}, "JSON") + text.encode()
-    with pytest.raises(errors.SerializationError):
-        JsonDeserializer(registry, into=into).deserialize(data, context)
-
-
 def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
     class Custom(pydantic.BaseModel, ser_json_bytes="hex"):
         day: Annotated[datetime, pydantic.WrapSerializer(lambda value, dump: dump(value)[:10])] = datetime(2026, 1, 2)
@@ -462,6 +468,17 @@ def test_json_reads_a_number_with_an_exponent_as_a_float(registry, context, regi
     data = register({}, "JSON") + b'{"id": 1, "a": [1e+30, 1e-05]}'
     row = JsonDeserializer(registry, into=model("dataclass", "R", id=int, a=list[kind])).deserialize(data, context)
     assert list(map(type, row.a)) == [float, float]
+
+
+@pytest.mark.parametrize(
+    "into, text",
+    [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
+    + [(enum.Enum("Level", "LOW"), "true")],
+)
+def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
+    data = register({}, "JSON") + text.encode()
+    with pytest.raises(errors.SerializationError):
+        JsonDeserializer(registry, into=into).deserialize(data, context)
 
 
 @pytest.mark.parametrize(

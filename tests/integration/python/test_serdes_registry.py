@@ -458,6 +458,7 @@ def test_avro_follows_the_shared_table(server, row):
     if "result" in expected:
         assert as_json(run_avro_row(server.registry(), row)) == as_json(expected["result"])
         return
-    error, column = (SerializationError, "error") if "error" in expected else (Denied, "unusable")
-    with pytest.raises(error, match=expected[column]):
+    classes = {"error": SerializationError, "unusable": Denied, "invalid": klamm.errors.IllegalArgumentError}
+    (column,) = classes.keys() & expected.keys()
+    with pytest.raises(classes[column], match=expected[column]):
         run_avro_row(server.registry(), row)

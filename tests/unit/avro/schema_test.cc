@@ -56,8 +56,8 @@ TEST(AvroSchema, ComparesRepeatedTypesByStructure) {
     return AvroSchema::parse(json("['A','B']"), {json(record("A", field("m", record("M", field("e", kEnum))))),
                                                  json(record("B", field("e", kEnum) + field("m", record("M", copy))))});
   };
-  EXPECT_NO_THROW(parse(field("e", "'E'")));
-  for (const auto& copy : {field("e", "'int'"), field("f", "'E'"), field("e", "'E'", "'A'")})
+  EXPECT_NO_THROW(parse(field("e", "'E'", "'A'")));
+  for (const auto& copy : {field("e", "'int'"), field("f", "'E'")})
     EXPECT_THAT(BAD_ARGUMENT(parse(copy)), HasSubstr("defined twice"));
 }
 

@@ -83,16 +83,32 @@ TEST(ProtobufFormat, TakesJavasEntryNamesAndPublicImportWrappers) {
 }
 
 TEST(ProtobufFormat, RefusesVersionsOfAnImportThatEncodeDifferently) {
-  const auto problemWith = [](const std::string& members) {
-    const Imports imports{{"m.proto", "message M { optional int32 a = 1; enum E { EUR = 0; } }", "version 1"},
-                          {"m.proto", "message M { " + members + " }", "version 2"}};
+  KLAMM_NEEDS_PROTOBUF;
+  const auto problemWith = [](const std::string& used, const std::string& unused) {
+    const std::string start =
+        "syntax = 'proto3'; package p; enum C { EUR = 0; } message Y { enum C { CHF = 0; } } message M { ";
+    const Imports imports{{"m.proto", start + used + " }", "version 1"},
+                          {"moved.proto", start + "}", "an import of version 2", true},
+                          {"m.proto", start + unused + " }", "version 2", true}};
     const auto schema = parseSchema({SchemaType::Protobuf, "import 'm.proto'; message N {}", imports});
     return schema ? "" : schema.error().context();
   };
-  EXPECT_EQ(problemWith("optional int32 renamed = 1; optional E added = 2; enum E { EUR = 0; CHF = 1; }"), "");
-  for (const char* members :
-       {"enum E { CHF = 0; EUR = 1; }", "optional int32 a = 2;", "optional sint32 b = 1;", "repeated int32 a = 1;"})
-    EXPECT_THAT(problemWith(members), HasSubstr("in version 1 and differently in version 2")) << members;
+  const std::string alike[][2] = {{"int32 a = 1;", "int32 renamed = 1; C added = 2;"},
+                                  {"enum E { EUR = 0; }", "enum E { EUR = 0; CHF = 1; }"},
+                                  {"map<string, C> a = 1;", "map<string, C> b = 1;"},
+                                  {"int64 a = 1; string b = 2;", "int32 a = 1; bytes b = 2;"},
+                                  {"C a = 1; .p.Y b = 2; Y.C c = 3;", ".p.C a = 1; Y b = 2; p.Y.C c = 3;"}};
+  for (const auto& [used, unused] : alike) EXPECT_EQ(problemWith(used, unused), "");
+  const std::string different[][2] = {{"enum E { EUR = 0; }", "enum E { CHF = 0; EUR = 1; }"},
+                                      {"int32 a = 1;", "int32 a = 2;"},
+                                      {"int32 a = 1;", "sint32 b = 1;"},
+                                      {"int32 a = 1;", "int64 a = 1;"},
+                                      {"int32 a = 1;", "repeated int32 a = 1;"},
+                                      {"map<string, int32> a = 1;", "map<string, sint32> b = 1;"},
+                                      {"C a = 1;", "Y.C a = 1;"},
+                                      {"C a = 1;", "C a = 1; enum C { USD = 0; }"}};
+  for (const auto& [used, unused] : different)
+    EXPECT_THAT(problemWith(used, unused), HasSubstr("in version 1 and differently in version 2")) << unused;
 }
 
 TEST(ProtobufFormat, LimitsASchemaTogetherWithItsImports) {

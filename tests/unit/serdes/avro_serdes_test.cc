@@ -152,6 +152,7 @@ TEST_F(AvroSerdes, ServesMoreTopicsThanItCaches) {
 ///     read, write          the data to read, in hex, or the value to write
 ///     result               the value that was read, or the data that was written
 ///     error, unusable      a pattern for a serialization error, or for an error that does not blame the record
+///     invalid              a pattern for the error of Python's constructor
 ///     cpp, python          each language's outcome, where they differ on purpose
 struct AvroTable : SerdesTest {
   static AvroValue valueOf(const JsonTree& json) {

@@ -340,15 +340,16 @@ TEST(SchemaSource, GoesDepthFirstAndKeepsLaterVersionsExceptForJson) {
   const auto importsOf = [](SchemaType type) {
     const auto lookUp = [type](const SchemaReference& reference) {
       Schema schema{type, reference.name + std::to_string(reference.version)};
-      if (reference.name == "a") schema.references = {{"b", "b", 1}};
+      if (schema.text == "a1") schema.references = {{"b", "b", 1}, {"a", "a", 2}};
+      if (schema.text == "a2") schema.references = {{"c", "c", 1}};
       return schema;
     };
     const auto source = serdes::resolveReferences({type, "", {{"a", "a", 1}, {"b", "b", 2}, {"b", "b", 1}}}, lookUp);
     std::string texts;
-    for (const auto& each : source.value().imports) texts += each.text;
+    for (const auto& each : source.value().imports) texts += each.isUnused ? '(' + each.text + ')' : each.text;
     return texts;
   };
-  EXPECT_EQ(importsOf(SchemaType::Protobuf), "b1a1b2");
+  EXPECT_EQ(importsOf(SchemaType::Protobuf), "b1a1(c1)(a2)(b2)");
   EXPECT_EQ(importsOf(SchemaType::Json), "b1a1");
 }
 

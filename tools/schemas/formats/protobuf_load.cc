@@ -11,6 +11,7 @@
 #include <algorithm>
 #include <cstdint>
 #include <map>
+#include <optional>
 
 #include "base/encoding.h"
 #include "base/text.h"
@@ -205,54 +206,87 @@ Status setMapEntry(pb::MessageOptions& options, const pb::UninterpretedOption& o
   return {};
 }
 
-/// Compares the versions of one imported file. They may add, remove and rename fields and enum values. A name must keep
-/// its number, and a field's number must keep its type.
-class FileVersions {
+/// Returns true if a field of the type `used` reads the values of the type `other` unchanged.
+bool keepsValues(Field::Type used, Field::Type other) {
+  static constexpr std::pair<Field::Type, Field::Type> kPairs[] = {
+      {Field::TYPE_INT64, Field::TYPE_INT32},   {Field::TYPE_INT64, Field::TYPE_UINT32},
+      {Field::TYPE_UINT64, Field::TYPE_UINT32}, {Field::TYPE_SINT64, Field::TYPE_SINT32},
+      {Field::TYPE_BYTES, Field::TYPE_STRING},  {Field::TYPE_STRING, Field::TYPE_BYTES}};
+  return used == other || std::ranges::count(kPairs, std::pair(used, other)) > 0;
+}
+
+/// Compares an unused version of a file with the types in a pool. Versions may add, remove and rename fields and enum
+/// values. A name must keep its number, and a field's number must keep its encoding.
+class UnusedFile {
  public:
-  Status add(const pb::FileDescriptorProto& file, std::string_view origin) {
-    origin_ = origin;
-    for (const auto& type : file.message_type()) KLAMM_TRY(addMessage(type, type.name()));
-    for (const auto& type : file.enum_type()) KLAMM_TRY(addEnum(type, type.name()));
-    return {};
+  struct Conflict {
+    std::string name;
+    const pb::FileDescriptor* usedFile;
+  };
+
+  UnusedFile(const pb::FileDescriptorProto& file, const pb::DescriptorPool& pool) : pool_(pool) {
+    const std::string prefix = file.package().empty() ? "" : file.package() + '.';
+    for (const auto& type : file.message_type()) addMessage(type, prefix + type.name());
+    for (const auto& type : file.enum_type()) enums_.emplace(prefix + type.name(), &type);
+  }
+
+  [[nodiscard]] std::optional<Conflict> findConflict() const {
+    for (const auto& [name, type] : messages_) {
+      const pb::Descriptor* used = pool_.FindMessageTypeByName(name);
+      for (const auto& field : type->field())
+        if (used && !fits(field, name, *used)) return Conflict{name + '.' + field.name(), used->file()};
+    }
+    for (const auto& [name, type] : enums_) {
+      const pb::EnumDescriptor* used = pool_.FindEnumTypeByName(name);
+      for (const auto& value : type->value()) {
+        const pb::EnumValueDescriptor* named = used ? used->FindValueByName(value.name()) : nullptr;
+        if (named && named->number() != value.number()) return Conflict{name + '.' + value.name(), used->file()};
+      }
+    }
+    return std::nullopt;
   }
 
  private:
-  struct Definition {
-    std::string encoding;
-    std::string_view origin;
-  };
-
-  /// Omits a type's scope, which one version may spell out and another may not.
-  static std::string typeName(const pb::FieldDescriptorProto& field) {
-    const std::string label = field.label() == pb::FieldDescriptorProto::LABEL_REPEATED ? "repeated " : "";
-    if (!field.has_type_name()) return label + pb::FieldDescriptorProto::Type_Name(field.type());
-    return label + field.type_name().substr(field.type_name().rfind('.') + 1);
+  void addMessage(const pb::DescriptorProto& message, const std::string& name) {
+    messages_.emplace(name, &message);
+    for (const auto& type : message.nested_type()) addMessage(type, name + '.' + type.name());
+    for (const auto& type : message.enum_type()) enums_.emplace(name + '.' + type.name(), &type);
   }
 
-  Status addMessage(const pb::DescriptorProto& message, const std::string& name) {
-    for (const auto& field : message.field()) {
-      KLAMM_TRY(define(name + '.' + field.name(), std::to_string(field.number())));
-      KLAMM_TRY(define(fmt::format("field {} of {}", field.number(), name), typeName(field)));
+  /// Searches for a type from the innermost scope outwards.
+  [[nodiscard]] std::string fullName(const std::string& type, const std::string& scope) const {
+    if (type.starts_with('.')) return type.substr(1);
+    for (std::size_t end = scope.size(); end != 0 && end != std::string::npos; end = scope.rfind('.', end - 1)) {
+      std::string name = scope.substr(0, end) + '.' + type;
+      if (messages_.contains(name) || enums_.contains(name)) return name;
+      if (pool_.FindMessageTypeByName(name) || pool_.FindEnumTypeByName(name)) return name;
     }
-    for (const auto& type : message.nested_type()) KLAMM_TRY(addMessage(type, name + '.' + type.name()));
-    for (const auto& type : message.enum_type()) KLAMM_TRY(addEnum(type, name + '.' + type.name()));
-    return {};
+    return type;
   }
 
-  Status addEnum(const pb::EnumDescriptorProto& type, const std::string& name) {
-    for (const auto& value : type.value()) KLAMM_TRY(define(name + '.' + value.name(), std::to_string(value.number())));
-    return {};
+  [[nodiscard]] bool fits(const pb::FieldDescriptorProto& field, const std::string& scope,
+                          const pb::Descriptor& message) const {
+    const Field* used = message.FindFieldByNumber(field.number());
+    if (const Field* named = message.FindFieldByName(field.name()); named && named != used) return false;
+    if (!used) return true;
+    if (used->is_repeated() != (field.label() == pb::FieldDescriptorProto::LABEL_REPEATED)) return false;
+    if (!field.has_type_name()) return keepsValues(used->type(), static_cast<Field::Type>(field.type()));
+    const std::string type = fullName(field.type_name(), scope);
+    if (used->is_map()) return fitsMapEntry(type, *used->message_type());
+    if (used->enum_type()) return used->enum_type()->full_name() == type;
+    return used->message_type() && used->message_type()->full_name() == type;
   }
 
-  Status define(const std::string& name, const std::string& encoding) {
-    const Definition& first = definitions_.emplace(name, Definition{encoding, origin_}).first->second;
-    if (first.encoding == encoding) return {};
-    return invalidSchema(fmt::format("{} is defined twice, in {} and differently in {}; use one definition", name,
-                                     first.origin, origin_));
+  /// An entry is named after its field, so only its key and value matter.
+  [[nodiscard]] bool fitsMapEntry(const std::string& type, const pb::Descriptor& used) const {
+    const auto entry = messages_.find(type);
+    if (entry == messages_.end() || entry->second->field_size() != 2) return false;
+    return fits(entry->second->field(0), type, used) && fits(entry->second->field(1), type, used);
   }
 
-  std::string_view origin_;
-  std::map<std::string, Definition> definitions_;
+  const pb::DescriptorPool& pool_;
+  std::map<std::string, const pb::DescriptorProto*> messages_;
+  std::map<std::string, const pb::EnumDescriptorProto*> enums_;
 };
 
 /// Builds files in a new pool. A pool that keeps undeclared options also accepts undeclared types. So a strict pass
@@ -266,8 +300,7 @@ class ProtoLoader {
   Result<ProtoFile> load(std::string_view text, const std::vector<serdes::SchemaSource::Import>& imports) {
     for (const Import& import : imports) {
       if (standardProto(import.name)) continue;
-      const bool hasOtherVersions = std::ranges::count(imports, import.name, &Import::name) > 1;
-      if (const Status added = addImport(import, hasOtherVersions); !added)
+      if (const Status added = import.isUnused ? checkUnused(import) : addImport(import); !added)
         return invalidSchema(fmt::format("reference '{}': {}", import.name, added.error().context()));
     }
     std::string name = "default";
@@ -282,10 +315,20 @@ class ProtoLoader {
  private:
   using Import = serdes::SchemaSource::Import;
 
-  Status addImport(const Import& import, bool hasOtherVersions) {
+  Status addImport(const Import& import) {
+    if (pool_->FindFileByName(import.name)) return {};
+    origins_.emplace(import.name, import.origin);
+    return add(import.name, import.text);
+  }
+
+  Status checkUnused(const Import& import) {
     KLAMM_TRY_ASSIGN(const pb::FileDescriptorProto file, parse(import.name, import.text, /*isImport=*/true));
-    if (hasOtherVersions) KLAMM_TRY(versions_[import.name].add(file, import.origin));
-    return pool_->FindFileByName(import.name) ? Status() : build(file);
+    const auto conflict = UnusedFile(file, *pool_).findConflict();
+    if (!conflict) return {};
+    const auto origin = origins_.find(std::string(conflict->usedFile->name()));
+    return invalidSchema(fmt::format("{} is defined twice, in {} and differently in {}; use one definition",
+                                     conflict->name, origin == origins_.end() ? "a built-in file" : origin->second,
+                                     import.origin));
   }
 
   Status add(const std::string& name, std::string_view text, bool isImport = true) {
@@ -395,7 +438,7 @@ class ProtoLoader {
   bool isStrict_;
   bool normalize_;
   bool countedMapEntries_ = false;
-  std::map<std::string, FileVersions> versions_;
+  std::map<std::string, std::string> origins_;  ///< by file name
   bool droppedOptions_ = false;
   bool hasCustomOptions_ = false;
   int messages_ = 0;

@@ -6,9 +6,9 @@ import struct
 import uuid
 from typing import Any
 
-from ._avro_schema import Node
+from ._avro_schema import RANGES, Node
 from ._base import needs_extra
-from ._models import Convert, Mismatch, expected
+from ._models import Convert, Mismatch, expected, real_class
 
 with needs_extra("avro"):
     import fastavro
@@ -31,6 +31,7 @@ _CLASSES: dict[str, type] = {
 }
 _NANOSECOND_TYPES = ("long-timestamp-nanos", "long-local-timestamp-nanos")  # too precise for datetime
 _NANOSECONDS = {"millis": 1_000_000, "micros": 1000, "nanos": 1}
+_NEVER = (-(1 << 63), (1 << 63) - 1)  # applications use these for "never", in any unit
 _EXACT = decimal.Context(decimal.MAX_PREC, Emin=decimal.MIN_EMIN, Emax=decimal.MAX_EMAX)
 _DURATION = struct.Struct("<III")  # months, days, milliseconds
 _MAX_DECIMAL_BYTES = 1024  # converting one takes quadratic time
@@ -48,7 +49,7 @@ def _is_valid_decimal(node: Node) -> bool:
 
 def logical_class(node: Node) -> type | None:
     """Ignores an invalid logical type, as the specification demands."""
-    kind = _CLASSES.get(_key(node))
+    kind: type | None = real_class(_CLASSES.get(_key(node)))
     if (kind is decimal.Decimal and not _is_valid_decimal(node)) or (kind is datetime.timedelta and node["size"] != 12):
         return None
     return kind
@@ -149,8 +150,13 @@ def rescaling(written: Node, wanted: Node) -> Convert | None:
     def convert(value: int) -> int:
         if not old_clock or old_clock != new_clock:
             raise Mismatch(f"cannot convert {old} to {new}")
+        if value in _NEVER:
+            return value
         nanoseconds = value * _NANOSECONDS[old_unit]
         _check_unit(nanoseconds, new_unit, new)
-        return nanoseconds // _NANOSECONDS[new_unit]
+        converted = nanoseconds // _NANOSECONDS[new_unit]
+        if converted not in RANGES[wanted["type"]]:
+            raise Mismatch(f"the {old} {value} is out of range for {new}")
+        return converted
 
     return None if old == new else convert

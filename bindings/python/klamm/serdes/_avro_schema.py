@@ -5,6 +5,7 @@ another.
 """
 import contextlib
 import json
+import re
 from collections import Counter
 from collections.abc import Iterable, Iterator
 from struct import Struct
@@ -21,6 +22,21 @@ Part: TypeAlias = Node | str
 
 _PRIMITIVES = ("null", "boolean", "int", "long", "float", "double", "bytes", "string")
 _ITEM_KEYS = {"array": "items", "map": "values"}
+_SYMBOL = re.compile(r"(?!\d)[\w\x80-\U0010ffff]+")  # Java allows letters beyond ASCII
+# The logical types that change what the stored value means.
+_MEANINGFUL = re.compile(
+    "int-(date|time-millis)|long-(time-micros|(local-)?timestamp-(millis|micros|nanos))"
+    "|bytes-(big-)?decimal|fixed-(decimal|duration)"
+)
+_DEFAULT_CLASSES: dict[str, type | tuple[type, ...]] = {
+    **dict.fromkeys(("int", "long"), int),
+    **dict.fromkeys(("float", "double"), (int, float)),
+    **dict.fromkeys(("string", "bytes", "fixed", "enum"), str),
+    **dict.fromkeys(("record", "error", "map"), dict),
+    "null": type(None),
+    "boolean": bool,
+    "array": list,
+}
 REALS = ("float", "double")
 RECORDS = ("record", "error")
 NAMED = (*RECORDS, "enum", "fixed")
@@ -81,9 +97,24 @@ def _encoding(part: Part) -> object:
         return kind, _encoding(part[_ITEM_KEYS[kind]])
     if kind == "enum":
         return kind, part["symbols"]
+    if not _MEANINGFUL.fullmatch(f"{kind}-{logical}"):
+        logical = None
     size = part["size"] if kind == "fixed" else None
     scale = part.get("scale", 0) if logical == "decimal" else None
     return kind, size, logical, scale
+
+
+def _only_appends_symbols(first: Node, second: Node) -> bool:
+    are_enums = first["type"] == second["type"] == "enum"
+    return are_enums and all(a == b for a, b in zip(first["symbols"], second["symbols"]))
+
+
+def _check_symbols(node: Node) -> None:
+    for symbol in node["symbols"]:
+        if not _SYMBOL.fullmatch(symbol):
+            raise ValueError(f"{symbol!r} is not a valid symbol; use letters, digits and underscores")
+    if node.get("default") not in (None, *node["symbols"]):
+        raise ValueError(f"the default {node['default']!r} is not a valid {node['name']}")
 
 
 class _Parser:
@@ -143,8 +174,9 @@ class _Parser:
         elif type(node["size"]) is not int or node["size"] < 0:
             raise ValueError(f"the size of {name} must be an integer, 0 or more")
         first = self.named.setdefault(name, node)
-        if _encoding(first) != _encoding(node):
-            places = f", in {first_origin} and differently in {self._origin}" if first_origin != self._origin else ""
+        is_imported = first_origin != self._origin
+        if _encoding(first) != _encoding(node) and not (is_imported and _only_appends_symbols(first, node)):
+            places = f", in {first_origin} and differently in {self._origin}" if is_imported else ""
             raise ValueError(f"the type {name!r} is defined twice{places}; use one definition")
         return name
 
@@ -163,6 +195,22 @@ class AvroSchema:
             root = parser.parse(schema.text, "the schema itself")
         self.named = parser.named
         self.root = self.node(root)
+
+    def check_defaults_and_symbols(self) -> None:
+        """Raises IllegalArgumentError for mistakes that only a registry's schema may have."""
+        with parsing_schema():
+            for node in self.named.values():
+                if node["type"] == "enum":
+                    _check_symbols(node)
+                elif node["type"] in RECORDS:
+                    for field in node["fields"]:
+                        self._check_default(field)
+
+    def _check_default(self, field: Node) -> None:
+        """The right JSON type is enough. Java accepts a fixed value of another size, for example."""
+        classes = tuple(_DEFAULT_CLASSES[branch["type"]] for branch in self.branches(self.node(field["type"])))
+        if "default" in field and not isinstance(field["default"], classes):
+            self.default(field["type"], field["default"])  # raises, except for a number as text, such as "NaN"
 
     def node(self, part: Part) -> Node:
         return self.named[part] if isinstance(part, str) else part

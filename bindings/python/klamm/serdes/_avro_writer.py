@@ -17,7 +17,17 @@ from typing import Any
 from ._avro_logical import from_logical, logical_class
 from ._avro_schema import PACKED, RANGES, RECORDS, AvroSchema, Node, block, label_of, short_name, with_length
 from ._base import Write, needs_extra, write_long
-from ._models import Convert, Mismatch, NamedFields, expected, fields_of, in_field, is_model, named_fields_of
+from ._models import (
+    Convert,
+    Mismatch,
+    NamedFields,
+    WrongClass,
+    expected,
+    fields_of,
+    in_field,
+    is_model,
+    named_fields_of,
+)
 
 with needs_extra("avro"):
     from fastavro import schemaless_writer
@@ -255,12 +265,15 @@ class _Compiler:
                 label = _choose_record(records, value)
             if label:
                 return indexes[label] + branches[label](value)
+            reason = None
             for label in others:
                 try:
                     return indexes[label] + branches[label](value)
-                except ValueError:
+                except WrongClass:
                     pass
-            raise expected(" or ".join(labels), value)
+                except ValueError as error:
+                    reason = reason or str(error)
+            raise Mismatch(reason) if reason else expected(" or ".join(labels), value)
 
         return write
 

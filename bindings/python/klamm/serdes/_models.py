@@ -16,8 +16,14 @@ Convert: TypeAlias = abc.Callable[[Any], Any]
 Choices: TypeAlias = tuple[Any, ...]
 """The types that the application's class allows for a value. It is empty if the class does not say."""
 
+
+def real_class(kind: Any) -> Any:
+    """Returns date or datetime for the subclass that freezegun puts in its place, and any other type as it is."""
+    return kind.__bases__[0] if getattr(kind, "__module__", None) == "freezegun.api" else kind
+
+
 _FROM_TEXT: dict[Any, Convert] = {
-    kind: kind.fromisoformat for kind in (datetime.datetime, datetime.date, datetime.time)
+    kind: kind.fromisoformat for kind in map(real_class, (datetime.datetime, datetime.date, datetime.time))
 }
 _FROM_TEXT |= {uuid.UUID: uuid.UUID, decimal.Decimal: decimal.Decimal}
 _SCALARS = (NoneType, bool, int, float, str, bytes, datetime.timedelta, *_FROM_TEXT)
@@ -32,8 +38,12 @@ class Mismatch(ValueError):
         return f"{'.'.join(self.path[-10:])}: {self.args[0]}" if self.path else str(self.args[0])
 
 
+class WrongClass(Mismatch):
+    """The type takes no value of this class."""
+
+
 def expected(what: str, value: object) -> Mismatch:
-    return Mismatch(f"expected {what}, but got {type(value).__name__}")
+    return WrongClass(f"expected {what}, but got {type(value).__name__}")
 
 
 def in_field(name: str, error: Exception) -> Mismatch:
@@ -59,7 +69,7 @@ def _unwrapped(hint: Any) -> Any:
     if typing.get_origin(hint) in (typing.Annotated, typing.Final):
         return _unwrapped(typing.get_args(hint)[0])
     inner = getattr(hint, "__supertype__", None) or getattr(hint, "__value__", None)
-    return _unwrapped(inner) if inner else hint
+    return _unwrapped(inner) if inner else real_class(hint)
 
 
 @functools.lru_cache(1024)
@@ -136,6 +146,8 @@ def _load_scalar(kind: type, value: Any) -> Any:
         exact = decimal.Decimal(str(value) if found is LongNumber else value)
         if exact == int(exact):
             return int(exact)
+    if real_class(found) is kind:
+        return value
     raise expected(kind.__name__, value)
 
 

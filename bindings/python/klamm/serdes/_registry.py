@@ -129,6 +129,15 @@ def _path(subject: str) -> str:
     return "/subjects/" + quote(subject, safe="")
 
 
+def _references_in_context(schema: Schema, owner: str) -> list[SchemaReference]:
+    """A subject that names no context is in the context of the subject `owner`."""
+    context = owner[: owner.find(":", 2) + 1] if owner.startswith(":.") else ""
+    return [
+        SchemaReference(name, subject if subject.startswith(":.") else context + subject, version)
+        for name, subject, version in schema.references
+    ]
+
+
 class Call:
     """The requests of one lookup, under one time limit."""
 
@@ -186,25 +195,34 @@ class Call:
     def imports(self, schema: Schema, subject: str = "") -> Imports:
         """Follows the references, depth first. If several share a name, the first one counts, as in Java.
 
-        Except for JSON, whose bytes do not depend on the schema, the result has the others too.
+        Except for JSON, whose bytes do not depend on the schema, the result ends with the others.
         """
         found: Imports = []
-        sizes: dict[object, int] = {}
+        sizes: dict[SchemaReference, int] = {}
+        names: set[str] = set()
+        later_versions: list[SchemaReference] = []
 
-        def visit(schema: Schema, owner: str, depth: int) -> None:
-            context = owner[: owner.find(":", 2) + 1] if owner.startswith(":.") else ""
-            for name, subject, version in schema.references:
-                subject = subject if subject.startswith(":.") else context + subject
-                key = name if schema.type == "JSON" else (name, subject, version)
-                if key not in sizes:
-                    imported = self.version(subject, version, "?deleted=true").schema
-                    sizes[key] = len(imported.text)
-                    if depth > 100 or len(sizes) > 1000 or sum(sizes.values()) > 2 << 20:
-                        raise SerializationError("the references exceed 100 levels, 1,000 schemas or 2 MiB")
-                    visit(imported, subject, depth + 1)
-                    found.append(Import(name, imported.text, f"version {version} of subject {subject!r}"))
+        def follow(reference: SchemaReference, depth: int, is_unused: bool) -> None:
+            name, subject, version = reference
+            if reference in sizes:
+                return
+            if name in names and not is_unused:
+                later_versions.append(reference)
+                return
+            names.add(name)
+            imported = self.version(subject, version, "?deleted=true").schema
+            sizes[reference] = len(imported.text)
+            if depth > 100 or len(sizes) > 1000 or sum(sizes.values()) > 2 << 20:
+                raise SerializationError("the references exceed 100 levels, 1,000 schemas or 2 MiB")
+            for inner in _references_in_context(imported, subject):
+                follow(inner, depth + 1, is_unused)
+            found.append(Import(name, imported.text, f"version {version} of subject {subject!r}"))
 
-        visit(schema, subject, 1)
+        for reference in _references_in_context(schema, subject):
+            follow(reference, 1, is_unused=False)
+        if schema.type != "JSON":
+            for reference in later_versions:
+                follow(reference, 1, is_unused=True)
         return found
 
 

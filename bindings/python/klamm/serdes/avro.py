@@ -18,7 +18,7 @@ _T = TypeVar("_T")
 def _checked(schema: AnySchema | None) -> Schema | None:
     own = None if schema is None else as_schema(schema, "AVRO")
     if own and not own.references:
-        AvroSchema(own, [])
+        AvroSchema(own, []).check_defaults_and_symbols()
     return own
 
 
