@@ -458,9 +458,15 @@ def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
         def model_dump(self, **options):
             return super().model_dump(exclude_unset=True, **options)
 
-    data = JsonSerializer(registry, {}).serialize([Custom(), Lenient(), Sparse()], context)
+    class Proxy:
+        __class__ = Custom
+
+        def __getattr__(self, name):
+            return getattr(Custom(), name)
+
+    data = JsonSerializer(registry, {}).serialize([Custom(), Proxy(), Lenient(), Sparse()], context)
     custom = {"day": "2026-01-02", "rate": None, "secret": 10 * "*", "hex": "61"}
-    assert json.loads(data[5:]) == [custom, {"rate": None}, {}]
+    assert json.loads(data[5:]) == [custom, custom, {"rate": None}, {}]
 
 
 @pytest.mark.parametrize("kind", [int | float, Decimal | float, Any])

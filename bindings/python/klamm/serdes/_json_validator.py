@@ -96,7 +96,7 @@ def _possible_schemas(value: Any) -> Iterator[dict[str, Any]]:
         for keyword, member in value.items():
             if keyword in _WITH_NAMES and isinstance(member, dict):
                 yield from _possible_schemas(list(member.values()))
-            elif keyword not in ("const", "enum"):
+            elif keyword != "const" and not (keyword == "enum" and isinstance(member, list)):
                 yield from _possible_schemas(member)
 
 

@@ -3,6 +3,7 @@ import datetime
 import decimal
 import enum
 import functools
+import inspect
 import json
 import math
 import re
@@ -30,14 +31,25 @@ def _plain(value: Any) -> Any:
         return str(value)
     if isinstance(value, (set, frozenset)):
         return list(value)
-    return _dumper(value.__class__)(value) if is_pydantic(value) else fields_of(value)
+    return _dump_model(value) if is_pydantic(value) else fields_of(value)
+
+
+def _dump_model(model: Any) -> Any:
+    kind = type(model)  # a proxy forwards __class__
+    return _dumper(kind, getattr(kind, "__pydantic_serializer__", None))(model)
 
 
 @functools.lru_cache(1024)
-def _dumper(kind: Any) -> Convert:
-    """Returns a dump function that keeps NaN for the encoder to refuse. In an Any field, model_dump() makes it None."""
+def _dumper(kind: Any, serializer: object) -> Convert:
+    """Returns a dump function that keeps NaN for the encoder to refuse. In an Any field, model_dump() makes it None.
+
+    The serializer is part of the cache's key, because model_rebuild() replaces it.
+    """
     pydantic = sys.modules.get("pydantic")
-    if not pydantic or kind.model_dump is not pydantic.BaseModel.model_dump:
+    if not pydantic or any(
+        inspect.getattr_static(kind, name, None) is not vars(pydantic.BaseModel).get(name)
+        for name in ("model_dump", "__get_pydantic_core_schema__")
+    ):
         return functools.partial(fields_of, mode="json")
     config = {"ser_json_inf_nan": "constants"} | kind.model_config
     adapter = pydantic.TypeAdapter(kind | None, config=config)  # it takes no config for a bare model
