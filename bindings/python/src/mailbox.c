@@ -13,10 +13,11 @@ enum {
 /* The lowest bits of a record's `user` say what the other bits are. */
 enum { USER_IS_RECEIVER, USER_IS_OBSERVED, USER_IS_SENDER, USER_KINDS = 4 };
 
-/* Only threads with the GIL allocate, read and free it. */
+/* Consecutive records share it if they can. Only threads with the GIL allocate, read and free it. */
 typedef struct {
   PyObject* target; /* a callback or a future */
   PyObject* sender; /* a SenderId */
+  size_t records;
 } Receiver;
 
 typedef struct {
@@ -64,9 +65,10 @@ struct Mailbox {
   klamm_producer_t* producer;
   PyObject* current_sender; /* that of the producer's Failures */
   int has_real_threads;
-  uint64_t last_thread;  /* the id of the last thread state that has sent outside an event loop */
-  PyObject* last_sender; /* its number */
-  PyObject* topic;       /* of the last report */
+  uint64_t last_thread;    /* the id of the last thread state that has sent outside an event loop */
+  PyObject* last_sender;   /* its number */
+  PyObject* topic;         /* of the last report */
+  Receiver* last_receiver; /* NULL once it is freed */
   Mail taken;
   unsigned long dispatcher;  /* the thread that runs callbacks, while depth is not 0 */
   int depth;                 /* greenlets may end their calls in any order */
@@ -80,7 +82,12 @@ struct Mailbox {
 };
 
 PyTypeObject* mailbox_type;
-static PyObject *set_result, *threading, *get_ident, *get_running_loop;
+static PyObject *set_result, *threading, *get_ident;
+/* asyncio._get_running_loop, and its C function and module if it is built in. A direct call costs a third. */
+static struct {
+  PyObject *object, *module;
+  PyCFunction function;
+} get_running_loop;
 unsigned forks;
 
 static void count_fork(void) { forks++; }
@@ -100,7 +107,7 @@ static Failure copy_failure(const klamm_error_t* error) {
 }
 
 /* Returns NULL if there is no memory. */
-static Message* post(Mail* mail, const Message* message, const char* text) {
+static inline Message* post(Mail* mail, const Message* message, const char* text) {
   const size_t length = strlen(text) + 1;
   const size_t size = (sizeof *message + length + 7) / 8 * 8;
   if (mail->end + size > mail->capacity) {
@@ -123,7 +130,7 @@ static Message* post(Mail* mail, const Message* message, const char* text) {
 static int kind_of(const void* user) { return (int)((uintptr_t)user % USER_KINDS); }
 
 /* Returns false if there is no memory. */
-static bool post_result(Mail* mail, const Message* message, const char* text, const klamm_error_t* error) {
+static inline bool post_result(Mail* mail, const Message* message, const char* text, const klamm_error_t* error) {
   Message* posted = post(mail, message, text);
   if (posted != NULL && error != NULL) posted->failure = copy_failure(error);
   return posted != NULL;
@@ -196,7 +203,9 @@ static bool discard(PyObject* result) {
   return result != NULL;
 }
 
-static void free_receiver(Receiver* receiver) {
+static void release_receiver(Mailbox* self, Receiver* receiver) {
+  if (--receiver->records > 0) return;
+  if (self->last_receiver == receiver) self->last_receiver = NULL;
   Py_DECREF(receiver->target);
   Py_DECREF(receiver->sender);
   PyMem_Free(receiver);
@@ -248,7 +257,7 @@ static bool run_receiver(Mailbox* self, const Message* report, PyObject* metadat
                   (PyCallable_Check(receiver->target) ? run_callback : resolve_future)(self, receiver, metadata, error);
   Py_XDECREF(error);
   Py_DECREF(metadata);
-  free_receiver(receiver);
+  release_receiver(self, receiver);
   return ok;
 }
 
@@ -335,7 +344,8 @@ int mailbox_prepare_send(Mailbox* self) {
 
 /* Remembers the last thread, because even a threading.local would add a fifth to the cost of a send. */
 PyObject* mailbox_current_sender(Mailbox* self) {
-  PyObject* loop = PyObject_CallNoArgs(get_running_loop);
+  PyObject* loop = get_running_loop.function != NULL ? get_running_loop.function(get_running_loop.module, NULL)
+                                                     : PyObject_CallNoArgs(get_running_loop.object);
   const bool is_thread = loop == Py_None && self->has_real_threads;
   if (!discard(loop)) return NULL;
   const uint64_t thread = PyThreadState_GetID(PyThreadState_Get()); /* is never used again */
@@ -352,10 +362,16 @@ PyObject* mailbox_current_sender(Mailbox* self) {
 static PyObject* current_sender(Mailbox* self, PyObject* Py_UNUSED(argument)) { return mailbox_current_sender(self); }
 
 /* Returns NULL if there is no memory. */
-static void* new_user(PyObject* sender, PyObject* target) {
+static void* new_user(Mailbox* self, PyObject* sender, PyObject* target) {
   if (target == Py_None) return (void*)(PyLong_AsSize_t(sender) * USER_KINDS + USER_IS_SENDER);
-  Receiver* receiver = PyMem_Malloc(sizeof *receiver);
-  if (receiver != NULL) *receiver = (Receiver){.target = Py_NewRef(target), .sender = Py_NewRef(sender)};
+  Receiver* receiver = self->last_receiver;
+  if (receiver == NULL || receiver->target != target || receiver->sender != sender) {
+    receiver = PyMem_Malloc(sizeof *receiver);
+    if (receiver == NULL) return NULL;
+    *receiver = (Receiver){.target = Py_NewRef(target), .sender = Py_NewRef(sender)};
+    self->last_receiver = receiver;
+  }
+  receiver->records++;
   return receiver;
 }
 
@@ -364,7 +380,7 @@ int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sende
   if (self->producer == NULL) return 0;
   Observed* observed = NULL;
   if (observer != NULL && (observed = malloc(sizeof *observed)) == NULL) return PyErr_NoMemory(), -1;
-  void* user = new_user(sender, receiver);
+  void* user = new_user(self, sender, receiver);
   if (user == NULL) {
     free(observed);
     PyErr_NoMemory();
@@ -378,7 +394,7 @@ int mailbox_send(Mailbox* self, klamm_producer_record_t* record, PyObject* sende
   klamm_error_t* error = NULL;
   const int32_t code = klamm_producer_try_send(self->producer, record, 1, NULL, &error);
   if (code == KLAMM_OK) return 1;
-  if (kind_of(user) == USER_IS_RECEIVER) free_receiver(user);
+  if (kind_of(user) == USER_IS_RECEIVER) release_receiver(self, user);
   Py_XDECREF(observer);
   free(observed);
   if (code != KLAMM_WOULD_BLOCK) return raise_error(error), -1;
@@ -444,6 +460,19 @@ static PyObject* fork_count(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(arg
   return PyLong_FromUnsignedLong(forks);
 }
 
+static bool find_get_running_loop(void) {
+  PyObject* asyncio = PyImport_ImportModule("asyncio");
+  PyObject* found = asyncio != NULL ? PyObject_GetAttrString(asyncio, "_get_running_loop") : NULL;
+  Py_XDECREF(asyncio);
+  if (found == NULL) return false;
+  get_running_loop.object = found;
+  if (PyCFunction_Check(found) && PyCFunction_GetFlags(found) == METH_NOARGS) {
+    get_running_loop.function = PyCFunction_GetFunction(found);
+    get_running_loop.module = PyCFunction_GetSelf(found);
+  }
+  return true;
+}
+
 bool add_mailbox(PyObject* module) {
   static PyMethodDef methods[] = {{"dispatch", METHOD(mailbox_dispatch), METH_O, NULL},
                                   {"is_in_callback", METHOD(mailbox_is_in_callback), METH_NOARGS, NULL},
@@ -458,10 +487,7 @@ bool add_mailbox(PyObject* module) {
   static PyMethodDef functions[] = {{"fork_count", fork_count, METH_NOARGS, NULL}, {0}};
   /* Unlike os.register_at_fork(), this also sees servers that fork in C, such as uWSGI. */
   if (pthread_atfork(NULL, NULL, count_fork) != 0) return PyErr_NoMemory() != NULL;
-  PyObject* asyncio = PyImport_ImportModule("asyncio");
-  get_running_loop = asyncio != NULL ? PyObject_GetAttrString(asyncio, "_get_running_loop") : NULL;
-  Py_XDECREF(asyncio);
-  return get_running_loop != NULL && (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
+  return find_get_running_loop() && (set_result = PyUnicode_InternFromString("set_result")) != NULL &&
          (get_ident = PyUnicode_InternFromString("get_ident")) != NULL &&
          (threading = PyImport_ImportModule("threading")) != NULL &&
          (mailbox_type = add_type(module, &mailbox)) != NULL && PyModule_AddFunctions(module, functions) == 0 &&
