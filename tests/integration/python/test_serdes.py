@@ -2,6 +2,7 @@
 import collections
 import dataclasses
 import enum
+import gc
 import io
 import json
 import math
@@ -594,6 +595,24 @@ def test_json_validation_survives_hostile_input_on_a_small_stack(schema, levels,
             pool.submit(lambda: json_validator(schema)(value)).result()
     finally:
         threading.stack_size(usual_size)
+
+
+def test_a_deep_schema_from_the_registry_loads_although_threads_have_small_stacks(registry, context):
+    def write():
+        config = {"json.fail.invalid.schema": True, "auto.register.schemas": False, "use.schema.id": schema_id}
+        data = JsonSerializer(registry, config=config).serialize({}, context)
+        gc.collect()
+        return data
+
+    schema_id = registry.register_schema(
+        f"{context.topic}-value", Schema(json.dumps(unevaluated_chain(195, {})), "JSON")
+    )
+    usual_size = threading.stack_size(512 * 1024)
+    try:
+        with ThreadPoolExecutor() as pool:
+            assert pool.submit(write).result()[5:] == b"{}"
+    finally:
+        assert threading.stack_size(usual_size) == 512 * 1024
 
 
 def test_damaged_json_is_a_bad_record(registry, context, register):

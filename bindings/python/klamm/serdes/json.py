@@ -35,7 +35,7 @@ def _plain(value: Any) -> Any:
 
 
 def _dump_model(model: Any) -> Any:
-    kind = type(model)  # a proxy forwards __class__
+    kind: Any = type(model)  # a proxy forwards __class__
     return _dumper(kind, getattr(kind, "__pydantic_serializer__", None))(model)
 
 
