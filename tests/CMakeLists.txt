@@ -99,9 +99,6 @@ function(klamm_unit_tests name)
   if(name IN_LIST single_threaded)
     list(APPEND options SINGLE_THREADED)
   endif()
-  if(name STREQUAL "node")  # under the sanitizers, its longest cases take two minutes on a busy machine
-    list(APPEND options TIMEOUT 300)
-  endif()
   file(GLOB sources CONFIGURE_DEPENDS unit/${name}/*_test.cc)
   file(GLOB counting unit/${name}/*_allocation_test.cc)
   list(REMOVE_ITEM sources ${counting})
@@ -205,7 +202,7 @@ endforeach()
 # klamm_portable(NAME PROGRAM FILTER options...): the suite portable.NAME, which runs these cases with the platform layer's portable forms.
 function(klamm_portable name program filter)
   if(TARGET ${program})
-    klamm_test(portable.${name} SANITIZED TIMEOUT 300 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}
+    klamm_test(portable.${name} SANITIZED TIMEOUT 600 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}
                COMMAND ${program} --gtest_filter=${filter} PROPERTIES FAIL_REGULAR_EXPRESSION "Running 0 tests")
   endif()
 endfunction()

@@ -20,7 +20,8 @@ set(python ${Python3_EXECUTABLE} -B)
 #   REQUIRES fixtures..., PROVIDES fixture  CTest's fixtures. A suite also needs whatever their providers need.
 #   SANITIZED           the suite also runs under the sanitizers, as the quick tier always does
 #   SINGLE_THREADED     the thread sanitizer has nothing to check
-#   TIMEOUT seconds (120), ENVIRONMENT name=value..., PROPERTIES further CTest properties...
+#   TIMEOUT seconds     ends a test that hangs (default: 300). Allow at least three times its usual time, because machines differ.
+#   ENVIRONMENT name=value..., PROPERTIES further CTest properties...
 # Returns from the calling function if this tree does not run the suite.
 macro(klamm_parse_suite)
   cmake_parse_arguments(PARSE_ARGV 1 arg "SANITIZED;SINGLE_THREADED" "TIER;TIMEOUT;PROVIDES;PROGRAM"
@@ -43,7 +44,7 @@ macro(klamm_parse_suite)
     endif()
   endforeach()
   if(NOT arg_TIMEOUT)
-    set(arg_TIMEOUT 120)
+    set(arg_TIMEOUT 300)
   endif()
   if(CMAKE_CROSSCOMPILING_EMULATOR)
     math(EXPR arg_TIMEOUT "${arg_TIMEOUT} * 5")

@@ -48,21 +48,21 @@ if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
              COMMAND ${KLAMM_BENCH_PYTHON} -B ${CMAKE_CURRENT_SOURCE_DIR}/bench.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
   klamm_test(bench.cleaner TIER bench TARGETS programs NEEDS kafka kcat TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/cleaner.py --megabytes 10 --keys 5000 --quiet-seconds 0.2 --busy-ok)
-  klamm_test(bench.console TIER bench TARGETS programs NEEDS kcat chromium TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/console.py --quick)
+  klamm_test(bench.console TIER bench TARGETS programs NEEDS kcat chromium COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/console.py --quick)
   klamm_test(bench.groups TIER bench TARGETS programs bench-klamm NEEDS kafka TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/groups.py --quick)
   klamm_test(bench.processing TIER bench TARGETS programs bench-klamm NEEDS kafka parallelconsumer TIMEOUT 600
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/processing.py --quick)
   klamm_test(bench.share TIER bench TARGETS programs bench-klamm NEEDS kafka TIMEOUT 600 PROPERTIES RESOURCE_LOCK private_kafka
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/share.py --quick --bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-  klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest TIMEOUT 300
+  klamm_test(bench.python TIER bench TARGETS programs klamm-python NEEDS pytest
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/python.py --quick)
   klamm_test(bench.tracing TIER bench FEATURES OPENTELEMETRY TARGETS programs bench-tracing klamm-python NEEDS otelpython
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/tracing.py --quick)
-  klamm_test(bench.serdes TIER bench TARGETS programs bench-avro NEEDS avro libavro TIMEOUT 300
+  klamm_test(bench.serdes TIER bench TARGETS programs bench-avro NEEDS avro libavro
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/serdes.py --quick)
-  klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates TIMEOUT 120
+  klamm_test(bench.security TIER bench TARGETS programs klamm-test-certificates
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/security.py --rounds 2 --records 10000)
-  klamm_test(bench.explore TIER bench TARGETS programs NEEDS pytest TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py --quick)
-  klamm_test(bench.quotas TIER bench TARGETS programs TIMEOUT 120 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quotas.py)
+  klamm_test(bench.explore TIER bench TARGETS programs NEEDS pytest COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/explore.py --quick)
+  klamm_test(bench.quotas TIER bench TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/quotas.py)
 endif()

@@ -36,7 +36,7 @@ klamm_harness(klamm-differential SOURCES differential/main.cc LINK klamm_differe
 target_compile_definitions(klamm-differential PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 add_dependencies(klamm-differential klamm-broker)
 # Starts its own Apache Kafka after the shared clusters have stopped.
-klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka TIMEOUT 300
+klamm_test(differential.requests TIER full TARGETS klamm-differential NEEDS kafka
            COMMAND ${python} ${here}/differential/test_differential.py PROPERTIES COST 200 RESOURCE_LOCK kafka DEPENDS peers.kafka3.down)
 klamm_test_program(differential_harness differential klamm_differential klamm_broker)
 klamm_cases(differential.harness PROGRAM differential_harness TIER full SANITIZED)

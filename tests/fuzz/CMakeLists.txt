@@ -2,7 +2,7 @@
 add_executable(hostile_decoders hostile/decoder_test.cc hostile/claims.cc)
 klamm_harness_settings(hostile_decoders)
 target_link_libraries(hostile_decoders PRIVATE klamm_test_allocations klamm_protocol GTest::gtest GTest::gtest_main)
-klamm_cases(hostile.decoders PROGRAM hostile_decoders TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)
+klamm_cases(hostile.decoders PROGRAM hostile_decoders TIER full SANITIZED SINGLE_THREADED)
 
 if(KLAMM_BUILD_BROKER)
   klamm_gtest_program(hostile_broker "hostile/broker_test.cc;hostile/memory_test.cc;hostile/claims.cc"
@@ -12,7 +12,7 @@ if(KLAMM_BUILD_BROKER)
   target_compile_definitions(hostile_clients PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   klamm_test(hostile.clients TIER full TARGETS hostile_clients TIMEOUT 600 COMMAND hostile_clients PROPERTIES COST 100)
   if(NOT KLAMM_THREADS_ONLY)  # it replaces operator new
-    klamm_cases(hostile.broker PROGRAM hostile_broker TIER full SANITIZED TIMEOUT 300)
+    klamm_cases(hostile.broker PROGRAM hostile_broker TIER full SANITIZED)
   endif()
 endif()
 if(KLAMM_THREADS_ONLY)
@@ -41,7 +41,7 @@ function(klamm_fuzz_target name)
   if(name MATCHES "^(request|response|stored|batch)$" AND sanitizers EQUAL -1)  # a sanitized tree reads the release tree's seeds
     list(APPEND seed_makers golden_seeds)
   endif()
-  klamm_test(fuzz.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers} TIMEOUT 300
+  klamm_test(fuzz.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers}
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}> --seeds ${seeds}
                      --golden ${PROJECT_BINARY_DIR}/golden/seeds)
 endfunction()

@@ -30,10 +30,10 @@ endif()
 klamm_test_program(faults_tests faults klamm_test_support klamm_explore klamm::klamm)
 klamm_cases(faults PROGRAM faults_tests TIER quick DISCOVERY TEST_FILTER -Processes/* NO_PRETTY_VALUES)
 if(KLAMM_BUILD_TOOLS)
-  klamm_test(faults.processes TIER quick TARGETS faults_tests programs TIMEOUT 300 COMMAND faults_tests --gtest_filter=Processes/* PROPERTIES COST 100)
-  klamm_test(faults.cluster_tool TIER quick TARGETS programs TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/faults/test_cluster_tool.py
+  klamm_test(faults.processes TIER quick TARGETS faults_tests programs COMMAND faults_tests --gtest_filter=Processes/* PROPERTIES COST 100)
+  klamm_test(faults.cluster_tool TIER quick TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/faults/test_cluster_tool.py
              PROPERTIES COST 100)
-  klamm_test(faults.explore_tool TIER quick TARGETS programs TIMEOUT 300 COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/faults/test_explore_tool.py
+  klamm_test(faults.explore_tool TIER quick TARGETS programs COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/faults/test_explore_tool.py
              PROPERTIES COST 100)
 endif()
 

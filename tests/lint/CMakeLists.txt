@@ -4,5 +4,5 @@ klamm_test(lint.config_keys TIER quick SINGLE_THREADED COMMAND ${python} ${here}
 klamm_test(lint.documents TIER quick SINGLE_THREADED COMMAND ${python} ${here}/check_documents.py)
 klamm_test(lint.tiers TIER quick COMMAND ${python} ${PROJECT_SOURCE_DIR}/tests/support/dev/suites.py check ${CMAKE_BINARY_DIR})
 if(CMAKE_EXPORT_COMPILE_COMMANDS AND KLAMM_INSTALL AND KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
-  klamm_test(lint.style TIER full NEEDS linters benchmark TIMEOUT 300 COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
+  klamm_test(lint.style TIER full NEEDS linters benchmark COMMAND ${python} ${here}/check_style.py ${CMAKE_BINARY_DIR})
 endif()

@@ -6,7 +6,7 @@ if(LINUX AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CXX_FLAGS MATCHE
 endif()
 
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
-klamm_test(package.dependencies TIER full TIMEOUT 300 COMMAND ${python} ${here}/dependencies.py)
+klamm_test(package.dependencies TIER full COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
   add_subdirectory(docs)

@@ -63,14 +63,14 @@ klamm_mutants(klamm-sim-clients-mutants ${CMAKE_CURRENT_SOURCE_DIR}/clients/muta
 klamm_test_program(clients_regressions clients klamm_sim_clients)
 target_compile_definitions(clients_regressions PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
 
-set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 300)  # everything runs on one OS thread
+set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 600)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
 klamm_test(sim.clients_regressions ${sanitized} TARGETS clients_regressions COMMAND clients_regressions)
 klamm_test(sim.clients_few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
 klamm_test(sim.clients TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 1000 --failures 3)
 klamm_test(sim.clients_processing TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 300 --seed 500000000 --failures 3)
-klamm_test(sim.clients_deterministic TIER full TARGETS klamm-sim-clients TIMEOUT 300 COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
+klamm_test(sim.clients_deterministic TIER full TARGETS klamm-sim-clients COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
 klamm_test(sim.clients_mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
            COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
 set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
@@ -95,7 +95,7 @@ klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc
 # Random histories of a broker on a disk that fails. The long form is ./dev stress sim-disk.
 klamm_harness(klamm_sim_disk LIBRARY OPTIMIZED SOURCES disk/*.cc EXCEPT /main LINK klamm_faulty_disk klamm_sim_records klamm_sim_runner)
 klamm_test_program(disk_schedules disk klamm_sim_disk)
-klamm_cases(sim.disk_schedules PROGRAM disk_schedules TIER full SANITIZED SINGLE_THREADED)
+klamm_cases(sim.disk_schedules PROGRAM disk_schedules ${sanitized})
 klamm_harness(klamm-sim-disk OPTIMIZED SOURCES disk/main.cc LINK klamm_sim_disk)
 klamm_test(sim.disk TIER full TARGETS klamm-sim-disk COMMAND klamm-sim-disk --runs 100)
 
@@ -121,7 +121,7 @@ function(klamm_broker_simulation name seeds few)
 
   klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)
   klamm_test(sim.${name} TIER full TARGETS ${program} ${long} COMMAND ${program} --runs ${seeds})
-  klamm_test(sim.${name}_deterministic TIER full TARGETS ${program} TIMEOUT 300 COMMAND ${program} --twice --runs 20 --seed 1000000)
+  klamm_test(sim.${name}_deterministic TIER full TARGETS ${program} COMMAND ${program} --twice --runs 20 --seed 1000000)
   klamm_test(sim.${name}_mutants TIER mutants TARGETS ${program}-mutants ${long}
              COMMAND ${bin}/${program}-mutants --replay --file ${mutants}/recorded.txt)
 endfunction()

@@ -63,7 +63,7 @@ foreach(kind kafka kafka-2.8.2 kafka-3.9.1 kafka3)
   endif()
   set(home ${CMAKE_BINARY_DIR}/peers/${kind})
   set(script ${python} -m klammtest.kafka)
-  klamm_test(peers.${kind}.up TIER full ${sanitized} NEEDS ${needs} PROVIDES ${kind} TIMEOUT 300 COMMAND ${script} up ${options} --home ${home}
+  klamm_test(peers.${kind}.up TIER full ${sanitized} NEEDS ${needs} PROVIDES ${kind} COMMAND ${script} up ${options} --home ${home}
              PROPERTIES RESOURCE_LOCK kafka)
   klamm_test(peers.${kind}.down TIER full ${sanitized} COMMAND ${script} down --home ${home}
              PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)

@@ -8,13 +8,13 @@ endmacro()
 # klamm_pytest(NAME options of klamm_test...): the suite python.NAME, from test_NAME.py.
 function(klamm_pytest name)
   klamm_pytest_options(test_${name}.py)
-  klamm_test(python.${name} TIER full TIMEOUT 300 ${ARGN} ${pytest_options})
+  klamm_test(python.${name} TIER full ${ARGN} ${pytest_options})
 endfunction()
 
 # klamm_pytest_on_both(NAME options...): the suites python.NAME.klamm and python.NAME.kafka. KLAMM_TEST_CLUSTER names the broker.
 function(klamm_pytest_on_both name)
   klamm_pytest_options(test_${name}.py)
-  klamm_test(python.${name}.klamm TIER full TIMEOUT 300 ENVIRONMENT KLAMM_TEST_CLUSTER=klamm ${ARGN} ${pytest_options})
+  klamm_test(python.${name}.klamm TIER full ENVIRONMENT KLAMM_TEST_CLUSTER=klamm ${ARGN} ${pytest_options})
   klamm_on_kafka(python.${name} kafka ${ARGN} ${pytest_options})
 endfunction()
 
