@@ -100,7 +100,21 @@ static PyObject* monotonic(PyObject* Py_UNUSED(module), PyObject* Py_UNUSED(argu
   return PyFloat_FromDouble((double)now.tv_sec + (double)now.tv_nsec * 1e-9);
 }
 
+// Python has only a global stack size. No other thread sees it change here, because this one keeps the GIL.
+static PyObject* call_with_stack_size(PyObject* Py_UNUSED(module), PyObject* arguments) {
+  Py_ssize_t size;
+  PyObject* start_thread;
+  if (!PyArg_ParseTuple(arguments, "nO", &size, &start_thread)) return NULL;
+  const size_t usual_size = PyThread_get_stacksize();
+  if (usual_size >= (size_t)size) return PyObject_CallNoArgs(start_thread);
+  if (PyThread_set_stacksize((size_t)size) != 0) return PyErr_Format(PyExc_RuntimeError, "cannot set the stack size");
+  PyObject* result = PyObject_CallNoArgs(start_thread);
+  PyThread_set_stacksize(usual_size);
+  return result;
+}
+
 static PyMethodDef functions[] = {
+    {"call_with_stack_size", call_with_stack_size, METH_VARARGS, NULL},
     {"exception_at", exception_at, METH_O, NULL}, {"monotonic", monotonic, METH_NOARGS, NULL}, {0}};
 static PyModuleDef definition = {PyModuleDef_HEAD_INIT, .m_name = "klamm._native", .m_size = -1,
                                  .m_methods = functions};

@@ -1,5 +1,6 @@
 """The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
 import collections
+import ctypes
 import dataclasses
 import enum
 import gc
@@ -14,6 +15,7 @@ import subprocess
 import sys
 import threading
 import uuid
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, date, datetime, time, timedelta
 from decimal import Decimal
@@ -445,6 +447,12 @@ def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, valu
         writer.serialize(Row(a=[value]), context)
 
 
+def test_json_refuses_nan_in_a_proxied_model(registry, context):
+    row = model("pydantic", "Row", a=Any)(a=math.nan)
+    with pytest.raises(errors.SerializationError, match="float"):
+        JsonSerializer(registry, {}).serialize(weakref.proxy(row), context)
+
+
 def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
     class Custom(pydantic.BaseModel, ser_json_bytes="hex"):
         day: Annotated[datetime, pydantic.WrapSerializer(lambda value, dump: dump(value)[:10])] = datetime(2026, 1, 2)
@@ -613,6 +621,19 @@ def test_a_deep_schema_from_the_registry_loads_although_threads_have_small_stack
             assert pool.submit(write).result()[5:] == b"{}"
     finally:
         assert threading.stack_size(usual_size) == 512 * 1024
+
+
+def test_other_threads_never_see_a_changed_stack_size(registry, context):
+    get_stack_size = ctypes.PYFUNCTYPE(ctypes.c_size_t)(("PyThread_get_stacksize", ctypes.pythonapi))
+    writer = JsonSerializer(registry, {}, config={"json.fail.invalid.schema": True})
+    sizes = {get_stack_size()}
+    threading.setprofile(lambda *_: sizes.add(get_stack_size()))  # wherever Python could switch threads
+    try:
+        with ThreadPoolExecutor() as pool:
+            pool.submit(writer.serialize, {}, context).result()
+    finally:
+        threading.setprofile(None)
+    assert sizes == {get_stack_size()}
 
 
 def test_damaged_json_is_a_bad_record(registry, context, register):

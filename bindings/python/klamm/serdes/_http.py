@@ -15,7 +15,6 @@ from typing import Any, TypeVar
 from urllib.parse import quote, unquote, urlsplit
 
 from .._clock import monotonic
-from .._native import fork_count
 from ..errors import ConfigError, KafkaError, RegistryAccessError, RegistryUnavailableError, SerializationError
 from ._fork_guard import delaying_forks
 from ._settings import TLS, Settings
@@ -27,8 +26,6 @@ _ISSUER = "bearer.auth.issuer.endpoint.url"
 _FINAL_TOKEN_STATUSES = {*range(300, 416), 501, 505} - {408}
 _TOKEN_ERROR_FIELDS = ("error", "error_description", "errorCode", "errorSummary")  # RFC 6749's and Okta's
 _MALFORMED = (ValueError, LookupError, TypeError, AttributeError, RecursionError)
-_STACK_SIZE = 8 << 20  # loading a deep JSON schema takes half of it
-_stack_size_locks: dict[int, contextlib.AbstractContextManager[object]] = {}  # by process
 
 
 class SchemaRegistryError(SerializationError):
@@ -41,15 +38,10 @@ class SchemaRegistryError(SerializationError):
 
 
 def start_thread(target: Callable[[], None]) -> None:
-    thread = threading.Thread(target=target, name="klamm-registry", daemon=True)  # a pool would delay the exit
-    with _stack_size_locks.setdefault(fork_count(), threading.RLock()):  # Python has only a global setting
-        usual_size = threading.stack_size(_STACK_SIZE)
-        try:
-            thread.start()
-        except RuntimeError as error:
-            raise RegistryUnavailableError(f"cannot ask the schema registry: {error}") from None
-        finally:
-            threading.stack_size(usual_size)
+    try:
+        threading.Thread(target=target, name="klamm-registry", daemon=True).start()  # a pool would delay the exit
+    except RuntimeError as error:
+        raise RegistryUnavailableError(f"cannot ask the schema registry: {error}") from None
 
 
 def _basic(user_info: str) -> str:
