@@ -31,6 +31,10 @@ set(registry_needs re2)
 if(KLAMM_HAS_PROTOBUF)
   list(APPEND registry_needs protobuf)
 endif()
+# What a C compiler must add to link C++ objects: libstdc++ or libc++, and libm.
+set(cxx_runtime ${CMAKE_CXX_IMPLICIT_LINK_LIBRARIES})
+list(FILTER cxx_runtime INCLUDE REGEX "^((std)?c[+][+].*|m)$")
+list(TRANSFORM cxx_runtime PREPEND -l)
 
 add_custom_target(installed)  # everything that `cmake --install` installs
 
@@ -52,8 +56,10 @@ function(klamm_installed target kind name)
   set_target_properties(${target} PROPERTIES OUTPUT_NAME ${name} EXPORT_NAME ${arg_EXPORT} LINKER_LANGUAGE CXX
                         ARCHIVE_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/lib)
   add_dependencies(installed ${target})
-  target_compile_features(${target} PUBLIC cxx_std_20)
-  target_compile_options(${target} INTERFACE ${klamm_public_options})
+  if(NOT name STREQUAL "klamm-c")
+    target_compile_features(${target} PUBLIC cxx_std_20)
+    target_compile_options(${target} INTERFACE ${klamm_public_options})
+  endif()
   target_include_directories(${target} INTERFACE $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}>)
   set(needs ${${arg_EXPORT}_needs} ${client_needs})
   list(TRANSFORM needs PREPEND klamm_dep::)
@@ -65,7 +71,12 @@ function(klamm_installed target kind name)
   install(TARGETS ${target} EXPORT klamm-${arg_EXPORT}-${lower}
           LIBRARY DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT ${arg_PACKAGE} NAMELINK_COMPONENT libklamm-dev
           ARCHIVE DESTINATION ${CMAKE_INSTALL_LIBDIR} COMPONENT libklamm-dev)
-  if(kind STREQUAL "STATIC")  # `cmake --install --strip` leaves archives alone
+  if(kind STREQUAL "STATIC")
+    set(links ${PROJECT_BINARY_DIR}/lib/klamm-static)  # klamm_pkg_config explains this folder
+    file(MAKE_DIRECTORY ${links})
+    file(CREATE_LINK ../lib${name}.a ${links}/lib${name}.a SYMBOLIC)
+    install(FILES ${links}/lib${name}.a DESTINATION ${CMAKE_INSTALL_LIBDIR}/klamm-static COMPONENT libklamm-dev)
+    # `cmake --install --strip` leaves archives alone.
     set(archive "\${CMAKE_INSTALL_PREFIX}")
     cmake_path(APPEND archive "${CMAKE_INSTALL_LIBDIR}" lib${name}.a)
     install(CODE "if(CMAKE_INSTALL_DO_STRIP)
@@ -94,7 +105,18 @@ klamm_installed(klamm_archive STATIC klamm EXPORT klamm OBJECTS ${client_layers}
 klamm_installed(klamm_shared SHARED klamm EXPORT klamm MAP ${PROJECT_SOURCE_DIR}/libclient/klamm.map OBJECTS ${client_layers})
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/libclient/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
 klamm_link_flags(client_flags ${client_needs})
-klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "" "${client_flags} -lstdc++ -lm -pthread")
+list(JOIN cxx_runtime " " runtime_flags)
+klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "" "${client_flags} ${runtime_flags} -pthread")
+if(KLAMM_BUILD_BINDINGS)
+  klamm_installed(klamm_c_archive STATIC klamm-c EXPORT c OBJECTS klamm-c)
+  if(TARGET klamm_c_archive)
+    target_link_libraries(klamm_c_archive PRIVATE klamm_archive)
+    foreach(flag ${cxx_runtime})
+      target_link_libraries(klamm_archive INTERFACE $<$<LINK_LANGUAGE:C>:${flag}>)
+    endforeach()
+  endif()
+  klamm_pkg_config(klamm-c "A Kafka client for C and for bindings of other languages" klamm "")
+endif()
 if(KLAMM_BUILD_SERDES)
   klamm_add_on(serdes klamm libklamm${KLAMM_SOVERSION} klamm_avro klamm_serdes)
   klamm_link_flags(serdes_flags ${serdes_needs})

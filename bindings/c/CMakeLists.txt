@@ -1,5 +1,6 @@
 # The C API, also used by bindings for other languages: one shared library that contains the client and exports only klamm_*. It
 # is separate from libklamm.so because the C++ ABI changes more often, and so that a wheel or a Go program ships a single file.
+# packaging/CMakeLists.txt makes the static library from the same objects.
 file(GLOB sources CONFIGURE_DEPENDS ${CMAKE_CURRENT_SOURCE_DIR}/src/*.cc)
 add_library(klamm-c SHARED ${sources})
 add_library(klamm::c ALIAS klamm-c)
@@ -23,6 +24,4 @@ if(KLAMM_INSTALL)
   install(FILES include/klamm.h include/klamm_admin.h include/klamm_errors.h include/klamm_assignor.h include/klamm_loop.h
                 include/klamm_parallel.h include/klamm_share.h
           DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
-  include(klamm_pkg_config)
-  klamm_pkg_config(klamm-c "A Kafka client for C and for bindings of other languages" "" "")
 endif()

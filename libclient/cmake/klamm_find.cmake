@@ -154,7 +154,7 @@ function(klamm_find name)
     unset(${prefix}_PC_FOUND CACHE)  # the next run asks pkg-config again
     return()
   endif()
-  if(found AND check)
+  if(found AND check AND CMAKE_CXX_COMPILER_LOADED)  # a project in C only links the library
     klamm_check_header()
   endif()
   if(NOT found)

@@ -2,6 +2,9 @@ include(GNUInstallDirs)
 
 # klamm_pkg_config(NAME DESCRIPTION REQUIRES_PRIVATE LIBS_PRIVATE): generates NAME.pc for -lNAME. Its paths are relative to the
 # file, so the prefix is relocatable. If CMAKE_INSTALL_LIBDIR is absolute, the prefix is written out instead.
+#
+# A linker prefers the shared library if a folder has both kinds. So --static must first name klamm-static, which has only links to the
+# archives. But pkg-config prints Libs.private after Libs. The usual flags are therefore in NAME-link.pc, which it prints after both.
 function(klamm_pkg_config name description requires_private libs_private)
   set(prefix ${CMAKE_INSTALL_PREFIX})
   if(NOT IS_ABSOLUTE "${CMAKE_INSTALL_LIBDIR}")
@@ -18,8 +21,10 @@ function(klamm_pkg_config name description requires_private libs_private)
   if(APPLE)  # macOS has no directory that it searches by default
     set(rpath " -Wl,-rpath,\${libdir}")
   endif()
-  configure_file(${PROJECT_SOURCE_DIR}/packaging/klamm.pc.in ${CMAKE_CURRENT_BINARY_DIR}/${name}.pc @ONLY)
-  install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}.pc DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libklamm-dev)
+  foreach(suffix .pc -link.pc)
+    configure_file(${PROJECT_SOURCE_DIR}/packaging/klamm${suffix}.in ${CMAKE_CURRENT_BINARY_DIR}/${name}${suffix} @ONLY)
+    install(FILES ${CMAKE_CURRENT_BINARY_DIR}/${name}${suffix} DESTINATION ${CMAKE_INSTALL_LIBDIR}/pkgconfig COMPONENT libklamm-dev)
+  endforeach()
 endfunction()
 
 # klamm_link_flags(VARIABLE NAMES...): the linker flags of these libraries of klamm_libraries.cmake, for Libs.private. They are not

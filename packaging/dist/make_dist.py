@@ -54,6 +54,7 @@ def install(tree, top):
     run(cached(tree, "CMAKE_COMMAND"), "--install", tree, "--strip", "--prefix", top)
     for path in [*top.glob("lib/*.a"), *top.glob("lib/cmake/klamm/*-static*")]:
         path.unlink()
+    shutil.rmtree(top / "lib" / "klamm-static", ignore_errors=True)
     for path in top.glob("lib/pkgconfig/*.pc"):
         path.write_text(re.sub(r"^(#|\w+\.private:).*\n", "", path.read_text(), flags=re.M))
     (top / "bin" / "kafka").symlink_to("../libexec/klamm/kafka")

@@ -125,8 +125,6 @@ def check_pkg_config(installed, work):
     def built(source, standard, kind, *modules):
         flags = run("pkg-config", "--cflags", *kind, *modules, env=environment).split()
         libraries = run("pkg-config", "--libs", *kind, *modules, env=environment).split()
-        if kind:  # the linker would prefer the shared library in the same directory
-            libraries = [f"-l:lib{word[2:]}.a" if word.startswith("-lklamm") else word for word in libraries]
         program = work / f"program-{standard}"
         run(
             installed.cxx,
@@ -155,9 +153,8 @@ def check_pkg_config(installed, work):
 
 
 def check_c(installed, work):
-    """Builds the example at the top of klamm.h with pkg-config, and with CMake in a C-only project."""
+    """Links the example in klamm.h to each kind of library, with pkg-config and in a C-only CMake project."""
     environment = {**installed.libraries_path(), "PKG_CONFIG_PATH": str(installed.libraries / "pkgconfig")}
-    flags = run("pkg-config", "--cflags", "--libs", "klamm-c", env=environment).split()
     with installed.broker() as address:
         example = run(
             sys.executable,
@@ -166,31 +163,23 @@ def check_c(installed, work):
             installed.prefix / "include" / "klamm.h",
         )
         (work / "main.c").write_text(example.replace("localhost:9092", address))
-        run(
-            "cc",
-            "-std=c99",
-            "-Wall",
-            "-Wextra",
-            "-pedantic",
-            "-Werror",
-            work / "main.c",
-            *flags,
-            "-o",
-            work / "program",
-        )
-        run(work / "program", env=environment)
         (work / "CMakeLists.txt").write_text(
             "cmake_minimum_required(VERSION 3.25)\nproject(p LANGUAGES C)\n"
             "find_package(klamm REQUIRED COMPONENTS c)\n"
             "add_executable(main main.c)\ntarget_link_libraries(main klamm::c)\n"
         )
-        installed.configure(work, work / "build")
-        run("cmake", "--build", work / "build")
-        run(work / "build" / "main")
-    expect(
-        not any("klamm.so" in name for name in needed(work / "build" / "main")),
-        "a C program depends on the C++ library",
-    )
+        strict = "-std=c99", "-Wall", "-Wextra", "-pedantic", "-Werror"
+        for kind, expected in (([], {"libklamm-c.so.1"}), (["--static"], set())):
+            flags = run("pkg-config", "--cflags", "--libs", *kind, "klamm-c", env=environment).split()
+            run("cc", *strict, work / "main.c", *flags, "-o", work / "program")
+            run(work / "program", env=environment)
+            without_pkg_config = "-DPKG_CONFIG_EXECUTABLE=false"  # some libraries are then plain files
+            installed.configure(work, work / "build", f"-Dklamm_USE_STATIC_LIBS={bool(kind)}", without_pkg_config)
+            run("cmake", "--build", work / "build")
+            run(work / "build" / "main")
+            for program in work / "program", work / "build" / "main":
+                ours = {name for name in needed(program) if "klamm" in name}
+                expect(ours == expected, f"{program.name} {kind} needs {ours}")
 
 
 # Folders of /usr/include that belong to the compiler, the C library and the kernel.
@@ -483,7 +472,7 @@ def check_absolute_folders(installed, work):
         "-DKLAMM_BUILD_EXAMPLES=OFF",
         "-DKLAMM_BUILD_TOOLS=OFF",
     )
-    for name in ("packaging/klamm.pc", "packaging/klamm_broker.pc", "bindings/c/klamm-c.pc"):
+    for name in ("packaging/klamm.pc", "packaging/klamm_broker.pc", "packaging/klamm-c.pc"):
         for variable, folder in (
             ("prefix", "/opt/klamm"),
             ("libdir", "/lib64/klamm"),

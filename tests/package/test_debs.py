@@ -60,6 +60,9 @@ test -e /usr/share/doc/libklamm-dev/examples/simple-producer/main.cc
 klamm-broker --port 0 > /tmp/ready 2>/dev/null & broker=$!
 g++ -std=c++20 /tmp/downstream/client.cc $(pkg-config --cflags --libs klamm) -o /tmp/client
 /tmp/client "$(cut -d' ' -f2 /tmp/ready)"
+g++ -std=c++20 /tmp/downstream/client.cc $(pkg-config --static --cflags --libs klamm) -o /tmp/downstream/static
+cc /usr/share/doc/libklamm-dev/examples/c-producer/main.c $(pkg-config --static --cflags --libs klamm-c) \
+  -o /tmp/downstream/static-c
 kill $broker; wait $broker
 for static in OFF ON; do
   cmake -G Ninja -S /tmp/downstream -B /tmp/downstream/$static -DCMAKE_CXX_STANDARD=20 \
@@ -67,6 +70,7 @@ for static in OFF ON; do
   cmake --build /tmp/downstream/$static >/dev/null
   ctest --test-dir /tmp/downstream/$static --output-on-failure --no-tests=error | grep 'tests passed'
 done
+readelf -d /tmp/downstream/static /tmp/downstream/static-c /tmp/downstream/ON/client | grep 'NEEDED.*klamm' && exit 1
 rm -rf /tmp/downstream /tmp/client
 """
 
