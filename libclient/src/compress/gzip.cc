@@ -1,6 +1,5 @@
 // gzip. One-shot operations use libdeflate if the build has it, because it is twice as fast. All else uses zlib.
 
-#include <klamm/detail/thread_spare.h>
 #include <zlib.h>
 #ifdef KLAMM_HAS_LIBDEFLATE
 #include <libdeflate.h>
@@ -9,6 +8,7 @@
 #include <algorithm>
 #include <cstring>
 
+#include "base/spare_context.h"
 #include "compress/codecs.h"
 
 namespace klamm::compress::detail {
@@ -132,7 +132,7 @@ bool isHeaderIntact(BytesView member) noexcept {
 }  // namespace
 
 Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
-  klamm::detail::ThreadSpare<Compressor> spare;
+  SpareContexts::Lease<Compressor> spare(ContextKind::GzipEncoder);
   libdeflate_compressor* compressor = spare->forLevel(level < 0 ? kDefaultLevel : std::clamp(level, 1, 12));
   const std::size_t bound = libdeflate_gzip_compress_bound(compressor, input.size());
   std::byte* to = extend(out, bound);
@@ -142,7 +142,7 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressGzip(BytesView input, std::size_t limit) {
-  klamm::detail::ThreadSpare<std::unique_ptr<libdeflate_decompressor, FreeInflater>> spare;
+  SpareContexts::Lease<std::unique_ptr<libdeflate_decompressor, FreeInflater>> spare(ContextKind::GzipDecoder);
   if (*spare == nullptr) spare->reset(libdeflate_alloc_decompressor());
   libdeflate_decompressor* decompressor = spare->get();
   if (decompressor == nullptr) throw std::bad_alloc();
@@ -191,7 +191,7 @@ Status compressGzip(int level, BytesView input, std::vector<std::byte>& out) {
   constexpr std::size_t kMaxInput = std::numeric_limits<std::int32_t>::max();
   if (input.size() > kMaxInput) return overLimit(kGzip, kMaxInput);
   level = level < 0 ? kDefaultLevel : std::clamp(level, 1, Z_BEST_COMPRESSION);
-  klamm::detail::ThreadSpare<std::unique_ptr<Compressor>> spare;
+  SpareContexts::Lease<std::unique_ptr<Compressor>> spare(ContextKind::GzipEncoder);
   if (*spare == nullptr || (*spare)->level != level) *spare = std::make_unique<Compressor>(level);
   z_stream& zlib = (*spare)->zlib;
   deflateReset(&zlib);

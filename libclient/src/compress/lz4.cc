@@ -1,11 +1,11 @@
 // lz4 frames as Kafka's Java client writes them: independent blocks of 64 KiB, no checksum of blocks or content.
 
-#include <klamm/detail/thread_spare.h>
 #include <lz4frame.h>
 #include <lz4hc.h>
 
 #include <algorithm>
 
+#include "base/spare_context.h"
 #include "compress/codecs.h"
 
 namespace klamm::compress::detail {
@@ -76,7 +76,7 @@ Status compressLz4(int level, BytesView input, std::vector<std::byte>& out) {
 
 Result<Buffer> decompressLz4(BytesView input, std::size_t limit) {
   // Reuse a context only after success. In lz4 1.9.4, a reset keeps the content size that an unfinished frame declared.
-  klamm::detail::ThreadSpare<Lz4Context> idle;
+  SpareContexts::Lease<Lz4Context> idle(ContextKind::Lz4Decoder);
   Lz4Context context = *idle ? std::move(*idle) : newLz4Context();
   Lz4Frames frames(context.get(), input);
   auto content =

@@ -1,11 +1,11 @@
 // zstd frames, with contexts kept per thread.
 
-#include <klamm/detail/thread_spare.h>
 #include <zstd.h>
 #include <zstd_errors.h>
 
 #include <algorithm>
 
+#include "base/spare_context.h"
 #include "compress/codecs.h"
 
 namespace klamm::compress::detail {
@@ -63,7 +63,7 @@ class ZstdFrames {
 }  // namespace
 
 Status compressZstd(int level, BytesView input, std::vector<std::byte>& out) {
-  klamm::detail::ThreadSpare<std::unique_ptr<ZSTD_CCtx, FreeCompressor>> spare;
+  SpareContexts::Lease<std::unique_ptr<ZSTD_CCtx, FreeCompressor>> spare(ContextKind::ZstdEncoder);
   auto& context = *spare;
   if (context == nullptr) context.reset(ZSTD_createCCtx());
   if (context == nullptr) throw std::bad_alloc();
@@ -77,7 +77,7 @@ Status compressZstd(int level, BytesView input, std::vector<std::byte>& out) {
 }
 
 Result<Buffer> decompressZstd(BytesView input, std::size_t limit) {
-  klamm::detail::ThreadSpare<ZstdContext> spare;
+  SpareContexts::Lease<ZstdContext> spare(ContextKind::ZstdDecoder);
   ZstdContext& context = *spare;
   if (context == nullptr) context = newZstdContext();
   ZSTD_DCtx_reset(context.get(), ZSTD_reset_session_only);

@@ -418,14 +418,18 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
   const std::vector<Node> nodes = std::move(digest.nodes);
   bool refresh = false;
   bool awaited = false;
+  bool isActive = false;
   {
     const MutexLock lock(shared_.mutex);
     const std::size_t before = shared_.fetched.size();
     if (!lost) shared_.metrics.onFetch(digest.bytes, throttleMs, sentAt, now);
     refresh = fetcher.apply(std::move(digest), shared_.subscriptions, shared_.fetched, now);
     awaited = shared_.fetched.size() != before && shared_.change();
+    isActive = shared_.fetched.size() != before || (hadUnread_ && before == 0);
+    hadUnread_ = !shared_.fetched.empty();
   }
   if (awaited) shared_.wake.signal();
+  if (isActive && parts_.onRecords) parts_.onRecords();
   if (!hints.empty()) parts_.metadata.applyHints(hints, nodes);
   if (refresh || lost) parts_.metadata.requestUpdate(lost ? "a fetch got no response" : "a fetch was refused");
   continueFetching();

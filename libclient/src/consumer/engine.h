@@ -40,6 +40,8 @@ struct EngineParts {
   Log log = {};
   /// Schedules run() for this time, replacing the previous request.
   std::function<void(TimePoint)> wakeAt = {};
+  /// Called when records arrive, and at the first response after the application has read them all.
+  std::function<void()> onRecords = {};
 };
 
 /// Every event (a response, new metadata, an application task or a timer) leads to run(), which asks each part what to
@@ -160,6 +162,7 @@ class Engine {
   Positions positions_;
   Fetcher fetcher_;
   Fetcher catchUpFetcher_;
+  bool hadUnread_ = false;  ///< at the last Fetch response
 
   std::uint64_t metadataListener_ = 0;
   bool watchesMetadata_ = false;

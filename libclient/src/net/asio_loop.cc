@@ -16,6 +16,7 @@
 #include <utility>
 
 #include "base/process.h"
+#include "net/spare_timer.h"
 #include "net/transport.h"
 
 namespace klamm::net {
@@ -86,6 +87,10 @@ struct AsioLoop::Reactor {
 std::unique_ptr<Loop> makeLoop(const Clock& clock) {
   if (SimulatedNetwork* simulated = SimulatedNetwork::current()) return simulated->makeLoop();
   return std::make_unique<AsioLoop>(clock);
+}
+
+void freeSpareFrames(Loop& loop) noexcept {
+  if (auto* real = dynamic_cast<AsioLoop*>(&loop)) real->framePool()->freeSpares();
 }
 
 AsioLoop::AsioLoop(const Clock& clock) : clock_(clock), reactor_(Reactor::make()) {

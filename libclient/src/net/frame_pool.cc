@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "base/platform/pages.h"
+
 // Poison cached blocks, so that ASan detects use of a record after its ConsumerRecords is destroyed.
 #if defined(__SANITIZE_ADDRESS__)
 #define KLAMM_FRAME_POOL_POISONS 1
@@ -18,6 +20,14 @@
 #endif
 
 namespace klamm::net {
+namespace {
+
+void discardBlock(FramePool::Block block) noexcept {
+  ASAN_UNPOISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+  platform::discardPages(block.bytes.get(), block.capacity);
+}
+
+}  // namespace
 
 FramePool::~FramePool() {
   const MutexLock lock(mutex_);
@@ -26,6 +36,7 @@ FramePool::~FramePool() {
 
 FramePool::Block FramePool::take(std::size_t bytes) {
   const MutexLock lock(mutex_);
+  isIdle_ = false;
   // The spare may exceed kMaxLent, so it counts as kByteLimit, and only until its frame is complete.
   const bool spareFits = bytes > kByteLimit && spare_.capacity > 0 && spare_.capacity / kMaxWaste <= bytes;
   if (spareFits && lent_ + kByteLimit <= kMaxLent) {
@@ -55,6 +66,7 @@ FramePool::Block FramePool::take(std::size_t bytes) {
 void FramePool::giveBack(Block block) noexcept {
   const MutexLock lock(mutex_);
   lent_ -= std::exchange(block.lent, 0);
+  if (isIdle_) return discardBlock(std::move(block));
   if (block.capacity == 0 || blocks_.size() == kMaxBlocks || bytes_ + block.capacity > kByteLimit) return;
   ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
   bytes_ += block.capacity;
@@ -66,9 +78,18 @@ void FramePool::releaseLargeFrame(Block block) noexcept {
   const MutexLock lock(mutex_);
   previous = std::exchange(spare_, {});
   ASAN_UNPOISON_MEMORY_REGION(previous.bytes.get(), previous.capacity);
-  if (--largeFrames_ == 0) return;
+  if (--largeFrames_ == 0 || isIdle_) return;
   ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
   spare_ = std::move(block);
+}
+
+void FramePool::freeSpares() noexcept {
+  const MutexLock lock(mutex_);
+  isIdle_ = true;
+  for (Block& block : blocks_) discardBlock(std::move(block));
+  blocks_.clear();
+  bytes_ = 0;
+  discardBlock(std::exchange(spare_, {}));
 }
 
 Buffer FramePool::frame(Block block, std::size_t length) {

@@ -16,7 +16,7 @@ namespace klamm::net {
 /// connection on the same loop to reuse.
 ///
 /// A block is lent as soon as a frame's 4-byte length arrives. The total lent is limited, so peers that send only
-/// lengths cannot tie up unbounded memory. A client caches up to kByteLimit for its lifetime.
+/// lengths cannot tie up unbounded memory. A client caches up to kByteLimit until it is idle.
 ///
 /// A backlog of many partitions arrives in larger frames. The pool keeps one such block as a spare, but only while
 /// another such frame is in use.
@@ -53,6 +53,8 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
   void giveBack(Block block) noexcept;
   /// Wraps the first `length` bytes of a block. The block returns to the pool when the last slice is released.
   [[nodiscard]] Buffer frame(Block block, std::size_t length);
+  /// Frees the cached blocks. Until the next take(), it also frees each block that comes back.
+  void freeSpares() noexcept;
 
  private:
   void releaseLargeFrame(Block block) noexcept;
@@ -61,6 +63,7 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
   std::vector<Block> blocks_ KLAMM_GUARDED_BY(mutex_);
   std::size_t bytes_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< total size of blocks_
   std::size_t lent_ KLAMM_GUARDED_BY(mutex_) = 0;
+  bool isIdle_ KLAMM_GUARDED_BY(mutex_) = false;
   Block spare_ KLAMM_GUARDED_BY(mutex_);
   std::size_t largeFrames_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< frames in use whose blocks exceed kByteLimit
 };

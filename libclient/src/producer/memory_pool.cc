@@ -8,6 +8,7 @@
 #include <new>
 
 #include "base/check.h"
+#include "base/platform/pages.h"
 
 namespace klamm::producer {
 namespace {
@@ -114,6 +115,7 @@ void MemoryPool::withdraw(const Waiter& waiter) {
 }
 
 MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
+  isIdle_ = false;
   std::vector<Chunk>& similar = chunks_[static_cast<std::size_t>(std::bit_width(bytes))];
   const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
   const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
@@ -140,6 +142,19 @@ record::BatchMemory MemoryPool::lend(Chunk chunk) {
     pool->recycle(used, capacity);
   };
   return {std::shared_ptr<std::byte>(chunk.bytes.release(), std::move(giveBack)), chunk.capacity};
+}
+
+void MemoryPool::freeSpares() noexcept {
+  decltype(chunks_) spares;
+  {
+    const MutexLock lock(mutex_);
+    isIdle_ = true;
+    spares.swap(chunks_);
+    unused_ = 0;
+  }
+  for (const std::vector<Chunk>& similar : spares) {
+    for (const Chunk& chunk : similar) platform::discardPages(chunk.bytes.get(), chunk.capacity);
+  }
 }
 
 void MemoryPool::close() {
@@ -199,7 +214,7 @@ void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
   // Used and cached memory together must not exceed buffer.memory.
   const bool keeps = bytes != nullptr && !closed_ && static_cast<std::int64_t>(unused_ + capacity) <= available_;
   if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
-  if (!keeps) return;
+  if (!keeps || isIdle_) return;
   try {
     chunks_[static_cast<std::size_t>(std::bit_width(capacity))].push_back(std::move(chunk));
     unused_ += capacity;

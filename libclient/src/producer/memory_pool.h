@@ -60,6 +60,8 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   /// Like take(), but exceeds the capacity instead of waiting. Use it only to replace memory that is about to be
   /// freed: a batch's or a Claim's.
   [[nodiscard]] record::BatchMemory overdraw(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
+  /// Frees the chunks kept for reuse. Until memory is taken again, it also frees each chunk that comes back.
+  void freeSpares() noexcept KLAMM_EXCLUDES(mutex_);
   /// Fails all current and future waits of threads. Claims are still granted.
   void endWaits() KLAMM_EXCLUDES(mutex_);
   /// Also fails every later take().
@@ -99,6 +101,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   mutable Mutex mutex_;
   std::int64_t available_ KLAMM_GUARDED_BY(mutex_);
   bool mayWait_ KLAMM_GUARDED_BY(mutex_) = true;
+  bool isIdle_ KLAMM_GUARDED_BY(mutex_) = false;
   bool closed_ KLAMM_GUARDED_BY(mutex_) = false;
   Duration waitTime_ KLAMM_GUARDED_BY(mutex_) = {};  ///< of the waits that have ended
   std::deque<Waiter*> waiters_ KLAMM_GUARDED_BY(mutex_);

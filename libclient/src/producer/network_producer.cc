@@ -87,6 +87,7 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
     waits_.recheck();
     wakeQueued();
   });
+  sender_.onCompleted([this] { spareTimer_.restart(); });
   accumulator_.queued().onPush([this] { queuedAlarm_.ringAt(clock_.now()); });
   accumulator_.onExhausted([this] {
     bufferWatch_.start();

@@ -16,6 +16,7 @@
 #include "base/random.h"
 #include "client/client.h"
 #include "client/pending_callbacks.h"
+#include "net/spare_timer.h"
 #include "producer/alarm.h"
 #include "producer/buffer_watch.h"
 #include "producer/loop_waits.h"
@@ -171,6 +172,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   SenderDriver sender_;
   Alarm queuedAlarm_;  ///< for appendQueued()
   BufferWatch bufferWatch_{client_->loop(), accumulator_.pool(), client_->log()};
+  net::SpareTimer spareTimer_{client_->loop(), [this] { accumulator_.freeSpares(); }};
   client::StallLog partitionLog_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};
   /// Set while a queued record waits for memory. I/O thread only.
   std::optional<RecordAccumulator::LingerSuspension> queuedHurry_;

@@ -7,6 +7,7 @@
 #include <string>
 
 #include "base/check.h"
+#include "base/platform/pages.h"
 #include "producer/send_future.h"
 
 namespace klamm::producer {
@@ -294,6 +295,16 @@ Status RecordAccumulator::compress(record::BatchBuilder& builder) {
   Status status = builder.compress(settings_.compression, source, scratch);
   if (scratch.isWorthKeeping()) exchange(false);
   return status;
+}
+
+void RecordAccumulator::freeSpares() noexcept {
+  pool_->freeSpares();
+  const MutexLock lock(scratchMutex_);
+  for (record::CompressionScratch& scratch : scratch_) {
+    platform::discardPages(scratch.input.data(), scratch.input.capacity());
+    platform::discardPages(scratch.output.data(), scratch.output.capacity());
+    scratch = {};
+  }
 }
 
 void RecordAccumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {

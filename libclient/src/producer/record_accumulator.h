@@ -68,6 +68,8 @@ class RecordAccumulator {
   bool compressFilled(OpenBatches& queue);
   /// Compresses a builder's records into pool memory. Only one thread at a time may use a builder.
   [[nodiscard]] Status compress(record::BatchBuilder& builder);
+  /// Frees the memory that is kept for later batches.
+  void freeSpares() noexcept KLAMM_EXCLUDES(scratchMutex_);
 
   /// Takes the queues that became non-empty since the last call. If it throws std::bad_alloc, it has taken none.
   void takeInbox(std::vector<OpenBatches*>& into) KLAMM_EXCLUDES(inboxMutex_);

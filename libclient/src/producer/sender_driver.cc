@@ -86,6 +86,7 @@ void SenderDriver::handle(Event&& event) {
     sender_.resume();
   }
   drive();
+  if (onCompleted_ && !actions.completions.empty()) onCompleted_();
 }
 
 void SenderDriver::updateMetadata(Sender::Actions& actions) {

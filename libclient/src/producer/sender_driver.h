@@ -30,6 +30,8 @@ class SenderDriver {
 
   /// Sets a hook that runs after each drive(), and so after every event, with no locks held. Set it before first use.
   void onDriven(std::function<void()> hook) { onDriven_ = std::move(hook); }
+  /// Sets a hook that runs on the I/O thread after batches have succeeded or failed. Set it before first use.
+  void onCompleted(std::function<void()> hook) { onCompleted_ = std::move(hook); }
 
   /// Sends the batches that are ready. After a std::bad_alloc, tick() finishes the work.
   void drive();
@@ -78,6 +80,7 @@ class SenderDriver {
   const Log log_;
   const WakeAt wakeAt_;
   std::function<void()> onDriven_;
+  std::function<void()> onCompleted_;
   TransactionDriver* const transactions_;  ///< null without transactional.id
   std::atomic<std::uint32_t> driveRequests_ = 0;
   std::atomic<std::size_t> brokerCount_ = 0;

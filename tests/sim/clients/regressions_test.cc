@@ -19,6 +19,7 @@
 #include "protocol/01_fetch.h"
 #include "sim/clients/fake_broker/cluster.h"
 #include "sim/core/world.h"
+#include "support/fixtures/context_probe.h"
 
 namespace klamm::sim {
 namespace {
@@ -86,6 +87,41 @@ class ClientCases : public ::testing::Test {
   World world_{1};
   std::optional<Cluster> cluster_;
 };
+
+TEST_F(ClientCases, IdleProducerFreesSpareBuffers) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextProducer producer(config({{"metadata.max.age.ms", "1000"}}));
+    const test::ContextProbe probe;
+    for (int i = 0; i < 2; ++i) {
+      producer.send({.topic = "t", .value = "x"}, nullptr);
+      world_.sleep(9s);
+    }
+    EXPECT_FALSE(probe.isFreed());
+    world_.sleep(2s);
+    EXPECT_TRUE(probe.isFreed());
+  });
+}
+
+TEST_F(ClientCases, IdleConsumerFreesSpareBuffersAlthoughItPolls) {
+  start();
+  cluster_->createTopic("t", 1);
+  play([&] {
+    TextConsumer consumer(readerConfig({{"group.id", "g"}}));
+    consumer.subscribe({"t"});
+    readFor(consumer, 5s);
+    for (const Duration unreadFor : {0s, 15s}) {
+      fill("t");
+      world_.sleep(unreadFor);
+      const test::ContextProbe probe;
+      EXPECT_EQ(readFor(consumer, 9s).size(), 1U);
+      EXPECT_FALSE(probe.isFreed());
+      readFor(consumer, 3s);
+      EXPECT_TRUE(probe.isFreed());
+    }
+  });
+}
 
 TEST_F(ClientCases, ReadsEveryPartitionRegardlessOfFetchLimits) {
   start();

@@ -55,6 +55,12 @@ TEST(FetchedPartition, ExposesEveryRecordField) {
   EXPECT_TRUE(records.records({"t", 4}).empty());
 }
 
+TEST(FetchedPartition, IsDrainedWhenTheLastRecordMeetsTheLimit) {
+  auto fetched = FetchedPartition::arrive(source(), makeBatch({.count = 3}));
+  EXPECT_EQ(offsetsOf(*fetched, 3).size(), 3U);
+  EXPECT_TRUE(fetched->drained());
+}
+
 TEST(FetchedPartition, SkipsRecordsBeforeTheFetchOffset) {
   auto fetched = FetchedPartition::arrive(
       source(5), joined({makeBatch({.baseOffset = 0, .count = 3}), makeBatch({.baseOffset = 3, .count = 5})}));

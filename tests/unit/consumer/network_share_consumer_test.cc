@@ -6,6 +6,7 @@
 #include <stdexcept>
 
 #include "share_fixture.h"
+#include "support/fixtures/context_probe.h"
 #include "support/fixtures/hex.h"
 #include "support/fixtures/kafka_batches.h"
 #include "support/fixtures/state_chart.h"
@@ -47,6 +48,19 @@ class ShareConsumerTest : public ShareFixture {
 };
 
 // ---- records --------------------------------------------------------------------------------------------------------
+
+TEST_F(ShareConsumerTest, FreesSpareBuffersWhenOnlyEmptyResponsesArrive) {
+  const klamm::test::ContextProbe probe;
+  hold();
+  for (int second = 0; second < 10; ++second) {
+    EXPECT_FALSE(probe.isFreed());
+    EXPECT_EQ(poll(), "");
+    if (second == 5) assign({0});
+    deliver();
+    loop.advance(Millis(1001));
+  }
+  EXPECT_TRUE(probe.isFreed());
+}
 
 TEST_F(ShareConsumerTest, SkipsUnacquiredRecordsAndAcknowledgesMarkersAndHolesAsGaps) {
   start();

@@ -8,6 +8,9 @@
 
 #include "base/bytes.h"
 #include "base/random.h"
+#include "net/asio_loop.h"
+#include "net/spare_timer.h"
+#include "support/fakes/virtual_loop.h"
 
 namespace klamm::net {
 namespace {
@@ -252,6 +255,39 @@ TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
   EXPECT_EQ(claim()->room().size(), 256U * 1024) << "past the limit, should allocate only as data arrives";
   hostile.clear();
   EXPECT_EQ(claim()->room().size(), kBlock) << "closed connections should return their blocks";
+}
+
+TEST(FramePool, KeepsNoBlocksWhileIdle) {
+  for (const std::size_t size : {FramePool::kByteLimit / 8, FramePool::kByteLimit + 1}) {
+    AsioLoop loop(systemClock());
+    FramePool& pool = *loop.framePool();
+    const Buffer held = pool.frame(blockOf(size), size);
+    Buffer late = pool.frame(blockOf(size), size);
+    (void)pool.frame(blockOf(size), size);
+    freeSpareFrames(loop);
+    EXPECT_EQ(pool.take(size).capacity, 0U);
+    freeSpareFrames(loop);
+    late = {};
+    EXPECT_EQ(pool.take(size).capacity, 0U);
+    (void)pool.frame(blockOf(size), size);
+    EXPECT_EQ(pool.take(size).capacity, size);
+  }
+}
+
+TEST(SpareTimer, RunsOnceTenSecondsAfterEachBurst) {
+  klamm::test::VirtualLoop loop;
+  int runs = 0;
+  SpareTimer timer(loop, [&] { ++runs; });
+  for (int burst = 0; burst < 2; ++burst) {
+    for (int i = 0; i < 3; ++i) {
+      timer.restart();
+      loop.advance(Millis(9999));
+    }
+    EXPECT_EQ(runs, burst);
+    loop.advance(Millis(1));
+    EXPECT_EQ(runs, burst + 1);
+    EXPECT_EQ(loop.timers(), 0U);
+  }
 }
 
 TEST(FrameReader, ALargerLimitAppliesToTheNextLength) {

@@ -18,6 +18,18 @@ void awaitWaiting(const MemoryPool& pool, std::size_t count) {
   while (pool.waiting() < count) std::this_thread::yield();
 }
 
+TEST(MemoryPool, KeepsNoChunksWhileIdle) {
+  constexpr std::size_t kChunk = 100'000;
+  const auto pool = std::make_shared<MemoryPool>(10 * kChunk);
+  auto late = pool->overdraw(kChunk);
+  (void)pool->overdraw(kChunk);
+  pool->freeSpares();
+  late = {};
+  EXPECT_EQ(pool->unused(), 0U);
+  (void)pool->overdraw(kChunk);
+  EXPECT_EQ(pool->unused(), kChunk);
+}
+
 TEST(MemoryPool, MemoryCountsUntilItsLastOwnerReleasesIt) {
   const auto pool = std::make_shared<MemoryPool>(100);
   {

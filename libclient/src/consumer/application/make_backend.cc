@@ -6,6 +6,7 @@
 #include "client/client.h"
 #include "client/config_table.h"
 #include "consumer/application/network_consumer.h"
+#include "net/spare_timer.h"
 
 namespace klamm::consumer {
 namespace {
@@ -18,7 +19,8 @@ class ClientThread final : public EngineThread {
         settings_(settings),
         engine_(settings_, shared,
                 EngineParts{client_->network(), client_->metadata(), client_->coordinators(), client_->loop().clock(),
-                            systemRandom(), client_->log(), [this](TimePoint when) { wakeAt(when); }}) {
+                            systemRandom(), client_->log(), [this](TimePoint when) { wakeAt(when); },
+                            [this] { spareTimer_.restart(); }}) {
     client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
   ~ClientThread() override { stop(); }
@@ -46,6 +48,7 @@ class ClientThread final : public EngineThread {
   const ConsumerSettings settings_;
   net::TimerId timer_ = 0;
   TimePoint wakeAt_ = TimePoint::max();
+  net::SpareTimer spareTimer_{client_->loop()};
   Engine engine_;  // destroyed before the client, after its thread has stopped
 };
 

@@ -227,6 +227,8 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
     else
       closeBatch();
   }
+  // If the last record has just met the limit, the response must not stay in memory until the next poll.
+  if (!inBatch_ && !damage_ && batches_.rest().empty()) nextBatch(helper);
   if (position_ > from) {
     out.partitions.push_back(
         {source_.partition, firstRun, out.runs.size() - firstRun, out.count - before, from, {position_, epoch_, {}}});

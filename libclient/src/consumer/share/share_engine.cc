@@ -414,6 +414,7 @@ void ShareEngine::publish(ShareResults& results, bool endsFetch) {
     isAwaited = shared_.change();
   }
   if (isAwaited) shared_.wake.signal();
+  if (!results.finished.empty() || !results.acquired.empty()) spareTimer_.restart();
 }
 
 /// Acknowledgements outlive the timeout of their commit, and the application's callback gets their real result.

@@ -17,6 +17,7 @@
 #include "consumer/share/share_membership.h"
 #include "consumer/share/share_session.h"
 #include "net/loop.h"
+#include "net/spare_timer.h"
 
 namespace klamm::consumer {
 
@@ -95,6 +96,7 @@ class ShareEngine {
   TimePoint wakeAt_ = TimePoint::max();
   TimePoint timerAt_ = TimePoint::max();
   net::TimerId timer_ = 0;
+  net::SpareTimer spareTimer_{client_.loop()};
 };
 
 }  // namespace klamm::consumer
