@@ -60,14 +60,14 @@ bool isIgnored(std::string_view key, ClientKind kind) {
 }
 
 /// The client translates the keys for TLS and logins, because its checks and defaults depend on librdkafka's names.
-void renameAllButSecurityKeys(PropertyMap& properties) {
+void renameAllButSecurityKeys(PropertyMap& properties, std::vector<std::string>& warnings) {
   PropertyMap others = properties;
   const auto isForSecurity = [](const auto& entry) {
     return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
   };
   std::erase_if(others, isForSecurity);
   std::erase_if(properties, std::not_fn(isForSecurity));
-  client::renameLibrdkafkaKeys(others);
+  if (const Status renamed = client::renameLibrdkafkaKeys(others, warnings); !renamed) throwError(renamed.error());
   properties.merge(others);
 }
 
@@ -115,8 +115,8 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
   std::vector<std::string> warnings;
   if (const Status expanded = expandVariables(properties, warnings, ErrorCode::InvalidClientConfig); !expanded)
     throwError(expanded.error());
+  renameAllButSecurityKeys(properties, warnings);
   for (const std::string& warning : warnings) client::logOf({}).warn("{}", warning);
-  renameAllButSecurityKeys(properties);
   return properties;
 }
 

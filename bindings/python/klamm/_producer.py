@@ -24,7 +24,7 @@ from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback,
 
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox and the sender
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
-_PARTITIONER_KEYS = {"partitioner", "partitioner.class"}
+_PARTITIONER_KEYS = {"partitioner", "topic.partitioner", "partitioner.class"}
 
 
 @dataclasses.dataclass(slots=True)

@@ -28,8 +28,9 @@ class TransformLoop:
         transform: Callable[[ConsumerRecord[Any, Any]], object],
         max_attempts: int,
     ) -> None:
-        settings = [consumer.config.get(key, "").strip().lower() for key in ("enable.auto.commit", "isolation.level")]
-        if settings != ["false", "read_committed"]:
+        keys = ("enable.auto.commit", "isolation.level")
+        auto_commit, isolation = (consumer.config.get(key, "").strip().lower() for key in keys)
+        if auto_commit not in ("false", "f", "0") or isolation != "read_committed":
             raise errors.ConfigError("the consumer needs enable.auto.commit=false and isolation.level=read_committed")
         self._consumer, self._producer = consumer, producer
         self._transform = _arguments.function("transform", transform, may_be_async=not consumer.blocks)

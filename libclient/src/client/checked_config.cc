@@ -1,9 +1,12 @@
 #include "client/checked_config.h"
 
+#include <fmt/format.h>
+
 #include <string>
 #include <vector>
 
 #include "client/config_table.h"
+#include "client/foreign_keys.h"
 #include "client/librdkafka_keys.h"
 
 namespace klamm::client {
@@ -17,6 +20,28 @@ Config withEntries(const Config& given, const ConfigEntries& entries, const std:
   for (const auto& [name, value] : entries) config.setUnchecked(name, value);
   for (const std::string& warning : warnings) logOf(given).warn("{}", warning);
   return config;
+}
+
+/// Drops the keys that librdkafka applies only to other clients. Java's key may apply to more: the admin client has
+/// retries too.
+Config withKeysFor(ClientKind client, const Config& given) {
+  ConfigEntries entries = given.properties();
+  std::erase_if(entries, [client](const auto& entry) {
+    const ForeignKey* key = findForeignKey(entry.first);
+    return key != nullptr && key->isRenamed() && !key->isFor(client);
+  });
+  return withEntries(given, entries, {});
+}
+
+/// Adds the librdkafka key that an invalid value came from, if any.
+Error withSource(const Error& invalid, std::string_view name, const ConfigEntries& given) {
+  if (given.contains(name)) return invalid;
+  for (const auto& [source, value] : given) {
+    const ForeignKey* key = findForeignKey(source);
+    if (key != nullptr && key->isRenamed() && key->target == name)
+      return {invalid.code(), fmt::format("{} (set by {})", invalid.context(), source)};
+  }
+  return invalid;
 }
 
 }  // namespace
@@ -35,13 +60,13 @@ CheckedConfig::CheckedConfig(const Config& given) : expanded_(given.properties()
   add(translateLibrdkafkaKeys(entries, warnings));
   std::erase_if(entries, [this](const auto& entry) {
     const Status valid = validateSetting(entry.first, entry.second);
-    add(valid);
+    if (!valid) problems_.add(withSource(valid.error(), entry.first, expanded_));
     return !valid;
   });
   config_ = withEntries(given, entries, warnings);
 }
 
-CheckedConfig::CheckedConfig(const Config& given, ClientKind client) : CheckedConfig(given) {
+CheckedConfig::CheckedConfig(const Config& given, ClientKind client) : CheckedConfig(withKeysFor(client, given)) {
   add(checkConfig(config_, client, logOf(config_)));
 }
 

@@ -7,6 +7,7 @@
 #include "base/text.h"
 #include "base/time_limit.h"
 #include "client/config_table.h"
+#include "client/foreign_keys.h"
 
 namespace klamm {
 namespace {
@@ -111,10 +112,11 @@ std::optional<std::string> Config::find(std::string_view name) const {
 
 Error Config::trySet(std::string_view name, std::string_view value) {
   const std::string_view key = trimmed(name);
+  const std::string text = client::sharedKeyValue(key, value);
   if (key.empty() || !hasVariable(value)) {  // a client validates the others, once it has expanded them
-    if (const Status valid = client::validateSetting(key, value); !valid) return valid.error();
+    if (const Status valid = client::validateSetting(key, text); !valid) return valid.error();
   }
-  setUnchecked(key, value);
+  setUnchecked(key, text);
   return {};
 }
 

@@ -7,8 +7,8 @@
 
 #include "base/config_providers.h"
 #include "base/problems.h"
-#include "client/config_hints.h"
-#include "client/librdkafka_keys.h"
+#include "base/text.h"
+#include "client/foreign_keys.h"
 #include "client/serdes_keys.h"
 #include "client/stderr_log.h"
 
@@ -56,38 +56,51 @@ Log logWithoutControls(LogSink sink, LogLevel threshold) {
   return Log(write, threshold);
 }
 
-Status checkUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
-  if (isLibrdkafkaKey(name) || name == kExpandedKeys) return {};
+/// Returns true if Java's keys decide the matter, as in a file that serves both libraries.
+bool isReplaced(const ForeignKey& key, const Config& config) {
+  if (key.names == "enable.auto.offset.store") return !config.get(config::enableAutoCommit, ClientKind::Consumer);
+  return config.has(key.target);
+}
+
+Status checkForeign(const ForeignKey& key, const Config& config, std::string_view name, ClientKind client,
+                    const Log& log) {
+  if (key.action == KeyAction::Refuse && key.isFor(client) && !isReplaced(key, config)) {
+    return fail(ErrorCode::InvalidClientConfig,
+                fmt::format("{} is a librdkafka key that cannot be ignored safely; {}", name, key.advice));
+  }
+  if (key.action == KeyAction::Refuse || key.action == KeyAction::Ignore)
+    log.warn("librdkafka's key {} is ignored; {}", name, key.advice);
+  if (key.action == KeyAction::Obsolete) log.warn("unknown configuration key {} is ignored; {}", name, key.advice);
+  if (!key.misleading.empty() && key.isFor(client) &&
+      lowerCase(trimmed(config.find(name).value_or(""))) == key.misleading)
+    log.warn("{} has Java's meaning, not librdkafka's: {}", name, key.advice);
+  return {};
+}
+
+void logUnknown(const Config& config, std::string_view name, ClientKind client, const Log& log) {
+  if (name == kExpandedKeys) return;
   // The key may be for another type of client, because programs often share one file.
   if (findConfig(name) != nullptr || findSerdesKey(name) != nullptr || name.starts_with(kRegistryPrefix)) {
     log.debug("configuration {} has no effect on the {}", name, clientName(client));
-    return {};
+    return;
   }
   if (name.find_first_of("\";") != std::string_view::npos) {  // it may be a password
     log.warn("a line that looks like a part of sasl.jaas.config is ignored: end the line before it with a backslash");
-    return {};
+    return;
   }
   if (config.has("-----END") && name.find('.') == std::string_view::npos) {  // it may be a part of a private key
     if (name == "-----END")
       log.warn("lines that look like a part of a PEM value are ignored: end all but its last line with a backslash");
-    return {};
+    return;
   }
-  KeyHint hint = hintForKey(config, name, client);
-  if (hint.isUnsafe) {
-    return fail(ErrorCode::InvalidClientConfig,
-                std::string(name) + " is a librdkafka key that cannot be ignored safely; " + hint.advice);
+  std::vector<std::string_view> known;
+  for (const ConfigRow& row : kRows) {
+    if ((row.clients & static_cast<unsigned>(client)) != 0) known.push_back(row.name);
   }
-  if (hint.advice.empty()) {
-    std::vector<std::string_view> known;
-    for (const ConfigRow& row : kRows) {
-      if ((row.clients & static_cast<unsigned>(client)) != 0) known.push_back(row.name);
-    }
-    for (const ConfigSpec& key : serializerKeys()) known.push_back(key.name);
-    if (const std::string_view nearest = nearestKey(name, known); !nearest.empty())
-      hint.advice = "did you mean " + std::string(nearest) + "?";
-  }
-  log.warn("unknown configuration key {} is ignored{}{}", name, hint.advice.empty() ? "" : "; ", hint.advice);
-  return {};
+  for (const ConfigSpec& key : serializerKeys()) known.push_back(key.name);
+  const std::string_view nearest = nearestKey(name, known);
+  log.warn("unknown configuration key {} is ignored{}", name,
+           nearest.empty() ? "" : fmt::format("; did you mean {}?", nearest));
 }
 
 /// A key whose value is a Java class name, and what to use instead.
@@ -142,10 +155,7 @@ const ConfigRow* findConfig(std::string_view name, ClientKind client) noexcept {
 Status validateSetting(std::string_view name, std::string_view value) {
   if (name.empty()) return fail(ErrorCode::InvalidClientConfig, "a configuration key is empty");
   const ConfigRow* row = findConfig(name);
-  Status valid = row == nullptr ? Status() : validateValue(*row, value, ErrorCode::InvalidClientConfig);
-  const std::string_view use = valid ? std::string_view() : kafkaValue(name, value);
-  if (use.empty()) return valid;
-  return fail(ErrorCode::InvalidClientConfig, fmt::format("{}={} is librdkafka's spelling; use {}", name, value, use));
+  return row == nullptr ? Status() : validateValue(*row, value, ErrorCode::InvalidClientConfig);
 }
 
 Log logOf(const Config& config) {
@@ -155,7 +165,10 @@ Log logOf(const Config& config) {
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {
   Problems problems;
   for (const auto& [name, value] : config.properties()) {
-    if (findConfig(name, client) == nullptr) problems.add(checkUnknown(config, name, client, log));
+    if (const ForeignKey* key = findForeignKey(name))
+      problems.add(checkForeign(*key, config, name, client, log));
+    else if (findConfig(name, client) == nullptr)
+      logUnknown(config, name, client, log);
   }
   for (const ClassKey& key : kClassKeys) {
     if (findConfig(key.name, client) == nullptr) continue;

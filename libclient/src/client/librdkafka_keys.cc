@@ -2,80 +2,41 @@
 
 #include <fmt/format.h>
 
-#include <algorithm>
-#include <iterator>
-#include <utility>
+#include <cmath>
+#include <string_view>
 
 #include "base/problems.h"
 #include "base/text.h"
+#include "client/foreign_keys.h"
 #include "security/jaas_config.h"
 
 namespace klamm::client {
 namespace {
 
-constexpr std::pair<std::string_view, std::string_view> kRenamedKeys[] = {
-    {"metadata.broker.list", "bootstrap.servers"},
-    {"compression.codec", "compression.type"},
-    {"sasl.mechanisms", "sasl.mechanism"},
-    {"sasl.oauthbearer.client.id", "sasl.oauthbearer.client.credentials.client.id"},
-    {"sasl.oauthbearer.client.secret", "sasl.oauthbearer.client.credentials.client.secret"},
-    {"sasl.oauthbearer.assertion.jwt.template.file", "sasl.oauthbearer.assertion.template.file"},
-    {"ssl.ca.pem", "ssl.truststore.certificates"},
-    {"ssl.certificate.pem", "ssl.keystore.certificate.chain"},
-    {"ssl.key.pem", "ssl.keystore.key"},
-};
-
-/// A key that becomes an option of sasl.jaas.config.
-struct LoginKey {
-  std::string_view name;
-  std::string_view module;  ///< empty for PLAIN and SCRAM
-  std::string_view option;
-};
-
 constexpr std::string_view kKerberosModule = "Krb5LoginModule";
 constexpr std::string_view kOAuthModule = "OAuthBearerLoginModule";
-constexpr LoginKey kLoginKeys[] = {
-    {"sasl.username", "", "username"},
-    {"sasl.password", "", "password"},
-    {"sasl.kerberos.principal", kKerberosModule, "principal"},
-    {"sasl.kerberos.keytab", kKerberosModule, "keyTab"},
-    {"sasl.oauthbearer.extensions", kOAuthModule, "extension_"},
-    {"https.ca.location", kOAuthModule, "ssl.truststore.location"},
-    {"https.ca.pem", kOAuthModule, "ssl.truststore.certificates"},
-};
+constexpr std::string_view kPasswordModule = "PlainLoginModule";
 
-constexpr std::string_view kFileKeys[] = {"ssl.ca.location", "ssl.certificate.location", "ssl.key.location"};
-
-/// These values ask for what Klamm does anyway. An empty value stands for any.
-constexpr std::pair<std::string_view, std::string_view> kRedundantValues[] = {
-    {"socket.keepalive.enable", "true"},
-    {"socket.nagle.disable", "true"},
-    {"api.version.request", "true"},
-    {"api.version.fallback.ms", ""},
-    {"broker.version.fallback", ""},
-    {"enable.ssl.certificate.verification", "true"},
-    {"enable.sasl.oauthbearer.unsecure.jwt", "false"},
-    {"https.ca.location", "probe"},
-    {"sasl.oauthbearer.method", "oidc"},
-    {"sasl.oauthbearer.method", "default"},
-    {"sasl.oauthbearer.grant.type", "client_credentials"},
-};
+std::string_view moduleOf(const ForeignKey& key) {
+  if (key.target == "username" || key.target == "password") return kPasswordModule;
+  return key.names.starts_with("sasl.kerberos.") ? kKerberosModule : kOAuthModule;
+}
 
 class KeyTranslator {
  public:
   KeyTranslator(ConfigEntries& entries, std::vector<std::string>& warnings) : entries_(entries), warnings_(warnings) {}
 
+  Status rename() {
+    normalizeValues();
+    renameKeys();
+    return problems_.status();
+  }
+
   Status translate() {
-    std::erase_if(entries_, [](const auto& entry) { return entry.second.empty() && isLibrdkafkaKey(entry.first); });
-    for (const auto& [key, value] : kRedundantValues) {
-      if (value.empty() || word(key) == value) take(key);
-    }
+    normalizeValues();
     checkProtocol();
     const bool asksForKerberos = word("sasl.mechanisms") == "gssapi";
-    renameLibrdkafkaKeys(entries_);
-    for (const auto& [theirs, kafkas] : kRenamedKeys) {
-      if (!take(theirs).empty()) conflict(theirs, kafkas);
-    }
+    renameKeys();
     translateTls();
     translateLogin(asksForKerberos);
     return problems_.status();
@@ -97,6 +58,53 @@ class KeyTranslator {
     problems_.add(fmt::format("{} conflicts with {}: remove one", theirs, kafkas));
   }
 
+  void normalizeValues() {
+    std::erase_if(entries_, [](const auto& entry) {
+      const ForeignKey* key = findForeignKey(entry.first);
+      return key != nullptr && key->isRedundant(entry.second);
+    });
+    for (auto& [name, value] : entries_) value = sharedKeyValue(name, value);
+  }
+
+  void renameKeys() {
+    ConfigEntries sources;  // the librdkafka key that has set each of Kafka's keys
+    for (const auto& [name, given] : ConfigEntries(entries_)) {
+      const ForeignKey* key = findForeignKey(name);
+      if (key == nullptr || !key->isRenamed()) continue;
+      take(name);
+      const std::string target(key->target);
+      const std::string value = converted(target, key->javaSpelling(given));
+      if (!has(target)) sources[target] = name;
+      if (!has(target) || trimmed(text(target)) == trimmed(value))
+        setFrom(name, target, value);
+      else if (sources.contains(target))
+        conflict(name, sources[target]);
+      else if (key->action == KeyAction::Alias)
+        conflict(name, target);
+      else
+        warnings_.push_back(fmt::format("librdkafka's key {} is ignored; {} takes precedence", name, target));
+    }
+  }
+
+  /// Converts a number to the unit and range of Kafka's key. Leaves an invalid value for the validation to report.
+  [[nodiscard]] std::string converted(std::string_view target, const std::string& value) const {
+    const auto number = parseDecimal<double>(value);
+    if (!number || *number < 0) return value;
+    if (target == "linger.ms") return fmt::format("{:.0f}", std::floor(*number));
+    if (target == "buffer.memory")  // every send would fail if it were smaller than a batch
+      return fmt::format("{:.0f}", std::fmax(*number * 1024, parseDecimal<double>(text("batch.size")).value_or(16384)));
+    const bool exceedsIdempotence = target == "max.in.flight.requests.per.connection" && *number > 5;
+    return exceedsIdempotence && word("enable.idempotence") != "false" ? "5" : value;
+  }
+
+  void setFrom(std::string_view source, const std::string& target, const std::string& value) {
+    entries_[target] = value;
+    if (target == "delivery.timeout.ms") entries_["message.timeout.ms"] = value;  // lifts Java's lower limit
+    if (text(kExpandedKeys).find(fmt::format("{},", source)) == std::string::npos) return;
+    std::string& expanded = entries_[std::string(kExpandedKeys)];
+    if (expanded.find(fmt::format(",{},", target)) == std::string::npos) expanded += target + ',';
+  }
+
   /// Someone who forgets security.protocol would send in plaintext. Someone who sets it may switch between clusters.
   void checkProtocol() {
     const std::string protocol = word("security.protocol");
@@ -116,7 +124,7 @@ class KeyTranslator {
   }
 
   void translateTls() {
-    for (const std::string_view key : kFileKeys) {
+    for (const char* key : {"ssl.ca.location", "ssl.certificate.location", "ssl.key.location"}) {
       if (!word("security.protocol").ends_with("ssl")) take(key);  // checkProtocol() has reported it
     }
     if (word("ssl.endpoint.identification.algorithm") == "none") entries_["ssl.endpoint.identification.algorithm"] = "";
@@ -145,42 +153,51 @@ class KeyTranslator {
     const std::string mechanism = word("sasl.mechanism");
     const bool isKerberos = mechanism.empty() || mechanism == "gssapi";
     const bool isOAuth = mechanism == "oauthbearer" || mechanism == "aws_msk_iam";
-    const std::string_view module = isKerberos ? kKerberosModule : isOAuth ? kOAuthModule : "";
+    const std::string_view module = isKerberos ? kKerberosModule : isOAuth ? kOAuthModule : kPasswordModule;
     const bool logsIn = word("security.protocol").starts_with("sasl");
     const auto given = security::JaasConfig::parse(text("sasl.jaas.config"));
     ConfigEntries options;
-    for (const LoginKey& key : kLoginKeys) {
-      const std::string value = take(key.name);
+    for (const ForeignKey& key : foreignKeys()) {
+      if (key.action != KeyAction::Login) continue;
+      const std::string value = take(key.names);
       if (value.empty() || !logsIn) continue;
-      if (key.module != module) {
-        problems_.add(fmt::format("{} needs sasl.mechanism={}", key.name,
-                                  key.module.empty()           ? "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
-                                  : key.module == kOAuthModule ? "OAUTHBEARER"
-                                                               : "GSSAPI"));
+      if (moduleOf(key) != module) {
+        reportOtherMechanism(key);
         continue;
       }
       for (const auto& [name, option] : optionsOf(key, value)) {
-        if (given && given->option(name) != option) conflict(key.name, "sasl.jaas.config");
+        if (given && given->option(name) != option) conflict(key.names, "sasl.jaas.config");
         options[name] = option;
       }
     }
     if (has("sasl.jaas.config") || (options.empty() && !(asksForKerberos && logsIn))) return;
     if (isKerberos) addKerberosDefaults(options);
-    std::string jaas = fmt::format("{} required", module.empty() ? "PlainLoginModule" : module);
+    std::string jaas = fmt::format("{} required", module);
     for (const auto& [name, value] : options)
       jaas += ' ' + security::jaasQuoted(name) + '=' + security::jaasQuoted(value);
     entries_["sasl.jaas.config"] = jaas + ';';
   }
 
-  ConfigEntries optionsOf(const LoginKey& key, const std::string& value) {
-    if (!key.option.ends_with('_')) return {{std::string(key.option), value}};
+  /// Programs often set the keys of all mechanisms, and then choose one. Without that choice, it is a mistake.
+  void reportOtherMechanism(const ForeignKey& key) {
+    const std::string_view needed = moduleOf(key) == kPasswordModule ? "PLAIN, SCRAM-SHA-256 or SCRAM-SHA-512"
+                                    : moduleOf(key) == kOAuthModule  ? "OAUTHBEARER"
+                                                                     : "GSSAPI";
+    if (has("sasl.mechanism"))
+      warnings_.push_back(fmt::format("librdkafka's key {} is ignored; it needs sasl.mechanism={}", key.names, needed));
+    else
+      problems_.add(fmt::format("{} needs sasl.mechanism={}", key.names, needed));
+  }
+
+  ConfigEntries optionsOf(const ForeignKey& key, const std::string& value) {
+    if (!key.target.ends_with('_')) return {{std::string(key.target), value}};
     ConfigEntries options;
     for (const std::string& pair : splitList(value)) {
       const std::size_t equals = pair.find('=');
       if (equals == std::string::npos)
-        problems_.add(fmt::format("{} must have the form NAME=VALUE,NAME=VALUE", key.name));
+        problems_.add(fmt::format("{} must have the form NAME=VALUE,NAME=VALUE", key.names));
       else
-        options[std::string(key.option) + pair.substr(0, equals)] = pair.substr(equals + 1);
+        options[std::string(key.target) + pair.substr(0, equals)] = pair.substr(equals + 1);
     }
     return options;
   }
@@ -199,27 +216,8 @@ class KeyTranslator {
 
 }  // namespace
 
-bool isLibrdkafkaKey(std::string_view name) noexcept {
-  const auto isRenamed = [name](const auto& key) { return key.first == name; };
-  const auto isLogin = [name](const LoginKey& key) { return key.name == name; };
-  return name == "partitioner" || name == "sasl.oauthbearer.grant.type" ||
-         std::any_of(std::begin(kRenamedKeys), std::end(kRenamedKeys), isRenamed) ||
-         std::any_of(std::begin(kLoginKeys), std::end(kLoginKeys), isLogin) ||
-         std::find(std::begin(kFileKeys), std::end(kFileKeys), name) != std::end(kFileKeys);
-}
-
-void renameLibrdkafkaKeys(ConfigEntries& entries) {
-  for (const auto& [theirs, kafkas] : kRenamedKeys) {
-    const auto found = entries.find(theirs);
-    if (found == entries.end() || found->second.empty()) continue;
-    std::string& value = entries[std::string(kafkas)];
-    if (!trimmed(value).empty() && trimmed(value) != trimmed(found->second)) continue;
-    value = found->second;
-    entries.erase(found);
-    const auto expanded = entries.find(kExpandedKeys);
-    if (expanded != entries.end() && expanded->second.find(fmt::format("{},", theirs)) != std::string::npos)
-      expanded->second += fmt::format("{},", kafkas);
-  }
+Status renameLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings) {
+  return KeyTranslator(entries, warnings).rename();
 }
 
 Status translateLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings) {

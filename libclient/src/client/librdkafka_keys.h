@@ -1,8 +1,7 @@
 #pragma once
-// Translates the librdkafka keys that Klamm applies. config_hints.h has advice for the others.
+// Translates the librdkafka keys that Klamm applies, as the table in foreign_keys.h says.
 
 #include <string>
-#include <string_view>
 #include <vector>
 
 #include "base/config_providers.h"
@@ -10,15 +9,12 @@
 
 namespace klamm::client {
 
-/// Returns true for a librdkafka key that Klamm applies.
-[[nodiscard]] bool isLibrdkafkaKey(std::string_view name) noexcept;
+/// Runs the part of translateLibrdkafkaKeys() that only changes names and spellings. Fails if two keys conflict.
+[[nodiscard]] Status renameLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings);
 
-/// Renames the keys that only have another name in Kafka. Leaves a key that conflicts with Kafka's.
-void renameLibrdkafkaKeys(ConfigEntries& entries);
-
-/// Replaces librdkafka's keys and values with Kafka's. Leaves those that Kafka cannot express: partitioner, which the
-/// producer reads, and the three ssl.*.location keys, which tls_files.h reads. Fails with InvalidClientConfig and all
-/// problems, but still translates the other keys.
+/// Replaces librdkafka's keys and values with Kafka's. Leaves those that Kafka cannot express: partitioner and
+/// message.timeout.ms, which the producer reads, and the three ssl.*.location keys, which tls_files.h reads. Fails with
+/// InvalidClientConfig and all problems, but still translates the other keys.
 [[nodiscard]] Status translateLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings);
 
 }  // namespace klamm::client

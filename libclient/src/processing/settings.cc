@@ -11,7 +11,7 @@
 #include "base/time_limit.h"
 #include "client/checked_config.h"
 #include "client/config_table.h"
-#include "client/librdkafka_keys.h"
+#include "client/foreign_keys.h"
 #include "consumer/settings.h"
 #include "processing/error_headers.h"
 #include "producer/settings.h"
@@ -87,7 +87,8 @@ Config producerConfig(const Config& given) {
   Config config{{"linger.ms", 0}, {"batch.size", 16384}, {"max.request.size", kMaxForwardedBytes}};
   for (const auto& [name, value] : given.properties()) {
     // The consumer warns about the others.
-    if (client::findConfig(name) != nullptr || client::isLibrdkafkaKey(name) || name == kExpandedKeys)
+    if (client::findConfig(name, ClientKind::Producer) != nullptr || client::isLibrdkafkaKey(name) ||
+        name == kExpandedKeys)
       config.setUnchecked(name, value);
   }
   if (given.hasLogger()) config.setLogger(given.logSink(), given.logThreshold());

@@ -97,6 +97,15 @@ Status resolveDeliveryTimeout(const Config& config, ProducerSettings& settings, 
   constexpr Duration limit = Millis(std::numeric_limits<std::int32_t>::max());  // Java uses 32 bits here
   const Duration minimum = std::min<Duration>(settings.linger + settings.requestTimeout, limit);
   if (settings.deliveryTimeout >= minimum) return {};
+  if (config.has("message.timeout.ms")) {  // librdkafka shortens its requests to fit
+    if (settings.deliveryTimeout <= settings.linger) {
+      return fail(ErrorCode::InvalidClientConfig,
+                  fmt::format("message.timeout.ms must be greater than linger.ms, which is {}",
+                              config.get(key::lingerMs, kProducer).count()));
+    }
+    settings.requestTimeout = std::min(settings.requestTimeout, settings.deliveryTimeout);
+    return {};
+  }
   if (config.has(key::deliveryTimeoutMs.name)) {
     return fail(ErrorCode::InvalidClientConfig,
                 "delivery.timeout.ms must be at least linger.ms + request.timeout.ms, which is " +

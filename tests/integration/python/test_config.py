@@ -2,6 +2,7 @@
 import random
 import shutil
 import sys
+import zlib
 
 import confluent_kafka
 import pytest
@@ -108,6 +109,96 @@ def test_10000_keys_go_to_the_same_partitions_as_with_librdkafka(kafka):
 def test_records_without_a_hashed_key_spread_out(kafka, name, key):
     kafka.create_topic("t", partitions=13)
     assert len(set(partitions_of(kafka.client_config() | {"partitioner": name, "batch.size": 100}, [key] * 1000))) > 1
+
+
+SHOW_PROPERTIES = """
+import ctypes, confluent_kafka
+stdout = ctypes.c_void_p.in_dll(ctypes.CDLL(None), "stdout")
+ctypes.CDLL(confluent_kafka.cimpl.__file__).rd_kafka_conf_properties_show(stdout)
+"""
+CLIENTS = [klamm.Producer, klamm.Consumer, klamm.Admin]
+UNREACHABLE = {"bootstrap.servers": "localhost:1", "security.protocol": "plaintext", "group.id": "g"}
+
+
+@pytest.fixture(scope="module")
+def librdkafka_defaults():
+    """Returns the name and default of each key that librdkafka lists. A topic key also appears with its prefix."""
+    tables = run(sys.executable, "-c", SHOW_PROPERTIES).stdout.decode().split("## Topic configuration")
+    pairs = []
+    for table, prefixes in zip(tables, ([""], ["", "topic."]), strict=True):
+        rows = [line.split(" | ") for line in table.splitlines() if "*Type: " in line]
+        pairs += [(prefix + row[0].strip(), row[3].strip()) for row in rows for prefix in prefixes]
+    assert len(pairs) > 200
+    return pairs
+
+
+def refusal(client, config):
+    try:
+        client(UNREACHABLE | config).close()
+    except errors.ConfigError as error:
+        return str(error)
+    return ""
+
+
+@pytest.mark.parametrize("client", CLIENTS)
+def test_no_key_of_librdkafka_is_unknown(librdkafka_defaults, client, caplog):
+    for name in {name for name, _ in librdkafka_defaults} | {"no.such.key"}:
+        refusal(client, {name: "7"})
+    unknown = [line for line in caplog.messages if "unknown configuration key" in line]
+    assert len(unknown) == 1 and "no.such.key" in unknown[0], unknown
+
+
+@pytest.mark.parametrize(
+    "client, refused_by_java",
+    list(zip(CLIENTS, [["max.in.flight.requests.per.connection"], ["share.acknowledgement.mode"], []])),
+)
+def test_librdkafkas_defaults_are_accepted(librdkafka_defaults, client, refused_by_java):
+    assert [name for name, value in librdkafka_defaults if value and refusal(client, {name: value})] == refused_by_java
+
+
+@pytest.mark.parametrize(
+    "settings",
+    [
+        "socket.timeout.ms=1000 reconnect.backoff.jitter.ms=1000 message.send.max.retries=1 message.timeout.ms=1000",
+        "request.required.acks=1 log.connection.close=false queue.buffering.max.kbytes=10240 batch.num.messages=200",
+        "auto.offset.reset=smallest enable.auto.commit=false enable.auto.offset.store=false client.software.name=db",
+        "max.in.flight=10000 broker.version.fallback=0.8.2.1 request.required.acks=1 message.timeout.ms=0",
+    ],
+    ids=["rsyslog", "fluent-bit", "ClickHouse", "tail2kafka"],
+)
+def test_the_settings_of_public_programs_are_accepted(settings):
+    config = dict(pair.split("=") for pair in settings.split())
+    assert [refusal(client, config) for client in CLIENTS] == ["", "", ""]
+
+
+def test_librdkafkas_keys_set_the_start_the_partition_and_the_size_limit(kafka):
+    kafka.create_topic("t", partitions=8, configs={"max.message.bytes": 10_000_000})
+    config = kafka.client_config() | {"topic.auto.offset.reset": "smallest", "topic.partitioner": "consistent_random"}
+    config |= {"message.max.bytes": 10_000_000, "message.timeout.ms": 0, "topic.metadata.refresh.interval.ms": -1}
+    keys = [b"key-%d" % number for number in range(100)]
+    assert partitions_of(config, keys) == [zlib.crc32(key) % 8 for key in keys]
+    with klamm.Producer(config) as producer, klamm.Consumer(config) as consumer:
+        producer.send_and_wait("t", bytes(2_000_000), partition=0)
+        consumer.assign([("t", 0)])
+        assert consumer.position(("t", 0)) == 0
+
+
+def test_librdkafkas_queue_may_be_smaller_than_a_batch(kafka):
+    config = kafka.client_config() | {"queue.buffering.max.kbytes": 100, "batch.size": 1_000_000}
+    with klamm.Producer(config) as producer:
+        producer.send_and_wait("t", b"tea")
+
+
+def test_librdkafkas_keys_replace_the_defaults_of_the_tools(kafka):
+    kafka.produce("t", ["tea"])
+    sent = tool(
+        "send", "t", "-b", kafka.bootstrap_servers, "-X", "message.max.bytes=1000", data=b"x" * 2000, check=False
+    )
+    assert sent.returncode != 0 and b"max.request.size" in sent.stderr
+    options = ["--bootstrap-server", kafka.bootstrap_servers, "--topic", "t", "--max-messages", "1"]
+    assert (
+        tool("console-consumer", *options, "--command-property", "topic.auto.offset.reset=smallest").stdout == b"tea\n"
+    )
 
 
 def test_python_and_the_tools_report_all_problems_in_one_error(monkeypatch):

@@ -1,9 +1,10 @@
-// Writes the tables of docs/config from the definitions that the programs themselves read.
+// Writes the tables of docs/config, and that of librdkafka's keys, from the definitions that the programs read.
 //
 //     klamm-config-tables DIRECTORY            writes them
 //     klamm-config-tables --check DIRECTORY    lists outdated tables and exits with 1 if there are any
 
 #include <fmt/format.h>
+#include <fmt/ranges.h>
 
 #include <algorithm>
 #include <filesystem>
@@ -17,6 +18,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "client/config_table.h"
+#include "client/foreign_keys.h"
 #include "client/serdes_keys.h"
 #include "config/config_table.h"
 #include "config/group_keys.h"
@@ -155,7 +157,43 @@ std::string serdesPage() {
          table(client::serializerKeys());
 }
 
-std::map<std::string, std::string> allPages() {
+std::string codeList(std::string_view list) { return fmt::format("`{}`", fmt::join(splitList(list), "`, `")); }
+
+std::string actionText(const client::ForeignKey& key) {
+  using enum client::KeyAction;
+  if (key.action == Fallback) return "sets " + codeList(key.target);
+  if (key.action == Alias) return "alias of " + codeList(key.target);
+  if (key.action == Shared) return "as in Java";
+  if (key.action == Ignore) return "ignored";
+  if (key.action != Refuse) return "applied";
+  if (key.isFor(ClientKind::Admin)) return "refused";
+  if (!key.isFor(ClientKind::Consumer)) return "refused by producers";
+  return key.isFor(ClientKind::Producer) ? "refused by producers and consumers" : "refused by consumers";
+}
+
+std::string notesText(const client::ForeignKey& key) {
+  std::vector<std::string> notes;
+  if (!key.advice.empty()) notes.emplace_back(key.advice);
+  for (std::string pair : splitList(key.spellings))
+    notes.push_back(codeList(pair.replace(pair.find('='), 1, "` becomes `")));
+  return fmt::format("{}", fmt::join(notes, "; "));
+}
+
+/// Replaces the table of keys in the guide, or appends it if it is missing.
+std::string withLibrdkafkaTable(std::string guide) {
+  std::string table = head({"librdkafka's key", "in Klamm", "harmless values", "notes"});
+  const std::size_t start = std::min(guide.find(table), guide.size());
+  for (const client::ForeignKey& key : client::foreignKeys()) {
+    if (key.action == client::KeyAction::Obsolete) continue;
+    const std::string harmless = key.redundant.empty() ? "" : key.redundant == "*" ? "all" : codeList(key.redundant);
+    table += row({codeList(key.names), actionText(key), harmless, notesText(key)});
+  }
+  const std::size_t end = std::min(guide.find("\n\n", start), guide.size());
+  return guide.replace(start, end + 1 - start, table);
+}
+
+std::map<std::string, std::string> allPages(const std::filesystem::path& directory) {
+  const std::string guide = "../guide/from-librdkafka.md";
   const std::string how =
       "Klamm accepts the keys of Kafka 4.4's {}. Set them in a `klamm::Config` or load them from a `.properties` "
       "file.\n"
@@ -166,7 +204,8 @@ std::map<std::string, std::string> allPages() {
           {"serdes.md", serdesPage()},
           {"broker.md", brokerPage()},
           {"topic.md", topicPage()},
-          {"group.md", groupPage()}};
+          {"group.md", groupPage()},
+          {guide, withLibrdkafkaTable(readFile(directory / guide).value())}};
 }
 
 }  // namespace
@@ -179,7 +218,7 @@ int main(int argc, char** argv) {
   }
   const std::filesystem::path directory = arguments.back();
   int differences = 0;
-  for (const auto& [name, text] : allPages()) {
+  for (const auto& [name, text] : allPages(directory)) {
     if (arguments.front() != "--check") {
       std::ofstream(directory / name, std::ios::binary) << text;
     } else if (klamm::readFile(directory / name) != text) {

@@ -9,6 +9,7 @@
 #include <cstdlib>
 #include <string>
 
+#include "producer/settings.h"
 #include "security/jaas_config.h"
 
 namespace klamm::client {
@@ -80,20 +81,69 @@ TEST_F(Checked, TranslatesTlsKeysWithoutAWarning) {
   EXPECT_EQ(log_, "");
 }
 
+TEST_F(Checked, IgnoresTheKeysOfOtherMechanismsOnlyIfOneIsChosen) {
+  EXPECT_EQ(login({{"sasl.mechanisms", "PLAIN"}, {"sasl.username", "a"}, {"sasl.kerberos.principal", "b"}}),
+            (ConfigEntries{{"username", "a"}}));
+  EXPECT_THAT(log_, ::testing::HasSubstr("sasl.kerberos.principal is ignored"));
+  EXPECT_THAT(producerProblems({{"security.protocol", "sasl_plaintext"}, {"sasl.username", "a"}}),
+              ::testing::HasSubstr("sasl.username needs sasl.mechanism=PLAIN"));
+}
+
+TEST_F(Checked, RenamedKeysKeepTheMeaningOfSpecialValues) {
+  const char* const rows[][4] = {
+      {"topic.request.required.acks", "0", "acks", "0"},
+      {"topic.delivery.timeout.ms", "0", "delivery.timeout.ms", "2147483647"},
+      {"queue.buffering.max.ms", "0.5", "linger.ms", "0"},
+      {"queue.buffering.max.kbytes", "2147483647", "buffer.memory", "2199023254528"},
+      {"max.in.flight", "1", "max.in.flight.requests.per.connection", "1"},
+      {"max.in.flight", "1000000", "max.in.flight.requests.per.connection", "5"},
+      {"socket.send.buffer.bytes", "0", "send.buffer.bytes", "-1"},
+      {"topic.metadata.refresh.interval.ms", "0", "metadata.max.age.ms", "9223372036854775807"},
+      {"topic.compression.codec", "inherit", "compression.type", "unset"},
+      {"enable.ssl.certificate.verification", "1", "enable.ssl.certificate.verification", "unset"},
+  };
+  for (const auto& [name, value, target, expected] : rows)
+    EXPECT_EQ(translated({{name, value}}).find(target).value_or("unset"), expected) << name;
+  EXPECT_EQ(log_, "");
+  expectLines(producerProblems({{"topic.acks", 2},
+                                {"queue.buffering.max.ms", -0.5},
+                                {"security.protocol", "ssl"},
+                                {"ssl.cipher.suites", "HIGH:!aNULL"}}),
+              {"(set by topic.acks)", "(set by queue.buffering.max.ms)", "separate the names with commas"});
+}
+
+TEST_F(Checked, JavasKeyTakesPrecedenceButLibrdkafkasKeysMustAgree) {
+  EXPECT_EQ(translated({{"request.required.acks", 1}, {"acks", "all"}}).find("acks"), "all");
+  EXPECT_EQ(log_, "librdkafka's key request.required.acks is ignored; acks takes precedence\n");
+  expectLines(producerProblems({{"request.required.acks", 1}, {"topic.acks", 0}}),
+              {"topic.acks conflicts with request.required.acks"});
+}
+
+TEST_F(Checked, OnlyLibrdkafkasMessageTimeoutShortensRequests) {
+  const auto settings = producer::producerSettings(translated({{"topic.message.timeout.ms", 1000}}), {}).value();
+  EXPECT_EQ(settings.deliveryTimeout, Millis(1000));
+  EXPECT_EQ(settings.requestTimeout, Millis(1000));
+  expectLines(producerProblems({{"delivery.timeout.ms", 1000}, {"message.timeout.ms", 2000}}),
+              {"delivery.timeout.ms must be at least"});
+}
+
+TEST_F(Checked, ProducerKeysDoNotChangeOtherClients) {
+  EXPECT_FALSE(CheckedConfig({{"message.send.max.retries", 0}}, ClientKind::Admin).config().has("retries"));
+}
+
 TEST_F(Checked, RefusesConflictsAndSecurityKeysThatItWouldIgnore) {
-  expectLines(producerProblems({{"metadata.broker.list", "b:2"},
-                                {"security.protocol", "SASL_SSL"},
-                                {"sasl.mechanism", "PLAIN"},
-                                {"sasl.jaas.config", "PlainLoginModule required username=a password=b;"},
-                                {"sasl.username", "a"},
-                                {"sasl.password", "c"},
-                                {"sasl.kerberos.keytab", "a.keytab"},
-                                {"ssl.ca.location", "probe"},
-                                {"ssl.truststore.location", "trust.jks"},
-                                {"enable.ssl.certificate.verification", false}}),
-              {"metadata.broker.list conflicts with bootstrap.servers", "sasl.password conflicts with sasl.jaas.config",
-               "sasl.kerberos.keytab needs sasl.mechanism=GSSAPI", "ssl.ca.location conflicts with ssl.truststore",
-               "enable.ssl.certificate.verification is a librdkafka key"});
+  expectLines(
+      producerProblems({{"metadata.broker.list", "b:2"},
+                        {"security.protocol", "SASL_SSL"},
+                        {"sasl.mechanism", "PLAIN"},
+                        {"sasl.jaas.config", "PlainLoginModule required username=a password=b;"},
+                        {"sasl.username", "a"},
+                        {"sasl.password", "c"},
+                        {"ssl.ca.location", "probe"},
+                        {"ssl.truststore.location", "trust.jks"},
+                        {"enable.ssl.certificate.verification", false}}),
+      {"metadata.broker.list conflicts with bootstrap.servers", "sasl.password conflicts with sasl.jaas.config",
+       "ssl.ca.location conflicts with ssl.truststore", "enable.ssl.certificate.verification is a librdkafka key"});
   expectLines(producerProblems({{"sasl.password", "c"}, {"ssl.ca.location", "ca.pem"}}),
               {"security.protocol is not set, so sasl.password, ssl.ca.location would be ignored"});
 }

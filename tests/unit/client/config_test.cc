@@ -162,9 +162,10 @@ TEST_F(CheckConfig, SuggestsReplacementForObsoleteKey) {
 }
 
 TEST_F(CheckConfig, RefusesLibrdkafkaKeysThatChangeDeliveryOrSecurity) {
-  EXPECT_EQ(linesFor({{"request.required.acks", "1"}}),
-            "refused: request.required.acks is a librdkafka key that cannot be ignored safely; use acks");
-  for (const char* key : {"message.timeout.ms", "ssl.crl.location", "sasl.oauthbearer.config"})
+  EXPECT_EQ(linesFor({{"auto.commit.enable", "0"}}, ClientKind::Consumer),
+            "refused: auto.commit.enable is a librdkafka key that cannot be ignored safely; use enable.auto.commit");
+  for (const char* key :
+       {"topic.queuing.strategy", "test.mock.num.brokers", "ssl.crl.location", "sasl.oauthbearer.config"})
     EXPECT_THAT(linesFor({{key, "secret"}}), AllOf(StartsWith("refused: "), Not(HasSubstr("secret"))));
   EXPECT_THAT(linesFor({{"enable.auto.offset.store", "false"}}, ClientKind::Consumer), StartsWith("refused: "));
   EXPECT_THAT(linesFor({{"enable.auto.offset.store", false}, {"enable.auto.commit", false}}, ClientKind::Consumer),
@@ -173,15 +174,21 @@ TEST_F(CheckConfig, RefusesLibrdkafkaKeysThatChangeDeliveryOrSecurity) {
 }
 
 TEST_F(CheckConfig, OnlyWarnsAboutLibrdkafkaKeysThatChangeNothing) {
-  for (const Config& config :
-       {Config{{"queue.buffering.max.kbytes", "1"}}, Config{{"request.required.acks", "1"}, {"acks", "1"}},
-        Config{{"enable.auto.offset.store", "false"}}})
-    EXPECT_THAT(linesFor(config), AllOf(StartsWith("unknown configuration key "), HasSubstr(" is ignored; ")));
+  for (const Config& config : {Config{{"queue.buffering.max.messages", "1"}},
+                               Config{{"enable.gapless.guarantee", "1"}, {"transactional.id", "t"}},
+                               Config{{"enable.auto.offset.store", "false"}}})
+    EXPECT_THAT(linesFor(config), AllOf(StartsWith("librdkafka's key "), HasSubstr(" is ignored; ")));
 }
 
 TEST(ConfigTable, TranslatesLibrdkafkaValues) {
-  EXPECT_EQ(Config().trySet("auto.offset.reset", "smallest").context(),
-            "auto.offset.reset=smallest is librdkafka's spelling; use earliest");
+  EXPECT_EQ((Config{{"auto.offset.reset", "smallest"}, {"enable.auto.commit", "0"}, {"check.crcs", "T"}}.properties()),
+            (Config::Map{{"auto.offset.reset", "earliest"}, {"enable.auto.commit", "false"}, {"check.crcs", "true"}}));
+}
+
+TEST_F(CheckConfig, WarnsAboutValuesThatMeanSomethingElseInLibrdkafka) {
+  EXPECT_THAT(linesFor({{"auto.commit.interval.ms", 0}}, ClientKind::Consumer), HasSubstr("has Java's meaning"));
+  EXPECT_THAT(linesFor({{"allow.auto.create.topics", false}}), HasSubstr("has Java's meaning"));
+  EXPECT_EQ(linesFor({{"allow.auto.create.topics", false}, {"auto.commit.interval.ms", 1}}, ClientKind::Consumer), "");
 }
 
 TEST_F(CheckConfig, DoesNotWarnAboutKeysOfOtherClientTypes) { EXPECT_EQ(linesFor({{"group.id", "g"}}), ""); }

@@ -100,6 +100,10 @@ class Builder {
     std::string modern;
     std::string older;
     for (const std::string& name : settings_.cipherSuites) {
+      if (name.find(':') != std::string::npos)
+        return refuse(
+            "ssl.cipher.suites does not take OpenSSL's syntax: separate the names with commas, and include those for "
+            "TLS 1.3");
       const SSL_CIPHER* cipher = find(name);
       if (cipher == nullptr)
         return refuse("Invalid value {} for configuration ssl.cipher.suites: no such cipher suite is available", name);
