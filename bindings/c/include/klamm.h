@@ -58,8 +58,11 @@
  * THREADS. Producers and admin clients are thread-safe. Only one thread at a time may use a consumer; a second one
  * gets KLAMM_CONCURRENT_MODIFICATION. Any thread may call klamm_consumer_wakeup() and _metrics(). Other
  * objects are plain data: use them from any thread, one at a time. Do not free a handle while a call on it is
- * running. A callback must return normally: it must not throw, longjmp or exit its thread. Do not cancel a thread
- * (pthread_cancel) during a call: that terminates the process.
+ * running. A callback must return normally: it must not throw, longjmp or exit its thread.
+ *
+ * CANCELLATION. A deferred pthread_cancel() never interrupts a call or its callbacks, so the handle stays usable. The
+ * thread ends at its next cancellation point. klamm_consumer_poll(), klamm_share_consumer_poll() and
+ * klamm_producer_take_deliveries() each begin with one.
  *
  * BINDINGS need no macros or inline functions from this file. The API uses only fixed-width integers, pointers and
  * structs without bit-fields, and has no variadic functions. klamm_producer_send_batch, klamm_deliveries_read and
@@ -382,7 +385,7 @@ KLAMM_API int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_e
 KLAMM_API int32_t klamm_consumer_subscription(klamm_consumer_t* consumer, klamm_topics_t** topics,
                                               klamm_error_t** error);
 /* Assigns partitions manually, without group management. Cannot be combined with a subscription. Ignores the offsets
- * in the list. */
+ * in the list, and logs a warning if one is above 0. To start at an offset, call klamm_consumer_seek() afterwards. */
 KLAMM_API int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions,
                                         klamm_error_t** error);
 KLAMM_API int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t** partitions,

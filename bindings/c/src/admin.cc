@@ -1,5 +1,7 @@
 #include "admin.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include "config.h"
 #include "sized.h"
 #include "timeout.h"
@@ -32,6 +34,7 @@ Error c::AdminCall::await(std::function<Error()> finish) {
   }
   const std::future<void> ended = state_->ended.get_future();
   std::exchange(state_, nullptr)->arrive();
+  const detail::CancellationGuard noCancel;
   ended.wait();  // bounded by the call's timeout
   return finish();
 }

@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "client/config_table.h"
 #include "config.h"
 #include "consumer.h"
 #include "names.h"
@@ -138,6 +139,7 @@ int32_t klamm_consumer_new_with_assignors(const klamm_config_t* config, const kl
       if (functions.reserved != 0) return c::illegalArgument("reserved is not 0");
       adapters.push_back(std::make_shared<CAssignor>(*made, functions));
     }
+    made->log = client::logOf(config->config);
     Error wrong;
     made->backend = detail::makeConsumerBackend(config->config, wrong, std::move(adapters));
     if (wrong) return wrong;

@@ -1,5 +1,7 @@
 #include "consumer.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <string>
 #include <utility>
 #include <vector>
@@ -67,6 +69,16 @@ class CListener final : public RebalanceListener {
   return {};
 }
 
+/// librdkafka starts at the offsets of an assignment. Programs pass 0 or less as a placeholder.
+void warnAboutOffsets(const klamm_partitions_t& partitions, const Log& log) {
+  for (const c::PartitionRow& row : partitions.rows) {
+    if (row.offset <= 0) continue;
+    return log.warn(
+        "klamm_consumer_assign() ignores offsets, such as {} for {}-{}: call klamm_consumer_seek() after it",
+        row.offset, row.topic, row.partition);
+  }
+}
+
 }  // namespace
 
 int32_t klamm_consumer_new(const klamm_config_t* config, klamm_consumer_t** consumer, klamm_error_t** error) {
@@ -113,9 +125,11 @@ int32_t klamm_consumer_unsubscribe(klamm_consumer_t* consumer, klamm_error_t** e
 }
 
 int32_t klamm_consumer_assign(klamm_consumer_t* consumer, const klamm_partitions_t* partitions, klamm_error_t** error) {
-  return c::guarded(consumer, error, [&] {
-    return c::isA(partitions) ? consumer->backend->assign(c::partitionsIn(*partitions))
-                              : c::illegalArgument("the list is NULL");
+  return c::guarded(consumer, error, [&]() -> Error {
+    if (!c::isA(partitions)) return c::illegalArgument("the list is NULL");
+    if (Error wrong = consumer->backend->assign(c::partitionsIn(*partitions))) return wrong;
+    warnAboutOffsets(*partitions, consumer->log);
+    return {};
   });
 }
 
@@ -130,6 +144,7 @@ int32_t klamm_consumer_assignment(klamm_consumer_t* consumer, klamm_partitions_t
 
 int32_t klamm_consumer_poll(klamm_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
                             klamm_error_t** error) {
+  detail::cancellationPoint();
   return c::pollRecords(consumer, timeout_ms, records, error);
 }
 

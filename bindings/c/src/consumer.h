@@ -5,6 +5,7 @@
 
 #include <memory>
 
+#include "base/logging.h"
 #include "error.h"
 #include "handle.h"
 #include "partitions.h"
@@ -14,6 +15,7 @@
 /// Implements klamm_consumer_t. Threading: as ConsumerBackend.
 struct klamm_consumer : klamm::c::Handle<klamm::c::Kind::Consumer> {
   int callbacks = 0;  // callback nesting depth; used only by the calling thread
+  klamm::Log log = {};
   std::unique_ptr<klamm::detail::ConsumerBackend> backend = {};
 };
 

@@ -1,5 +1,7 @@
 #include "producer.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <cstddef>
 #include <cstdint>
 #include <memory>
@@ -220,6 +222,7 @@ int32_t klamm_producer_partition_count(klamm_producer_t* producer, const char* t
 
 int32_t klamm_producer_take_deliveries(klamm_producer_t* producer, int64_t timeout_ms, klamm_deliveries_t** deliveries,
                                        klamm_error_t** error) {
+  detail::cancellationPoint();
   return c::guarded(producer, error, [&]() -> Error {
     if (deliveries == nullptr) return c::illegalArgument("the output pointer for the deliveries is NULL");
     if (timeout_ms < 0) return c::illegalArgument("the timeout is negative");

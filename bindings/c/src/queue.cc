@@ -1,5 +1,7 @@
 #include "queue.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <atomic>
 
 #include "base/mutex.h"
@@ -68,6 +70,7 @@ int32_t klamm_queue_ready_descriptor(klamm_queue_t* queue, int32_t* descriptor, 
 
 size_t klamm_queue_run(klamm_queue_t* queue) {
   if (!c::isA(queue) || !queue->shared->home.isHere()) return 0;
+  const detail::CancellationGuard noCancel;
   const auto shared = queue->shared;  // a callback may free the handle
   std::list<c::Reply::Result> results;
   {

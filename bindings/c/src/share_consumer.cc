@@ -1,5 +1,7 @@
 #include "share_consumer.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <optional>
 #include <string>
 #include <utility>
@@ -71,6 +73,7 @@ int32_t klamm_share_consumer_subscription(klamm_share_consumer_t* consumer, klam
 
 int32_t klamm_share_consumer_poll(klamm_share_consumer_t* consumer, int64_t timeout_ms, klamm_records_t** records,
                                   klamm_error_t** error) {
+  detail::cancellationPoint();
   return c::pollRecords(consumer, timeout_ms, records, error);
 }
 

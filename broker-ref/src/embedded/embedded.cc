@@ -1,5 +1,6 @@
 #include <fmt/format.h>
 #include <klamm/broker/embedded.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -70,6 +71,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
 
   /// Does nothing in a forked child: the broker and its directory belong to the parent.
   static void operator delete(State* state, std::destroying_delete_t) {
+    const klamm::detail::CancellationGuard noCancel;
     if (!state->home.isHere()) return;
     state->~State();
     ::operator delete(state);
@@ -339,6 +341,7 @@ Embedded::Embedded(Embedded&&) noexcept = default;
 Embedded& Embedded::operator=(Embedded&&) noexcept = default;
 
 Embedded Embedded::start(EmbeddedOptions options) {
+  const klamm::detail::CancellationGuard noCancel;
   constexpr int kMaxNodes = 9;
   const bool hasOnePort =
       options.port != 0 || options.config.contains("listeners") || options.config.contains("controller.quorum.voters");
@@ -408,16 +411,19 @@ bool Embedded::isRunning() const noexcept {
 }
 
 void Embedded::stop() {
+  const klamm::detail::CancellationGuard noCancel;
   const MutexLock lock(state_->mutex);
   if (const Status stopped = state_->stop(); !stopped) throwError(stopped.error());
 }
 
 void Embedded::kill() {
+  const klamm::detail::CancellationGuard noCancel;
   const MutexLock lock(state_->mutex);
   state_->kill();
 }
 
 void Embedded::restart() {
+  const klamm::detail::CancellationGuard noCancel;
   heal();
   const MutexLock lock(state_->mutex);
   // Abandon failed nodes instead of stopping them cleanly, so that their files stay untouched.

@@ -2,6 +2,7 @@
 
 #include <fmt/format.h>
 #include <klamm/broker/faults.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 
 #include <cmath>
@@ -143,12 +144,14 @@ std::vector<RecordedRequest> Faults::requests(std::string_view api, std::int64_t
 void Faults::heal() { runScenario("heal"); }
 
 std::string Faults::runScenario(std::string_view commands) {
+  const klamm::detail::CancellationGuard noCancel;
   std::string output;
   throwIfError(execute(commands, output));
   return output;
 }
 
 std::string Faults::runScenarioFile(const std::string& path) {
+  const klamm::detail::CancellationGuard noCancel;
   const auto commands = faults::readScenario(path);
   if (!commands) throwError(commands.error());
   return runScenario(*commands);

@@ -9,6 +9,7 @@
 #include <algorithm>
 #include <thread>
 
+#include "base/time_limit.h"
 #include "faults/board.h"
 
 namespace klamm::broker {
@@ -21,8 +22,8 @@ constexpr Millis kRetryInterval{10};
 /// The client settings and the deadline of one call.
 class KitCall {
  public:
-  KitCall(Config config, Millis timeout)
-      : config_(std::move(config)), timeout_(std::clamp<Millis>(timeout, {}, std::chrono::hours(1))) {
+  KitCall(Config config, Millis timeout) : config_(std::move(config)), timeout_(withinLimit(timeout)) {
+    throwIfError(checkTimeout(timeout));
     config_.set("client.id", std::string(faults::kInjectorClientId));
     config_.set("retry.backoff.ms", std::to_string(kRetryInterval.count()));
     config_.set("request.timeout.ms", "2000");  // moves on from a paused node
@@ -38,7 +39,7 @@ class KitCall {
   }
   /// Returns the time limit for a request. It is never tiny, so that check() can report what the last response said.
   [[nodiscard]] Millis left() const {
-    return std::max(std::chrono::ceil<Millis>(end_ - systemClock().now()), Millis(5000));
+    return std::clamp(std::chrono::ceil<Millis>(end_ - systemClock().now()), Millis(5000), Millis(INT32_MAX));
   }
   /// Throws TimeoutException after the deadline.
   void check(std::string_view state) const {

@@ -3,8 +3,8 @@
 //
 //     admin.createTopics({{.name = "orders"}}, {.timeout = 5s, .validateOnly = true});
 //
-// `timeout` limits the whole call, and defaults to default.api.timeout.ms. `address` is "HOST:PORT", and asks only that
-// broker, once; see Admin. Threading: all are value types.
+// `timeout` limits the whole call, and defaults to default.api.timeout.ms. As in Java, a negative one has expired.
+// `address` is "HOST:PORT", and asks only that broker, once; see Admin. Threading: all are value types.
 
 #include <klamm/detail/cxx20.h>
 

@@ -6,6 +6,7 @@
 #include <klamm/assignor.h>
 #include <klamm/config.h>
 #include <klamm/consumer_records.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/consumer_backend.h>
 #include <klamm/detail/consumer_interceptors.h>
 #include <klamm/detail/owned.h>
@@ -127,6 +128,7 @@ class Consumer {
   /// RegistryUnavailableException or RegistryAccessException keeps its type (see AtRecord). The record may be good, so
   /// poll again instead of seeking.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
+    detail::cancellationPoint();
     return pollWith(timeout, {.stop = std::move(stop)});
   }
   /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.

@@ -69,7 +69,8 @@ class ParallelConsumer {
   /// then abandons them (see Attempt::stopToken). It takes up to 5 s more to commit and to leave the group. It returns
   /// only when all handlers have returned, because they may use your variables. A second call can shorten the timeout.
   /// A deserializer's wait for a schema registry ends at once, and its record stays unfinished.
-  void stop(std::optional<Millis> timeout = {}) noexcept;
+  /// Throws IllegalArgumentException for a negative timeout, and nothing else.
+  void stop(std::optional<Millis> timeout = {});
 
   /// Returns the group "parallel-consumer-metrics": records-in-flight, records-buffered, records-waiting (for a retry
   /// or a delay), buffered-bytes, assigned-partitions, paused-partitions, records-processed-total, retries-total (in
@@ -137,7 +138,8 @@ void ParallelConsumer<K, V>::run(const std::vector<std::string>& topics, const H
 }
 
 template <class K, class V>
-void ParallelConsumer<K, V>::stop(std::optional<Millis> timeout) noexcept {
+void ParallelConsumer<K, V>::stop(std::optional<Millis> timeout) {
+  if (timeout && *timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
   if (backend_) backend_->stop(timeout);
 }
 

@@ -148,7 +148,8 @@ class Producer {
   /// Closes the producer and stops its I/O thread. Rejects new records and waits up to `timeout` for pending ones. The
   /// rest fail with Closed, and their callbacks run. It is safe to close twice. Inside a callback, the timeout counts
   /// as 0, as in Java, so no further record is sent. Aborts an open transaction if time remains. With acks=0, also
-  /// waits until the brokers have read the last records, for up to request.timeout.ms.
+  /// waits until the brokers have read the last records, for up to request.timeout.ms. A negative timeout throws
+  /// IllegalArgumentException, and the producer stays open.
   void close(Millis timeout = Millis::max());
 
   // For event loops. These calls never block, so callbacks may use them too. Unless the call throws or refuses its

@@ -5,6 +5,7 @@
 
 #include <klamm/config.h>
 #include <klamm/consumer_records.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/owned.h>
 #include <klamm/detail/share_backend.h>
 #include <klamm/exceptions.h>
@@ -92,6 +93,7 @@ class ShareConsumer {
   /// TopicAuthorizationException, InvalidTopicException, GroupAuthorizationException, GroupMaxSizeReachedException, or
   /// GroupIdNotFoundException if group.id names another kind of group.
   [[nodiscard]] ConsumerRecords<K, V> poll(Millis timeout, std::stop_token stop = {}) {
+    detail::cancellationPoint();
     return pollWith(timeout, {.stop = std::move(stop)});
   }
   /// Polls without a timeout. A stop request throws nothing. Process the result even then, because it may have records.

@@ -4,6 +4,7 @@
 #include <klamm/detail/cxx20.h>
 
 #include <klamm/consumer.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/producer.h>
 
 #include <algorithm>
@@ -76,6 +77,7 @@ class TransformLoop {
       throwError({ErrorCode::InvalidClientConfig,
                   "consumeTransformProduce() needs enable.auto.commit=false and isolation.level=read_committed"});
     }
+    if (options.retryBackoff < Millis(0)) throwError({ErrorCode::IllegalArgument, "retryBackoff must not be negative"});
     throwIfError(backend_.holdForTransactions(true));
   }
   ~TransformLoop() { static_cast<void>(backend_.holdForTransactions(false)); }
@@ -85,8 +87,13 @@ class TransformLoop {
   template <class Consumer, class Producer, class Transform>
   void run(Consumer& consumer, Producer& producer, Transform& transform) {
     try {
-      while (!options_.stop.stop_requested()) step(consumer, producer, transform);
+      while (!options_.stop.stop_requested()) {
+        cancellationPoint();
+        const CancellationGuard noCancel;
+        step(consumer, producer, transform);
+      }
     } catch (const WakeupException&) {  // from the poll, or from a call that `transform` has made
+      const CancellationGuard noCancel;
       commitResets(consumer, producer, {});
     }
   }
@@ -207,10 +214,13 @@ class TransformLoop {
   }
 
   void backOff() const {
+    constexpr Millis kForever = std::chrono::years(50);  // more could overflow
+    const int factor = std::max(failures_, 1);
+    const Millis pause = std::min(options_.retryBackoff, kForever / factor) * factor;
+    if (pause == Millis(0)) return;
     std::mutex mutex;
     std::unique_lock lock(mutex);
-    std::condition_variable_any().wait_for(lock, options_.stop, options_.retryBackoff * std::max(failures_, 1),
-                                           [] { return false; });
+    std::condition_variable_any().wait_for(lock, options_.stop, pause, [] { return false; });
   }
 
   ConsumerBackend& backend_;

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "base/pending_calls.h"
+#include "base/time_limit.h"
 #include "client/cause.h"
 
 namespace klamm {
@@ -490,7 +491,7 @@ AdminResult<std::string, void> Admin::alterUserScramCredentials(std::vector<User
 Metrics Admin::metrics() const { return backend_->metrics(); }
 
 void Admin::close(Millis timeout) {
-  if (timeout < Millis(0)) throwError({ErrorCode::IllegalArgument, "the timeout must not be negative"});
+  throwIfError(checkTimeout(timeout));
   if (!backend_) return;
   calls_->drain(timeout);
   backend_->close();

@@ -1,5 +1,6 @@
 #include "admin/network_admin.h"
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 
 #include <atomic>
@@ -31,6 +32,7 @@ void NetworkAdmin::close() {
 namespace {
 
 Result<std::unique_ptr<detail::AdminBackend>> make(const Config& config) {
+  const detail::CancellationGuard noCancel;
   const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Admin);
   static std::atomic<int> count = 0;  // as in Java, so that clients share no quota

@@ -2,6 +2,7 @@
 // The admin client over the network.
 
 #include <klamm/detail/admin_backend.h>
+#include <klamm/detail/cancellation.h>
 
 #include <exception>
 #include <functional>
@@ -37,6 +38,7 @@ class NetworkAdmin final : public detail::AdminBackend {
   /// Does nothing in a forked child, because the resources belong to the parent.
   static void operator delete(NetworkAdmin* admin, std::destroying_delete_t) {
     if (!admin->home_.isHere()) return;
+    const detail::CancellationGuard noCancel;
     admin->~NetworkAdmin();
     ::operator delete(admin);
   }

@@ -1,5 +1,7 @@
 #include "base/check.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <atomic>
 #include <cstdint>
 #include <cstdio>
@@ -10,6 +12,7 @@ namespace klamm {
 void reportBug(std::string_view description) noexcept {
   constexpr std::uint64_t kMaxLines = 20;
   static std::atomic<std::uint64_t> reports = 0;
+  const detail::CancellationGuard noCancel;
   if (reports.fetch_add(1, std::memory_order_relaxed) < kMaxLines)
     std::fprintf(stderr, "klamm: %.*s; please report this bug\n", static_cast<int>(description.size()),
                  description.data());

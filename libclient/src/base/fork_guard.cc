@@ -1,5 +1,6 @@
 #include "base/fork_guard.h"
 
+#include <klamm/detail/cancellation.h>
 #include <pthread.h>
 
 #include <atomic>
@@ -26,6 +27,7 @@ bool waitAroundFork(Condition isOver) noexcept {
 }
 
 void awaitForkGuards() {
+  const detail::CancellationGuard noCancel;
   ++pendingForks;  // first, so that overlapping guards cannot starve the fork
   waitAroundFork([] { return guardedThreads == 0; });
 }

@@ -1,6 +1,8 @@
 #pragma once
 // Keeps fork() from copying a lock that one of the library's threads holds inside another library.
 
+#include <klamm/detail/cancellation.h>
+
 namespace klamm {
 
 /// Makes fork() on other threads wait until it is destroyed, but only for about two seconds. Hold one during calls that
@@ -13,6 +15,9 @@ class ForkGuard {
   ~ForkGuard();
   ForkGuard(const ForkGuard&) = delete;
   ForkGuard& operator=(const ForkGuard&) = delete;
+
+ private:
+  detail::CancellationGuard noCancel_;  ///< a cancelled thread would not release those locks either
 };
 
 }  // namespace klamm

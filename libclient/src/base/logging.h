@@ -2,6 +2,7 @@
 // Logging. Each client or broker passes its own sink to its components.
 
 #include <fmt/format.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/logging.h>
 
 #include <memory>
@@ -41,6 +42,7 @@ class Log {
   template <class... Args>
   void line(LogLevel level, fmt::format_string<Args...> format, Args&&... args) const noexcept {
     if (!enabled(level)) return;
+    const detail::CancellationGuard noCancel;
     try {
       (*sink_)(level, fmt::format(format, std::forward<Args>(args)...));
     } catch (...) {

@@ -1,6 +1,8 @@
 #pragma once
 // std::mutex with the annotations that Clang's thread-safety analysis needs.
 
+#include <klamm/detail/cancellation.h>
+
 #include <condition_variable>
 #include <mutex>
 
@@ -59,6 +61,7 @@ class CondVar {
   void wait(Mutex& mutex) KLAMM_REQUIRES(mutex) {
     if (Simulation* simulation = Simulation::current()) [[unlikely]]
       return static_cast<void>(waitIn(*simulation, mutex, TimePoint::max()));
+    const detail::CancellationGuard noCancel;
     condition_.wait(mutex);
   }
   // The analysis is off because it cannot tell that the predicate requires this same mutex.
@@ -71,15 +74,19 @@ class CondVar {
   bool waitUntil(Mutex& mutex, TimePoint deadline, Predicate done)
       KLAMM_REQUIRES(mutex) KLAMM_NO_THREAD_SAFETY_ANALYSIS {
     Simulation* simulation = Simulation::current();
-    if (simulation == nullptr) [[likely]]
-      return condition_.wait_until(mutex, deadline, done);
     while (!done()) {
-      if (!waitIn(*simulation, mutex, deadline)) return done();
+      if (!(simulation != nullptr ? waitIn(*simulation, mutex, deadline) : waitOnce(mutex, deadline))) return done();
     }
     return true;
   }
 
  private:
+  /// Returns false on timeout.
+  bool waitOnce(Mutex& mutex, TimePoint deadline) KLAMM_REQUIRES(mutex) {
+    if (TimePoint::clock::now() >= deadline) return false;  // the kernel would still sleep for its timer slack
+    const detail::CancellationGuard noCancel;
+    return condition_.wait_until(mutex, deadline) == std::cv_status::no_timeout;
+  }
   /// Returns false on timeout.
   [[gnu::noinline]] bool waitIn(Simulation& simulation, Mutex& mutex, TimePoint deadline) KLAMM_REQUIRES(mutex) {
     mutex.unlock();

@@ -1,5 +1,7 @@
 #include "base/random.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <random>
 
 #include "base/never_destroyed.h"
@@ -9,9 +11,14 @@
 namespace klamm {
 namespace {
 
+std::uint64_t randomSeed() {
+  const detail::CancellationGuard noCancel;  // the device may be a file
+  return (static_cast<std::uint64_t>(std::random_device{}()) << 32) ^ std::random_device{}();
+}
+
 struct ProcessEngine {
   HomeProcess home;
-  std::mt19937_64 engine{(static_cast<std::uint64_t>(std::random_device{}()) << 32) ^ std::random_device{}()};
+  std::mt19937_64 engine{randomSeed()};
 };
 
 class SystemRandom final : public Random {

@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <fmt/format.h>
+#include <klamm/detail/cancellation.h>
 #include <unistd.h>
 
 #include <cerrno>
@@ -12,6 +13,7 @@ namespace klamm {
 
 // Not an ifstream: libc++ reports a failed read, such as that of a directory, as the end of the file.
 Result<std::string> readFile(const std::string& path, ErrorCode code, std::size_t maxMiB) {
+  const detail::CancellationGuard noCancel;
   const auto refuse = [&](const std::string& why) { return fail(code, fmt::format("cannot read {}: {}", path, why)); };
   const int file = ::open(path.c_str(), O_RDONLY | O_CLOEXEC);
   if (file < 0) return refuse(std::generic_category().message(errno));

@@ -1,5 +1,7 @@
 #include "base/thread.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <cerrno>
 #include <cstddef>
 #include <memory>
@@ -13,6 +15,7 @@ namespace {
 constexpr std::size_t kMinStackBytes = std::size_t{2} * 1024 * 1024;
 
 void* runAndDelete(void* function) {
+  const detail::CancellationGuard noCancel;  // a callback can hand out this thread's id
   const std::unique_ptr<std::function<void()>> run(static_cast<std::function<void()>*>(function));
   (*run)();
   return nullptr;
@@ -45,6 +48,7 @@ Thread::Thread(std::function<void()> run) {
 
 void Thread::join() {
   if (simulated_ != 0) return Simulation::current()->join(std::exchange(simulated_, 0));
+  const detail::CancellationGuard noCancel;
   throwIfFailed(thread_ ? ::pthread_join(*thread_, nullptr) : EINVAL);
   thread_.reset();
 }

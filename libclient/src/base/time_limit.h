@@ -1,5 +1,9 @@
 #pragma once
-// Clamps durations from the configuration or the application so that they cannot overflow.
+// Checks durations from the configuration or the application, and clamps them so that they cannot overflow.
+
+#include <klamm/error.h>
+
+#include <optional>
 
 #include "base/clock.h"
 
@@ -15,5 +19,11 @@ inline constexpr Duration kNoLimit = std::chrono::hours(24 * 365 * 50);
   return time > maximum ? maximum : time < -maximum ? -maximum : time;
 }
 [[nodiscard]] constexpr TimePoint after(TimePoint now, Millis wait) noexcept { return now + withinLimit(wait); }
+
+/// Returns an error for a negative timeout. Call it before you change any state.
+[[nodiscard]] inline Error checkTimeout(std::optional<Millis> timeout) {
+  if (timeout && *timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  return {};
+}
 
 }  // namespace klamm

@@ -86,6 +86,10 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
   // A failing client may destroy the waiter without calling it.
   std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
   metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
+  if (deadline <= systemClock().now()) {  // do not sleep until the I/O thread says so
+    if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
+    give(fail(ErrorCode::RequestTimedOut, "no metadata received in time"));
+  }
   const MutexLock lock(wait->mutex);
   wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
   return *std::move(wait->result);

@@ -1,10 +1,13 @@
 #include "client/pending_callbacks.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <exception>
 
 namespace klamm::client {
 
 Error PendingCallbacks::track(DoneCallback callback, const Log& log, const std::function<void(DoneCallback)>& start) {
+  const detail::CancellationGuard noCancel;
   std::uint64_t id = 0;
   Entry entry{std::move(callback), log};
   {
@@ -38,6 +41,7 @@ PendingCallbacks::Entries::node_type PendingCallbacks::take(std::uint64_t id) {
 }
 
 void PendingCallbacks::Entry::run(const Error& result) const noexcept {
+  const detail::CancellationGuard noCancel;
   try {
     if (callback) callback(result);
   } catch (const std::exception& thrown) {

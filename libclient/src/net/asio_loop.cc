@@ -1,5 +1,6 @@
 #include "net/asio_loop.h"
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
@@ -132,6 +133,7 @@ bool AsioLoop::post(Task task) {
     posted_.push_back(std::move(task));
     if (std::exchange(wakePending_, true)) return true;
   }
+  const detail::CancellationGuard noCancel;  // without epoll, Asio writes to a pipe
   asio::post(reactor_->context, Reactor::Wake{this, &reactor_->wakeMemory});
   return true;
 }

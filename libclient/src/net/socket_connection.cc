@@ -1,6 +1,7 @@
 #include "net/socket_connection.h"
 
 #include <fmt/format.h>
+#include <klamm/detail/cancellation.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <sys/socket.h>
@@ -408,6 +409,7 @@ Status SocketConnection::send(Parts frame) {
 }
 
 Status SocketConnection::flushLocked() {
+  const detail::CancellationGuard noCancel;
   auto written = tls_ ? tls_->write(socket_, output_, kWritePerTurn, loop_.runsHere())
                       : output_.writeTo(socket_, kWritePerTurn, loop_.runsHere());
   if (!written) return fail(written.error());

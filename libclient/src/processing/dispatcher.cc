@@ -171,7 +171,7 @@ void Dispatcher::forwarded(const Forward& forward, const std::string& topic, con
 
 void Dispatcher::stop(std::optional<Millis> timeout) noexcept {
   if (!timeout && isStopping()) return;  // keep the timeout that the application has chosen
-  const TimePoint deadline = after(clock_.now(), std::max(timeout.value_or(drainTimeout_), Millis(0)));
+  const TimePoint deadline = after(clock_.now(), timeout.value_or(drainTimeout_));
   const Duration::rep wanted = deadline.time_since_epoch().count();
   Duration::rep known = stopDeadline_.load();
   while (wanted < known && !stopDeadline_.compare_exchange_weak(known, wanted)) {

@@ -1,5 +1,6 @@
 #include "processing/processor.h"
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 
 #include <algorithm>
@@ -57,6 +58,7 @@ void Processor::stop(std::optional<Millis> timeout) noexcept {
 std::unique_ptr<detail::TakenAttempt> Processor::take() { return takeAttempt(dispatcher_); }
 
 std::exception_ptr Processor::run(const std::vector<std::string>& topics, const Handler& handler) {
+  const detail::CancellationGuard noCancel;
   if (hasRun_.exchange(true))
     return exceptionOf({ErrorCode::IllegalState, "run() was already called: create a new ParallelConsumer"});
   // An exception skips the last commit, because the positions may have passed records that were never admitted.
@@ -331,6 +333,7 @@ namespace klamm::detail {
 
 std::unique_ptr<ParallelBackend> makeParallelBackend(const Config& config, ParallelBackend::Options options,
                                                      Error& error) {
+  const CancellationGuard noCancel;
   Result<processing::Settings> settings = processing::Settings::from(config, std::move(options));
   if (!settings) {
     error = settings.error();

@@ -1,6 +1,7 @@
 #include "producer/network_producer.h"
 
 #include <fmt/format.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/producer_interceptors.h>
 #include <klamm/detail/thread_spare.h>
 #include <klamm/exceptions.h>
@@ -99,6 +100,7 @@ NetworkProducer::NetworkProducer(ProducerSettings settings, std::unique_ptr<clie
 }
 
 void NetworkProducer::operator delete(NetworkProducer* backend, std::destroying_delete_t) {
+  const detail::CancellationGuard noCancel;
   if (!backend->home_.isHere()) return;  // a forked child must leave the parent's resources alone
   const auto end = [backend] {
     backend->~NetworkProducer();
@@ -220,6 +222,7 @@ Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& 
 }
 
 void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
+  const detail::CancellationGuard noCancel;
   if (error.code() != kDroppedRecord) ++unbatchedErrors_;
   if (!callback) return sender_.reportUnobserved(record.topic, error);
   const Topic* topic = accumulator_.topics().find(record.topic);
@@ -410,7 +413,7 @@ void NetworkProducer::wakeSender(const RecordAccumulator::Appended& appended) {
 Error NetworkProducer::flush(Millis timeout) {
   if (!home_.isHere()) return forkedChildError("flush()");
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
-  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const RecordAccumulator::LingerSuspension hurry(accumulator_);
   const std::uint64_t next = accumulator_.outstanding().cut();
@@ -461,7 +464,7 @@ Error NetworkProducer::sendOffsetsToTransaction(const OffsetMap& offsets, const 
 }
 
 Error NetworkProducer::beginClose(Millis timeout) {
-  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   closing_.store(true, std::memory_order_release);
   accumulator_.pool().endWaits();  // closing would not wait for these records
   if (timeout == Millis(0) && client_->loop().runsHere()) sender_.stop(closedEarly());  // it drives after a callback
@@ -476,6 +479,7 @@ Duration NetworkProducer::lastRequestTimeout() const {
 }
 
 Error NetworkProducer::close(Millis timeout) {
+  const detail::CancellationGuard noCancel;
   if (!home_.isHere()) return {};  // an exiting child must not send its parent's records
   if (Error error = beginClose(timeout)) return error;
   if (client_->loop().runsHere()) return std::exchange(isClosedByCallback_, true) ? Error() : closeAsync(Millis(0), {});
@@ -564,6 +568,7 @@ void logUnobservedFailure(const Config& config, std::string_view topic, const Er
 
 Error makeProducerBackend(const Config& config, std::shared_ptr<Partitioner> partitioner,
                           std::unique_ptr<ProducerBackend>& backend) {
+  const CancellationGuard noCancel;
   const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Producer);
   auto settings = producer::producerSettings(checked.config(), log);

@@ -1,6 +1,7 @@
 // The producer's calls that never block. They take the same steps as the blocking ones, but wait in LoopWaits.
 
 #include <fmt/format.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/interceptor_chain.h>
 
 #include <algorithm>
@@ -283,13 +284,14 @@ void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)>
 
 Error NetworkProducer::flushAsync(Millis timeout, DoneCallback callback) {
   if (Error error = checkUsable("flushAsync()")) return error;
-  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
     afterRecords(after(clock_.now(), timeout), [=](bool isMet) { done(isMet ? Error() : flushTimedOut(timeout)); });
   });
 }
 
 Error NetworkProducer::closeAsync(Millis timeout, DoneCallback callback) {
+  const detail::CancellationGuard noCancel;
   if (!home_.isHere()) return checkUsable("closeAsync()");
   const DoneCallback closed = [callback = std::move(callback)](const Error&) {
     if (callback) callback({});  // however the producer ends, it is closed

@@ -1,6 +1,8 @@
 #pragma once
 // The lock that guards a partition's batch queue. It is taken once per record.
 
+#include <klamm/detail/cancellation.h>
+
 #include <atomic>
 #include <chrono>
 #include <thread>
@@ -34,6 +36,7 @@ class KLAMM_CAPABILITY("mutex") SpinLock {
     }
   }
   void sleep() const noexcept {
+    const detail::CancellationGuard noCancel;
     constexpr std::chrono::microseconds kNap{20};
     if (Simulation* simulation = Simulation::current())
       simulation->wait(this, simulation->clock().now() + kNap);

@@ -1,6 +1,7 @@
 /* Invalid arguments: NULL pointers, handles of the wrong type, and wrong struct sizes. */
 #define _POSIX_C_SOURCE 200809L
 
+#include <pthread.h>
 #include <time.h>
 
 #include "check.h"
@@ -240,6 +241,47 @@ void test_token_callback(void) {
   klamm_admin_free(admin);
   CHECK(calls == 2);
   klamm_config_free(config);
+}
+
+static void count_offset_warnings(int32_t level, const char* line, void* count) {
+  if (level == KLAMM_LOG_WARN && strstr(line, "ignores offsets") != NULL) ++*(int*)count;
+}
+
+void test_offsets_in_an_assignment(void) {
+  klamm_config_t* config = config_with(NULL);
+  klamm_consumer_t* consumer = NULL;
+  int warnings = 0;
+  OK(klamm_config_set_logger(config, KLAMM_LOG_WARN, count_offset_warnings, &warnings, &error));
+  OK(klamm_consumer_new(config, &consumer, &error));
+  for (int64_t offset = -1; offset <= 1; offset++) {
+    klamm_partitions_t* list = one("t", 0, offset);
+    OK(klamm_consumer_assign(consumer, list, &error));
+    CHECK(warnings == (offset > 0));
+    klamm_partitions_free(list);
+  }
+  klamm_consumer_free(consumer);
+  klamm_config_free(config);
+}
+
+static void* work_while_cancelled(void* consumer) {
+  static klamm_records_t* records; /* AddressSanitizer does not clean up the locals of a cancelled thread */
+  const char* topic = new_name("cancelled");
+  pthread_cancel(pthread_self());
+  create_topic(topic, 1);
+  produce_numbers(topic, 1, 1);
+  *(klamm_consumer_t**)consumer = new_consumer(topic);
+  klamm_consumer_poll(*(klamm_consumer_t**)consumer, 0, &records, NULL);
+  return NULL;
+}
+
+void test_cancelled_thread(void) {
+  klamm_consumer_t* consumer = NULL;
+  pthread_t thread;
+  void* result = NULL;
+  CHECK(pthread_create(&thread, NULL, work_while_cancelled, &consumer) == 0);
+  CHECK(pthread_join(thread, &result) == 0 && result == PTHREAD_CANCELED);
+  OK(klamm_consumer_close(consumer, 0, &error));
+  klamm_consumer_free(consumer);
 }
 
 /* Apache Kafka acknowledges a change before every broker has seen it. */

@@ -54,6 +54,8 @@ void note_code(const klamm_partitions_t* offsets, const klamm_error_t* error, vo
 
 void test_arguments(void);
 void test_reading_arguments(void);
+void test_offsets_in_an_assignment(void);
+void test_cancelled_thread(void);
 void test_struct_sizes(void);
 void test_config(void);
 void test_errors(void);

@@ -10,6 +10,8 @@ int main(int argc, char** argv) {
   } tests[] = {
       {"wrong arguments", test_arguments},
       {"wrong arguments of reading", test_reading_arguments},
+      {"offsets in an assignment cause a warning", test_offsets_in_an_assignment},
+      {"a cancelled thread ends at its next poll", test_cancelled_thread},
       {"sizes of structs", test_struct_sizes},
       {"configuration", test_config},
       {"errors", test_errors},

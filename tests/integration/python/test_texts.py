@@ -22,7 +22,7 @@ JAAS = r"aws\w+|unsecuredLogin\w*|client(Id|Secret)|serviceName|keyTab|use(KeyTa
 # Messages that only a program in C or C++ can cause.
 UNREACHABLE = (
     r"std::exception|an interceptor's|klamm_oauth_bearer_token_set|a SubscriptionPattern requires"
-    r"|enforceRebalance|nodeId|updateFeatures|upgradeType"
+    r"|enforceRebalance|nodeId|updateFeatures|upgradeType|klamm_consumer_assign"
 )
 
 

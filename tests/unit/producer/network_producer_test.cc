@@ -434,6 +434,7 @@ TEST_F(ProducerApi, CloseInACallbackSendsNoFurtherRecord) {
 TEST_F(ProducerApi, ANegativeTimeoutDoesNotClose) {
   auto producer = start();
   EXPECT_THROW(producer.close(-1ms), IllegalArgumentException);
+  EXPECT_THROW(producer.closeAsync({}, -1ms), IllegalArgumentException);
   EXPECT_NO_THROW(producer.send({.topic = "t"}, nullptr));
 }
 

@@ -2,6 +2,7 @@
 // The two kinds of operation in asio.h: one waits for a callback, and one polls when a consumer is ready.
 
 #include <klamm/consumer.h>
+#include <klamm/detail/cancellation.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -218,6 +219,7 @@ auto adapt(Start start, Token&& token, OnCancel onCancel = OnCancel::Abort) {
       });
     }
     try {
+      const CancellationGuard noCancel;
       begin([pending](const Results&... results, const Error& error) {
         pending->finish(error ? exceptionOf(error) : nullptr, results...);
       });
@@ -242,6 +244,7 @@ class ReadyLoop {
     bool isDone = true;
     if (self.get_cancellation_state().cancelled() != io::cancellation_type::none) error_ = abortedException();
     try {
+      const CancellationGuard noCancel;
       if (waited) throw IoException(waited);
       if (!error_ && lifetime_.expired()) throwError({ErrorCode::Closed, "the consumer has been destroyed"});
       if (!error_) isDone = std::apply(step_, results);
@@ -253,7 +256,10 @@ class ReadyLoop {
     if (!isDone && self.get_cancellation_state().cancelled() != io::cancellation_type::none)
       error_ = abortedException();
     if (!isDone && !error_) return watch_->async_wait(io::posix::stream_descriptor::wait_read, std::move(self));
-    watch_.reset();
+    if (watch_) {
+      const CancellationGuard noCancel;  // for close()
+      watch_.reset();
+    }
     // Calls the handler directly, so that no cancellation comes between taking records and delivering them.
     std::apply([&](Results&... values) { self.complete(error_, std::move(values)...); }, results);
   }

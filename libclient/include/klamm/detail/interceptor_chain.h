@@ -2,6 +2,7 @@
 // Calls a list of interceptors and catches their exceptions.
 
 #include <klamm/config.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/export.h>
 #include <klamm/exceptions.h>
 
@@ -56,6 +57,7 @@ InterceptorChain<Interceptor>::InterceptorChain(List interceptors, const Config&
 template <class Interceptor>
 template <class Call>
 void InterceptorChain<Interceptor>::forEach(std::string_view method, Call call) const noexcept {
+  const CancellationGuard noCancel;
   for (const auto& interceptor : interceptors_) {
     try {
       call(*interceptor);

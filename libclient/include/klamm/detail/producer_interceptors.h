@@ -1,6 +1,7 @@
 #pragma once
 // Passes records through a producer's interceptors.
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/detail/export.h>
 #include <klamm/detail/interceptor_chain.h>
 #include <klamm/detail/producer_backend.h>
@@ -73,6 +74,7 @@ ProducerInterceptors<K, V>::ProducerInterceptors(std::vector<std::shared_ptr<Int
 template <class K, class V>
 template <class Enqueue>
 void ProducerInterceptors<K, V>::send(const Record& original, SendCallback callback, Enqueue enqueue) const {
+  const CancellationGuard noCancel;
   const std::shared_ptr<const Chain> chain = chain_.lock();
   if (!chain) {  // the closed producer rejects it
     HeaderList none;

@@ -1,6 +1,7 @@
 #include "base/platform/event.h"
 
 #include <fcntl.h>
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 #include <poll.h>
 #include <unistd.h>
@@ -36,11 +37,13 @@ Event::Event() {
 }
 
 Event::~Event() {
+  const klamm::detail::CancellationGuard noCancel;
   if (ends_[1] != ends_[0]) ::close(ends_[1]);
   ::close(ends_[0]);
 }
 
 void Event::signal() noexcept {
+  const klamm::detail::CancellationGuard noCancel;
   const int before = errno;
   const std::uint64_t one = 1;
   [[maybe_unused]] const auto written = ::write(ends_[1], &one, sizeof(one));  // a full pipe is readable already
@@ -48,6 +51,7 @@ void Event::signal() noexcept {
 }
 
 bool Event::consume() noexcept {
+  const klamm::detail::CancellationGuard noCancel;
   std::uint64_t signals[64];  // an eventfd fills only the first, so it takes one read
   ssize_t size = ::read(ends_[0], signals, sizeof(signals));
   const bool any = size > 0;
@@ -56,6 +60,7 @@ bool Event::consume() noexcept {
 }
 
 void Event::wait(std::chrono::nanoseconds timeout) const noexcept {
+  const klamm::detail::CancellationGuard noCancel;
   timeout = std::clamp<std::chrono::nanoseconds>(timeout, {}, std::chrono::hours(1));  // more could overflow
   pollfd watched{ends_[0], POLLIN, 0};
 #ifdef __linux__

@@ -1,5 +1,6 @@
 #include "base/ready_signal.h"
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/exceptions.h>
 #include <poll.h>
 #include <unistd.h>
@@ -36,6 +37,7 @@ class ReadySignal::Timer {
   void set(TimePoint when) noexcept {
     if (!isHere()) return;
     const int before = errno;
+    const detail::CancellationGuard noCancel;
     const WithoutSignals blocked;  // a handler that called set() would wait for the lock forever
     lock();
     ready_.consume();
@@ -94,6 +96,7 @@ ReadySignal::ReadySignal() {
 
 ReadySignal::~ReadySignal() {
   if (descriptor_ < 0) return;
+  const detail::CancellationGuard noCancel;
   if (!timer_)
     ::close(descriptor_);
   else if (!timer_->isHere())

@@ -10,7 +10,7 @@
 namespace klamm::consumer {
 
 Error CloseSequence::begin(const CloseOptions& options, bool hasUnfinishedRecords) {
-  if (options.timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout cannot be negative");
+  if (Error error = checkTimeout(options.timeout)) return error;
   if (isRunning_) return {};
   if (!hasBegun()) {
     kStates.move(step_, Step::Commit);

@@ -41,6 +41,10 @@ class EngineLink {
   EngineLink(ConsumerShared& shared, EngineThread& thread) : shared_(shared), thread_(thread) {}
 
   [[nodiscard]] TimePoint now() const { return thread_.clock().now(); }
+  /// Returns when to stop waiting for a result that is due by `deadline`. A call with no time left does not wait.
+  [[nodiscard]] TimePoint withGrace(TimePoint deadline) const {
+    return deadline > now() ? deadline + kResultGracePeriod : deadline;
+  }
   [[nodiscard]] const Log& log() const { return thread_.log(); }
 
   /// Runs `task(engine)` on the I/O thread, without waiting.

@@ -1,6 +1,9 @@
 #pragma once
 // Detects the use of a consumer by a second thread, in a forked child, or after close().
 
+#include <klamm/detail/cancellation.h>
+
+#include <optional>
 #include <utility>
 
 #include "consumer/application/network_consumer.h"
@@ -10,7 +13,9 @@ namespace klamm::consumer {
 /// Reentrant, because listeners and callbacks call the consumer. Threading: create and destroy it on one thread.
 class NetworkConsumer::Guard {
  public:
-  explicit Guard(NetworkConsumer& backend) : backend_(backend) {
+  /// Also keeps a cancellation of the thread pending, unless the caller is a fast path.
+  explicit Guard(NetworkConsumer& backend, bool isFastPath = false) : backend_(backend) {
+    if (!isFastPath) noCancel_.emplace();
     if (!backend.home_.isHere()) [[unlikely]] {
       error_ = forkedChildError();
       return;
@@ -46,6 +51,7 @@ class NetworkConsumer::Guard {
   }
 
  private:
+  std::optional<detail::CancellationGuard> noCancel_;
   NetworkConsumer& backend_;
   bool entered_ = false;
   Error error_;

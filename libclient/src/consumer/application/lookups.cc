@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "base/time_limit.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 #include "protocol/special_timestamps.h"
@@ -84,11 +85,12 @@ template <class Query, class Offset>
 Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartition, Offset>& to) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   if (query.refusal) return query.refusal;
   const TimePoint deadline = deadlineOf(timeout);
   Result<typename Query::Found> found;
   if (!query.targets.empty()) {
-    found = link_.call<typename Query::Found>(deadline + kResultGracePeriod,
+    found = link_.call<typename Query::Found>(link_.withGrace(deadline),
                                               [query = std::move(query), deadline](Engine& engine, auto done) {
                                                 query.start(engine, deadline, std::move(done));
                                               });
@@ -103,6 +105,7 @@ template <class Query, class Offset>
 Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offset>& to) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   if (query.refusal) return query.refusal;
   const auto offsets = std::make_shared<std::map<TopicPartition, Offset>>();
   auto report = [offsets, callback = std::move(to)](const Error& error) {

@@ -1,5 +1,7 @@
 // A consumer over a real network client.
 
+#include <klamm/detail/cancellation.h>
+
 #include <utility>
 
 #include "client/checked_config.h"
@@ -55,6 +57,7 @@ class ClientThread final : public EngineThread {
 }  // namespace
 
 std::unique_ptr<NetworkConsumer> makeNetworkConsumer(const Config& config, Error& error, const Assignors& assignors) {
+  const detail::CancellationGuard noCancel;
   const Log log = client::logOf(config);
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = ConsumerSettings::from(checked.config(), assignors);

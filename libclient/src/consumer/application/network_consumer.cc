@@ -1,5 +1,7 @@
 #include "consumer/application/network_consumer.h"
 
+#include <klamm/detail/cancellation.h>
+
 #include <algorithm>
 #include <exception>
 #include <set>
@@ -43,6 +45,7 @@ NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<Cons
       closing_(settings_, *shared_, link_, commits_, reconciler_) {}
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
+  const detail::CancellationGuard noCancel;
   if (!backend->home_.isHere()) return;
   backend->~NetworkConsumer();
   ::operator delete(backend);
@@ -242,7 +245,7 @@ Error NetworkConsumer::close(const CloseOptions& options) {
   if (!home_.isHere()) return {};  // a child that exits must not take its parent out of the group
   const Guard guard(*this);
   if (!guard.entered()) return guard.error();
-  if (closing_.isClosed()) return {};
+  if (closing_.isClosed()) return checkTimeout(options.timeout);
   if (Error error = closing_.begin(options, /*hasUnfinishedRecords=*/!unfinished_.empty())) return error;
   closing_.runToEnd();
   return {};

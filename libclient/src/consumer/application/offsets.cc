@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "base/backoff.h"
+#include "base/time_limit.h"
 #include "client/cause.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
@@ -23,8 +24,9 @@ Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
   const auto abandoned = std::make_shared<std::atomic<bool>>(false);
   const auto awaited =
       commits_.startAwaited({.offsets = std::move(offsets), .deadline = deadline, .abandoned = abandoned});
-  const Result<void> result = link_.await(*awaited, deadline + kResultGracePeriod);
-  *abandoned = true;
+  const TimePoint end = link_.withGrace(deadline);
+  const Result<void> result = link_.await(*awaited, end);
+  if (end > deadline) *abandoned = true;  // as in Java, a commit with no time left is still sent once
   return result ? Error() : result.error();
 }
 
@@ -56,6 +58,7 @@ Error NetworkConsumer::runCommitCallbacks() {
 Error NetworkConsumer::commitSync(std::optional<OffsetMap> offsets, Timeout timeout) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
   if (Error error = prepareCommit(offsets)) return error;
   if (Error error = runCommitCallbacks()) return error;
@@ -87,6 +90,7 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
 Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeout timeout, DoneCallback callback) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   if (Error error = prepareCommit(offsets)) return error;
   return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
     if (offsets->empty()) return done({});
@@ -144,6 +148,7 @@ Error NetworkConsumer::seekToEnd(const TopicPartitions& partitions) {
 Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout, std::int64_t& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
   putBackDropped();  // the application may commit the result
   for (;;) {
@@ -246,12 +251,17 @@ Error NetworkConsumer::listTopics(Timeout timeout, PartitionsByTopic& out) { ret
 Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
+  if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
+  const TimePoint end = link_.withGrace(deadline);
+  if (only && end == deadline) {  // there is no time to ask the engine
+    out = {{*only, thread_->metadata().snapshot()->partitionInfos(*only)}};
+    if (!out.at(*only).empty()) return {};
+  }
   const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
   for (std::int64_t attempts = 1;; ++attempts) {
     auto found = link_.call<PartitionsByTopic>(
-        deadline + kResultGracePeriod,
-        [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
+        end, [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
     if (found) {
       out = std::move(*found);
       return {};

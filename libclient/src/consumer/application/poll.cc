@@ -1,5 +1,6 @@
 // poll(): choosing its work, waiting, and taking records.
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/serializer.h>
 
 #include <algorithm>
@@ -109,9 +110,9 @@ NetworkConsumer::PollWork NetworkConsumer::remainingWork(TimePoint now) const {
 }
 
 Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
-  const Guard guard(*this);
+  const Guard guard(*this, /*isFastPath=*/options.decoder == nullptr);
   if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();  // a failed consumer can close
-  if (timeout < Millis(0)) return Error(ErrorCode::IllegalArgument, "the timeout must not be negative");
+  if (Error error = checkTimeout(timeout)) return error;
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
   putBackDropped();
   unfinished_.forget();
@@ -121,6 +122,7 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
   const TimePoint begun = rearms ? clock_.now() : clock_.coarseNow();  // must not lag behind the descriptor's timer
   if (rearms) readyBy_ = std::min(readyBy_ > begun ? readyBy_ : kNever, after(begun, options.readyWithin));
   if (closing_.needsPoll()) {
+    const detail::CancellationGuard noCancel;
     notePoll(clock_.now());
     if (!options.onlyTakes) closing_.run(deadlineOf(timeout));
     return {};
@@ -172,6 +174,7 @@ Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const
 }
 
 Error NetworkConsumer::runEvents(TimePoint now) {
+  const detail::CancellationGuard noCancel;
   const auto takeError = [this] {
     const MutexLock lock(shared_->mutex);
     return shared_->takeError();

@@ -1,5 +1,6 @@
 #include "consumer/share/network_share_consumer.h"
 
+#include <klamm/detail/cancellation.h>
 #include <klamm/serializer.h>
 
 #include <algorithm>
@@ -45,11 +46,14 @@ class SharePollCall final : public detail::Interruptible {
 /// Detects a call from a second thread, a callback or a forked child, or after close(). Threading: one thread.
 class NetworkShareConsumer::Guard {
  public:
-  explicit Guard(NetworkShareConsumer& backend, bool rearms = true)
+  /// A fast path runs no callback, and makes no work for poll().
+  explicit Guard(NetworkShareConsumer& backend, bool isFastPath = false)
       : backend_(backend),
-        rearms_(rearms),
+        rearms_(!isFastPath),
         entered_(backend.home_.isHere() &&
-                 backend.user_.compare_exchange_strong(user_, std::this_thread::get_id(), std::memory_order_acquire)) {}
+                 backend.user_.compare_exchange_strong(user_, std::this_thread::get_id(), std::memory_order_acquire)) {
+    if (!isFastPath) noCancel_.emplace();
+  }
   ~Guard() {
     if (!entered_) return;
     if (rearms_ && backend_.ready_) backend_.rearm();
@@ -72,6 +76,7 @@ class NetworkShareConsumer::Guard {
   }
 
  private:
+  std::optional<detail::CancellationGuard> noCancel_;
   NetworkShareConsumer& backend_;
   std::thread::id user_;  ///< the thread that was already inside, if any
   bool rearms_;
@@ -88,6 +93,7 @@ NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_p
 }
 
 void NetworkShareConsumer::operator delete(NetworkShareConsumer* backend, std::destroying_delete_t) {
+  const detail::CancellationGuard noCancel;
   if (!backend->home_.isHere()) return;
   backend->~NetworkShareConsumer();
   ::operator delete(backend);
@@ -193,7 +199,7 @@ Error NetworkShareConsumer::poll(Millis timeout, detail::FetchedRecords& out, co
   const Guard guard(*this);
   const bool isClosing = guard.entered() && closeBy_ && !isClosed_;
   if (!guard.isOpen() && !isClosing) return guard.error();
-  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   KLAMM_CHECK(!options.onlyTakes && options.maxRecords == SIZE_MAX);
   TimePoint now = clock_.now();
   const TimePoint deadline = after(now, timeout);
@@ -290,7 +296,7 @@ Error NetworkShareConsumer::takeError() {
 }
 
 Error NetworkShareConsumer::acquisitionLockTimeoutMs(std::optional<Millis>& out) {
-  const Guard guard(*this, /*rearms=*/false);
+  const Guard guard(*this, /*isFastPath=*/true);
   if (!guard.isOpen()) return guard.error();
   out = held_.lockTimeout();
   return {};
@@ -300,7 +306,7 @@ Error NetworkShareConsumer::acquisitionLockTimeoutMs(std::optional<Millis>& out)
 
 Error NetworkShareConsumer::acknowledge(std::string_view topic, std::int32_t partition, std::int64_t offset,
                                         AcknowledgeType type) {
-  const Guard guard(*this, /*rearms=*/false);
+  const Guard guard(*this, /*isFastPath=*/true);
   if (!guard.isOpen()) return guard.error();
   if (!settings_.isExplicit)
     return {ErrorCode::IllegalState, "acknowledging a record requires share.acknowledgement.mode=explicit"};
@@ -397,7 +403,7 @@ Error NetworkShareConsumer::commitAsync() {
 }
 
 Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsCallback callback) {
-  if (timeout && *timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   prepareCommit();
   held_.takeAcknowledgements(unsent_);
   const auto commit = std::make_shared<ShareCommit>();
@@ -424,9 +430,22 @@ Error NetworkShareConsumer::commitWithRetries(Timeout timeout, AcknowledgementRe
   return guard.isOpen() ? startCommit(timeout, std::move(callback)) : guard.error();
 }
 
+Error NetworkShareConsumer::commitWithoutWaiting(AcknowledgementResults& out) {
+  prepareCommit();
+  held_.takeAcknowledgements(unsent_);
+  out.clear();
+  for (const Acknowledgements& acknowledgements : unsent_) {
+    const TopicPartition& name = acknowledgements.acquisition->name;
+    out[name] = client::partitionError(ErrorCode::RequestTimedOut, "acknowledging records of", name);
+  }
+  if (Error error = startCommit(Millis(0), {})) return error;
+  return !out.empty() && shared_.wakeupRequested.exchange(false) ? Error(ErrorCode::Wakeup) : Error();
+}
+
 Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& out) {
   const Guard guard(*this);
   if (!guard.isOpen()) return guard.error();
+  if (timeout == Millis(0)) return commitWithoutWaiting(out);
   struct Outcome {
     AcknowledgementResults results;
     Error error;
@@ -462,7 +481,7 @@ Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& 
 // ---- closing --------------------------------------------------------------------------------------------------------
 
 Error NetworkShareConsumer::beginClose(Millis timeout) {
-  if (timeout < Millis(0)) return {ErrorCode::IllegalArgument, "the timeout must not be negative"};
+  if (Error error = checkTimeout(timeout)) return error;
   const TimePoint now = clock_.now();
   if (closeBy_) {
     closeBy_ = std::min(*closeBy_, after(now, timeout));
@@ -557,6 +576,7 @@ Error NetworkShareConsumer::metrics(Metrics& out) {
 namespace klamm::detail {
 
 std::unique_ptr<ShareConsumerBackend> makeShareConsumerBackend(const Config& config, Error& error) {
+  const CancellationGuard noCancel;
   client::CheckedConfig checked(config, ClientKind::Consumer);
   auto settings = consumer::ShareSettings::from(checked.config());
   checked.add(settings);

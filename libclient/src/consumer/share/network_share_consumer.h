@@ -70,6 +70,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   /// Hands the acknowledgements to the engine. With `isPoll`, also joins the group and asks for records if necessary.
   void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);
   [[nodiscard]] Error startCommit(Timeout timeout, AcknowledgementResultsCallback callback);
+  [[nodiscard]] Error commitWithoutWaiting(AcknowledgementResults& out);
 
   [[nodiscard]] Error beginClose(Millis timeout);
   /// Completes the close, unless that takes until after `until`.
