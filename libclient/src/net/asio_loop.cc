@@ -168,6 +168,12 @@ TimerId AsioLoop::schedule(TimePoint when, Task task) {
   return id;
 }
 
+void AsioLoop::trimFramePoolLater() {
+  // Under load, the pool must then allocate some blocks again, which takes about 1 % of this time.
+  constexpr std::chrono::seconds kDelay(1);
+  schedule(now() + kDelay, [this] { framePool_->trim(); });
+}
+
 void AsioLoop::cancel(TimerId timer) {
   const auto at = timesById_.find(timer);
   if (at == timesById_.end()) return;

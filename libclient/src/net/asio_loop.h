@@ -42,10 +42,11 @@ class AsioLoop final : public Loop {
   void runTaken();
   void runTimers();
   void armTimer();
+  void trimFramePoolLater();
 
   const Clock& clock_;
   std::unique_ptr<Reactor> reactor_;
-  const std::shared_ptr<FramePool> framePool_ = std::make_shared<FramePool>();
+  const std::shared_ptr<FramePool> framePool_ = std::make_shared<FramePool>([this] { trimFramePoolLater(); });
   std::atomic<std::thread::id> runner_ = {};
 
   Mutex mutex_;

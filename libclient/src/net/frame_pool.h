@@ -3,6 +3,7 @@
 
 #include <cstddef>
 #include <cstdlib>
+#include <functional>
 #include <memory>
 #include <vector>
 
@@ -16,19 +17,19 @@ namespace klamm::net {
 /// connection on the same loop to reuse.
 ///
 /// A block is lent as soon as a frame's 4-byte length arrives. The total lent is limited, so peers that send only
-/// lengths cannot tie up unbounded memory. A client caches up to kByteLimit until it is idle.
+/// lengths cannot tie up unbounded memory.
 ///
-/// A backlog of many partitions arrives in larger frames. The pool keeps one such block as a spare, but only while
-/// another such frame is in use.
+/// A backlog from several brokers needs many megabytes, but only while it lasts. So take() raises the limit of the
+/// cache to kMaxBytes, and the pool's owner lowers it again with trim().
 ///
-/// Threading: any thread.
+/// Threading: the loop's thread. Blocks may come back on any thread.
 class FramePool : public std::enable_shared_from_this<FramePool> {
  public:
-  /// Limits on cached memory.
+  /// Limit on cached memory after trim().
   static constexpr std::size_t kByteLimit = std::size_t{8} * 1024 * 1024;
+  /// Limit on cached memory before trim(), and on memory lent to incomplete frames.
+  static constexpr std::size_t kMaxBytes = 8 * kByteLimit;
   static constexpr std::size_t kMaxBlocks = 16;
-  /// Limit on memory lent at one time.
-  static constexpr std::size_t kMaxLent = 2 * kByteLimit;
   /// Maximum ratio of block size to frame size. Any retained slice pins the whole block.
   static constexpr std::size_t kMaxWaste = 4;
 
@@ -42,7 +43,8 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
     std::size_t lent = 0;  ///< the amount that the pool counts as lent
   };
 
-  FramePool() { blocks_.reserve(kMaxBlocks); }
+  /// take() calls `scheduleTrim` before it raises the limit.
+  explicit FramePool(std::function<void()> scheduleTrim = [] {});
   FramePool(const FramePool&) = delete;
   FramePool& operator=(const FramePool&) = delete;
   ~FramePool();
@@ -53,19 +55,21 @@ class FramePool : public std::enable_shared_from_this<FramePool> {
   void giveBack(Block block) noexcept;
   /// Wraps the first `length` bytes of a block. The block returns to the pool when the last slice is released.
   [[nodiscard]] Buffer frame(Block block, std::size_t length);
+  /// Caches at most kByteLimit until the next take().
+  void trim() noexcept;
   /// Frees the cached blocks. Until the next take(), it also frees each block that comes back.
   void freeSpares() noexcept;
 
  private:
-  void releaseLargeFrame(Block block) noexcept;
+  [[nodiscard]] bool isTrimmed();
+  [[nodiscard]] Block remove(std::size_t index) noexcept KLAMM_REQUIRES(mutex_);
 
+  const std::function<void()> scheduleTrim_;
   Mutex mutex_;
-  std::vector<Block> blocks_ KLAMM_GUARDED_BY(mutex_);
-  std::size_t bytes_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< total size of blocks_
+  std::vector<Block> blocks_ KLAMM_GUARDED_BY(mutex_);  ///< the oldest first
+  std::size_t bytes_ KLAMM_GUARDED_BY(mutex_) = 0;      ///< total size of blocks_
   std::size_t lent_ KLAMM_GUARDED_BY(mutex_) = 0;
-  bool isIdle_ KLAMM_GUARDED_BY(mutex_) = false;
-  Block spare_ KLAMM_GUARDED_BY(mutex_);
-  std::size_t largeFrames_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< frames in use whose blocks exceed kByteLimit
+  std::size_t limit_ KLAMM_GUARDED_BY(mutex_) = kByteLimit;  ///< on bytes_
 };
 
 }  // namespace klamm::net

@@ -198,40 +198,33 @@ TEST(FramePool, ReturnsSmallestFittingBlockAndBoundsPoolSize) {
   for (std::size_t i = 0; i < FramePool::kMaxBlocks + 2; ++i) pool->giveBack(blockOf(100));
   for (std::size_t i = 0; i < FramePool::kMaxBlocks; ++i) EXPECT_EQ(pool->take(100).capacity, 100U);
   EXPECT_EQ(pool->take(100).capacity, 0U);
-  pool->giveBack(blockOf(FramePool::kByteLimit + 1));
-  EXPECT_EQ(pool->take(FramePool::kByteLimit).capacity, 0U);
-}
-
-TEST(FramePool, KeepsOneLargeBlockOnlyWhileAnotherLargeFrameIsInUse) {
-  const auto pool = std::make_shared<FramePool>();
-  constexpr std::size_t kLarge = FramePool::kByteLimit + 1;
-  const auto largeFrame = [&] { return pool->frame(blockOf(kLarge), 1); };
-  Buffer inUse = largeFrame();
-  for (int i = 0; i < 2; ++i) (void)largeFrame();
-  EXPECT_EQ(pool->take(FramePool::kByteLimit).capacity, 0U);
-  EXPECT_EQ(pool->take(kLarge).capacity, kLarge);
+  constexpr std::size_t kLarge = FramePool::kMaxBytes / 2 + 1;
+  for (int i = 0; i < 2; ++i) pool->giveBack(blockOf(kLarge));
+  const Buffer first = pool->frame(pool->take(kLarge), 1);
   EXPECT_EQ(pool->take(kLarge).capacity, 0U);
-  (void)largeFrame();
-  inUse = {};
-  EXPECT_EQ(pool->take(kLarge).capacity, 0U) << "an idle client should keep no large block";
 }
 
-TEST(FramePool, PeersThatSendOnlyLengthsCannotCollectEveryLargeBlock) {
-  const auto pool = std::make_shared<FramePool>();
+TEST(FramePool, ReusesTheLargeBlocksOfSeveralBrokersUntilItIsTrimmed) {
+  int trimsScheduled = 0;
+  const auto pool = std::make_shared<FramePool>([&] { ++trimsScheduled; });
   constexpr std::size_t kLarge = FramePool::kByteLimit + 1;
-  const Buffer inUse = pool->frame(blockOf(kLarge), 1);
-  const auto takeSpare = [&] {
-    (void)pool->frame(blockOf(kLarge), 1);  // another connection's traffic
-    return pool->take(kLarge);
-  };
-  FramePool::Block first = takeSpare();
-  FramePool::Block second = takeSpare();
-  ASSERT_EQ(second.capacity, kLarge);
-  EXPECT_EQ(takeSpare().capacity, 0U);
-  const Buffer complete = pool->frame(std::move(first), 1);
-  pool->giveBack(std::move(second));
-  EXPECT_EQ(takeSpare().capacity, kLarge);
-  EXPECT_EQ(takeSpare().capacity, kLarge) << "complete and abandoned frames should no longer count";
+  EXPECT_EQ(pool->take(kLarge).capacity, 0U);
+  for (int broker = 0; broker < 3; ++broker) pool->giveBack(blockOf(kLarge));
+  std::vector<Buffer> frames;
+  for (int round = 0; round < 5; ++round) {
+    frames.clear();
+    for (int broker = 0; broker < 3; ++broker) {
+      FramePool::Block block = pool->take(kLarge);
+      ASSERT_EQ(block.capacity, kLarge);
+      frames.push_back(pool->frame(std::move(block), kLarge));
+    }
+  }
+  EXPECT_EQ(trimsScheduled, 1);
+  frames.pop_back();
+  pool->trim();
+  frames.clear();
+  EXPECT_EQ(pool->take(kLarge).capacity, 0U) << "should keep no large block after the backlog";
+  EXPECT_EQ(trimsScheduled, 2);
 }
 
 TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
@@ -248,7 +241,7 @@ TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
     return reader;
   };
   std::vector<std::unique_ptr<FrameReader>> hostile;
-  for (std::size_t lent = 0; lent < FramePool::kMaxLent; lent += kBlock) {
+  for (std::size_t lent = 0; lent < FramePool::kMaxBytes; lent += kBlock) {
     hostile.push_back(claim());
     EXPECT_EQ(hostile.back()->room().size(), kBlock);
   }
