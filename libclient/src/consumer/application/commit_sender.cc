@@ -57,7 +57,8 @@ void CommitSender::start(OffsetCommits::Commit commit) {
       commit.committer = assignee_.hasAssignment ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
     for (const auto& [partition, offset] : commit.offsets) {
       const PartitionState* state = shared_.subscriptions.partitions().find(partition);
-      if (state != nullptr && !state->readFrom.isZero()) commit.topicIds.emplace(partition, state->readFrom);
+      if (state != nullptr && !state->readFrom.isZero())
+        commit.topicIds.emplace_hint(commit.topicIds.end(), partition, state->readFrom);
     }
   }
   commit.done = [done = std::move(commit.done),

@@ -413,7 +413,8 @@ OffsetMap SubscriptionState::allConsumed() const {
   OffsetMap result;
   for (const auto& [partition, state] : partitions_) {
     if (state.hasPosition())
-      result.emplace(partition, OffsetAndMetadata{state.position.offset, state.position.offsetEpoch, ""});
+      result.emplace_hint(result.end(), partition,
+                          OffsetAndMetadata{state.position.offset, state.position.offsetEpoch, ""});
   }
   return result;
 }
