@@ -20,7 +20,7 @@ class CTest(harness.SystemTest):
             if not line.startswith((b"klamm: topic '", b"klamm: cannot find topic", b"klamm: closing the consumer"))
             and b"(COORDINATOR_LOAD_IN_PROGRESS)" not in line  # a new Kafka has no producer ids yet
             and b"(INVALID_REGULAR_EXPRESSION)" not in line
-            and b"ignores offsets, such as 4321" not in line  # test_positions passes one on purpose
+            and b"ignores offsets, such as 4321" not in line  # test_positions assigns a list with that offset
         ]
         self.assertEqual(surprises, [])
 
