@@ -60,9 +60,9 @@
  * objects are plain data: use them from any thread, one at a time. Do not free a handle while a call on it is
  * running. A callback must return normally: it must not throw, longjmp or exit its thread.
  *
- * CANCELLATION. A deferred pthread_cancel() never interrupts a call or its callbacks, so the handle stays usable. The
- * thread ends at its next cancellation point. klamm_consumer_poll(), klamm_share_consumer_poll() and
- * klamm_producer_take_deliveries() each begin with one.
+ * CANCELLATION. A deferred pthread_cancel() leaves each handle usable. The only cancellation points are in
+ * klamm_consumer_poll(), klamm_share_consumer_poll() and klamm_producer_take_deliveries(), before they take anything.
+ * Closing a consumer commits all polled records, so disable cancellation while you process them, or commit manually.
  *
  * BINDINGS need no macros or inline functions from this file. The API uses only fixed-width integers, pointers and
  * structs without bit-fields, and has no variadic functions. klamm_producer_send_batch, klamm_deliveries_read and

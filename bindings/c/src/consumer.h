@@ -44,7 +44,7 @@ class InCallback {
 /// Implements the poll of both kinds of consumer.
 template <class Consumer>
 [[nodiscard]] std::int32_t pollRecords(Consumer* consumer, std::int64_t timeout, klamm_records_t** records,
-                                       klamm_error_t** error) noexcept {
+                                       klamm_error_t** error) {
   return guarded(consumer, error, [&]() -> Error {
     if (records == nullptr) return illegalArgument("the output pointer for the records is NULL");
     auto polled = std::make_unique<klamm_records>();

@@ -38,9 +38,10 @@ namespace klamm::c {
 [[nodiscard]] std::int32_t reportOutOfMemory(klamm_error_t** out) noexcept;
 [[nodiscard]] std::int32_t reportUnexpected(klamm_error_t** out, const char* what) noexcept;
 
-/// Runs the body of a C function and converts its Error or exception to a code.
+/// Runs the body of a C function and converts its Error or exception to a code. The unwinding of a cancelled thread
+/// passes through.
 template <class Body>
-[[nodiscard]] std::int32_t guarded(klamm_error_t** out, Body&& body) noexcept {
+[[nodiscard]] std::int32_t guarded(klamm_error_t** out, Body&& body) {
   if (out != nullptr) *out = nullptr;
   try {
     const Error error = body();
@@ -53,8 +54,6 @@ template <class Body>
     return reportOutOfMemory(out);
   } catch (const std::exception& e) {
     return reportUnexpected(out, e.what());
-  } catch (...) {
-    return reportUnexpected(out, "unknown exception");
   }
 }
 
@@ -62,7 +61,7 @@ template <class Body>
 
 /// Like the overload above, but validates a handle first.
 template <class T, class Body>
-[[nodiscard]] std::int32_t guarded(T* handle, klamm_error_t** out, Body&& body) noexcept {
+[[nodiscard]] std::int32_t guarded(T* handle, klamm_error_t** out, Body&& body) {
   return guarded(out, [&]() -> Error {
     if (!isA(handle))
       return illegalArgument(handle == nullptr ? "the handle is NULL" : "the handle has the wrong type or was freed");

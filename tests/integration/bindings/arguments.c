@@ -274,11 +274,29 @@ static void* work_while_cancelled(void* consumer) {
   return NULL;
 }
 
+static void cancel_this_thread(const klamm_partitions_t* offsets, const klamm_error_t* failure, void* user) {
+  (void)offsets, (void)failure, (void)user;
+  pthread_cancel(pthread_self());
+}
+
+static void* poll_until_cancelled(void* consumer) {
+  static klamm_records_t* records;
+  klamm_consumer_poll(consumer, 60000, &records, NULL);
+  return NULL;
+}
+
 void test_cancelled_thread(void) {
   klamm_consumer_t* consumer = NULL;
   pthread_t thread;
   void* result = NULL;
   CHECK(pthread_create(&thread, NULL, work_while_cancelled, &consumer) == 0);
+  CHECK(pthread_join(thread, &result) == 0 && result == PTHREAD_CANCELED);
+
+  klamm_partitions_t* list = one(new_name("empty"), 0, -1);
+  OK(klamm_consumer_assign(consumer, list, &error));
+  klamm_partitions_free(list);
+  OK(klamm_consumer_commit_async(consumer, NULL, cancel_this_thread, NULL, &error)); /* poll runs the callback */
+  CHECK(pthread_create(&thread, NULL, poll_until_cancelled, consumer) == 0);
   CHECK(pthread_join(thread, &result) == 0 && result == PTHREAD_CANCELED);
   OK(klamm_consumer_close(consumer, 0, &error));
   klamm_consumer_free(consumer);

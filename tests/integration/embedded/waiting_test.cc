@@ -193,15 +193,19 @@ TEST_F(Waiting, CancellationInterruptsNoOtherCallOfAConsumerThanPoll) {
   });
 }
 
-TEST_F(Waiting, ACancelledThreadEndsAtItsNextPollAndLosesNoRecord) {
+TEST_F(Waiting, APollThatIsCancelledWhileItWaitsTakesNoRecord) {
+  cluster_.createTopic("quiet", {.partitions = 1});
   Consumer<Text, Text> consumer(member());
-  consumer.subscribe({"t"}, {.onPartitionsAssigned = [](const auto&) { cancelThisThread(); }});
-  std::size_t count = 0;
-  std::thread([&] {
-    for (;;) count += consumer.poll(60s).count();
-  }).join();
-  EXPECT_EQ(count, 1U);
-  EXPECT_EQ(consumer.position(partition_), 1);
+  std::promise<void> assigned;
+  consumer.subscribe({"quiet"}, {.onPartitionsAssigned = [&](const auto&) {
+                       cancelThisThread();
+                       assigned.set_value();
+                     }});
+  std::thread worker([&] { ADD_FAILURE() << consumer.poll(60s).count() << " records would not be processed"; });
+  assigned.get_future().wait();
+  cluster_.produce("quiet", {"tea"});
+  worker.join();
+  EXPECT_EQ(consumer.poll(60s).count(), 1U);
 }
 
 TEST_F(Waiting, ACancelledTransformLoopCommitsItsTransactionFirst) {

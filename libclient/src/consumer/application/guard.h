@@ -13,9 +13,9 @@ namespace klamm::consumer {
 /// Reentrant, because listeners and callbacks call the consumer. Threading: create and destroy it on one thread.
 class NetworkConsumer::Guard {
  public:
-  /// Also keeps a cancellation of the thread pending, unless the caller is a fast path.
-  explicit Guard(NetworkConsumer& backend, bool isFastPath = false) : backend_(backend) {
-    if (!isFastPath) noCancel_.emplace();
+  /// Also keeps a cancellation of the thread pending, unless the call `isCancellable`.
+  explicit Guard(NetworkConsumer& backend, bool isCancellable = false) : backend_(backend) {
+    if (!isCancellable) noCancel_.emplace();
     if (!backend.home_.isHere()) [[unlikely]] {
       error_ = forkedChildError();
       return;

@@ -4,6 +4,7 @@
 #include <klamm/serializer.h>
 
 #include <algorithm>
+#include <optional>
 #include <stop_token>
 #include <utility>
 
@@ -110,7 +111,7 @@ NetworkConsumer::PollWork NetworkConsumer::remainingWork(TimePoint now) const {
 }
 
 Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const detail::PollOptions& options) {
-  const Guard guard(*this, /*isFastPath=*/options.decoder == nullptr);
+  const Guard guard(*this, /*isCancellable=*/true);
   if (guard.error() && !(guard.entered() && closing_.needsPoll())) return guard.error();  // a failed consumer can close
   if (Error error = checkTimeout(timeout)) return error;
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call poll()");
@@ -157,6 +158,7 @@ Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uin
   // A listener's own poll() may have begun a silence check, which the next poll() continues.
   while (now < deadline && !closing_.endsPoll() && !silenceCheck_ && !options.stop.stop_requested() && !hasNewHold()) {
     if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
+    detail::cancellationPoint();  // a cancelled thread would take records and never process them
     now = clock_.now();
     if (Error error = perform(beginPass(now, changes), out, options); error || !out.partitions.empty()) return error;
   }
@@ -167,6 +169,7 @@ Error NetworkConsumer::perform(PollWork work, detail::FetchedRecords& out, const
   if (Error error = link_.takeWakeup()) return error;
   if (work.runsEvents) {
     if (Error error = runEvents(work.now)) return error;
+    if (options.maxRecords > 0) detail::cancellationPoint();  // a listener may have taken long
     work = remainingWork(work.now);
   }
   if (work.commits) autoCommit_.commitIfDue(work.now);
@@ -232,7 +235,11 @@ Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOpti
   draining_ = true;
   const PollCall call(link_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
-  if (decoder != nullptr) decoder->caller = &call;
+  std::optional<detail::CancellationGuard> noCancel;
+  if (decoder != nullptr) {
+    decoder->caller = &call;
+    noCancel.emplace();
+  }
   const AtEnd drained([this, decoder] {
     draining_ = false;
     if (decoder != nullptr) decoder->caller = nullptr;
