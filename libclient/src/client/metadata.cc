@@ -72,6 +72,10 @@ std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& par
 }
 
 Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline) {
+  if (deadline <= systemClock().now()) {  // do not sleep until the I/O thread says so
+    if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
+    return fail(ErrorCode::RequestTimedOut, "no metadata received in time");
+  }
   struct Wait {
     Mutex mutex = {};
     CondVar arrived = {};
@@ -86,10 +90,6 @@ Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint 
   // A failing client may destroy the waiter without calling it.
   std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
   metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
-  if (deadline <= systemClock().now()) {  // do not sleep until the I/O thread says so
-    if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
-    give(fail(ErrorCode::RequestTimedOut, "no metadata received in time"));
-  }
   const MutexLock lock(wait->mutex);
   wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
   return *std::move(wait->result);
