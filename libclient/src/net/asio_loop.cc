@@ -90,10 +90,6 @@ std::unique_ptr<Loop> makeLoop(const Clock& clock) {
   return std::make_unique<AsioLoop>(clock);
 }
 
-void freeSpareFrames(Loop& loop) noexcept {
-  if (auto* real = dynamic_cast<AsioLoop*>(&loop)) real->framePool()->freeSpares();
-}
-
 AsioLoop::AsioLoop(const Clock& clock) : clock_(clock), reactor_(Reactor::make()) {
   // Reserve space so that posting a client's shutdown cannot fail. Swapping the lists preserves their capacity.
   constexpr std::size_t kRoom = 32;
@@ -172,6 +168,8 @@ void AsioLoop::trimFramePoolLater() {
   // Under load, the pool must then allocate some blocks again, which takes about 1 % of this time.
   constexpr std::chrono::seconds kDelay(1);
   schedule(now() + kDelay, [this] { framePool_->trim(); });
+  const TimerId timer = schedule(now() + SpareTimer::kIdleTime, [this] { framePool_->freeSpares(); });
+  cancel(std::exchange(spareFramesTimer_, timer));
 }
 
 void AsioLoop::cancel(TimerId timer) {

@@ -60,6 +60,7 @@ class AsioLoop final : public Loop {
   std::map<std::pair<TimePoint, TimerId>, Task> timers_;
   std::map<TimerId, TimePoint> timesById_;
   TimerId lastTimer_ = 0;
+  TimerId spareFramesTimer_ = 0;
 };
 
 }  // namespace klamm::net

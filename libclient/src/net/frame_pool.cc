@@ -1,6 +1,7 @@
 #include "net/frame_pool.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "base/platform/pages.h"
@@ -68,19 +69,28 @@ FramePool::Block FramePool::remove(std::size_t index) noexcept {
 }
 
 void FramePool::giveBack(Block block) noexcept {
-  const MutexLock lock(mutex_);
-  lent_ -= std::exchange(block.lent, 0);
-  if (limit_ == 0) return discardBlock(std::move(block));
-  if (block.capacity == 0 || blocks_.size() == kMaxBlocks || bytes_ + block.capacity > limit_) return;
-  ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
-  bytes_ += block.capacity;
-  blocks_.push_back(std::move(block));
+  if (block.capacity == 0) return;
+  {
+    const MutexLock lock(mutex_);
+    lent_ -= std::exchange(block.lent, 0);
+    if (blocks_.size() < kMaxBlocks && bytes_ + block.capacity <= limit_) {
+      ASAN_POISON_MEMORY_REGION(block.bytes.get(), block.capacity);
+      bytes_ += block.capacity;
+      blocks_.push_back(std::move(block));
+      return;
+    }
+  }
+  if (isTrimmed()) discardBlock(std::move(block));  // under load, malloc() will soon reuse its pages
 }
 
 void FramePool::trim() noexcept {
-  const MutexLock lock(mutex_);
-  limit_ = std::min(limit_, kByteLimit);
-  while (bytes_ > limit_) discardBlock(remove(0));
+  std::array<Block, kMaxBlocks> surplus;
+  {
+    const MutexLock lock(mutex_);
+    limit_ = std::min(limit_, kByteLimit);
+    for (std::size_t count = 0; bytes_ > limit_; ++count) surplus[count] = remove(0);
+  }
+  for (Block& block : surplus) discardBlock(std::move(block));
 }
 
 void FramePool::freeSpares() noexcept {

@@ -10,11 +10,9 @@
 
 namespace klamm::net {
 
-/// Frees the memory that the loop keeps for large frames. A simulated loop keeps none.
-void freeSpareFrames(Loop& loop) noexcept;
-
-/// Frees the loop's spare frames and the codecs' contexts, kIdleTime after the last restart(). It then sets no further
-/// timer. Threading: the loop's thread, except for the constructor. Stop the loop before destroying the timer.
+/// Frees the codecs' contexts, kIdleTime after the last restart(). It then sets no further timer. The loop frees its
+/// spare frames by itself.
+/// Threading: the loop's thread, except for the constructor. Stop the loop before destroying the timer.
 class SpareTimer {
  public:
   static constexpr Duration kIdleTime = std::chrono::seconds(10);
@@ -39,7 +37,6 @@ class SpareTimer {
   void onTimer() {
     isScheduled_ = false;
     if (loop_.now() < due_) return schedule();
-    freeSpareFrames(loop_);
     SpareContexts::freeAll();
     if (freeOthers_) freeOthers_();
   }

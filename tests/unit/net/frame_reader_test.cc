@@ -10,6 +10,7 @@
 #include "base/random.h"
 #include "net/asio_loop.h"
 #include "net/spare_timer.h"
+#include "support/fakes/manual_clock.h"
 #include "support/fakes/virtual_loop.h"
 
 namespace klamm::net {
@@ -250,21 +251,29 @@ TEST(FramePool, LimitsMemoryLentToFramesBeforeTheirDataArrives) {
   EXPECT_EQ(claim()->room().size(), kBlock) << "closed connections should return their blocks";
 }
 
-TEST(FramePool, KeepsNoBlocksWhileIdle) {
-  for (const std::size_t size : {FramePool::kByteLimit / 8, FramePool::kByteLimit + 1}) {
-    AsioLoop loop(systemClock());
-    FramePool& pool = *loop.framePool();
-    const Buffer held = pool.frame(blockOf(size), size);
-    Buffer late = pool.frame(blockOf(size), size);
-    (void)pool.frame(blockOf(size), size);
-    freeSpareFrames(loop);
-    EXPECT_EQ(pool.take(size).capacity, 0U);
-    freeSpareFrames(loop);
-    late = {};
-    EXPECT_EQ(pool.take(size).capacity, 0U);
-    (void)pool.frame(blockOf(size), size);
-    EXPECT_EQ(pool.take(size).capacity, size);
-  }
+TEST(FramePool, ItsLoopFreesLargeBlocksAfterASecondAndAllAfterTen) {
+  klamm::test::ManualClock clock(systemClock().now() - Millis(21'000));  // the reactor waits by the system's clock
+  AsioLoop loop(clock);
+  FramePool& pool = *loop.framePool();
+  constexpr std::size_t kSmall = 1000, kLarge = FramePool::kByteLimit + 1;
+  const auto after = [&](Millis delay, Task task) {
+    clock.advance(delay);
+    loop.schedule(clock.now(), std::move(task));
+  };
+  EXPECT_EQ(pool.take(kLarge).capacity, 0U);
+  for (const std::size_t size : {kLarge, kSmall, kSmall}) pool.giveBack(blockOf(size));
+  Buffer held;
+  after(Millis(1000), [&] {
+    EXPECT_EQ(pool.take(kLarge).capacity, 0U);
+    after(Millis(9999), [&] {
+      held = pool.frame(pool.take(kSmall), 0);
+      EXPECT_NE(held.data(), nullptr);
+      after(Millis(10'000), [&] { loop.stop(); });
+    });
+  });
+  loop.run();
+  held = {};
+  EXPECT_EQ(pool.take(kSmall).capacity, 0U);
 }
 
 TEST(SpareTimer, RunsOnceTenSecondsAfterEachBurst) {
