@@ -106,6 +106,12 @@ klamm_installed(klamm_shared SHARED klamm EXPORT klamm MAP ${PROJECT_SOURCE_DIR}
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/libclient/include/klamm DESTINATION ${CMAKE_INSTALL_INCLUDEDIR} COMPONENT libklamm-dev)
 klamm_link_flags(client_flags ${client_needs})
 list(JOIN cxx_runtime " " runtime_flags)
+if(NOT APPLE)  # a plug-in must stay loaded, because a name lookup's thread can outlive its client
+  string(APPEND runtime_flags " -Wl,-z,nodelete")
+  if(TARGET klamm_archive)
+    target_link_options(klamm_archive INTERFACE LINKER:-z,nodelete)
+  endif()
+endif()
 klamm_pkg_config(klamm "A native C++20 client for Apache Kafka" "" "${client_flags} ${runtime_flags} -pthread")
 if(KLAMM_BUILD_BINDINGS)
   klamm_installed(klamm_c_archive STATIC klamm-c EXPORT c OBJECTS klamm-c)

@@ -180,6 +180,8 @@ def check_c(installed, work):
             for program in work / "program", work / "build" / "main":
                 ours = {name for name in needed(program) if "klamm" in name}
                 expect(ours == expected, f"{program.name} {kind} needs {ours}")
+            for link in " ".join(flags), run("ninja", "-C", work / "build", "-t", "commands"):
+                expect(("-z,nodelete" in link) == bool(kind), f"a plug-in with the archives must stay loaded: {link}")
 
 
 # Folders of /usr/include that belong to the compiler, the C library and the kernel.
