@@ -7,7 +7,6 @@
 
 #include <algorithm>
 #include <cstdlib>
-#include <functional>
 #include <stdexcept>
 
 #include "base/properties.h"
@@ -59,18 +58,6 @@ bool isIgnored(std::string_view key, ClientKind kind) {
   throwError(error);
 }
 
-/// The client translates the keys for TLS and logins, because its checks and defaults depend on librdkafka's names.
-void renameAllButSecurityKeys(PropertyMap& properties, std::vector<std::string>& warnings) {
-  PropertyMap others = properties;
-  const auto isForSecurity = [](const auto& entry) {
-    return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.");
-  };
-  std::erase_if(others, isForSecurity);
-  std::erase_if(properties, std::not_fn(isForSecurity));
-  if (const Status renamed = client::renameLibrdkafkaKeys(others, warnings); !renamed) throwError(renamed.error());
-  properties.merge(others);
-}
-
 void warnDeprecated(const Arguments& arguments, std::string_view old, std::string_view current) {
   if (old.empty() || !arguments.has(old)) return;
   say(fmt::format("Warning: --{} is deprecated and will be removed in a future version. Use --{} instead.", old,
@@ -115,8 +102,10 @@ PropertyMap readProperties(const Arguments& arguments, const ConfigOptions& opti
   std::vector<std::string> warnings;
   if (const Status expanded = expandVariables(properties, warnings, ErrorCode::InvalidClientConfig); !expanded)
     throwError(expanded.error());
-  renameAllButSecurityKeys(properties, warnings);
   for (const std::string& warning : warnings) client::logOf({}).warn("{}", warning);
+  // The producer's keys must wait until the kind of client is known. The consumer's cannot affect another client.
+  if (const Status renamed = client::renameLibrdkafkaKeys(properties, ClientKind::Consumer); !renamed)
+    throwError(renamed.error());
   return properties;
 }
 
@@ -139,6 +128,7 @@ std::vector<std::string> bootstrapAddresses(const Config& config) {
 
 Config unresolvedConfig(PropertyMap properties, ClientKind kind) {
   std::erase_if(properties, [kind](const auto& property) { return isIgnored(property.first, kind); });
+  client::dropKeysOfOtherClients(properties, kind);
   Config given;
   for (const auto& [key, value] : properties) given.setUnchecked(key, value);
   const client::CheckedConfig checked(given);

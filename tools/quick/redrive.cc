@@ -53,6 +53,7 @@ RedriveSettings redriveSettings(const Arguments& arguments) {
   properties.try_emplace("client.id", "klamm-redrive");
   properties.try_emplace("max.request.size", std::to_string(processing::kMaxForwardedBytes));
   // The file may be an application's. Do not take its identities, or settings that could lose a record.
+  properties.erase("message.max.bytes");
   properties.erase("transactional.id");
   properties.erase("group.instance.id");
   properties["group.id"] = settings.group;

@@ -255,6 +255,7 @@ Config sendConfig(const Arguments& arguments, const PropertyMap& properties, Mil
                             result.get(klamm::config::requestTimeoutMs, ClientKind::Producer);
   for (const char* key : {"delivery.timeout.ms", "max.block.ms"})
     if (arguments.has("timeout") || !result.has(key)) result.set(key, std::max(timeout, oneAttempt));
+  if (arguments.has("timeout")) result.set("message.timeout.ms", "");  // an empty value unsets librdkafka's key
   return result;
 }
 

@@ -25,6 +25,7 @@ from ._types import Config, Headers, KeyIn, Offsets, Partitioner, TokenCallback,
 Outgoing: TypeAlias = tuple[Any, ...]  # the arguments of _native.try_send() after the mailbox and the sender
 _GRACE = 0.1  # lets the library's timeout come first, because it knows the cause
 _PARTITIONER_KEYS = {"partitioner", "topic.partitioner", "partitioner.class"}
+_MESSAGE_TIMEOUT_KEYS = ("message.timeout.ms", "topic.message.timeout.ms", "topic.delivery.timeout.ms")
 
 
 @dataclasses.dataclass(slots=True)
@@ -46,7 +47,7 @@ class _Waiter:
 
 class ProducerBackend(Backend):
     kind = "producer"
-    timeout_keys = ("max.block.ms",)
+    timeout_keys = ("max.block.ms", *_MESSAGE_TIMEOUT_KEYS)
 
     def __init__(
         self,
@@ -71,7 +72,14 @@ class ProducerBackend(Backend):
         failures = self.reports.failures
         self.mailbox.attach(self.handle.address, failures.current_sender, failures.has_real_threads)
         self.direct_mailbox = self.mailbox if encoder is None and partitioner is None else None
-        self._max_block = self.seconds_of("max.block.ms", 60)
+        self._max_block = self.seconds_of("max.block.ms", self._default_max_block())
+
+    def _default_max_block(self) -> float:
+        """Follows the library, where librdkafka's message timeout is the default of max.block.ms."""
+        for key in _MESSAGE_TIMEOUT_KEYS:
+            if self.config.get(key) and "delivery.timeout.ms" not in self.config:
+                return (int(self.config[key]) or 2**31 - 1) / 1000
+        return 60
 
     def options(self) -> tuple[object, ...]:
         return (c.ProducerOptions(on_delivery=_native.on_delivery, user=id(self.driver.mailbox)),)

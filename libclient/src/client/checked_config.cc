@@ -22,14 +22,9 @@ Config withEntries(const Config& given, const ConfigEntries& entries, const std:
   return config;
 }
 
-/// Drops the keys that librdkafka applies only to other clients. Java's key may apply to more: the admin client has
-/// retries too.
 Config withKeysFor(ClientKind client, const Config& given) {
   ConfigEntries entries = given.properties();
-  std::erase_if(entries, [client](const auto& entry) {
-    const ForeignKey* key = findForeignKey(entry.first);
-    return key != nullptr && key->isRenamed() && !key->isFor(client);
-  });
+  dropKeysOfOtherClients(entries, client);
   return withEntries(given, entries, {});
 }
 

@@ -71,8 +71,8 @@ Status checkForeign(const ForeignKey& key, const Config& config, std::string_vie
   if (key.action == KeyAction::Refuse || key.action == KeyAction::Ignore)
     log.warn("librdkafka's key {} is ignored; {}", name, key.advice);
   if (key.action == KeyAction::Obsolete) log.warn("unknown configuration key {} is ignored; {}", name, key.advice);
-  if (!key.misleading.empty() && key.isFor(client) &&
-      lowerCase(trimmed(config.find(name).value_or(""))) == key.misleading)
+  if (name == config::autoCommitIntervalMs.name && key.isFor(client) && config.get(config::enableAutoCommit, client) &&
+      config.get(config::autoCommitIntervalMs, client).count() == 0)
     log.warn("{} has Java's meaning, not librdkafka's: {}", name, key.advice);
   return {};
 }

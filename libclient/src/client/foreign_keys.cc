@@ -14,19 +14,21 @@ constexpr std::string_view kBooleans = "1=true, t=true, 0=false, f=false";
 constexpr std::string_view kResets = "smallest=earliest, beginning=earliest, largest=latest, end=latest, error=none";
 constexpr std::string_view kAskBrokers = "the client always asks each broker for its versions";
 
-// The columns are: names, action, clients, target, advice, redundant, spellings, misleading.
+// The columns are: names, action, clients, target, advice, redundant, spellings.
 // librdkafka accepts each of its topic keys with the prefix "topic." too.
 constexpr ForeignKey kKeys[] = {
     {"request.required.acks, topic.request.required.acks, topic.acks", Fallback, kProducer, "acks"},
     {"message.timeout.ms, topic.message.timeout.ms, topic.delivery.timeout.ms", Fallback, kProducer,
-     "delivery.timeout.ms", "a short timeout also shortens request.timeout.ms", "", "0=2147483647"},
+     "delivery.timeout.ms", "also the default of max.block.ms; a short timeout shortens request.timeout.ms", "",
+     "0=2147483647"},
     {"message.send.max.retries", Fallback, kProducer, "retries"},
-    {"message.max.bytes", Fallback, kProducer, "max.request.size", "a record must also fit in buffer.memory"},
+    {"message.max.bytes", Fallback, kProducer, "max.request.size",
+     "also limits batch.size; Klamm counts up to 87 bytes more for a record, which must fit in buffer.memory too"},
     {"max.in.flight", Fallback, kProducer, "max.in.flight.requests.per.connection",
      "at most 5, unless enable.idempotence=false"},
     {"queue.buffering.max.ms", Fallback, kProducer, "linger.ms", "rounded down to whole milliseconds"},
-    {"queue.buffering.max.kbytes", Fallback, kProducer, "buffer.memory", "converted to bytes; at least batch.size"},
-    {"topic.compression.codec, topic.compression.type", Fallback, kProducer, "compression.type", "", "inherit"},
+    {"topic.compression.codec, topic.compression.type", Fallback, kProducer, "compression.type",
+     "overrides compression.codec", "inherit"},
     {"topic.auto.offset.reset", Fallback, kConsumer, "auto.offset.reset", "", "", kResets},
     {"fetch.message.max.bytes", Fallback, kConsumer, "max.partition.fetch.bytes"},
     {"fetch.wait.max.ms", Fallback, kConsumer, "fetch.max.wait.ms"},
@@ -63,9 +65,9 @@ constexpr ForeignKey kKeys[] = {
      "sasl.oauthbearer.assertion.claim.jti.include",
      Shared, kAll, "", "", "", kBooleans},
     {"allow.auto.create.topics", Shared, kProducer, "", "only the broker can keep a producer from creating topics", "",
-     kBooleans, "false"},
+     kBooleans},
     {"auto.commit.interval.ms", Shared, kConsumer, "",
-     "0 commits as often as possible; enable.auto.commit=false turns automatic commits off", "", "", "0"},
+     "0 commits as often as possible; enable.auto.commit=false turns automatic commits off"},
     {"delivery.timeout.ms", Shared, kProducer, "", "must be at least linger.ms + request.timeout.ms, so 0 is refused"},
     {"linger.ms", Shared, kProducer, "", "must be a whole number"},
     {"max.in.flight.requests.per.connection", Shared, kProducer, "",
@@ -112,6 +114,7 @@ constexpr ForeignKey kKeys[] = {
      "return the token from a token callback", "none"},
 
     {"queue.buffering.max.messages", Ignore, kAll, "", "use buffer.memory, which counts bytes", "0"},
+    {"queue.buffering.max.kbytes", Ignore, kAll, "", "use buffer.memory, which counts bytes"},
     {"batch.num.messages, sticky.partitioning.linger.ms", Ignore, kAll, "", "use batch.size, which counts bytes"},
     {"compression.level, topic.compression.level", Ignore, kAll, "",
      "use compression.gzip.level, compression.lz4.level or compression.zstd.level", "-1"},

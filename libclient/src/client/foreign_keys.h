@@ -28,9 +28,8 @@ struct ForeignKey {
   unsigned clients = 0;  ///< bits of ClientKind; the other clients ignore the key
   std::string_view target = {};
   std::string_view advice = {};
-  std::string_view redundant = {};   ///< the values that ask for what Klamm does anyway, or * for all
-  std::string_view spellings = {};   ///< pairs of librdkafka's value and Java's, such as smallest=earliest
-  std::string_view misleading = {};  ///< a value of a shared key that gets a warning
+  std::string_view redundant = {};  ///< the values that ask for what Klamm does anyway, or * for all
+  std::string_view spellings = {};  ///< pairs of librdkafka's value and Java's, such as smallest=earliest
 
   [[nodiscard]] bool isFor(ClientKind client) const noexcept { return (clients & static_cast<unsigned>(client)) != 0; }
   [[nodiscard]] bool isRenamed() const noexcept { return action == KeyAction::Fallback || action == KeyAction::Alias; }

@@ -3,10 +3,13 @@
 #include <fmt/format.h>
 
 #include <cmath>
+#include <cstdint>
+#include <functional>
 #include <string_view>
 
 #include "base/problems.h"
 #include "base/text.h"
+#include "client/config_table.h"
 #include "client/foreign_keys.h"
 #include "security/jaas_config.h"
 
@@ -20,6 +23,11 @@ constexpr std::string_view kPasswordModule = "PlainLoginModule";
 std::string_view moduleOf(const ForeignKey& key) {
   if (key.target == "username" || key.target == "password") return kPasswordModule;
   return key.names.starts_with("sasl.kerberos.") ? kKerberosModule : kOAuthModule;
+}
+
+bool isForOtherClients(std::string_view name, ClientKind client) {
+  const ForeignKey* key = findForeignKey(name);
+  return key != nullptr && key->isRenamed() && !key->isFor(client);
 }
 
 class KeyTranslator {
@@ -67,6 +75,7 @@ class KeyTranslator {
   }
 
   void renameKeys() {
+    if (has("topic.compression.codec") || has("topic.compression.type")) take("compression.codec");
     ConfigEntries sources;  // the librdkafka key that has set each of Kafka's keys
     for (const auto& [name, given] : ConfigEntries(entries_)) {
       const ForeignKey* key = findForeignKey(name);
@@ -84,15 +93,26 @@ class KeyTranslator {
       else
         warnings_.push_back(fmt::format("librdkafka's key {} is ignored; {} takes precedence", name, target));
     }
+    if (sources.contains("max.request.size")) limitBatchSize();
+    if (sources.contains("delivery.timeout.ms") && validateSetting("delivery.timeout.ms", text("delivery.timeout.ms")))
+      entries_.try_emplace("max.block.ms", text("delivery.timeout.ms"));  // covers the wait for metadata
   }
 
-  /// Converts a number to the unit and range of Kafka's key. Leaves an invalid value for the validation to report.
+  /// librdkafka's message.max.bytes limits a batch too, whereas max.request.size does not.
+  void limitBatchSize() {
+    const auto limit = parseDecimal<std::int32_t>(text("max.request.size"));
+    if (!limit || *limit < 0) return;  // the validation reports it
+    if (*limit < 1000) problems_.add("message.max.bytes must be 1000 or more");
+    if (parseDecimal<std::int32_t>(has("batch.size") ? text("batch.size") : "16384") > limit)
+      entries_["batch.size"] = std::to_string(*limit);
+  }
+
+  /// Converts a value to the case and range of Kafka's key. Leaves an invalid value for the validation to report.
   [[nodiscard]] std::string converted(std::string_view target, const std::string& value) const {
+    if (!validateSetting(target, value) && validateSetting(target, lowerCase(value))) return lowerCase(value);
     const auto number = parseDecimal<double>(value);
     if (!number || *number < 0) return value;
     if (target == "linger.ms") return fmt::format("{:.0f}", std::floor(*number));
-    if (target == "buffer.memory")  // every send would fail if it were smaller than a batch
-      return fmt::format("{:.0f}", std::fmax(*number * 1024, parseDecimal<double>(text("batch.size")).value_or(16384)));
     const bool exceedsIdempotence = target == "max.in.flight.requests.per.connection" && *number > 5;
     return exceedsIdempotence && word("enable.idempotence") != "false" ? "5" : value;
   }
@@ -216,8 +236,23 @@ class KeyTranslator {
 
 }  // namespace
 
-Status renameLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings) {
-  return KeyTranslator(entries, warnings).rename();
+Status renameLibrdkafkaKeys(ConfigEntries& entries, ClientKind client) {
+  const auto stays = [client](const auto& entry) {
+    return entry.first.starts_with("ssl.") || entry.first.starts_with("sasl.") ||
+           isForOtherClients(entry.first, client);
+  };
+  ConfigEntries renamed = entries;
+  std::erase_if(renamed, stays);
+  std::vector<std::string> warnings;
+  KLAMM_TRY(KeyTranslator(renamed, warnings).rename());
+  for (const std::string& warning : warnings) logOf({}).warn("{}", warning);
+  std::erase_if(entries, std::not_fn(stays));
+  entries.merge(renamed);
+  return {};
+}
+
+void dropKeysOfOtherClients(ConfigEntries& entries, ClientKind client) {
+  std::erase_if(entries, [client](const auto& entry) { return isForOtherClients(entry.first, client); });
 }
 
 Status translateLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings) {

@@ -1,6 +1,8 @@
 #pragma once
 // Translates the librdkafka keys that Klamm applies, as the table in foreign_keys.h says.
 
+#include <klamm/config.h>
+
 #include <string>
 #include <vector>
 
@@ -9,8 +11,13 @@
 
 namespace klamm::client {
 
-/// Runs the part of translateLibrdkafkaKeys() that only changes names and spellings. Fails if two keys conflict.
-[[nodiscard]] Status renameLibrdkafkaKeys(ConfigEntries& entries, std::vector<std::string>& warnings);
+/// Renames one client's keys early, so that a tool can then add its defaults. Leaves the keys for TLS and logins,
+/// because their checks and defaults depend on librdkafka's names. Logs the warnings. Fails if two keys conflict.
+[[nodiscard]] Status renameLibrdkafkaKeys(ConfigEntries& entries, ClientKind client);
+
+/// Drops the keys that librdkafka applies only to other clients. Java's key may apply to more: the admin client has
+/// retries too.
+void dropKeysOfOtherClients(ConfigEntries& entries, ClientKind client);
 
 /// Replaces librdkafka's keys and values with Kafka's. Leaves those that Kafka cannot express: partitioner and
 /// message.timeout.ms, which the producer reads, and the three ssl.*.location keys, which tls_files.h reads. Fails with

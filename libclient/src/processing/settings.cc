@@ -95,10 +95,16 @@ Config producerConfig(const Config& given) {
   return config.setOAuthBearerTokenCallback(given.oauthBearerTokenCallback());
 }
 
+/// A file for librdkafka often has these keys, which must not replace the defaults above. An empty value unsets them.
+Config withoutProducerTuning(Config config) {
+  for (const char* key : {"message.max.bytes", "queue.buffering.max.ms"}) config.setUnchecked(key, "");
+  return config;
+}
+
 }  // namespace
 
 Result<Settings> Settings::from(const Config& given, Options options) {
-  client::CheckedConfig checked(given);
+  client::CheckedConfig checked(withoutProducerTuning(given));
   const Config& valid = checked.config();
   checked.add(checkDurations(options));
   checked.add(checkOptions(options));

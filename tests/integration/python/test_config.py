@@ -2,6 +2,7 @@
 import random
 import shutil
 import sys
+import time
 import zlib
 
 import confluent_kafka
@@ -183,10 +184,55 @@ def test_librdkafkas_keys_set_the_start_the_partition_and_the_size_limit(kafka):
         assert consumer.position(("t", 0)) == 0
 
 
-def test_librdkafkas_queue_may_be_smaller_than_a_batch(kafka):
-    config = kafka.client_config() | {"queue.buffering.max.kbytes": 100, "batch.size": 1_000_000}
-    with klamm.Producer(config) as producer:
-        producer.send_and_wait("t", b"tea")
+@pytest.mark.parametrize("batch", [{}, {"batch.size": 2_000_000}])
+def test_message_max_bytes_limits_a_batch(kafka, batch):
+    kafka.create_topic("t", partitions=1, configs={"max.message.bytes": 10_000})
+    config = {"request.required.acks": 0, "message.max.bytes": 10_000, "linger.ms": 10_000}
+    with klamm.Producer(kafka.client_config() | config | batch) as producer:
+        for _ in range(15):
+            producer.send("t", bytes(1000))
+        producer.flush()
+        wait_until(lambda: len(kafka.values("t")) == 15, "all records are stored")
+    assert "message.max.bytes must be 1000 or more" in refusal(klamm.Producer, {"message.max.bytes": 0})
+
+
+def test_message_max_bytes_does_not_limit_dead_letters(kafka, tmp_path):
+    kafka.create_topic("t", partitions=1)
+    kafka.create_topic("dead")
+    kafka.produce("t", [bytes(2000), b"last"])
+    config = kafka.client_config() | {"group.id": "g", "auto.offset.reset": "earliest", "message.max.bytes": 1000}
+    consumer = klamm.ParallelConsumer(config, ordering="partition", attempts=1, dead_letter_topic="dead")
+    consumer.run(["t"], lambda record: consumer.stop() if record.value == b"last" else 1 / 0)
+    (tmp_path / "config").write_text("message.max.bytes=1000")
+    tool("redrive", "-b", kafka.bootstrap_servers, "--topic", "dead", "--command-config", tmp_path / "config")
+    assert kafka.values("t") == [bytes(2000), b"last", bytes(2000)]
+
+
+def test_the_message_timeout_limits_the_wait_for_metadata():
+    default_deadline = time.monotonic() + 60
+    with klamm.Producer(UNREACHABLE | {"topic.message.timeout.ms": 100}) as producer:
+        with pytest.raises(errors.KafkaTimeoutError):
+            producer.send_and_wait("t", b"tea")
+    assert time.monotonic() < default_deadline
+
+
+def test_correct_settings_get_no_warning(caplog):
+    config = {"request.required.acks": "ALL", "compression.codec": "gzip", "topic.compression.codec": "LZ4"}
+    config |= {"auto.commit.interval.ms": 0, "enable.auto.commit": False, "allow.auto.create.topics": False}
+    assert [refusal(client, config) for client in CLIENTS] == ["", "", ""]
+    assert "librdkafka" not in caplog.text
+
+
+def test_only_tools_that_produce_read_the_producers_keys(kafka, tmp_path):
+    (tmp_path / "config").write_text("request.required.acks=1\ntopic.acks=0\nmessage.send.max.retries=many")
+    options = ["--bootstrap-server", kafka.bootstrap_servers, "--command-config", tmp_path / "config"]
+    tool("topics", *options, "--list")
+    assert b"conflicts" in tool("console-producer", *options, "--topic", "t", data=b"", check=False).stderr
+
+
+def test_the_timeout_of_send_replaces_the_message_timeout_silently(kafka):
+    options = ["-b", kafka.bootstrap_servers, "-X", "topic.delivery.timeout.ms=50000", "--timeout", "40s"]
+    assert b"librdkafka" not in tool("send", "t", "tea", *options).stderr
 
 
 def test_librdkafkas_keys_replace_the_defaults_of_the_tools(kafka):

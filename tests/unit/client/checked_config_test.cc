@@ -94,7 +94,7 @@ TEST_F(Checked, RenamedKeysKeepTheMeaningOfSpecialValues) {
       {"topic.request.required.acks", "0", "acks", "0"},
       {"topic.delivery.timeout.ms", "0", "delivery.timeout.ms", "2147483647"},
       {"queue.buffering.max.ms", "0.5", "linger.ms", "0"},
-      {"queue.buffering.max.kbytes", "2147483647", "buffer.memory", "2199023254528"},
+      {"message.timeout.ms", "0", "max.block.ms", "2147483647"},
       {"max.in.flight", "1", "max.in.flight.requests.per.connection", "1"},
       {"max.in.flight", "1000000", "max.in.flight.requests.per.connection", "5"},
       {"socket.send.buffer.bytes", "0", "send.buffer.bytes", "-1"},

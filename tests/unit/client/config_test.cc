@@ -187,7 +187,7 @@ TEST(ConfigTable, TranslatesLibrdkafkaValues) {
 
 TEST_F(CheckConfig, WarnsAboutValuesThatMeanSomethingElseInLibrdkafka) {
   EXPECT_THAT(linesFor({{"auto.commit.interval.ms", 0}}, ClientKind::Consumer), HasSubstr("has Java's meaning"));
-  EXPECT_THAT(linesFor({{"allow.auto.create.topics", false}}), HasSubstr("has Java's meaning"));
+  EXPECT_EQ(linesFor({{"allow.auto.create.topics", false}}), "");
   EXPECT_EQ(linesFor({{"allow.auto.create.topics", false}, {"auto.commit.interval.ms", 1}}, ClientKind::Consumer), "");
 }
 

@@ -9,6 +9,7 @@
 
 #include "common/client_config.h"
 #include "common/line_reader.h"
+#include "common/producer_keys.h"
 #include "common/terminal.h"
 #include "kafka/console/schema_properties.h"
 
@@ -61,6 +62,7 @@ constexpr RetiredOption kConsoleProducerRetired[] = {
 PropertyMap consoleProducerProperties(const Arguments& arguments) {
   PropertyMap properties =
       readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-property"});
+  renameProducerKeys(properties);
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-producer");
   if (arguments.has("compression-codec")) {

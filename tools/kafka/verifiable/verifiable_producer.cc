@@ -9,6 +9,7 @@
 
 #include "base/clock.h"
 #include "common/client_config.h"
+#include "common/producer_keys.h"
 #include "common/terminal.h"
 #include "kafka/verifiable/events.h"
 #include "kafka/verifiable/numbered_records.h"
@@ -35,6 +36,7 @@ using TextProducer = Producer<std::string_view, std::string_view>;
 
 PropertyMap verifiableProducerProperties(const Arguments& arguments) {
   PropertyMap properties = readProperties(arguments, {"command-config", "producer.config", "", ""});
+  renameProducerKeys(properties);
   // Here the file overrides the options, as in Kafka's tool.
   if (!properties.contains("bootstrap.servers")) mergeBrokerList(properties, arguments);
   properties.try_emplace("acks", std::to_string(arguments.int32("acks").value_or(-1)));
