@@ -15,7 +15,9 @@ namespace klamm::broker::faults {
 namespace {
 
 /// A connection stops reading at these limits. The server limits the other direction through queuedBytes().
-constexpr std::size_t kMaxBytes = std::size_t{8} << 20;
+/// A delayed link holds more than a cut one, because its limit also caps its bandwidth.
+constexpr std::size_t kMaxCutBytes = std::size_t{8} << 20;
+constexpr std::size_t kMaxDelayedBytes = std::size_t{64} << 20;
 constexpr std::size_t kMaxFrames = 1024;
 
 /// The frames in transit in one direction.
@@ -26,7 +28,9 @@ class Lane {
   [[nodiscard]] bool isCut() const { return fault_ != nullptr && fault_->isCut; }
   [[nodiscard]] bool isClear() const { return fault_ == nullptr || (isEmpty() && !isCut() && fault_->delayMs == 0); }
   [[nodiscard]] bool isEmpty() const { return frames_.empty(); }
-  [[nodiscard]] bool isFull() const { return bytes_ >= kMaxBytes || frames_.size() >= kMaxFrames; }
+  [[nodiscard]] bool isFull() const {
+    return bytes_ >= (isCut() ? kMaxCutBytes : kMaxDelayedBytes) || frames_.size() >= kMaxFrames;
+  }
   [[nodiscard]] std::size_t bytes() const { return bytes_; }
   [[nodiscard]] bool isDue(TimePoint now) const {
     return !isEmpty() && !isCut() && now >= frames_.front().first + Millis(fault_->delayMs.load());
