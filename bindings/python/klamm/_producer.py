@@ -76,8 +76,9 @@ class ProducerBackend(Backend):
 
     def _default_max_block(self) -> float:
         """Follows the library, where librdkafka's message timeout is the default of max.block.ms."""
+        applies = "delivery.timeout.ms" not in self.config and not self.config.get("transactional.id")
         for key in _MESSAGE_TIMEOUT_KEYS:
-            if self.config.get(key) and "delivery.timeout.ms" not in self.config:
+            if applies and self.config.get(key):
                 return (int(self.config[key]) or 2**31 - 1) / 1000
         return 60
 

@@ -19,7 +19,8 @@ constexpr std::string_view kAskBrokers = "the client always asks each broker for
 constexpr ForeignKey kKeys[] = {
     {"request.required.acks, topic.request.required.acks, topic.acks", Fallback, kProducer, "acks"},
     {"message.timeout.ms, topic.message.timeout.ms, topic.delivery.timeout.ms", Fallback, kProducer,
-     "delivery.timeout.ms", "also the default of max.block.ms; a short timeout shortens request.timeout.ms", "",
+     "delivery.timeout.ms",
+     "without transactions, also the default of max.block.ms; a short timeout shortens request.timeout.ms", "",
      "0=2147483647"},
     {"message.send.max.retries", Fallback, kProducer, "retries"},
     {"message.max.bytes", Fallback, kProducer, "max.request.size",

@@ -94,6 +94,7 @@ class KeyTranslator {
         warnings_.push_back(fmt::format("librdkafka's key {} is ignored; {} takes precedence", name, target));
     }
     if (sources.contains("max.request.size")) limitBatchSize();
+    if (has("transactional.id")) return;  // max.block.ms would also limit the calls of a transaction
     if (sources.contains("delivery.timeout.ms") && validateSetting("delivery.timeout.ms", text("delivery.timeout.ms")))
       entries_.try_emplace("max.block.ms", text("delivery.timeout.ms"));  // covers the wait for metadata
   }

@@ -127,6 +127,10 @@ TEST_F(Checked, OnlyLibrdkafkasMessageTimeoutShortensRequests) {
               {"delivery.timeout.ms must be at least"});
 }
 
+TEST_F(Checked, TheMessageTimeoutDoesNotLimitTheCallsOfATransaction) {
+  EXPECT_FALSE(translated({{"message.timeout.ms", 500}, {"transactional.id", "x"}}).has("max.block.ms"));
+}
+
 TEST_F(Checked, ProducerKeysDoNotChangeOtherClients) {
   EXPECT_FALSE(CheckedConfig({{"message.send.max.retries", 0}}, ClientKind::Admin).config().has("retries"));
 }

@@ -100,7 +100,8 @@ PropertyMap latencyProperties(const Arguments& arguments) {
   if (acks != "1" && acks != "all") throw UsageError("Invalid value for --producer-acks: use 1 or all");
   properties["acks"] = acks;
   properties["enable.auto.commit"] = "false";  // the file may name an application's group
-  properties.insert({{"linger.ms", "0"}, {"fetch.max.wait.ms", "0"}});
+  if (!properties.contains("queue.buffering.max.ms")) properties.emplace("linger.ms", "0");
+  properties.emplace("fetch.max.wait.ms", "0");
   return properties;
 }
 
