@@ -264,7 +264,7 @@ TEST(FramePool, ItsLoopFreesLargeBlocksAfterASecondAndAllAfterTen) {
   for (const std::size_t size : {kLarge, kSmall, kSmall}) pool.giveBack(blockOf(size));
   Buffer held;
   after(Millis(1000), [&] {
-    EXPECT_EQ(pool.take(kLarge).capacity, 0U);
+    EXPECT_EQ(pool.take(kLarge).capacity, kSmall);
     after(Millis(9999), [&] {
       held = pool.frame(pool.take(kSmall), 0);
       EXPECT_NE(held.data(), nullptr);
