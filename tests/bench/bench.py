@@ -35,7 +35,7 @@ def add_round_options(parser, rounds, minutes):
 
 def arguments():
     parser = Parser("", __doc__, "--quick", "--busy-ok", "--bin", "--old", example="'keys/*' latency --client Klamm")
-    add_round_options(parser, rounds=5, minutes=14)
+    add_round_options(parser, rounds=5, minutes=25)
     parser.add_filter("--client", cases.CLIENTS)
     add = parser.add_argument
     add("cases", nargs="*", metavar="CASE", help="case names, name prefixes or globs (default: all)")

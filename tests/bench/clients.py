@@ -38,12 +38,15 @@ class Client:
     """Has Kafka's names for settings, which Java and Klamm share."""
 
     warm_up = 0.3  # as a multiple of the measured time
+    read_window = 1  # likewise
 
     def settings(self, case):
         if case.is_latency:
             return {"linger.ms": 0, "acks": 1, "enable.idempotence": "false"}
         if case.is_everyday:
             return {} if case.lingers else {"linger.ms": 0}
+        if case.mode == "commit-all":  # otherwise commitSync() would cover records that are not handled yet
+            return {"max.poll.records": 1}
         if case.mode == "consume" or not case.pinned:
             return {}
         return {
@@ -90,9 +93,10 @@ class Java(Client):
 
 
 class Librdkafka(Client):
-    name = cases.LIBRDKAFKA
+    """Has Klamm's guarantees, and does not stall for a second whenever the consumer's queue is full."""
 
-    def __init__(self, bin_folder):
+    def __init__(self, bin_folder, name=cases.LIBRDKAFKA):
+        self.name = name
         self.program = pathlib.Path(bin_folder) / "bench-rdkafka"
         self.library = next(PEERS.glob("venv/lib/python3*/site-packages/confluent_kafka.libs/librdkafka-*.so*"), None)
         present = self.library and self.program.exists()
@@ -105,17 +109,15 @@ class Librdkafka(Client):
         return [self.program, mode, "--library", self.library]
 
     def settings(self, case):
-        consumer = {"group.id": "bench", "enable.auto.commit": "false"}
+        producer, consumer = {"enable.idempotence": "true"}, {"check.crcs": "true", "fetch.queue.backoff.ms": 10}
         if case.is_latency:
             return super().settings(case)
         if case.is_everyday:
-            return super().settings(case) | {"enable.idempotence": "true", "partitioner": "murmur2_random"}
-        if case.mode == "strings":  # by default, it stalls for a second whenever its queue is full
-            return {"fetch.queue.backoff.ms": 1}
-        if case.mode == "consume":  # with the default queue, it stalls for a second whenever the queue is full
-            return consumer | ({"check.crcs": "true", "queued.min.messages": 1_000_000} if case.pinned else {})
+            return super().settings(case) | producer | consumer | {"partitioner": "murmur2_random"}
+        if case.reads_backlog:
+            return consumer | ({"queued.min.messages": 1_000_000} if case.pinned else {})
         if not case.pinned:
-            return {"enable.idempotence": "true"}
+            return producer
         settings = super().settings(case)
         settings["queue.buffering.max.kbytes"] = settings.pop("buffer.memory") // 1024
         return settings | {"queue.buffering.max.messages": 1_000_000}
@@ -126,6 +128,16 @@ class Librdkafka(Client):
     def options(self, case):
         """Naming the partition is faster than librdkafka's partitioner."""
         return {"partition": 0} if case.pinned else {}
+
+
+class DefaultLibrdkafka(Librdkafka):
+    read_window = 3  # a shorter one could fall into one pause of its fetches
+
+    def __init__(self, bin_folder):
+        super().__init__(bin_folder, cases.LIBRDKAFKA_DEFAULTS)
+
+    def settings(self, case):
+        return {} if case.lingers else {"linger.ms": 0}
 
 
 class Franz(Client):
@@ -156,4 +168,4 @@ class Franz(Client):
 
 
 def all_clients(bin_folder):
-    return [Klamm(bin_folder), Librdkafka(bin_folder), Franz(), Java()]
+    return [Klamm(bin_folder), Librdkafka(bin_folder), DefaultLibrdkafka(bin_folder), Franz(), Java()]

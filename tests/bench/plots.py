@@ -5,8 +5,14 @@ import sys
 import cases
 import machine
 
-STYLES = dict(zip(cases.CLIENTS, [("#0b8457", "o"), ("#d55e00", "s"), ("#8a6bb1", "^"), ("#3d7fc4", "D")]))
-DEFAULTS = "Default settings, but idempotent and without compression; a callback per record."
+STYLES = {
+    cases.OURS: ("#0b8457", "o"),
+    cases.LIBRDKAFKA: ("#d55e00", "s"),
+    cases.LIBRDKAFKA_DEFAULTS: ("#e6a800", "v"),
+    cases.FRANZ: ("#8a6bb1", "^"),
+    cases.JAVA: ("#3d7fc4", "D"),
+}
+GUARANTEES = "All but librdkafka (defaults) are idempotent and verify checksums. No compression."
 
 
 def label(figure):
@@ -36,11 +42,12 @@ def lines(axes, results, selected, names, scale, field="rate"):
 
 def bars(axes, results, case, field, scale, title):
     """Draws a bar for each client, with its figure. A cost that would dwarf the others is cut, and gets an arrow."""
-    figures = [(results.median(case, client, field) or 0) * scale for client in STYLES]
+    figures = [(results.median(case, client, field) or 0) * scale for client in case.subjects]
     limit = math.inf if field == "rate" else 2 * sorted(figures)[-2] or math.inf
-    drawn = axes.bar(list(STYLES), [min(figure, limit) for figure in figures], color=[c for c, _ in STYLES.values()])
+    colours = [STYLES[client][0] for client in case.subjects]
+    drawn = axes.bar(case.subjects, [min(figure, limit) for figure in figures], color=colours)
     labels = [label(figure) + "\n↑" * (figure > limit) if figure else "" for figure in figures]
-    axes.bar_label(drawn, labels, fontsize=8)
+    axes.bar_label(drawn, labels, fontsize=7)
     axes.set(xticks=[], yticks=[])
     axes.set_xlabel(title, fontsize=8)
     axes.margins(y=0.25)
@@ -48,15 +55,20 @@ def bars(axes, results, case, field, scale, title):
 
 
 def round_trip(figure, results):
-    for axes, selected in zip(figure.subplots(1, 2), (cases.PRODUCE, cases.CONSUME)):
-        names = [f"{case.round_trip} ms round trip" if case.round_trip else "loopback" for case in selected]
-        lines(axes, results, selected, names, selected[0].size / 1e6)
-        axes.set(title=f"{selected[0].mode.title()}: higher is better", ylabel="MB/s (log scale)")
-    return f"{DEFAULTS} 1,000-byte records, one partition. The round trips are injected delays."
+    panels = (cases.PRODUCE, cases.PRODUCE_12, cases.CONSUME, cases.CONSUME_12)
+    row = figure.subplots(1, len(panels), sharey=True)
+    for axes, selected in zip(row, panels):
+        names = [f"{case.round_trip} ms" if case.round_trip else "loopback" for case in selected]
+        first = selected[0]
+        lines(axes, results, selected, names, first.size / 1e6)
+        axes.set_title(f"{first.mode.title()}, {first.partitions} partition{'s' * (first.partitions > 1)}")
+        axes.set_xlabel("round trip")
+    row[0].set_ylabel("MB/s (log scale): higher is better")
+    return f"{GUARANTEES} 1,000-byte records with keys. The round trips are injected delays."
 
 
 def everyday(figure, results):
-    panels = {"Default settings": cases.RATES, "linger.ms=0": cases.NO_LINGER}
+    panels = {"linger.ms=5": cases.RATES, "linger.ms=0": cases.NO_LINGER}
     left, right = figure.subplots(1, 2, sharey=True, width_ratios=(3, 2))
     for axes, (title, selected) in zip((left, right), panels.items()):
         lines(axes, results, selected, [f"{case.rate:,}" for case in selected], 1, "cpu_us")
@@ -64,7 +76,7 @@ def everyday(figure, results):
     left.set_ylabel("CPU per record (µs, log scale)")
     return (
         "One process sends and reads 100 B with keys; 24 partitions, three brokers. "
-        "Idempotent, no compression; franz-go lingers 5 ms like the others. Java without its JIT threads."
+        "All but librdkafka (defaults) are idempotent. Java without its JIT threads."
     )
 
 
@@ -83,7 +95,7 @@ def partitions(figure, results):
     right.suptitle("Client CPU per record (ns): lower is better", fontsize="large")
     for axes, (case, title) in zip(right.subplots(1, len(shown)), shown.items()):
         bars(axes, results, case, "cpu_ns", 1, title)
-    return f"{DEFAULTS} Each group of bars has its own scale; ↑ marks a cut bar."
+    return f"{GUARANTEES} Each group of bars has its own scale; ↑ marks a cut bar."
 
 
 def peak(figure, results):
@@ -101,9 +113,9 @@ def peak(figure, results):
 
 
 PICTURES = [
-    ("round-trip.png", "Rate against round trip, with default settings", round_trip, 3.5),
+    ("round-trip.png", "Rate against round trip", round_trip, 4.0),
     ("everyday.png", "CPU to send and read a record, against the rate of records", everyday, 3.5),
-    ("partitions.png", "Rate against partitions, and CPU per record, with default settings", partitions, 3.0),
+    ("partitions.png", "Rate against partitions, and CPU per record", partitions, 3.0),
     ("peak.png", "Rate with pinned settings, and latency", peak, 2.3),
 ]
 

@@ -17,9 +17,10 @@ from clients import words
 
 MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
 PAYLOAD_BYTES = {False: 400_000, True: 2_000_000}  # more for a codec, so that a batch has few repeated lines
-FEW_PARTITIONS = 16  # more partitions are too slow to create for each sample, and too many files for huge pages
-STRINGS_RECORDS, STRINGS_KEYS = 1_000_000, 100_000  # more records would take too long to compress
-STRINGS_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
+FEW_PARTITIONS = 24  # more partitions are too slow to create for each sample, and too many files for huge pages
+BACKLOG_RECORDS, BACKLOG_KEYS = 1_000_000, 100_000  # more records would take too long to compress
+BACKLOG_PRODUCER = {"batch.size": 16_384, "linger.ms": 1000}  # full batches of Kafka's default size
+WARM_UP_ROUND_TRIPS, WINDOW_ROUND_TRIPS = 10, 20  # at least, because records arrive in one burst per round trip
 LATENCY_FIELDS = ("p50_us", "p99_us")
 
 
@@ -64,7 +65,7 @@ class Runner:
         if case.is_everyday:
             with Topic(broker, case.partitions) as topic:
                 return self.everyday(case, client, topic)
-        if case.mode in ("consume", "strings"):
+        if case.reads_backlog:
             return self.consume(case, client, self.shared_topic(case, broker))
         if case.partitions > FEW_PARTITIONS:
             return self.produce(case, client, self.shared_topic(case, broker))
@@ -104,20 +105,20 @@ class Runner:
             if case.mode == "consume":
                 filling = dataclasses.replace(case, mode="produce", pinned=True, round_trip=0)
                 self.run(filling, clients.Klamm(self.bin), self.shared, self.window(case, 0, 100))
-            elif case.mode == "strings":
-                self.fill_compressed(case, self.shared)
+            elif case.reads_backlog:
+                self.fill_small_batches(case, self.shared)
         return self.shared
 
     def count(self, case):
         """Returns the maximum number of records in a sample."""
-        if case.mode == "strings":
-            return int(STRINGS_RECORDS * min(1, self.seconds))
+        if case.reads_backlog and case.mode != "consume":
+            return int(BACKLOG_RECORDS * min(1, self.seconds))
         return self.max_bytes // (case.size + 20)
 
-    def fill_compressed(self, case, topic):
+    def fill_small_batches(self, case, topic):
         options = {"bootstrap": topic.broker.bootstrap, "topic": topic.name, "payload": self.payload(case)}
-        options |= {"size": case.size, "count": self.count(case), "keys": STRINGS_KEYS}
-        settings = STRINGS_PRODUCER | {"compression.type": case.codec}
+        options |= {"size": case.size, "count": self.count(case), "keys": BACKLOG_KEYS}
+        settings = BACKLOG_PRODUCER | {"compression.type": case.codec}
         run(*clients.Klamm(self.bin).command("fill"), *words(options, settings))
         topic.expect(options["count"])
 
@@ -126,20 +127,20 @@ class Runner:
         return {"count": count, "warmup-millis": round(warm_up * millis), "millis": round(length * millis)}
 
     def payload(self, case):
-        lines = PAYLOAD_BYTES[case.codec != "none"] // case.size
+        lines = max(2, PAYLOAD_BYTES[case.codec != "none"] // case.size)
         path = self.brokers.folder / f"payload-{case.size}-{lines}"
         if not path.exists():
             payload.write(path, case.size, lines)
         return path
 
     def command(self, case, client, topic, options):
-        broker, settings = topic.broker, client.settings(case)
+        broker, settings = topic.broker, client.settings(case) | dict(case.settings)
         options = options | client.options(case) | {"bootstrap": broker.bootstrap, "topic": topic.name}
         options |= {"payload": self.payload(case), "size": case.size, "partitions": case.partitions}
         options |= {"keys": int(case.keys), "threads": case.threads}
         if case.broker == cases.WITH_TLS:
             options["bootstrap"], settings = broker.tls_bootstrap, settings | client.tls(broker.authority)
-        if case.mode == "strings":
+        if case.reads_backlog:
             options["group"] = next(Topic.names)
         return [*client.command(case.mode), *words(options, settings)]
 
@@ -155,7 +156,9 @@ class Runner:
 
     def throughput(self, case, client, topic):
         warm_up = max(client.warm_up, 1 if case.mode == "produce" and case.partitions > FEW_PARTITIONS else 0)
-        result = self.run(case, client, topic, self.window(case, warm_up))
+        warm_up = max(warm_up, WARM_UP_ROUND_TRIPS * case.round_trip / 1000)
+        length = max(client.read_window if case.reads_backlog else 1, WINDOW_ROUND_TRIPS * case.round_trip / 1000)
+        result = self.run(case, client, topic, self.window(case, warm_up, length))
         return result, {field: result[field] for field in ("rate", "cpu_ns", "memory_mb")}
 
     def produce(self, case, client, topic):

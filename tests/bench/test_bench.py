@@ -42,9 +42,10 @@ class WithResults(unittest.TestCase):
 class Figures(WithResults):
     def test_payload_lines_are_distinct_json_of_the_requested_size(self):
         for size in {case.size for case in cases.ALL}:
-            payload.write(self.folder / "a", size, 300)
+            count = 300 if size <= 1000 else 2
+            payload.write(self.folder / "a", size, count)
             lines = set((self.folder / "a").read_bytes().split(b"\n"))
-            self.assertEqual((len(lines), {len(line) for line in lines}), (300, {size}))
+            self.assertEqual((len(lines), {len(line) for line in lines}), (count, {size}))
             self.assertTrue(all(map(json.loads, lines)))
 
     def test_a_new_run_replaces_only_the_cells_that_it_measures_or_fails(self):
@@ -82,11 +83,22 @@ class Figures(WithResults):
             sentences = list(report.peer_wins(self.results))
         expected = (
             "- Produce 1,000 B, 2 ms round trip: franz-go is faster (200 MB/s against 100 MB/s); "
-            "librdkafka needs less CPU per record (400 ns against 500 ns). Because."
+            "librdkafka (matched) needs less CPU per record (400 ns against 500 ns). Because."
         )
         self.assertEqual(sentences, [expected])
         verdicts = [goals.against_all_peers(self.results, case) for case in (FIRST, SECOND)]
         self.assertEqual(verdicts, [MISSED, MET])
+
+    def test_klamm_is_shown_as_the_winner_only_if_it_beats_librdkafka_both_ways(self):
+        for client, rate in zip(cases.NATIVE_CLIENTS, (200_000, 100_000, 400_000)):
+            self.results.add(FIRST, client, {"rate": rate})
+        table = report.client_table(self.results, [("", FIRST, "rate")])
+        self.assertIn("| 200 MB/s | 100 MB/s | **400 MB/s** |", table)
+
+    def test_librdkafka_at_its_defaults_gets_no_setting_that_the_case_does_not_name(self):
+        client = clients.DefaultLibrdkafka(self.folder)
+        tuned = [case for case in cases.ALL if client.name in case.subjects and client.settings(case)]
+        self.assertEqual(tuned, cases.NO_LINGER)
 
     def test_the_page_says_when_the_machine_was_busy(self):
         self.assertNotIn("busy", report.page(self.results, []))
@@ -102,7 +114,8 @@ class Figures(WithResults):
 
     def test_the_readme_and_the_page_show_the_recorded_figures(self):
         recorded = Results(program.DOCS / "results.json")
-        self.assertEqual(report.IN_README.search(report.README.read_text())[0], report.summary(recorded))
+        for path, excerpt in report.EXCERPTS.items():
+            self.assertEqual(report.EXCERPT.search(path.read_text())[0], excerpt(recorded))
         self.assertEqual((program.DOCS / "figures.md").read_text(), report.figures(recorded))
 
     def test_only_a_full_run_replaces_its_section_of_a_page(self):

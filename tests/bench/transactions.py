@@ -124,7 +124,7 @@ def main():
     parser.add_argument("--kafka", action="store_true", help="measure on Apache Kafka instead of klamm-broker")
     options = parser.start()
     machine.enter()
-    found = [clients.Klamm(options.bin), clients.Librdkafka(options.bin), clients.Java()]
+    found = [clients.Klamm(options.bin), clients.Librdkafka(options.bin, "librdkafka"), clients.Java()]
     for client in found:
         if client.absent:
             sys.exit(f"bench: {client.absent}")

@@ -102,6 +102,33 @@ void share(const Arguments& arguments) {
   readStrings<ShareConsumer<std::string, std::string>>(arguments, configOf(arguments));
 }
 
+/// Calls commit(consumer, record) after each record.
+template <class Commit>
+void readAndCommit(const Arguments& arguments, Commit commit) {
+  Throughput throughput(arguments);
+  throughput.run([&] {
+    Consumer<BytesView, BytesView> consumer(
+        configOf(arguments).set("group.id", arguments.text("group")).set("enable.auto.commit", "false"));
+    assignAll(consumer, arguments);
+    for (;;) {
+      for (const auto& record : consumer.poll(Millis(100))) {
+        commit(consumer, record);
+        throughput.read(1, std::ssize(record.value.value()));
+      }
+    }
+  });
+}
+
+void commitAll(const Arguments& arguments) {
+  readAndCommit(arguments, [](auto& consumer, const auto&) { consumer.commitSync(); });
+}
+
+void commitRecord(const Arguments& arguments) {
+  readAndCommit(arguments, [](auto& consumer, const auto& record) {
+    consumer.commitSync(OffsetMap{{{std::string(record.topic), record.partition}, {.offset = record.offset + 1}}});
+  });
+}
+
 void latency(const Arguments& arguments) {
   Payload payload(arguments.text("payload"));
   const std::int64_t count = arguments.number("count");
@@ -266,12 +293,19 @@ void sendAndWait(const Arguments& arguments) {
               1000 * static_cast<double>(threads.size()) / rate);
 }
 
-const Modes kModes = {{"produce", produce},     {"consume", consume},
-                      {"strings", strings},     {"latency", latency},
-                      {"end-to-end", endToEnd}, {"transactions", runTransactionLoads<Writer>},
-                      {"groups", groups},       {"send-and-wait", sendAndWait},
-                      {"fill", fill},           {"process", process},
-                      {"share", share}};
+const Modes kModes = {{"produce", produce},
+                      {"consume", consume},
+                      {"strings", strings},
+                      {"latency", latency},
+                      {"end-to-end", endToEnd},
+                      {"transactions", runTransactionLoads<Writer>},
+                      {"groups", groups},
+                      {"send-and-wait", sendAndWait},
+                      {"fill", fill},
+                      {"process", process},
+                      {"share", share},
+                      {"commit-all", commitAll},
+                      {"commit-record", commitRecord}};
 
 }  // namespace
 }  // namespace klamm::bench

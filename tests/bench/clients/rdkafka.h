@@ -86,6 +86,8 @@ class Library {
                                  std::size_t size) = find("rd_kafka_consume_batch_queue");
   Message* (*consumerPoll)(Client*, int millis) = find("rd_kafka_consumer_poll");
   void (*destroyMessage)(Message*) = find("rd_kafka_message_destroy");
+  int (*commit)(Client*, const PartitionList*, int isAsync) = find("rd_kafka_commit");
+  int (*commitMessage)(Client*, const Message*, int isAsync) = find("rd_kafka_commit_message");
   int (*closeConsumer)(Client*) = find("rd_kafka_consumer_close");
   Error* (*initTransactions)(Client*, int millis) = find("rd_kafka_init_transactions");
   Error* (*beginTransaction)(Client*) = find("rd_kafka_begin_transaction");

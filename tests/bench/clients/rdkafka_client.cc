@@ -127,7 +127,7 @@ void readBatches(const Arguments& arguments, Handle& handle, OnMessage onMessage
   auto& library = handle.library();
   auto* queue = library.consumerQueue(handle.get());
   throughput.run([&] {
-    for (std::vector<Message*> messages(1000);;) {
+    for (std::vector<Message*> messages(static_cast<std::size_t>(throughput.blockRecords()));;) {
       const auto count = library.consumeBatch(queue, 100, messages.data(), messages.size());
       if (count < 0) handle.fail(library.lastError());
       std::size_t bytes = 0;
@@ -142,8 +142,14 @@ void readBatches(const Arguments& arguments, Handle& handle, OnMessage onMessage
   });
 }
 
+/// librdkafka needs a group even for assigned partitions.
+Handle consumerWithoutAutoCommit(const Arguments& arguments) {
+  return {
+      arguments, rdkafka::kConsumer, nullptr, {{"group.id", arguments.text("group")}, {"enable.auto.commit", "false"}}};
+}
+
 void consume(const Arguments& arguments) {
-  Handle handle(arguments, rdkafka::kConsumer);
+  Handle handle = consumerWithoutAutoCommit(arguments);
   assignAll(handle, arguments);
   readBatches(arguments, handle, [](const Message&) {});
 }
@@ -160,6 +166,34 @@ void strings(const Arguments& arguments) {
   readBatches(arguments, handle, [](const Message& message) {
     use(std::string(static_cast<const char*>(message.key), message.keyLength));
     use(std::string(static_cast<const char*>(message.payload), message.length));
+  });
+}
+
+/// Calls commit(handle, message) after each record.
+template <class Commit>
+void readAndCommit(const Arguments& arguments, Commit commit) {
+  Throughput throughput(arguments);
+  Handle handle = consumerWithoutAutoCommit(arguments);
+  assignAll(handle, arguments);
+  throughput.run([&] {
+    for (;;) {
+      Message* message = handle.library().consumerPoll(handle.get(), 100);
+      if (message == nullptr) continue;
+      if (message->error != 0) handle.fail(message->error);
+      if (const int error = commit(handle, message); error != 0) handle.fail(error);
+      throughput.read(1, static_cast<std::int64_t>(message->length));
+      handle.library().destroyMessage(message);
+    }
+  });
+}
+
+void commitAll(const Arguments& arguments) {
+  readAndCommit(arguments, [](Handle& handle, Message*) { return handle.library().commit(handle.get(), nullptr, 0); });
+}
+
+void commitRecord(const Arguments& arguments) {
+  readAndCommit(arguments, [](Handle& handle, Message* message) {
+    return handle.library().commitMessage(handle.get(), message, 0);
   });
 }
 
@@ -250,9 +284,9 @@ class Writer {
 
 void version(const Arguments& arguments) { std::puts(rdkafka::Library(arguments.text("library")).version()); }
 
-const Modes kModes = {{"produce", produce}, {"consume", consume},     {"strings", strings},
-                      {"latency", latency}, {"end-to-end", endToEnd}, {"transactions", runTransactionLoads<Writer>},
-                      {"version", version}};
+const Modes kModes = {{"produce", produce}, {"consume", consume},      {"strings", strings},
+                      {"latency", latency}, {"end-to-end", endToEnd},  {"transactions", runTransactionLoads<Writer>},
+                      {"version", version}, {"commit-all", commitAll}, {"commit-record", commitRecord}};
 
 }  // namespace
 }  // namespace klamm::bench

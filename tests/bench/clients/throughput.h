@@ -1,5 +1,5 @@
 #pragma once
-// The measuring loop of the produce, consume and strings modes, shared by the C++ clients. See docs/bench/method.md.
+// The measuring loop of the modes that run at full speed, shared by the C++ clients. See docs/bench/method.md.
 
 #include <atomic>
 #include <ctime>
@@ -19,13 +19,16 @@ class Throughput {
   explicit Throughput(const Arguments& arguments)
       : arguments_(arguments), limit_(arguments.numberOr("count", std::numeric_limits<std::int64_t>::max())) {}
 
+  /// Returns how many records a client handles at a time: about a megabyte at most.
+  [[nodiscard]] std::int64_t blockRecords() const { return std::min<std::int64_t>(1024, (1 << 20) / (size_ + 1) + 1); }
   /// Calls send(key, value) until the run ends, and between() after each block. The key is empty without --keys.
   template <class Send, class Between>
   void sendAll(Send send, Between between) {
     Payload payload(arguments_.text("payload"));
     const bool hasKeys = arguments_.numberOr("keys", 0) != 0;
-    for (std::int64_t first = sent_.fetch_add(kBlock); first < limit_ && !isOver_; first = sent_.fetch_add(kBlock)) {
-      for (std::int64_t n = first; n < first + kBlock; ++n)
+    const std::int64_t block = blockRecords();
+    for (std::int64_t first = sent_.fetch_add(block); first < limit_ && !isOver_; first = sent_.fetch_add(block)) {
+      for (std::int64_t n = first; n < first + block; ++n)
         send(hasKeys ? std::string_view(reinterpret_cast<const char*>(&n), sizeof(n)) : std::string_view(),
              payload.next());
       between();
@@ -62,7 +65,7 @@ class Throughput {
   }
 
  private:
-  static constexpr std::int64_t kBlock = 1024, kFirstRecordMillis = 20'000;
+  static constexpr std::int64_t kFirstRecordMillis = 20'000;
   struct Reading {
     std::int64_t records;
     Clock::time_point at;
