@@ -119,8 +119,8 @@ TUNINGS = [
 CLUSTER = [
     on_cluster("produce", "produce 500 kB", 500_000),
     on_cluster("consume", "consume 500 kB", 500_000),
-    on_cluster("commit-all", "commitSync() after each record", 100),
-    on_cluster("commit-record", "commitSync(offset) after each record", 100),
+    on_cluster("commit-all", "call commitSync() after each record", 100),
+    on_cluster("commit-record", "call commitSync(offset) after each record", 100),
 ]
 PARTITIONS = [with_keys(100, partitions) for partitions in (1, 100, 1000, 10_000)]
 LOOPBACK = [PARTITIONS[2], PARTITIONS[0], LARGE, with_keys(1000, 16, threads=4)]
@@ -150,7 +150,7 @@ QUICK = [RATES[1], STRINGS, PRODUCE[1], CONSUME_12[0], *CLUSTER, PARTITIONS[1], 
 QUICK += [LATENCY[1], START, IDLE]
 
 # By case name: why a peer wins. The page adds the sentence for as long as a peer wins that case.
-IN_FLIGHT = "To keep order, Klamm has [at most five requests in flight](../guide/producer.md#long-links)."
+IN_FLIGHT = "Like Java, Klamm has [at most five requests of 1 MiB in flight](../guide/producer.md#long-links)."
 REASONS = {
     **{case.name: IN_FLIGHT for case in LONG_LINKS},
     **{case.name: "To keep order without idempotence, a grown batch travels alone." for case in TUNINGS[2]},
