@@ -79,8 +79,8 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
 }  // namespace
 
 /// Member order matters: the parts are built in this order and destroyed in reverse.
-struct Broker::Parts {
-  explicit Parts(const BrokerOptions& options)
+struct Broker::Components {
+  explicit Components(const BrokerOptions& options)
       : options(options),
         disk(log::makeSystemDisk(options.durable)),
         loop(net::makeLoop()),
@@ -140,8 +140,9 @@ struct Broker::Parts {
   void stopWhenDrained(TimePoint deadline);
 };
 
-Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::ListenerConfig> listeners,
-                                                            const server::HandlerTable& table, BrokerContext*& broker) {
+Result<std::unique_ptr<server::Server>> Broker::Components::bind(std::vector<server::ListenerConfig> listeners,
+                                                                 const server::HandlerTable& table,
+                                                                 BrokerContext*& broker) {
   if (listeners.empty()) return std::unique_ptr<server::Server>();
   KLAMM_TRY_ASSIGN(auto how, serverOptions(options.config));
   if (&broker == &controllerContext)
@@ -166,7 +167,7 @@ Result<std::unique_ptr<server::Server>> Broker::Parts::bind(std::vector<server::
 }
 
 /// With an authorizer, only early.start.listeners open now.
-Status Broker::Parts::startControllerServer() {
+Status Broker::Components::startControllerServer() {
   if (!controllerServer) return {};
   controllerServer->setAuthorizer(controllerContext->authorizer);
   KLAMM_TRY_ASSIGN(const auto access, config::authorizerOf(options.config));
@@ -175,13 +176,13 @@ Status Broker::Parts::startControllerServer() {
 
 /// Runs on the loop. Hands leadership over to other nodes, then completes the waiting requests before the connections
 /// close.
-void Broker::Parts::shutDown() {
+void Broker::Components::shutDown() {
   if (std::exchange(stopping, true)) return;
   if (!handsOver) return closeServers();
   node->leave([this] { closeServers(); });
 }
 
-void Broker::Parts::closeServers() {
+void Broker::Components::closeServers() {
   if (hook) hook->close();
   node->close();
   const TimePoint deadline = loop->now() + kCloseConnections;
@@ -190,7 +191,7 @@ void Broker::Parts::closeServers() {
   stopWhenDrained(deadline);
 }
 
-void Broker::Parts::stopWhenDrained(TimePoint deadline) {
+void Broker::Components::stopWhenDrained(TimePoint deadline) {
   const bool isDrained = (!server || server->isDrained()) && (!controllerServer || controllerServer->isDrained());
   if (isDrained || loop->now() >= deadline + kDrainCheck) return loop->stop();
   (void)loop->schedule(loop->now() + kDrainCheck, [this, deadline] { stopWhenDrained(deadline); });
@@ -219,8 +220,8 @@ Status Broker::open() {
   KLAMM_TRY_ASSIGN(const std::int32_t id, config::nodeIdOf(options_.config));
   options_.config.set("node.id", std::to_string(id));
   options_.config.set("broker.id", std::to_string(id));
-  parts_ = std::make_unique<Parts>(options_);
-  Parts& parts = *parts_;
+  components_ = std::make_unique<Components>(options_);
+  Components& parts = *components_;
   if (config::isBroker(options_.config)) {
     KLAMM_TRY_ASSIGN(auto listeners, server::listenersOf(options_.config));
     KLAMM_TRY_ASSIGN(parts.server, parts.bind(std::move(listeners), handlers::handlerTable(), parts.context));
@@ -239,7 +240,7 @@ Status Broker::open() {
 
 /// Runs on the caller's thread, before the loop starts.
 Status Broker::run(const std::string& voters) {
-  Parts& parts = *parts_;
+  Components& parts = *components_;
   if (!voters.empty()) options_.config.set("controller.quorum.voters", voters);
   std::map<std::string, std::string> hosts;
   for (const auto& endpoint : endpointsOf(parts.server.get(), true)) hosts[endpoint.listener] = endpoint.host;
@@ -262,7 +263,7 @@ Status Broker::run(const std::string& voters) {
                                 .random = systemRandom(),
                                 .compute = parts.compute.get(),
                                 .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
-                                .cleanerAt = std::bind_front(&Parts::cleanerAt, &parts),
+                                .cleanerAt = std::bind_front(&Components::cleanerAt, &parts),
                                 .log = parts.log,
                                 .endpoints = endpointsOf(parts.server.get(), false),
                                 .defaultHosts = std::move(hosts),
@@ -278,7 +279,7 @@ Status Broker::run(const std::string& voters) {
                                 .certificates = &parts.certificates,
                                 .clusterId = options_.clusterId,
                                 .aclsLoaded = [this] { acceptOnControllerListeners(); },
-                                .caughtUp = [this] { acceptOn(*parts_->server); },
+                                .caughtUp = [this] { acceptOn(*components_->server); },
                                 .live = [this] { setLive(); },
                                 .ages = {options_.faults.board ? &options_.faults.board->jumps : nullptr}}));
   parts.context = &parts.node->context();
@@ -288,21 +289,21 @@ Status Broker::run(const std::string& voters) {
   if (parts.server) parts.server->setQuotas(parts.context->quotas);
   if (parts.node->isLive()) KLAMM_TRY(parts.server->start());
   if (parts.node->isLive() || !parts.server) setLive();
-  thread_ = startThread([parts = parts_.get()] { parts->loop->run(); });
+  thread_ = startThread([parts = components_.get()] { parts->loop->run(); });
   return {};
 }
 
 void Broker::acceptOn(server::Server& server) {
   if (const Status started = server.start(); !started) {
-    parts_->log.error("stopping the broker: {}", started.error().context());
+    components_->log.error("stopping the broker: {}", started.error().context());
     fail(started.error());
   }
 }
 
 /// Posts the work, because the node may not have finished starting.
 void Broker::acceptOnControllerListeners() {
-  (void)parts_->loop->post([this] {
-    if (parts_->controllerServer && !parts_->stopping) acceptOn(*parts_->controllerServer);
+  (void)components_->loop->post([this] {
+    if (components_->controllerServer && !components_->stopping) acceptOn(*components_->controllerServer);
   });
 }
 
@@ -320,7 +321,7 @@ bool Broker::waitUntilLive(Duration limit) {
 /// Runs on the loop and ends its thread. The owner only has to call stop().
 void Broker::fail(const Error& error) {
   failed_ = true;
-  (void)parts_->loop->post([parts = parts_.get()] { parts->shutDown(); });
+  (void)components_->loop->post([parts = components_.get()] { parts->shutDown(); });
   if (options_.failed) options_.failed(error);
 }
 
@@ -335,7 +336,7 @@ bool Broker::pause(Duration limit) {
     const MutexLock lock(mutex_);
     if (std::exchange(isPaused_, true) || !thread_.joinable()) return hasPaused_;
   }
-  const bool isRunning = parts_->loop->post([this] {
+  const bool isRunning = components_->loop->post([this] {
     const MutexLock lock(mutex_);
     hasPaused_ = true;
     changed_.notifyAll();
@@ -361,7 +362,7 @@ bool Broker::isPaused() {
 }
 
 void Broker::readMetrics(std::function<void(NodeMetrics)> done) {
-  (void)parts_->loop->post([parts = parts_.get(), done = std::move(done)] {
+  (void)components_->loop->post([parts = components_.get(), done = std::move(done)] {
     if (parts->stopping) return;
     readNodeMetrics(*parts->controllerContext, [parts, done](NodeMetrics state) {
       for (const auto* server : {parts->server.get(), parts->controllerServer.get()})
@@ -372,36 +373,36 @@ void Broker::readMetrics(std::function<void(NodeMetrics)> done) {
 }
 
 Status Broker::stop(bool handsOver) {
-  if (parts_ && !parts_->node) abandon();  // bound, but never run
-  if (!parts_) return {};
-  parts_->isEnding = true;
+  if (components_ && !components_->node) abandon();  // bound, but never run
+  if (!components_) return {};
+  components_->isEnding = true;
   resume();
   if (thread_.joinable()) {
-    (void)parts_->loop->post([parts = parts_.get(), handsOver] {
+    (void)components_->loop->post([parts = components_.get(), handsOver] {
       parts->handsOver = handsOver;
       parts->shutDown();
     });
   }
   endLoop();
-  Parts& parts = *parts_;
+  Components& parts = *components_;
   parts.server.reset();
   parts.controllerServer.reset();
   parts.endWorkers();
   const Status closed = parts.node->closeLogs();
-  parts_.reset();
+  components_.reset();
   return closed;
 }
 
 void Broker::abandon() {
-  if (!parts_) return;
-  parts_->loop->stop();
-  parts_->isEnding = true;
+  if (!components_) return;
+  components_->loop->stop();
+  components_->isEnding = true;
   resume();
   endLoop();
-  parts_->server.reset();
-  parts_->controllerServer.reset();
-  parts_->endWorkers();
-  parts_.reset();
+  components_->server.reset();
+  components_->controllerServer.reset();
+  components_->endWorkers();
+  components_.reset();
 }
 
 }  // namespace klamm::broker

@@ -86,7 +86,7 @@ class Broker {
   void readMetrics(std::function<void(NodeMetrics)> done);
 
  private:
-  struct Parts;
+  struct Components;
   explicit Broker(BrokerOptions options);
   [[nodiscard]] Status open();
   void acceptOn(server::Server& server);
@@ -96,7 +96,7 @@ class Broker {
   void fail(const Error& error);
 
   BrokerOptions options_;
-  std::unique_ptr<Parts> parts_;
+  std::unique_ptr<Components> components_;
   Thread thread_;
   net::Endpoint address_ = {};
   net::Endpoint controllerAddress_ = {};
