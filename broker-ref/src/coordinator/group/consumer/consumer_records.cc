@@ -255,15 +255,15 @@ TopicNames::TopicNames(std::vector<std::string> names) {
   if (!names.empty()) names_ = std::make_shared<const std::vector<std::string>>(std::move(names));
 }
 
-template <class... Parts>
-Result<EncodedRecord> PartRecord<Parts...>::encode() const {
+template <class... Fields>
+Result<EncodedRecord> PartRecord<Fields...>::encode() const {
   return std::visit([this](const auto& part) { return writePart(*this, part); }, value);
 }
 
-template <class... Parts>
-Result<std::optional<PartRecord<Parts...>>> PartRecord<Parts...>::decode(std::int16_t type, const Buffer& key,
-                                                                         const std::optional<Buffer>& bytes) {
-  return readPart<PartRecord, Parts...>(type, key, bytes);
+template <class... Fields>
+Result<std::optional<PartRecord<Fields...>>> PartRecord<Fields...>::decode(std::int16_t type, const Buffer& key,
+                                                                           const std::optional<Buffer>& bytes) {
+  return readPart<PartRecord, Fields...>(type, key, bytes);
 }
 
 template struct PartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment,

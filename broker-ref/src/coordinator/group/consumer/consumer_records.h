@@ -155,11 +155,11 @@ struct ResolvedPattern {
 };
 
 /// One part of a group. An absent value is a tombstone.
-template <class... Parts>
+template <class... Fields>
 struct PartRecord {
   SharedId group = {};
   std::string name = {};  ///< the member id or the pattern; empty for a part of the whole group
-  std::variant<std::optional<Parts>...> value = {};
+  std::variant<std::optional<Fields>...> value = {};
 
   template <class Part>
   [[nodiscard]] static PartRecord of(const SharedId& groupId, const std::string& key, Part part) {
