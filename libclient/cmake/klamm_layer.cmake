@@ -76,7 +76,7 @@ function(klamm_precompiled_headers target)
     set(client ${PROJECT_SOURCE_DIR}/libclient)
     set(messages ${PROJECT_BINARY_DIR}/libclient/generated)
     file(GLOB own RELATIVE ${messages} ${messages}/protocol/[0-9]*.h)
-    list(APPEND own base/buffer.h base/check.h base/clock.h base/logging.h base/mutex.h base/parts.h base/random.h base/result.h
+    list(APPEND own base/buffer.h base/check.h base/clock.h base/logging.h base/mutex.h base/buffer_chain.h base/random.h base/result.h
          base/state_table.h base/thread.h klamm/record.h net/loop.h net/transport.h protocol/codec.h record/batch.h filesystem future list)
     list(TRANSFORM own REPLACE ".+" "<\\0>")
     target_precompile_headers(${target} PRIVATE ${own})

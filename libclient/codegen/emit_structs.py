@@ -14,7 +14,7 @@ CPP_TYPES = {
     "uuid": "Uuid",
     "string": "std::string",
     "bytes": "Buffer",
-    "records": "Parts",
+    "records": "BufferChain",
     "error": "ErrorCode",
 }
 KEYWORDS = {

@@ -60,7 +60,7 @@ auto SaslServerAuthenticator::onFrame(const Buffer& frame, TimePoint now, const 
   return {.isHandled = true, .failure = Error(ErrorCode::IllegalSaslState, "a request after a failed login")};
 }
 
-auto SaslServerAuthenticator::refuse(Error failure, Parts response) -> Verdict {
+auto SaslServerAuthenticator::refuse(Error failure, BufferChain response) -> Verdict {
   kStates.move(state_, State::Failed);
   login_.reset();
   return {true, std::move(response), std::move(failure)};

@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "base/buffer_chain.h"
 #include "base/clock.h"
-#include "base/parts.h"
 #include "base/state_table.h"
 #include "protocol/frame.h"
 #include "security/sasl.h"
@@ -43,8 +43,8 @@ class SaslServerAuthenticator {
   /// What the connection must do with a frame. A default value means "serve it".
   struct Verdict {
     bool isHandled = false;
-    Parts response = {};  ///< may be empty
-    Error failure = {};   ///< if set, close after connection.failed.authentication.delay.ms and the response
+    BufferChain response = {};  ///< may be empty
+    Error failure = {};         ///< if set, close after connection.failed.authentication.delay.ms and the response
   };
 
   /// `mechanisms` must outlive every call.
@@ -65,7 +65,7 @@ class SaslServerAuthenticator {
   [[nodiscard]] Verdict exchangeFramed(const Buffer& frame, const Clock& clock);
   [[nodiscard]] Verdict exchangeBare(const Buffer& frame, const Clock& clock);
   [[nodiscard]] Result<std::string> evaluate(std::string_view message, const Clock& clock);
-  [[nodiscard]] Verdict refuse(Error failure, Parts response = {});
+  [[nodiscard]] Verdict refuse(Error failure, BufferChain response = {});
   template <class Response>
   [[nodiscard]] Verdict respond(const protocol::RequestFrame& request, const Response& response, Error failure = {});
 

@@ -75,7 +75,7 @@ class OutlineReader final : public protocol::ConstVisitor {
   }
   void float64(const Field&, double) override {}
   void bytes(const Field&, const Buffer*) override {}
-  void records(const Field&, const Parts*) override {}
+  void records(const Field&, const BufferChain*) override {}
 
   std::int16_t version_;
   Outline outline_;
@@ -133,7 +133,7 @@ class ErrorWriter final : public protocol::Visitor {
     write(value, false);
     return Presence::Present;
   }
-  void records(const Field&, std::optional<Parts>& value) override { value.emplace(); }
+  void records(const Field&, std::optional<BufferChain>& value) override { value.emplace(); }
   void float64(const Field&, double&) override {}
   void bytes(const Field&, Buffer&) override {}
   void nullableBytes(const Field&, std::optional<Buffer>&) override {}

@@ -84,7 +84,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
     finishIfEnded();
   }
 
-  Status send(Parts frame) override {
+  Status send(BufferChain frame) override {
     const MutexLock lock(mutex_);
     if (out_.isClear() || socket_->isClosed()) return socket_->send(std::move(frame));
     out_.push(loop_.now(), std::move(frame));
@@ -187,7 +187,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   std::shared_ptr<net::ConnectionHandler> handler_;
   Lane<Buffer> in_;
   mutable Mutex mutex_;
-  Lane<Parts> out_ KLAMM_GUARDED_BY(mutex_);
+  Lane<BufferChain> out_ KLAMM_GUARDED_BY(mutex_);
   std::optional<Error> ended_;  ///< why the socket closed
   std::atomic<bool> isClosed_ = false;
   std::uint64_t client_ = 0;  ///< nameHash()

@@ -45,7 +45,7 @@ void addBrokers(const Dispatch& dispatch, protocol::MetadataResponse& response) 
 }
 
 /// Fails if the only way to report the error is to close the connection.
-[[nodiscard]] Result<Parts> errorFrame(const Dispatch& dispatch, ErrorCode error) {
+[[nodiscard]] Result<BufferChain> errorFrame(const Dispatch& dispatch, ErrorCode error) {
   const protocol::ApiInfo& api = protocol::apiInfo(dispatch.request.api);
   std::int16_t version = dispatch.request.apiVersion;
   const std::shared_ptr<void> request(api.request->create(), api.request->destroy);
@@ -61,7 +61,7 @@ void addBrokers(const Dispatch& dispatch, protocol::MetadataResponse& response) 
 }
 
 /// An empty frame means that the request gets no response.
-void respond(const Dispatch& dispatch, const Result<Parts>& frame) {
+void respond(const Dispatch& dispatch, const Result<BufferChain>& frame) {
   if (!frame) return dispatch.target->close(frame.error());
   if (frame->empty()) return dispatch.target->skipResponse();
   dispatch.target->sendFrame(*frame);
@@ -111,7 +111,7 @@ void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::Ne
 /// Passes a handler's response to a callback on the loop instead of sending it. Threading: any thread.
 class Capture final : public server::ResponseTarget, public std::enable_shared_from_this<Capture> {
  public:
-  using Callback = std::function<void(const Result<Parts>&)>;
+  using Callback = std::function<void(const Result<BufferChain>&)>;
   Capture(Dispatch dispatch, Callback callback)
       : dispatch_(std::move(dispatch)), loop_(dispatch_.broker.loop), callback_(std::move(callback)) {}
 
@@ -137,7 +137,7 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
   Dispatch dispatch_;
   net::Loop& loop_;
   Callback callback_;
-  Result<Parts> frame_ = Parts();
+  Result<BufferChain> frame_ = BufferChain();
 };
 
 class RequestFaults final : public server::RequestHook {
@@ -232,12 +232,12 @@ class RequestFaults final : public server::RequestHook {
 
   /// After an error in a partition, the client uses the session's next epoch. So the broker must see the request.
   static void failSharePartitions(const Match& match, const Dispatch& dispatch) {
-    const Result<Parts> frame = dispatch.request.api == ApiKey::ShareFetch
-                                    ? shareFetchErrorFrame(dispatch, match.error, match.api == ApiKey::ShareFetch)
-                                    : errorFrame(dispatch, match.error);
+    const Result<BufferChain> frame = dispatch.request.api == ApiKey::ShareFetch
+                                          ? shareFetchErrorFrame(dispatch, match.error, match.api == ApiKey::ShareFetch)
+                                          : errorFrame(dispatch, match.error);
     withoutRecords(dispatch, match.action == Action::FailResponse)
-        .serve(
-            std::make_shared<Capture>(dispatch, [dispatch, frame](const Result<Parts>&) { respond(dispatch, frame); }));
+        .serve(std::make_shared<Capture>(dispatch,
+                                         [dispatch, frame](const Result<BufferChain>&) { respond(dispatch, frame); }));
   }
 
   void apply(const Match& match, const Dispatch& dispatch) {
@@ -249,8 +249,9 @@ class RequestFaults final : public server::RequestHook {
         return respond(dispatch, errorFrame(dispatch, match.error));
       case Action::FailResponse:
         return dispatch.serve(std::make_shared<Capture>(
-            dispatch,
-            [dispatch, frame = errorFrame(dispatch, match.error)](const Result<Parts>&) { respond(dispatch, frame); }));
+            dispatch, [dispatch, frame = errorFrame(dispatch, match.error)](const Result<BufferChain>&) {
+              respond(dispatch, frame);
+            }));
       case Action::DropRequest:
         return drop(dispatch);
       case Action::DropResponse:
@@ -258,9 +259,10 @@ class RequestFaults final : public server::RequestHook {
       case Action::HoldRequest:
         return hold(match, dispatch, [dispatch] { dispatch.serve(dispatch.target); });
       case Action::HoldResponse:
-        return dispatch.serve(std::make_shared<Capture>(dispatch, [this, match, dispatch](const Result<Parts>& frame) {
-          hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
-        }));
+        return dispatch.serve(
+            std::make_shared<Capture>(dispatch, [this, match, dispatch](const Result<BufferChain>& frame) {
+              hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
+            }));
     }
   }
 

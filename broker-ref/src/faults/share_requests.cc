@@ -45,7 +45,7 @@ server::Dispatch withoutRecords(server::Dispatch dispatch, bool keepsAcknowledge
     for (auto& topic : request.topics)
       for (auto& partition : topic.partitions)
         if (!keepsAcknowledgements) partition.acknowledgementBatches.clear();
-    return protocol::encode(request, dispatch.request.apiVersion).value_or(Parts()).buffer();
+    return protocol::encode(request, dispatch.request.apiVersion).value_or(BufferChain()).buffer();
   };
   const bool isFetch = dispatch.request.api == protocol::ApiKey::ShareFetch;
   dispatch.body =
@@ -53,7 +53,7 @@ server::Dispatch withoutRecords(server::Dispatch dispatch, bool keepsAcknowledge
   return dispatch;
 }
 
-Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode error, bool failsFetch) {
+Result<BufferChain> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode error, bool failsFetch) {
   const auto request = shareRequestIn(dispatch);
   std::map<share::PartitionId, bool> acknowledges;
   for (const share::PartitionId& id : sharePartitionsOf(dispatch)) acknowledges[id] = false;
@@ -70,7 +70,7 @@ Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode e
                                                     .errorCode = failsFetch ? error : ErrorCode::None,
                                                     .acknowledgeErrorCode = hasAny ? error : ErrorCode::None,
                                                     .currentLeader = {-1, -1},
-                                                    .records = Parts()});
+                                                    .records = BufferChain()});
   }
   return protocol::encodeResponse(response, dispatch.request.apiVersion, dispatch.request.correlationId);
 }

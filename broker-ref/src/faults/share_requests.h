@@ -19,6 +19,7 @@ namespace klamm::broker::faults {
 [[nodiscard]] server::Dispatch withoutRecords(server::Dispatch dispatch, bool keepsAcknowledgements);
 
 /// Fails the acknowledgements of a ShareFetch, and with `failsFetch` also every partition of its session.
-[[nodiscard]] Result<Parts> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode error, bool failsFetch);
+[[nodiscard]] Result<BufferChain> shareFetchErrorFrame(const server::Dispatch& dispatch, ErrorCode error,
+                                                       bool failsFetch);
 
 }  // namespace klamm::broker::faults

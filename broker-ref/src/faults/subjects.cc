@@ -73,7 +73,7 @@ class SubjectReader final : public protocol::ConstVisitor {
   }
   void float64(const Field&, double) override {}
   void bytes(const Field&, const Buffer*) override {}
-  void records(const Field&, const Parts*) override {}
+  void records(const Field&, const BufferChain*) override {}
 
   Subjects found_;
   std::string_view list_;

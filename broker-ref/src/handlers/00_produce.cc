@@ -95,7 +95,7 @@ ErrorCode validateTopic(const Context& context, const image::TopicImage* topic, 
 
 /// Parses a partition's batch, and runs the checks that depend on the request.
 Result<record::RecordBatchView> parseBatch(const Context& context, const ProduceRequest& request,
-                                           const std::optional<Parts>& records) {
+                                           const std::optional<BufferChain>& records) {
   if (!records) return fail(ErrorCode::InvalidRecord);
   KLAMM_TRY_ASSIGN(auto batch, log::onlyBatch(records->buffer()));
   const record::BatchHeader& header = batch.header();

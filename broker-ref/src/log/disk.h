@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 
 namespace klamm::broker::log {

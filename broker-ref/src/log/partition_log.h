@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
+#include "base/buffer_chain.h"
 #include "base/clock.h"
 #include "base/logging.h"
-#include "base/parts.h"
 #include "base/result.h"
 #include "base/uuid.h"
 #include "log/cleaning_plan.h"
@@ -48,8 +48,8 @@ struct AppendResult {
 
 /// Records that a read found.
 struct ReadResult {
-  Parts records = {};      ///< whole batches, starting with the one that contains the offset
-  bool isLimited = false;  ///< the byte limit cut the read short
+  BufferChain records = {};  ///< whole batches, starting with the one that contains the offset
+  bool isLimited = false;    ///< the byte limit cut the read short
   std::int64_t logStartOffset = 0;
   std::vector<AbortedTransaction> aborted = {};  ///< aborted transactions that overlap the records, if requested
 };

@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "log/disk.h"
 #include "log/offset_index.h"

@@ -161,7 +161,7 @@ Status MetadataLog::forEachBatch(std::int64_t from, std::int64_t to,
       fmt::format("the metadata log in {} is damaged at offset {}. Nothing was changed", options_.directory, next));
 }
 
-Result<Parts> MetadataLog::read(std::int64_t offset, std::size_t maxBytes) {
+Result<BufferChain> MetadataLog::read(std::int64_t offset, std::size_t maxBytes) {
   KLAMM_TRY_ASSIGN(log::ReadResult result, log_->read(offset, maxBytes, log_->logEndOffset(), true));
   return std::move(result.records);
 }

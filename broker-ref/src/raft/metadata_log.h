@@ -85,7 +85,7 @@ class MetadataLog final : public QuorumLog {
   /// Returns the job that makes the truncation durable.
   [[nodiscard]] Executor::Job syncCut() const { return log_->syncCut(); }
   /// Reads whole batches from `offset`. Always includes the first, even if it exceeds `maxBytes`.
-  [[nodiscard]] Result<Parts> read(std::int64_t offset, std::size_t maxBytes);
+  [[nodiscard]] Result<BufferChain> read(std::int64_t offset, std::size_t maxBytes);
 
   // --- snapshots -----------------------------------------------------------------------------------------------------
   /// Returns the metadata records that formatting left for the first controller.

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "base/uuid.h"
 
@@ -103,7 +103,7 @@ struct FetchResponse {
   std::int64_t highWatermark = -1;
   std::optional<LogEnd> diverging = {};  ///< truncate to this epoch's end or earlier, then fetch again
   std::optional<LogEnd> snapshot = {};   ///< the offset is before the log start; load this snapshot first
-  Parts records = {};
+  BufferChain records = {};
 };
 
 /// Requests part of a snapshot named in a Fetch response.

@@ -13,11 +13,11 @@
 #include <unordered_map>
 #include <vector>
 
+#include "base/buffer_chain.h"
 #include "base/clock.h"
 #include "base/inline_function.h"
 #include "base/lifetime.h"
 #include "base/logging.h"
-#include "base/parts.h"
 #include "base/uuid.h"
 #include "log/log_manager.h"
 #include "net/loop.h"
@@ -91,7 +91,7 @@ struct FetchedPartition {
   std::int64_t lastStableOffset = -1;
   std::int64_t logStartOffset = -1;
   std::optional<DivergingEpoch> divergingEpoch = {};
-  Parts records = {};
+  BufferChain records = {};
   std::vector<log::AbortedTransaction> aborted = {};
   bool isLimited = false;           ///< the size limits cut the read short
   bool isUncommitted = false;       ///< the log extends past what this reader may see

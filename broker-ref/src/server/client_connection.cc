@@ -59,7 +59,7 @@ class ClientConnection::Target final : public FrameTarget {
     finish(*std::move(frame));
   }
 
-  void sendFrame(Parts frame) override {
+  void sendFrame(BufferChain frame) override {
     if (metrics_ != nullptr) count(frame.size(), {});
     logRequest("");
     finish(std::move(frame));
@@ -99,7 +99,7 @@ class ClientConnection::Target final : public FrameTarget {
   Millis requestThrottle() const override { return requestThrottle_; }
 
  private:
-  void finish(Parts frame) {
+  void finish(BufferChain frame) {
     if (const auto connection = connection_.lock(); connection && place_ == nullptr && !frame.empty())
       (void)connection->send(std::exchange(frame, {}));
     auto finished = [weak = owner_, place = place_, isInHand = !hasAdmitted_, frame = std::move(frame)]() mutable {
@@ -140,7 +140,7 @@ class ClientConnection::Target final : public FrameTarget {
   Millis requestThrottle_;
   RequestMetrics* metrics_;
   std::size_t requestBytes_;
-  std::optional<Parts>* place_ = nullptr;  // slot in the owner's queue, or null to send the response directly
+  std::optional<BufferChain>* place_ = nullptr;  // slot in the owner's queue, or null to send the response directly
   bool hasAdmitted_ = false;
 };
 
@@ -257,9 +257,9 @@ bool ClientConnection::authenticate(net::Connection& connection, const Buffer& f
 }
 
 /// The delay slows down guessing. The request stays pending, so nothing more is read.
-void ClientConnection::refuseLater(Parts response, Error failure) {
+void ClientConnection::refuseLater(BufferChain response, Error failure) {
   net::Loop& loop = server_->transport_.loop();
-  const auto refusal = std::make_shared<std::pair<Parts, Error>>(std::move(response), std::move(failure));
+  const auto refusal = std::make_shared<std::pair<BufferChain, Error>>(std::move(response), std::move(failure));
   loop.schedule(loop.now() + server_->options_.limits.failureDelay, [weak = connection_, refusal, &loop] {
     const auto connection = weak.lock();
     if (connection == nullptr) return;
@@ -354,7 +354,7 @@ void ClientConnection::sendQueued() {
   isSendPosted_ = false;
   const auto connection = connection_.lock();
   if (connection == nullptr || connection->isClosed()) return;
-  Parts ready;
+  BufferChain ready;
   for (; !queued_.empty() && queued_.front(); queued_.pop_front()) ready.add(*queued_.front());
   if (!ready.empty()) (void)connection->send(std::move(ready));
   if (queued_.empty() && !deferred_.empty()) onFrame(*connection, std::exchange(deferred_, {}));

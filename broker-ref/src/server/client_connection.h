@@ -63,7 +63,7 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   void serveFrame(net::Connection& connection, const Buffer& frame);
   /// Returns true if the frame was part of a login, or was refused for the lack of one.
   [[nodiscard]] bool authenticate(net::Connection& connection, const Buffer& frame);
-  void refuseLater(Parts response, Error failure);
+  void refuseLater(BufferChain response, Error failure);
   void enter(net::Connection& connection, Stage stage);
   void serveRequest(net::Connection& connection, protocol::RequestFrame request);
   void rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request);
@@ -115,8 +115,8 @@ class ClientConnection final : public net::ConnectionHandler, public std::enable
   std::size_t receivedBytes_ = 0;           ///< its size, with the length prefix
   InlineFunction<void(), 64> clientEnded_;  ///< the current request's whenClientEnds() callback
   std::shared_ptr<std::function<void()>> whenClosed_ = std::make_shared<std::function<void()>>();
-  bool serving_ = false;                    ///< inside a handler's call
-  std::list<std::optional<Parts>> queued_;  ///< responses to overlapping requests; nullopt until each is ready
+  bool serving_ = false;                          ///< inside a handler's call
+  std::list<std::optional<BufferChain>> queued_;  ///< responses to overlapping requests; nullopt until each is ready
   bool isSendPosted_ = false;
   Buffer deferred_;  ///< a request that waits until queued_ is empty
 };

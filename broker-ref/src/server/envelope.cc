@@ -10,7 +10,7 @@ namespace klamm::broker::server {
 namespace {
 
 /// A frame has several parts if the message has large fields of bytes. It never has file ranges here.
-[[nodiscard]] Buffer withoutSize(const Parts& frame) {
+[[nodiscard]] Buffer withoutSize(const BufferChain& frame) {
   if (frame.list().size() == 1) return frame.buffer().slice(sizeof(std::int32_t));
   std::vector<std::byte> joined;
   for (const Part& part : frame.list()) {
@@ -23,8 +23,8 @@ namespace {
 }  // namespace
 
 Result<protocol::EnvelopeRequest> wrapRequest(const RequestContext& client, protocol::ConstMessage body) {
-  KLAMM_TRY_ASSIGN(const Parts frame, protocol::encodeRequestFrame(client.api, body, client.apiVersion,
-                                                                   client.correlationId, client.clientId));
+  KLAMM_TRY_ASSIGN(const BufferChain frame, protocol::encodeRequestFrame(client.api, body, client.apiVersion,
+                                                                         client.correlationId, client.clientId));
   protocol::EnvelopeRequest envelope;
   envelope.requestData = withoutSize(frame);
   const protocol::DefaultPrincipalData principal{.type = client.principal.type, .name = client.principal.name};
@@ -59,7 +59,7 @@ Result<InnerRequest> unwrapRequest(const RequestContext& sender, const protocol:
 }
 
 Result<protocol::EnvelopeResponse> wrapResponse(const RequestContext& client, protocol::ConstMessage body) {
-  KLAMM_TRY_ASSIGN(const Parts frame,
+  KLAMM_TRY_ASSIGN(const BufferChain frame,
                    protocol::encodeResponseFrame(client.api, body, client.apiVersion, client.correlationId));
   return protocol::EnvelopeResponse{.responseData = withoutSize(frame)};
 }

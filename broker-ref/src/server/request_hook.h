@@ -13,7 +13,7 @@ namespace klamm::broker::server {
 /// A response target that also accepts a response that is already encoded. Threading: any thread.
 class FrameTarget : public ResponseTarget {
  public:
-  virtual void sendFrame(Parts frame) = 0;
+  virtual void sendFrame(BufferChain frame) = 0;
   /// Passes the errors in a response to onError, if that is set.
   void reportErrors(protocol::ConstMessage body, std::int16_t version) const {
     if (!onError) return;

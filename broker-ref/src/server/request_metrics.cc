@@ -28,7 +28,7 @@ class ErrorCounter final : public protocol::ConstVisitor {
   void uuid(const Field&, const Uuid&) override {}
   void text(const Field&, const std::string*) override {}
   void bytes(const Field&, const Buffer*) override {}
-  void records(const Field&, const Parts*) override {}
+  void records(const Field&, const BufferChain*) override {}
 
   std::int16_t version_;
   ErrorCounts& counts_;

@@ -171,8 +171,9 @@ void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t part
     return;
   }
   protocol::ProduceRequest request{.acks = -1, .timeoutMs = timeout};
-  request.topicData.push_back(
-      {.name = topic.name, .topicId = topic.id, .partitionData = {{.index = partition, .records = Parts(batch)}}});
+  request.topicData.push_back({.name = topic.name,
+                               .topicId = topic.id,
+                               .partitionData = {{.index = partition, .records = BufferChain(batch)}}});
   const auto onResponse = [this](const Result<protocol::ProduceResponse>& response) {
     finish(errorOfProduce(response));
   };

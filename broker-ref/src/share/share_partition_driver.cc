@@ -48,8 +48,9 @@ bool hasAcquiredRecords(const LogBatch& batch, const std::vector<Acquired>& acqu
 }
 
 /// Returns the batches in `all` that have acquired records. Neighbours share one part.
-Parts acquiredBatches(const Part& all, const std::vector<LogBatch>& batches, const std::vector<Acquired>& acquired) {
-  Parts parts;
+BufferChain acquiredBatches(const Part& all, const std::vector<LogBatch>& batches,
+                            const std::vector<Acquired>& acquired) {
+  BufferChain parts;
   std::uint64_t from = 0;
   std::uint64_t position = 0;
   for (const LogBatch& batch : batches) {

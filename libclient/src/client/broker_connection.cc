@@ -40,7 +40,7 @@ ConnectionState::Timing timingOf(const ClientSettings& settings) {
 }
 
 /// A request can be large, so a lack of memory fails only that request.
-Result<Parts> encode(Call& call, std::int16_t version, std::int32_t correlationId, const std::string& clientId) {
+Result<BufferChain> encode(Call& call, std::int16_t version, std::int32_t correlationId, const std::string& clientId) {
   try {
     return call.encode(version, correlationId, clientId);
   } catch (const std::bad_alloc&) {

@@ -128,7 +128,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
 
   [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
   void sendLocked(Submission submission, Endings& endings) KLAMM_REQUIRES(mutex_);
-  [[nodiscard]] Status writeLocked(Parts frame) KLAMM_REQUIRES(mutex_) {
+  [[nodiscard]] Status writeLocked(BufferChain frame) KLAMM_REQUIRES(mutex_) {
     owner_.counters().outgoingBytes += frame.size();
     return socket_->send(std::move(frame));
   }
@@ -169,7 +169,7 @@ class BrokerConnection final : public net::ConnectionHandler, public std::enable
   void finish(Endings endings);
   /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
   void reportSlow(const net::Connection* attempt, TimePoint when);
-  void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const Parts& frame) const noexcept;
+  void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const BufferChain& frame) const noexcept;
   void logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome, std::size_t bytes) noexcept
       KLAMM_EXCLUDES(mutex_);
   /// Makes watch() report the oldest request periodically, until none is in flight.

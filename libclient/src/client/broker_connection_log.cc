@@ -19,7 +19,7 @@ std::string frameSizeText(protocol::ApiKey api, std::uint64_t bytes) {
 }  // namespace
 
 void BrokerConnection::logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id,
-                                  const Parts& frame) const noexcept {
+                                  const BufferChain& frame) const noexcept {
   if (!owner_.log().enabled(LogLevel::Debug)) return;
   try {
     owner_.log().debug("{}: sent {} v{} #{} to node {}{}", owner_.settings().clientId, protocol::apiInfo(api).name,

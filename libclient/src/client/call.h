@@ -10,10 +10,10 @@
 #include <string>
 #include <utility>
 
+#include "base/buffer_chain.h"
 #include "base/clock.h"
 #include "base/inline_function.h"
 #include "base/make_derived.h"
-#include "base/parts.h"
 #include "base/result.h"
 #include "protocol/api_table.h"
 #include "protocol/codec.h"
@@ -88,8 +88,8 @@ class Call {
   [[nodiscard]] const CallOptions& options() const noexcept { return options_; }
 
   /// Encodes the frame, including its length. May be called again with another version after a failed attempt.
-  [[nodiscard]] virtual Result<Parts> encode(std::int16_t version, std::int32_t correlationId,
-                                             const ClientId& clientId) = 0;
+  [[nodiscard]] virtual Result<BufferChain> encode(std::int16_t version, std::int32_t correlationId,
+                                                   const ClientId& clientId) = 0;
   /// Receives the first part of a large response that is still arriving. Called zero or more times before decode(),
   /// each time with more bytes.
   virtual void begun(BytesView /*front*/, std::int16_t /*version*/) {}
@@ -132,7 +132,8 @@ class TypedCall : public Call {
   /// Returns the request for this version.
   [[nodiscard]] virtual Result<const Request*> request(std::int16_t version) = 0;
 
-  [[nodiscard]] Result<Parts> encode(std::int16_t version, std::int32_t correlationId, const ClientId& clientId) final {
+  [[nodiscard]] Result<BufferChain> encode(std::int16_t version, std::int32_t correlationId,
+                                           const ClientId& clientId) final {
     auto built = request(version);
     if (!built) return tl::unexpected<Error>(built.error());
     return protocol::encodeRequest(**built, version, correlationId, clientId);

@@ -15,7 +15,7 @@ class AbandonedCall final : public Call {
              {.timeout = call.options().timeout,
               .expectsResponse = call.options().expectsResponse,
               .mayBeHeld = call.options().mayBeHeld}) {}
-  [[nodiscard]] Result<Parts> encode(std::int16_t, std::int32_t, const ClientId&) override {
+  [[nodiscard]] Result<BufferChain> encode(std::int16_t, std::int32_t, const ClientId&) override {
     return klamm::fail(ErrorCode::Cancelled);
   }
   [[nodiscard]] Outcome decode(const Buffer&, std::int16_t) override { return {}; }

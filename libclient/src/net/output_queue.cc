@@ -36,7 +36,7 @@ Status readRange(const FileRange& range, std::uint64_t skip, std::span<std::byte
 
 }  // namespace
 
-void OutputQueue::push(Parts parts) {
+void OutputQueue::push(BufferChain parts) {
   for (const Part& part : parts.list()) {
     bytes_ += sizeOf(part);
     parts_.push_back(part);

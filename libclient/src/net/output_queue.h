@@ -6,7 +6,7 @@
 #include <deque>
 #include <span>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 
 namespace klamm::net {
@@ -15,7 +15,7 @@ namespace klamm::net {
 /// lock).
 class OutputQueue {
  public:
-  void push(Parts parts);
+  void push(BufferChain parts);
   /// Writes without blocking until the socket is full, the queue is empty or about `budget` bytes are sent (fewer for
   /// many small parts). Returns the bytes written. Uses gather writes for slices and sendfile for file ranges, unless
   /// little is queued. Files may wait for the disk or raise SIGPIPE, so pass `files` = false to stop at the first file

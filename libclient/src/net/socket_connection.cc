@@ -372,7 +372,7 @@ void SocketConnection::deliverFrames() {
 
 // ---- Writing (any thread) ------------------------------------------------------------------------------------------
 
-Status SocketConnection::send(Parts frame) {
+Status SocketConnection::send(BufferChain frame) {
   bool handOver = false;
   {
     MutexLock lock(mutex_);

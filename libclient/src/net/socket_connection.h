@@ -73,7 +73,7 @@ class SocketConnection final : public Connection,
   /// Releases everything without callbacks, for use when the loop has stopped or is being destroyed.
   void abandon();
 
-  Status send(Parts frame) override;
+  Status send(BufferChain frame) override;
   void close(Error reason) override;
   void closeWhenSent(Error reason, TimePoint deadline) override;
   void pauseReading() override { paused_ = true; }

@@ -8,8 +8,8 @@
 #include <optional>
 #include <string>
 
+#include "base/buffer_chain.h"
 #include "base/logging.h"
-#include "base/parts.h"
 #include "base/result.h"
 #include "net/loop.h"
 
@@ -96,7 +96,7 @@ class Connection {
   /// the queue is empty, the calling thread writes without blocking (gather write, sendfile) and the loop sends the
   /// remainder. The parts are held until written and released under the connection's lock, so their deleters must not
   /// send. Fails if the connection is closed or draining, or has more than maxQueued bytes queued.
-  virtual Status send(Parts frame) = 0;
+  virtual Status send(BufferChain frame) = 0;
   /// Discards unsent data and closes. onClosed gets `reason` later on the loop's thread, never inside this call.
   virtual void close(Error reason) = 0;
   /// Stops reading, sends the queued data and closes. Closes at `deadline` even if data remains.

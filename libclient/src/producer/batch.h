@@ -94,7 +94,7 @@ struct Batch {
   std::uint64_t orderSpan = 1;
   std::uint64_t generation = 0;  ///< for flush()
 
-  Parts encoded = {};
+  BufferChain encoded = {};
   std::int32_t count = 0;     ///< record count; set when drained
   std::size_t size = 0;       ///< actual or estimated size of `encoded`; set when drained
   std::size_t plainSize = 0;  ///< size without compression; set when drained

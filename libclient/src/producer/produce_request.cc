@@ -19,7 +19,7 @@ Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
     batch.awaitsCompression.reset();
     if (compresses && !batch.builder.isCompressed() && batch.count > 0) KLAMM_TRY(accumulator.compress(batch.builder));
     if (topic.resetRatio.exchange(false, std::memory_order_relaxed)) topic.compressionRatio.reset();
-    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeInParts(fields, compresses ? &topic.compressionRatio : nullptr));
+    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeAsChain(fields, compresses ? &topic.compressionRatio : nullptr));
     if (compresses) topic.ratio.store(topic.compressionRatio.estimate(), std::memory_order_relaxed);
   } else if (rewrite) {
     batch.encoded =

@@ -9,7 +9,7 @@
 #include <span>
 #include <string>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "protocol/visitor.h"
 
@@ -39,7 +39,7 @@ struct EncodeOptions {
 };
 
 /// Encodes consecutive messages. Uses one allocation for everything that is not spliced in by reference.
-[[nodiscard]] Result<Parts> encodeAll(std::span<const Encodable> messages, const EncodeOptions& options = {});
+[[nodiscard]] Result<BufferChain> encodeAll(std::span<const Encodable> messages, const EncodeOptions& options = {});
 [[nodiscard]] Result<std::uint64_t> encodedSize(ConstMessage message, std::int16_t version);
 /// Decodes the start of `bytes` into a default-constructed `message`. Returns the number of bytes read.
 [[nodiscard]] Result<std::size_t> decodeInto(MutableMessage message, const Buffer& bytes, std::int16_t version);
@@ -56,7 +56,7 @@ template <class M>
 /// Encodes a message, referencing its records instead of copying them. Fails with UnsupportedVersion if the version
 /// does not exist or cannot represent a value. The error names the message, field and version.
 template <class M>
-[[nodiscard]] Result<Parts> encode(const M& message, std::int16_t version) {
+[[nodiscard]] Result<BufferChain> encode(const M& message, std::int16_t version) {
   const Encodable one{asMessage(message), version};
   return encodeAll({&one, 1});
 }
@@ -65,7 +65,7 @@ template <class M>
 template <class M>
 [[nodiscard]] Result<Buffer> encodeToBuffer(const M& message, std::int16_t version) {
   const Encodable one{asMessage(message), version};
-  KLAMM_TRY_ASSIGN(const Parts parts, encodeAll({&one, 1}, {.contiguous = true}));
+  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.contiguous = true}));
   return parts.buffer();
 }
 

@@ -94,12 +94,12 @@ class Decoder final : public Visitor {
     if (length == kNull) return value.reset();
     value = slice(f, length);
   }
-  void records(const Field& f, std::optional<Parts>& value) override {
+  void records(const Field& f, std::optional<BufferChain>& value) override {
     if (!carried(f)) return;
     const std::int64_t length = lengthOf<std::int32_t>(f);
     if (length == kNull) return value.reset();
     if (length > 0) charge(f, heapBytes(sizeof(Part)));
-    value = Parts(slice(f, length));
+    value = BufferChain(slice(f, length));
   }
   Presence array(const Field& f, MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;

@@ -79,7 +79,7 @@ class Writing {
     if (!bytes.empty()) std::memcpy(at_, bytes.data(), bytes.size());
     at_ += bytes.size();
   }
-  void splice(const Parts& payload) {
+  void splice(const BufferChain& payload) {
     cut();
     parts_.add(payload);
   }
@@ -88,7 +88,7 @@ class Writing {
     parts_.add(Part(payload));
   }
   [[nodiscard]] std::uint32_t nextSize() noexcept { return sizes_[nextSize_++]; }
-  [[nodiscard]] Parts take() && {
+  [[nodiscard]] BufferChain take() && {
     cut();
     return std::move(parts_);
   }
@@ -105,10 +105,10 @@ class Writing {
   std::size_t done_ = 0;
   std::vector<std::uint32_t> sizes_;
   std::size_t nextSize_ = 0;
-  Parts parts_;
+  BufferChain parts_;
 };
 
-[[nodiscard]] bool isSmallMemory(const Parts& parts) noexcept {
+[[nodiscard]] bool isSmallMemory(const BufferChain& parts) noexcept {
   for (const Part& part : parts.list()) {
     if (!std::holds_alternative<Buffer>(part)) return false;
   }
@@ -165,7 +165,7 @@ class WireVisitor final : public ConstVisitor {
         sink_.splice(*value);
     });
   }
-  void records(const Field& f, const Parts* value) override {
+  void records(const Field& f, const BufferChain* value) override {
     field(f, value == nullptr, value == nullptr, [&] {
       length<NumberKind::Int32>(f, value == nullptr ? -1 : static_cast<std::int64_t>(value->size()));
       if (value != nullptr) payload(f, *value);
@@ -291,7 +291,7 @@ class WireVisitor final : public ConstVisitor {
       sink_.number(Classic, value);
   }
 
-  void payload(const Field& f, const Parts& parts) {
+  void payload(const Field& f, const BufferChain& parts) {
     if (!contiguous_ && !isSmallMemory(parts)) return sink_.splice(parts);
     for (const Part& part : parts.list()) {
       if (const auto* buffer = std::get_if<Buffer>(&part))
@@ -346,7 +346,7 @@ Result<std::uint64_t> encodedSize(ConstMessage message, std::int16_t version) {
   return sizing.total();
 }
 
-Result<Parts> encodeAll(std::span<const Encodable> messages, const EncodeOptions& options) {
+Result<BufferChain> encodeAll(std::span<const Encodable> messages, const EncodeOptions& options) {
   Sizing sizing;
   sizing.raw(options.prefix);
   KLAMM_TRY(measure(messages, options.contiguous, sizing));

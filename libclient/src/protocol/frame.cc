@@ -44,8 +44,8 @@ Result<std::int32_t> correlationIdOf(BytesView frame) {
   return loadBigEndian<std::int32_t>(frame.data());
 }
 
-Result<Parts> encodeRequestFrame(ApiKey api, ConstMessage body, std::int16_t version, std::int32_t correlationId,
-                                 const std::optional<std::string>& clientId) {
+Result<BufferChain> encodeRequestFrame(ApiKey api, ConstMessage body, std::int16_t version, std::int32_t correlationId,
+                                       const std::optional<std::string>& clientId) {
   const RequestHeader header{.requestApiKey = static_cast<std::int16_t>(api),
                              .requestApiVersion = version,
                              .correlationId = correlationId,
@@ -54,7 +54,8 @@ Result<Parts> encodeRequestFrame(ApiKey api, ConstMessage body, std::int16_t ver
   return encodeAll(parts, {.sizePrefix = true});
 }
 
-Result<Parts> encodeResponseFrame(ApiKey api, ConstMessage body, std::int16_t version, std::int32_t correlationId) {
+Result<BufferChain> encodeResponseFrame(ApiKey api, ConstMessage body, std::int16_t version,
+                                        std::int32_t correlationId) {
   const ResponseHeader header{.correlationId = correlationId};
   const Encodable parts[] = {{asMessage(header), apiInfo(api).responseHeaderVersion(version)}, {body, version}};
   return encodeAll(parts, {.sizePrefix = true});

@@ -10,7 +10,7 @@
 #include <optional>
 #include <string>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "protocol/api_table.h"
 #include "protocol/codec.h"
@@ -39,18 +39,19 @@ struct ResponseFrame {
 [[nodiscard]] Result<std::int32_t> correlationIdOf(BytesView frame);
 
 /// Encodes the size prefix, header and body.
-[[nodiscard]] Result<Parts> encodeRequestFrame(ApiKey api, ConstMessage body, std::int16_t version,
-                                               std::int32_t correlationId, const std::optional<std::string>& clientId);
-[[nodiscard]] Result<Parts> encodeResponseFrame(ApiKey api, ConstMessage body, std::int16_t version,
-                                                std::int32_t correlationId);
+[[nodiscard]] Result<BufferChain> encodeRequestFrame(ApiKey api, ConstMessage body, std::int16_t version,
+                                                     std::int32_t correlationId,
+                                                     const std::optional<std::string>& clientId);
+[[nodiscard]] Result<BufferChain> encodeResponseFrame(ApiKey api, ConstMessage body, std::int16_t version,
+                                                      std::int32_t correlationId);
 
 template <class M>
-[[nodiscard]] Result<Parts> encodeRequest(const M& request, std::int16_t version, std::int32_t correlationId,
-                                          const std::optional<std::string>& clientId) {
+[[nodiscard]] Result<BufferChain> encodeRequest(const M& request, std::int16_t version, std::int32_t correlationId,
+                                                const std::optional<std::string>& clientId) {
   return encodeRequestFrame(M::kApiKey, asMessage(request), version, correlationId, clientId);
 }
 template <class M>
-[[nodiscard]] Result<Parts> encodeResponse(const M& response, std::int16_t version, std::int32_t correlationId) {
+[[nodiscard]] Result<BufferChain> encodeResponse(const M& response, std::int16_t version, std::int32_t correlationId) {
   return encodeResponseFrame(M::kApiKey, asMessage(response), version, correlationId);
 }
 

@@ -54,7 +54,7 @@ class JsonPrinter final : public ConstVisitor {
     else
       text_ += '"' + toBase64(value->text()) + '"';
   }
-  void records(const Field& f, const Parts* value) override {
+  void records(const Field& f, const BufferChain* value) override {
     if (!begin(f, value == nullptr, value == nullptr ? "" : "SizeInBytes")) return;
     if (value == nullptr)
       text_ += "null";

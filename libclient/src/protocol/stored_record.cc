@@ -18,7 +18,7 @@ Result<Buffer> encodeStored(ConstMessage message, std::int16_t prefix, std::int1
   std::array<std::byte, sizeof(std::int16_t)> bytes;
   storeBigEndian(bytes.data(), prefix);
   const Encodable one{message, version};
-  KLAMM_TRY_ASSIGN(const Parts parts, encodeAll({&one, 1}, {.prefix = bytes, .contiguous = true}));
+  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.prefix = bytes, .contiguous = true}));
   return parts.buffer();
 }
 
@@ -28,7 +28,7 @@ Result<Buffer> encodeMetadataFrame(ConstMessage message, std::int16_t version) {
   end = storeVarint(end, static_cast<std::uint64_t>(message.info->key));
   end = storeVarint(end, static_cast<std::uint64_t>(version));
   const Encodable one{message, version};
-  KLAMM_TRY_ASSIGN(const Parts parts, encodeAll({&one, 1}, {.prefix = {bytes.data(), end}, .contiguous = true}));
+  KLAMM_TRY_ASSIGN(const BufferChain parts, encodeAll({&one, 1}, {.prefix = {bytes.data(), end}, .contiguous = true}));
   return parts.buffer();
 }
 

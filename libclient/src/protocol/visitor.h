@@ -15,7 +15,7 @@
 #include <type_traits>
 #include <vector>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/uuid.h"
 #include "protocol/field.h"
 
@@ -143,7 +143,7 @@ class ConstVisitor {
   void visit(const Field& field, const std::optional<std::string>& value) { text(field, value ? &*value : nullptr); }
   void visit(const Field& field, const Buffer& value) { bytes(field, &value); }
   void visit(const Field& field, const std::optional<Buffer>& value) { bytes(field, value ? &*value : nullptr); }
-  void visit(const Field& field, const std::optional<Parts>& value) { records(field, value ? &*value : nullptr); }
+  void visit(const Field& field, const std::optional<BufferChain>& value) { records(field, value ? &*value : nullptr); }
   template <class T>
   void visit(const Field& field, const std::vector<T>& value) {
     const ConstArray list = arrayOf(value);
@@ -178,7 +178,7 @@ class ConstVisitor {
   virtual void uuid(const Field& field, const Uuid& value) = 0;
   virtual void text(const Field& field, const std::string* value) = 0;
   virtual void bytes(const Field& field, const Buffer* value) = 0;
-  virtual void records(const Field& field, const Parts* value) = 0;
+  virtual void records(const Field& field, const BufferChain* value) = 0;
   virtual void array(const Field& field, const ConstArray* value) = 0;
   virtual void structure(const Field& field, const ConstStruct* value) = 0;
 
@@ -211,7 +211,7 @@ class Visitor {
   void visit(const Field& field, std::optional<std::string>& value) { nullableText(field, value); }
   void visit(const Field& field, Buffer& value) { bytes(field, value); }
   void visit(const Field& field, std::optional<Buffer>& value) { nullableBytes(field, value); }
-  void visit(const Field& field, std::optional<Parts>& value) { records(field, value); }
+  void visit(const Field& field, std::optional<BufferChain>& value) { records(field, value); }
   template <class T>
   void visit(const Field& field, std::vector<T>& value) {
     array(field, {&value, &VectorOps<T>::kOps}, false);
@@ -263,7 +263,7 @@ class Visitor {
   virtual void nullableText(const Field& field, std::optional<std::string>& value) = 0;
   virtual void bytes(const Field& field, Buffer& value) = 0;
   virtual void nullableBytes(const Field& field, std::optional<Buffer>& value) = 0;
-  virtual void records(const Field& field, std::optional<Parts>& value) = 0;
+  virtual void records(const Field& field, std::optional<BufferChain>& value) = 0;
   virtual Presence array(const Field& field, MutableArray value, bool nullable) = 0;
   virtual Presence structure(const Field& field, MutableStruct value, bool nullable) = 0;
 };

@@ -26,7 +26,7 @@ std::int16_t attributesOf(const BatchFields& fields) noexcept {
 }
 
 /// Writes `header`, with the CRC of the whole batch, to `to`. The first of `batch` starts there.
-void storeWithCrc(BatchHeader header, std::byte* to, const Parts& batch) noexcept {
+void storeWithCrc(BatchHeader header, std::byte* to, const BufferChain& batch) noexcept {
   header.store(to);
   const std::vector<Part>& parts = batch.list();
   header.crc = computeCrc(*std::get_if<Buffer>(&parts.front()));
@@ -158,9 +158,9 @@ Buffer BatchBuilder::copy(CompressionType codec) const {
   return {std::move(memory.bytes), batch};
 }
 
-Result<Parts> BatchBuilder::closeInParts(const BatchFields& fields, CompressionRatio* observed) {
+Result<BufferChain> BatchBuilder::closeAsChain(const BatchFields& fields, CompressionRatio* observed) {
   KLAMM_TRY(compressToClose(fields, observed));
-  Parts parts;
+  BufferChain parts;
   for (const Buffer& bytes : filled_) parts.add(Part(bytes));
   parts.add(Part(Buffer(memory_.bytes, {memory_.bytes.get(), size_ - start_})));
   // Nobody else has seen these bytes yet.
@@ -191,7 +191,8 @@ Buffer controlBatch(ControlRecordType type, BytesView value, std::int64_t timest
   return builder.close(control).value_or(Buffer());
 }
 
-Parts withProducerState(const Parts& batch, std::int64_t producerId, std::int16_t epoch, std::int32_t baseSequence) {
+BufferChain withProducerState(const BufferChain& batch, std::int64_t producerId, std::int16_t epoch,
+                              std::int32_t baseSequence) {
   const std::vector<Part>& parts = batch.list();
   const Buffer& first = std::get<Buffer>(parts.front());
   BatchHeader header = BatchHeader::parse(first).value_or(BatchHeader());  // the batch is our own
@@ -199,14 +200,14 @@ Parts withProducerState(const Parts& batch, std::int64_t producerId, std::int16_
   header.producerEpoch = epoch;
   header.baseSequence = baseSequence;
   const BatchMemory memory = BatchMemory::allocate(BatchHeader::kSize);
-  Parts changed(Buffer(memory.bytes, {memory.bytes.get(), memory.capacity}));
+  BufferChain changed(Buffer(memory.bytes, {memory.bytes.get(), memory.capacity}));
   changed.add(Part(first.slice(BatchHeader::kSize)));
   for (std::size_t at = 1; at < parts.size(); ++at) changed.add(parts[at]);
   storeWithCrc(header, memory.bytes.get(), changed);
   return changed;
 }
 
-Buffer joined(const Parts& batch) {
+Buffer joined(const BufferChain& batch) {
   if (batch.list().size() < 2) return batch.buffer();
   std::vector<std::byte> bytes;
   bytes.reserve(batch.size());

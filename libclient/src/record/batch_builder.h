@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "record/batch_header.h"
 #include "record/control_record.h"
@@ -134,7 +134,7 @@ class BatchBuilder {
   /// memory. Reports the compression ratio to `observed`. Fails only if the codec does (UnsupportedCompressionType).
   [[nodiscard]] Result<Buffer> close(const BatchFields& fields, CompressionRatio* observed = nullptr);
   /// Like close(), but does not copy an extended batch into one buffer.
-  [[nodiscard]] Result<Parts> closeInParts(const BatchFields& fields, CompressionRatio* observed = nullptr);
+  [[nodiscard]] Result<BufferChain> closeAsChain(const BatchFields& fields, CompressionRatio* observed = nullptr);
   /// Returns a copy of the batch, to read its records. `codec` must be the one given to compress(), if that was called.
   [[nodiscard]] Buffer copy(CompressionType codec) const;
 
@@ -203,9 +203,9 @@ class BatchBuilder {
                                   const BatchFields& fields);
 
 /// Returns a batch with a new producer id, epoch and sequence. The original is unchanged, since it may be in flight.
-[[nodiscard]] Parts withProducerState(const Parts& batch, std::int64_t producerId, std::int16_t epoch,
-                                      std::int32_t baseSequence);
-/// Returns the bytes of a batch from closeInParts() in one buffer.
-[[nodiscard]] Buffer joined(const Parts& batch);
+[[nodiscard]] BufferChain withProducerState(const BufferChain& batch, std::int64_t producerId, std::int16_t epoch,
+                                            std::int32_t baseSequence);
+/// Returns the bytes of a batch from closeAsChain() in one buffer.
+[[nodiscard]] Buffer joined(const BufferChain& batch);
 
 }  // namespace klamm::record

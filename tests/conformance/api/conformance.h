@@ -49,7 +49,7 @@ class RawClient {
   void send(const Request& request, std::int16_t version) {
     auto frame = protocol::encodeRequest(request, version, ++correlationId_, clientId);
     ASSERT_TRUE(frame) << frame.error().message();
-    ASSERT_TRUE(socket_.sendParts(*frame)) << "the broker closed the connection";
+    ASSERT_TRUE(socket_.sendChain(*frame)) << "the broker closed the connection";
   }
   /// Returns the response to the oldest outstanding request.
   template <class Request>

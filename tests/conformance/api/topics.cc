@@ -37,7 +37,7 @@ protocol::ProduceRequest Topics::produceRequest(const Buffer& records, std::int3
   topic.name = topic_;
   topic.topicId = topicId_;
   topic.partitionData.emplace_back().index = partition;
-  topic.partitionData[0].records = Parts(records);
+  topic.partitionData[0].records = BufferChain(records);
   return request;
 }
 

@@ -40,8 +40,8 @@ void sortList(Json& list) {
 }
 
 /// Sends the frame and waits for the response. Returns nullopt if none arrives.
-std::optional<Buffer> exchangeOn(Socket& connection, const Parts& frame) {
-  if (!connection.sendParts(frame)) return std::nullopt;
+std::optional<Buffer> exchangeOn(Socket& connection, const BufferChain& frame) {
+  if (!connection.sendChain(frame)) return std::nullopt;
   Socket::Received received = connection.receive(kResponseTimeout);
   if (received.end != Socket::End::Frame) return std::nullopt;
   return std::move(received.frame);
@@ -76,11 +76,11 @@ void Peer::beginStep(std::size_t step) {
   count_ = 0;
 }
 
-void Peer::sendFrame(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read) {
+void Peer::sendFrame(const std::string& connection, const BufferChain& frame, std::function<Json(const Buffer&)> read) {
   Line& line = lines_[connection];
   if (!line.connection) line.connection = connect();
   line.pending.push_back({nextLabel(), std::move(read)});
-  (void)line.connection->sendParts(frame);  // reading the response detects a closed connection
+  (void)line.connection->sendChain(frame);  // reading the response detects a closed connection
 }
 
 Socket Peer::connect() const {
@@ -90,7 +90,7 @@ Socket Peer::connect() const {
   return connection;
 }
 
-Buffer Peer::exchange(const std::string& connection, const Parts& frame) {
+Buffer Peer::exchange(const std::string& connection, const BufferChain& frame) {
   auto& socket = lines_[connection].connection;
   if (!socket) socket = connect();
   if (auto response = exchangeOn(*socket, frame)) return *std::move(response);

@@ -126,10 +126,10 @@ class Peer {
     return std::move(*decoded);
   }
   [[nodiscard]] Label nextLabel() { return {step_, count_++}; }
-  void sendFrame(const std::string& connection, const Parts& frame, std::function<Json(const Buffer&)> read);
+  void sendFrame(const std::string& connection, const BufferChain& frame, std::function<Json(const Buffer&)> read);
   /// Connects and waits until the broker reads from the connection, so that other connections cannot overtake it.
   [[nodiscard]] test::Socket connect() const;
-  [[nodiscard]] Buffer exchange(const std::string& connection, const Parts& frame);
+  [[nodiscard]] Buffer exchange(const std::string& connection, const BufferChain& frame);
   void receiveOn(Line& line);
   [[nodiscard]] std::string symbolised(std::string text);
 

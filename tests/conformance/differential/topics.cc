@@ -134,7 +134,7 @@ protocol::ProduceRequest produceRequest(const Peer& peer, const std::string& wor
   topic.name = peer.name(word);
   topic.topicId = Uuid::parse(peer.word("id " + word)).value_or(Uuid{});
   topic.partitionData.emplace_back().index = partition;
-  topic.partitionData.back().records = Parts(batch);
+  topic.partitionData.back().records = BufferChain(batch);
   return request;
 }
 

@@ -73,13 +73,13 @@ class JsonFiller final : public Visitor {
     else
       value = bytesIn(*node);
   }
-  void records(const Field& f, std::optional<Parts>& value) override {
+  void records(const Field& f, std::optional<BufferChain>& value) override {
     const Json* node = find(f);
     if (node == nullptr) return;
     if (node->is_null())
       value.reset();
     else
-      value = Parts(bytesIn(*node));
+      value = BufferChain(bytesIn(*node));
   }
   Presence array(const Field& f, MutableArray value, bool) override {
     const Json* node = find(f);

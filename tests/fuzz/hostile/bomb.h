@@ -39,8 +39,8 @@ class Bomb final : public protocol::test::Filler {
   void nullableBytes(const protocol::Field& f, std::optional<Buffer>& value) override {
     if (carried(f)) value = Buffer();
   }
-  void records(const protocol::Field& f, std::optional<Parts>& value) override {
-    if (carried(f)) value = Parts();
+  void records(const protocol::Field& f, std::optional<BufferChain>& value) override {
+    if (carried(f)) value = BufferChain();
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;

@@ -60,7 +60,7 @@ class LyingEncoder final : public ConstVisitor {
       if (value != nullptr) raw(*value);
     });
   }
-  void records(const Field& f, const Parts* value) override {
+  void records(const Field& f, const BufferChain* value) override {
     field(f, value == nullptr, [&] {
       length(f, LengthKind::Records, 4, value == nullptr ? -1 : static_cast<std::int64_t>(value->size()));
       if (value == nullptr) return;

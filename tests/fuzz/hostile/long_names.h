@@ -73,8 +73,8 @@ class LongNames final : public protocol::test::Filler {
   void nullableBytes(const protocol::Field& f, std::optional<Buffer>& value) override {
     if (carried(f)) value = Buffer();
   }
-  void records(const protocol::Field& f, std::optional<Parts>& value) override {
-    if (carried(f)) value = Parts(subjects_.batch);
+  void records(const protocol::Field& f, std::optional<BufferChain>& value) override {
+    if (carried(f)) value = BufferChain(subjects_.batch);
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;

@@ -248,7 +248,7 @@ TEST_F(RequestMemory, IsProportionalWhenCompressedBatchesAreFullOfInvalidRecords
   for (int i = 0; i < 1000; ++i) ASSERT_TRUE(builder.append(INT64_MAX / 2, std::nullopt, std::nullopt));
   ProduceRequest produce{.acks = 1, .topicData = {{.name = subjects_.topic}}};
   const Buffer batch = builder.close({.compression = {record::CompressionType::Gzip}}).value();
-  produce.topicData[0].partitionData.assign(100, {.records = Parts(batch)});
+  produce.topicData[0].partitionData.assign(100, {.records = BufferChain(batch)});
   const auto results = call(produce, 9).responses.at(0).partitionResponses;
   EXPECT_EQ(results.front().recordErrors.size(), 1000U);
   EXPECT_EQ(results.back().recordErrors.size(), 1U);

@@ -44,7 +44,7 @@ std::string int16(int value) {
 }
 
 /// Returns the frame without its size prefix.
-std::string body(const Result<Parts>& frame) {
+std::string body(const Result<BufferChain>& frame) {
   return frame ? std::string(protocol::test::joined(*frame).text().substr(sizeof(std::int32_t))) : std::string();
 }
 

@@ -181,7 +181,7 @@ TEST_F(EveryVersion, OfProduceAndFetch) {
       topic.name = "t";
     auto& partition = topic.partitionData.emplace_back();
     partition.index = 0;
-    partition.records = Parts(batch);
+    partition.records = BufferChain(batch);
   });
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).errorCode, ErrorCode::None);
   EXPECT_EQ(produced.responses.at(0).partitionResponses.at(0).baseOffset, 10)

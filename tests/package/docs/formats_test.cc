@@ -92,7 +92,7 @@ std::optional<std::string> decodedValue(const Row& row) {
   return "unknown type";
 }
 
-std::string dump(const Parts& parts) {
+std::string dump(const BufferChain& parts) {
   std::string hex;
   for (const Part& part : parts.list()) hex += toHex(std::get<Buffer>(part).view());
   return hex;

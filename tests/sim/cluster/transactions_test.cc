@@ -84,7 +84,7 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     const Buffer bytes =
         batch.close({.producerId = producer, .producerEpoch = epoch, .baseSequence = sequence_, .transactional = true})
             .value();
-    const protocol::ProduceRequest request{transactionalId, -1, 5000, {{"orders", {}, {{0, Parts(bytes)}}}}};
+    const protocol::ProduceRequest request{transactionalId, -1, 5000, {{"orders", {}, {{0, BufferChain(bytes)}}}}};
     return [response = send(3, request, isV2() ? 12 : 11)] {
       return response().responses.at(0).partitionResponses.at(0).errorCode;
     };

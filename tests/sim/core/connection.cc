@@ -60,7 +60,7 @@ void LinkConnection::reset(const std::string& why) {
 
 TimePoint LinkConnection::arrival(TimePoint& last) { return last = std::max(last, scheduler_.now() + link_.delay()); }
 
-void LinkConnection::carry(Parts frame) {
+void LinkConnection::carry(BufferChain frame) {
   const Memory::Safe safe;
   queued_.push_back(test::joined(frame).slice(kLengthBytes));
   if (queued_.size() == 1) write();
@@ -120,7 +120,7 @@ void LinkConnection::deliver(Buffer frame) {
   });
 }
 
-void LinkConnection::respond(const Parts& frame) {
+void LinkConnection::respond(const BufferChain& frame) {
   if (!isOpen()) return;
   Buffer bytes = test::joined(frame).slice(kLengthBytes);
   scheduler_.trace().mix(bytes);

@@ -34,7 +34,7 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   [[nodiscard]] std::size_t queuedBytes() const override;
 
   // The server's end.
-  void respond(const Parts& frame) override;
+  void respond(const BufferChain& frame) override;
   void markRead(const Buffer& frame) override;
   void reset(const std::string& why) override;
   [[nodiscard]] bool isOpen() const override { return open_ && !isClosed() && !isForgotten_; }
@@ -43,7 +43,7 @@ class LinkConnection final : public test::MemoryConnection, public ServerEnd {
   [[nodiscard]] std::shared_ptr<LinkConnection> self() {
     return std::static_pointer_cast<LinkConnection>(shared_from_this());
   }
-  void carry(Parts frame) override;
+  void carry(BufferChain frame) override;
   /// Passes queued frames to the kernel while it has room.
   void write();
   void post(net::Task task) override;

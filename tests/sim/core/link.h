@@ -19,7 +19,7 @@ class ServerEnd {
  public:
   virtual ~ServerEnd() = default;
   /// Sends a frame, which must include its length prefix.
-  virtual void respond(const Parts& frame) = 0;
+  virtual void respond(const BufferChain& frame) = 0;
   /// Reports that the server has read a frame, which makes room in the client's send buffer.
   virtual void markRead(const Buffer& frame) = 0;
   virtual void reset(const std::string& why) = 0;

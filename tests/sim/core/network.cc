@@ -20,7 +20,7 @@ class Network::End final : public test::MemoryConnection {
         network_(network),
         process_(std::move(process)) {}
 
-  void carry(Parts frame) override {
+  void carry(BufferChain frame) override {
     const Buffer all = test::joined(frame);
     const std::string_view bytes = all.text();
     if (isClient) api_ = static_cast<protocol::ApiKey>(bytes.at(5));

@@ -77,7 +77,7 @@ class FakeConnection final : public MemoryConnection {
   const TimePoint deadline;
 
  private:
-  void carry(Parts frame) override {
+  void carry(BufferChain frame) override {
     lastActive_ = loop_.now();
     if (isFull_) queuedBytes_ += frame.size();
     sent_.push_back(joined(frame).slice(4));
@@ -108,11 +108,11 @@ class AcceptedConnection final : public MemoryConnection {
     deliver();
   }
 
-  std::vector<Parts> sent;
+  std::vector<BufferChain> sent;
   bool peerEnded = false;
 
  private:
-  void carry(Parts frame) override { sent.push_back(std::move(frame)); }
+  void carry(BufferChain frame) override { sent.push_back(std::move(frame)); }
   void deliver() {
     while (!isPaused() && !isClosed() && !inbox_.empty()) {
       Buffer frame = std::move(inbox_.front());

@@ -11,7 +11,7 @@
 namespace klamm::test {
 
 /// Copies the slices into one buffer, as a connection would deliver them. File ranges are not supported.
-inline Buffer joined(const Parts& parts) {
+inline Buffer joined(const BufferChain& parts) {
   auto memory = allocateShared(parts.size());
   std::size_t size = 0;
   for (const Part& part : parts.list()) {
@@ -29,7 +29,7 @@ class MemoryConnection : public net::Connection, public std::enable_shared_from_
   MemoryConnection(net::Loop& loop, net::Endpoint remote, TimePoint now)
       : loop_(loop), remote_(std::move(remote)), lastActive_(now) {}
 
-  Status send(Parts frame) final {
+  Status send(BufferChain frame) final {
     if (isClosed_) return fail(ErrorCode::NetworkException, "the connection is closed");
     carry(std::move(frame));
     return {};
@@ -56,7 +56,7 @@ class MemoryConnection : public net::Connection, public std::enable_shared_from_
   std::shared_ptr<net::ConnectionHandler> handler;  ///< null once onClosed has been called
 
  protected:
-  virtual void carry(Parts frame) = 0;
+  virtual void carry(BufferChain frame) = 0;
   virtual void post(net::Task task) { loop_.post(std::move(task)); }
 
   net::Loop& loop_;

@@ -124,7 +124,7 @@ bool Socket::send(BytesView bytes) const {
   return true;
 }
 
-bool Socket::sendParts(const Parts& parts) const {
+bool Socket::sendChain(const BufferChain& parts) const {
   for (const Part& part : parts.list()) {
     if (!send(std::get<Buffer>(part).view())) return false;
   }

@@ -9,8 +9,8 @@
 #include <utility>
 #include <vector>
 
+#include "base/buffer_chain.h"
 #include "base/clock.h"
-#include "base/parts.h"
 
 namespace klamm::test {
 
@@ -68,7 +68,7 @@ class Socket : public Descriptor {
   /// Sends all the bytes. Returns false if the peer is gone or has stopped reading.
   bool send(BytesView bytes) const;
   bool send(std::string_view text) const { return send(asBytes(text)); }
-  bool sendParts(const Parts& parts) const;
+  bool sendChain(const BufferChain& parts) const;
   /// Sends each byte in a separate TCP segment.
   bool sendByteByByte(BytesView bytes) const;
 

@@ -9,7 +9,7 @@
 #include <optional>
 #include <thread>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/platform/children.h"
 #include "base/platform/event.h"
 #include "base/platform/sockets.h"

@@ -302,7 +302,7 @@ struct FakeBroker {
             if (record::BatchHeader::parse(batch)->nextOffset() > one.fetchOffset) found.push_back(batch);
           }
           any = any || !found.empty();
-          entry.records = Parts(joined(found));
+          entry.records = BufferChain(joined(found));
         }
       }
       if (!any) continue;

@@ -31,7 +31,7 @@ class FetchAhead : public ::testing::Test {
     topic.topic = "t";
     auto& data = topic.partitions.emplace_back();
     data.highWatermark = 100;
-    data.records = Parts(makeBatch({.baseOffset = offset, .count = 2}));
+    data.records = BufferChain(makeBatch({.baseOffset = offset, .count = 2}));
     return response;
   }
   void respond(std::int64_t offset) { fixture_.network.take<protocol::FetchRequest>().respond(response(offset)); }

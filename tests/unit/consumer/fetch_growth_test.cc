@@ -64,7 +64,7 @@ class GrowingFetches : public ::testing::Test {
   }
   const protocol::FetchRequest& request() { return **call().request(kWithNames); }
 
-  static protocol::FetchResponse responseWith(std::int32_t partition, Parts records, std::int64_t end) {
+  static protocol::FetchResponse responseWith(std::int32_t partition, BufferChain records, std::int64_t end) {
     protocol::FetchResponse response;
     response.sessionId = 1;
     response.responses.push_back({.topic = "t", .partitions = {{.partitionIndex = partition, .highWatermark = end}}});
@@ -73,7 +73,8 @@ class GrowingFetches : public ::testing::Test {
   }
   /// Returns one record of partition 0. Returns that partition's limit in the next request.
   std::int32_t respond(const Response& how) {
-    auto response = responseWith(0, Parts(makeBatch({.baseOffset = offset_++, .valueSize = how.valueSize})), how.end);
+    auto response =
+        responseWith(0, BufferChain(makeBatch({.baseOffset = offset_++, .valueSize = how.valueSize})), how.end);
     response.responses[0].partitions.push_back({.partitionIndex = 1, .highWatermark = how.otherEnd});
     fixture_->clock.advance(how.wait);
     call().begun(frameOf(response, kWithNames).view().first(8), kWithNames);
@@ -122,7 +123,7 @@ TEST_F(GrowingFetches, GiveTheirShareBackWhenIdle) {
   EXPECT_EQ(respond({.end = offset_ + 1, .valueSize = 5000}), 8000);
   auto respondToOther = [this, offset = std::int64_t{0}]() mutable {
     fixture_->clock.advance(600ms);
-    take().respond(responseWith(1, Parts(makeBatch({.baseOffset = offset++})), kFarAway));
+    take().respond(responseWith(1, BufferChain(makeBatch({.baseOffset = offset++})), kFarAway));
     (void)fixture_->poll();
     return request().topics.at(0).partitions.at(0).partitionMaxBytes;
   };
@@ -132,9 +133,9 @@ TEST_F(GrowingFetches, GiveTheirShareBackWhenIdle) {
 
 TEST_F(GrowingFetches, ReachTheApplicationInPiecesOfTheUsualSize) {
   start();
-  Parts batches;
+  BufferChain batches;
   for (std::int64_t offset = 0; offset < 5; ++offset)
-    batches.add(Parts(makeBatch({.baseOffset = offset, .valueSize = 400})));
+    batches.add(BufferChain(makeBatch({.baseOffset = offset, .valueSize = 400})));
   take().respond(responseWith(0, record::joined(batches), kFarAway));
   for (const std::size_t records : {2U, 2U, 1U}) EXPECT_EQ(fixture_->poll().size(), records);
 }

@@ -19,7 +19,7 @@ constexpr std::int16_t kWithIds = kFetchVersion;
 FetchResponse::PartitionData data(std::int32_t partition, std::vector<Buffer> batches) {
   FetchResponse::PartitionData result;
   result.partitionIndex = partition;
-  result.records = Parts(joined(batches));
+  result.records = BufferChain(joined(batches));
   return result;
 }
 

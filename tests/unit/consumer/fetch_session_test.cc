@@ -203,7 +203,7 @@ TEST(FetchSession, FullFetchListsStarvedPartitionsFirst) {
       auto& one = topic.partitions.emplace_back();
       one.partitionIndex = requested.partition;
       if (topic.partitions.size() > 2) continue;  // the first two partitions fill the response
-      one.records = Parts(Buffer::copyOf(asBytes("x")));
+      one.records = BufferChain(Buffer::copyOf(asBytes("x")));
       ++read[static_cast<std::size_t>(requested.partition)];
     }
     ASSERT_TRUE(session.onResponse(response));

@@ -51,7 +51,7 @@ class FetcherTest : public ::testing::Test {
     result.partitionIndex = partition;
     result.errorCode = error;
     result.highWatermark = 100;
-    result.records = Parts(std::move(records));
+    result.records = BufferChain(std::move(records));
     return result;
   }
   static protocol::FetchResponse responseOf(std::vector<protocol::FetchResponse::PartitionData> partitions) {

@@ -82,7 +82,7 @@ class ShareFixture : public ::testing::Test {
     Fetch::Response response{.acquisitionLockTimeoutMs = 30'000, .responses = {{kId, {}}}};
     response.responses[0].partitions.push_back({.partitionIndex = call.node == 2 ? 1 : 0,
                                                 .errorCode = error,
-                                                .records = Parts(std::move(batches)),
+                                                .records = BufferChain(std::move(batches)),
                                                 .acquiredRecords = std::move(ranges)});
     call.respond(response);
     return describe(call.request);

@@ -36,7 +36,7 @@ class Recorder : public ConnectionHandler {
     changed_.notifyAll();
   }
   void onFrame(Connection& connection, Buffer frame) override {
-    if (echo) (void)connection.send(Parts(framed(frame.text())));
+    if (echo) (void)connection.send(BufferChain(framed(frame.text())));
     if (pauseAfterEach) connection.pauseReading();
     MutexLock lock(mutex_);
     frames_.emplace_back(frame.text());

@@ -66,7 +66,7 @@ TEST(ProxyTunnel, HoldsFramesUntilItIsOpenAndKeepsBytesAfterTheResponse) {
   const Proxy proxy{Proxy::Protocol::Http, {"127.0.0.1", listener.port()}};
   const auto connection =
       net.connect({"kafka.invalid", 1}, client, {.route = std::make_shared<Route>(Route::AddressMap(), proxy)});
-  ASSERT_TRUE(connection->send(Parts(framed("early"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("early"))));
   test::Socket tunnel = listener.accept().value_or(test::Socket());
   EXPECT_EQ(tunnel.read(), "CONNECT kafka.invalid:1 HTTP/1.1\r\nHost: kafka.invalid:1\r\n\r\n");
   ASSERT_TRUE(tunnel.send("HTTP/1.1 200 OK\r\n"));

@@ -80,16 +80,16 @@ TEST(Connection, CarriesFramesBothWays) {
   server->echo = true;
   auto client = std::make_shared<Recorder>();
   const auto connection = net.connect(net.listen([&] { return server; }), client);
-  ASSERT_TRUE(connection->send(Parts(framed("before it is open"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("before it is open"))));
   ASSERT_TRUE(client->waitOpen());
-  ASSERT_TRUE(connection->send(Parts(framed("after"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("after"))));
   ASSERT_TRUE(client->waitFrames(2));
   EXPECT_EQ(client->frames(), (std::vector<std::string>{"before it is open", "after"}));
   EXPECT_EQ(connection->remote().host, "127.0.0.1");
   connection->close(Error(ErrorCode::Closed, "done"));
   EXPECT_EQ(client->waitClosed().message(), "done (CLOSED)");
   EXPECT_EQ(server->waitClosed().context(), "the peer closed the connection");
-  EXPECT_FALSE(connection->send(Parts(framed("late"))));
+  EXPECT_FALSE(connection->send(BufferChain(framed("late"))));
 }
 
 TEST(Connection, DetectsPeerCloseWhileReadingIsPaused) {
@@ -122,7 +122,7 @@ TEST(Connection, HandlerThatPausesOnPeerCloseCanStillSend) {
   ASSERT_TRUE(server->waitFrames(1));
   EXPECT_TRUE(net.run([&] {
     net.accepted.front()->resumeReading();
-    return net.accepted.front()->send(Parts(framed("late"))).has_value();
+    return net.accepted.front()->send(BufferChain(framed("late"))).has_value();
   }));
   EXPECT_EQ(server->waitClosed().context(), "the peer closed the connection");
 }
@@ -135,7 +135,7 @@ TEST(Connection, CarriesFramesOverIpv6) {
   const Endpoint at = net.listen([&] { return server; }, {}, "::1");
   EXPECT_EQ(at.toString().substr(0, 6), "[::1]:");
   const auto connection = net.connect(at, client);
-  ASSERT_TRUE(connection->send(Parts(framed("six"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("six"))));
   ASSERT_TRUE(client->waitFrames(1));
 }
 
@@ -175,7 +175,7 @@ TEST(Connection, StaysOpenPastDeadlineOfRefusedAddress) {
   std::promise<void> over;
   net.run([&] { return net.loop->schedule(net.loop->now() + kTimeout / 2, [&] { over.set_value(); }); });
   over.get_future().wait();
-  EXPECT_TRUE(connection->send(Parts(framed("still there"))));
+  EXPECT_TRUE(connection->send(BufferChain(framed("still there"))));
 }
 
 TEST(Connection, StartsWithRequestedAddress) {
@@ -352,7 +352,7 @@ TEST(Connection, PreservesEachSendersOrder) {
   for (int sender = 0; sender < kSenders; ++sender) {
     senders.emplace_back([&, sender] {
       for (int i = 0; i < kEach; ++i) {
-        Parts parts(framed(std::to_string(sender) + " " + std::to_string(i)));
+        BufferChain parts(framed(std::to_string(sender) + " " + std::to_string(i)));
         ASSERT_TRUE(connection->send(std::move(parts)));
       }
     });
@@ -377,7 +377,7 @@ TEST(Connection, DisconnectsNonReadingPeerAtQueueLimit) {
   const auto connection = net.run([&] { return net.accepted.front(); });
   const Buffer frame = framed(std::string(100'000, 'z'));
   int sent = 0;
-  while (connection->send(Parts(frame)) && sent < 1000) ++sent;
+  while (connection->send(BufferChain(frame)) && sent < 1000) ++sent;
   EXPECT_LT(sent, 1000);
   EXPECT_EQ(server->waitClosed().context(), "the peer is not reading from the connection");
 }
@@ -394,11 +394,11 @@ TEST(Connection, DeliversEverythingToSlowReaderBeforeClosing) {
   for (int i = 0; i < 12; ++i) {
     const std::string body(100'000, static_cast<char>('a' + i % 26));
     expected += wire(body);
-    ASSERT_TRUE(connection->send(Parts(framed(body))));
+    ASSERT_TRUE(connection->send(BufferChain(framed(body))));
   }
   EXPECT_GT(connection->queuedBytes(), 0U);
   connection->closeWhenSent(Error(ErrorCode::Closed), systemClock().now() + kTestTimeout);
-  EXPECT_FALSE(connection->send(Parts(framed("too late"))));
+  EXPECT_FALSE(connection->send(BufferChain(framed("too late"))));
   EXPECT_TRUE(readToEnd(peer) == expected);
   EXPECT_EQ(server->waitClosed().code(), ErrorCode::Closed);
 }
@@ -409,7 +409,7 @@ TEST(Connection, ReportsWhenSendQueueIsDrained) {
   auto client = std::make_shared<Recorder>();
   const auto connection = net.connect(net.listen([&] { return server; }), client);
   ASSERT_TRUE(client->waitOpen());
-  ASSERT_TRUE(connection->send(Parts(framed(std::string(30'000'000, 'q')))));
+  ASSERT_TRUE(connection->send(BufferChain(framed(std::string(30'000'000, 'q')))));
   EXPECT_TRUE(client->waitDrained());
   ASSERT_TRUE(server->waitFrames(1));
   EXPECT_EQ(connection->queuedBytes(), 0U);
@@ -421,7 +421,7 @@ TEST(Connection, DrainingEndsAtItsDeadlineWhenThePeerDoesNotRead) {
   const Socket peer = connectRaw(net.listen([&] { return server; }));
   ASSERT_TRUE(server->waitOpen());
   const auto connection = net.run([&] { return net.accepted.front(); });
-  ASSERT_TRUE(connection->send(Parts(framed(std::string(50'000'000, 'q')))));
+  ASSERT_TRUE(connection->send(BufferChain(framed(std::string(50'000'000, 'q')))));
   connection->closeWhenSent(Error(ErrorCode::Closed, "stopping"), systemClock().now() + Millis(20));
   EXPECT_EQ(server->waitClosed().context(), "stopping");
 }
@@ -447,7 +447,7 @@ TEST(Connection, SendsFileRangesBetweenSlices) {
   constexpr std::uint64_t kLength = 2'000'000;
   std::vector<std::byte> head(4);
   storeBigEndian<std::int32_t>(head.data(), 4 + kLength + 5);
-  Parts parts(Buffer::adopt(head));
+  BufferChain parts(Buffer::adopt(head));
   parts.add(Part(Buffer::copyOf("head")));
   parts.add(FileRange{file, 500'003, kLength});
   parts.add(Part(Buffer::copyOf("tail.")));
@@ -464,7 +464,7 @@ TEST(OutputQueue, SendsSmallFileRangesInOneWrite) {
   ASSERT_EQ(::socketpair(AF_UNIX, SOCK_DGRAM, 0, sockets), 0);  // each write is one message
   const FileHandle writer(sockets[0]), reader(sockets[1]);
   const auto file = numberedFile(100);
-  Parts parts(Buffer::copyOf("head"));
+  BufferChain parts(Buffer::copyOf("head"));
   parts.add(FileRange{file, 13, 3});
   parts.add(Part(Buffer::copyOf("-")));
   parts.add(FileRange{file, 98, 2});
@@ -481,7 +481,7 @@ TEST(Connection, ClosesWithErrorIfFileIsShorterThanRange) {
   auto server = std::make_shared<Recorder>();
   auto client = std::make_shared<Recorder>();
   const auto connection = net.connect(net.listen([&] { return server; }), client);
-  Parts parts;
+  BufferChain parts;
   parts.add(FileRange{numberedFile(100), 50, 100});
   ASSERT_TRUE(connection->send(std::move(parts)));
   EXPECT_EQ(client->waitClosed().code(), ErrorCode::IoFailed);

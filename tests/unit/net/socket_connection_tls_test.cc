@@ -39,9 +39,9 @@ class TlsConnection : public testing::Test {
 TEST_F(TlsConnection, CarriesFramesBothWays) {
   server_->echo = true;
   const auto connection = connect(serve());
-  ASSERT_TRUE(connection->send(Parts(framed("before it is open"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("before it is open"))));
   ASSERT_TRUE(client_->waitOpen());
-  ASSERT_TRUE(connection->send(Parts(framed("after"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("after"))));
   ASSERT_TRUE(client_->waitFrames(2));
   EXPECT_EQ(client_->frames(), (std::vector<std::string>{"before it is open", "after"}));
   connection->close(Error(ErrorCode::Closed, "done"));
@@ -54,8 +54,8 @@ TEST_F(TlsConnection, CarriesLargeFramesBothWays) {
   std::string large(5'000'000, 'x');
   for (std::size_t i = 0; i < large.size(); ++i) large[i] = static_cast<char>(i * 7 >> 3);
   for (int i = 0; i < 3; ++i)
-    ASSERT_TRUE(connection->send(Parts(framed(large.substr(static_cast<std::size_t>(i) * 1000)))));
-  ASSERT_TRUE(connection->send(Parts(framed("small"))));
+    ASSERT_TRUE(connection->send(BufferChain(framed(large.substr(static_cast<std::size_t>(i) * 1000)))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("small"))));
   ASSERT_TRUE(client_->waitFrames(4));
   for (std::size_t i = 0; i < 3; ++i) EXPECT_TRUE(client_->frames()[i] == large.substr(i * 1000));
   EXPECT_EQ(client_->frames()[3], "small");
@@ -69,7 +69,7 @@ TEST_F(TlsConnection, ReadsAndEncryptsFileRanges) {
   ::unlink(name);
   ASSERT_EQ(::write(descriptor, content.data(), content.size()), static_cast<ssize_t>(content.size()));
   const auto file = std::make_shared<const FileHandle>(descriptor);
-  Parts frame;
+  BufferChain frame;
   std::vector<std::byte> length(4);
   storeBigEndian<std::int32_t>(length.data(), 200'002);
   frame.add(Part(Buffer::adopt(length)));
@@ -87,7 +87,7 @@ TEST_F(TlsConnection, HoldsFramesWhilePaused) {
   server_->pauseAfterEach = true;
   const auto connection = connect(serve());
   const std::string large(200'000, 'l');
-  for (int i = 0; i < 5; ++i) ASSERT_TRUE(connection->send(Parts(framed(i % 2 == 0 ? large : "s"))));
+  for (int i = 0; i < 5; ++i) ASSERT_TRUE(connection->send(BufferChain(framed(i % 2 == 0 ? large : "s"))));
   for (std::size_t count = 1; count <= 5; ++count) {
     ASSERT_TRUE(server_->waitFrames(count));
     EXPECT_EQ(server_->frames().size(), count);
@@ -101,7 +101,7 @@ TEST_F(TlsConnection, HoldsFramesWhilePaused) {
 TEST_F(TlsConnection, SendsQueuedDataBeforeClosing) {
   const auto connection = connect(serve());
   const std::string large(3'000'000, 'q');
-  ASSERT_TRUE(connection->send(Parts(framed(large))));
+  ASSERT_TRUE(connection->send(BufferChain(framed(large))));
   connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kTestTimeout);
   ASSERT_TRUE(server_->waitFrames(1));
   EXPECT_TRUE(server_->frames()[0] == large);
@@ -143,7 +143,7 @@ TEST_F(TlsConnection, ReportsRejectionThatArrivesAfterClientHandshakeCompletes) 
     server_ = std::make_shared<Recorder>();
     client_ = std::make_shared<Recorder>();
     const auto connection = connect(to);
-    for (int i = 0; i < 5; ++i) (void)connection->send(Parts(framed(std::string(5000, 'r'))));
+    for (int i = 0; i < 5; ++i) (void)connection->send(BufferChain(framed(std::string(5000, 'r'))));
     const Error error = client_->waitClosed();
     ASSERT_EQ(error.code(), ErrorCode::TlsFailed) << round << ": " << error.message();
     EXPECT_TRUE(has(error, "requires a client certificate")) << error.message();
@@ -153,7 +153,7 @@ TEST_F(TlsConnection, ReportsRejectionThatArrivesAfterClientHandshakeCompletes) 
 TEST_F(TlsConnection, ReportsTlsAndPlaintextMismatch) {
   const Endpoint secure = serve();
   const auto plainClient = net_.connect(secure, client_);
-  ASSERT_TRUE(plainClient->send(Parts(framed("plain"))));
+  ASSERT_TRUE(plainClient->send(BufferChain(framed("plain"))));
   EXPECT_TRUE(has(server_->waitClosed(), "the client sent plaintext to a TLS listener"));
   EXPECT_TRUE(has(client_->waitClosed(), "the peer responded with TLS: set security.protocol=SSL"));
 
@@ -171,7 +171,7 @@ TEST_F(TlsConnection, ReportsTlsAndPlaintextMismatch) {
 TEST_F(TlsConnection, RejectsOversizedFrames) {
   const auto connection = connect(serve(serverSettings(certificates().server), 1000));
   ASSERT_TRUE(client_->waitOpen());
-  ASSERT_TRUE(connection->send(Parts(framed(std::string(1001, 'x')))));
+  ASSERT_TRUE(connection->send(BufferChain(framed(std::string(1001, 'x')))));
   EXPECT_TRUE(has(server_->waitClosed(), "exceeds the limit of 1000"));
 }
 
@@ -257,11 +257,11 @@ TEST_F(TlsConnection, SendsBufferedCiphertextBeforeClosing) {
   ConnectionOptions mine = options(clientSettings(), TlsRole::Client);
   mine.socket.sendBuffer = 2048;
   const auto connection = net_.connect(to, client_, mine);
-  ASSERT_TRUE(connection->send(Parts(framed("pause"))));
+  ASSERT_TRUE(connection->send(BufferChain(framed("pause"))));
   ASSERT_TRUE(server_->waitFrames(1));
   const std::string large(10'000, 'e');
   std::size_t sent = 1;  // the first frames may fit in the window advertised before the buffer shrank
-  for (; connection->queuedBytes() == 0; ++sent) ASSERT_TRUE(connection->send(Parts(framed(large))));
+  for (; connection->queuedBytes() == 0; ++sent) ASSERT_TRUE(connection->send(BufferChain(framed(large))));
   connection->closeWhenSent(Error(ErrorCode::Closed, "done"), net_.loop->now() + kTestTimeout);
   for (std::size_t count = 2; count <= sent; ++count) {
     net_.run([this] {
@@ -298,7 +298,7 @@ TEST_F(TlsConnection, AllowsConcurrentSends) {
     threads.emplace_back([&connection, t] {
       for (int i = 0; i < 200; ++i)
         ASSERT_TRUE(connection->send(
-            Parts(framed(std::string(static_cast<std::size_t>(t * 1000 + i + 1), static_cast<char>('a' + t))))));
+            BufferChain(framed(std::string(static_cast<std::size_t>(t * 1000 + i + 1), static_cast<char>('a' + t))))));
     });
   }
   for (std::thread& thread : threads) thread.join();

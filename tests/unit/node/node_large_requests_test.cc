@@ -284,7 +284,7 @@ TEST_F(LargeRequests, RecordsForADeletedTopicAreNotAppendedToTheRecreatedTopic) 
   produce.acks = 1;
   produce.topicData.emplace_back().topicId = topicOf("t")->id;
   produce.topicData[0].partitionData.resize(4'000);
-  for (auto& partition : produce.topicData[0].partitionData) partition.records = Parts(batch);
+  for (auto& partition : produce.topicData[0].partitionData) partition.records = BufferChain(batch);
   loop_.setTick(std::chrono::microseconds(100));
   const auto kept = serve(produce, 13);
   recreate("t", 1);
@@ -341,7 +341,7 @@ TEST_F(LargeRequests, EveryBatchForARepeatedPartitionIsAppended) {
   record::BatchBuilder builder;
   ASSERT_TRUE(builder.append(1, std::nullopt, asBytes("value")));
   protocol::ProduceRequest produce{.acks = 1, .topicData = {{.name = "t"}}};
-  produce.topicData[0].partitionData.assign(20, {.records = Parts(builder.close({}).value())});
+  produce.topicData[0].partitionData.assign(20, {.records = BufferChain(builder.close({}).value())});
   produce.topicData.push_back(produce.topicData[0]);
   EXPECT_EQ(responseTo(produce, 9).responses.at(1).partitionResponses.at(19).baseOffset, 39);
 }

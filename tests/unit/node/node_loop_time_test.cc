@@ -96,8 +96,8 @@ class Crowd final : public protocol::test::Filler {
   }
   void bytes(const protocol::Field&, Buffer&) override {}
   void nullableBytes(const protocol::Field&, std::optional<Buffer>&) override {}
-  void records(const protocol::Field& f, std::optional<Parts>& value) override {
-    if (carried(f)) value = Parts();
+  void records(const protocol::Field& f, std::optional<BufferChain>& value) override {
+    if (carried(f)) value = BufferChain();
   }
   Presence array(const protocol::Field& f, protocol::MutableArray value, bool) override {
     if (!carried(f)) return Presence::Absent;

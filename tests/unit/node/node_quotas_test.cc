@@ -48,7 +48,7 @@ class NodeQuotas : public NodeRequests {
     const Buffer body = protocol::parseResponse(frame, Request::kApiKey, version).value().body;
     return protocol::decode<typename Request::Response>(body, version).value();
   }
-  static Buffer withoutSize(const Parts& frame) {
+  static Buffer withoutSize(const BufferChain& frame) {
     std::string bytes;
     for (const Part& part : frame.list()) bytes += std::get<Buffer>(part).text();
     return Buffer::copyOf(bytes).slice(4);
@@ -57,7 +57,7 @@ class NodeQuotas : public NodeRequests {
   static protocol::ProduceRequest produceOf(std::size_t bytes, std::int16_t acks = 1) {
     protocol::ProduceRequest request{.acks = acks, .timeoutMs = 1000};
     request.topicData.emplace_back().name = "t";
-    request.topicData[0].partitionData.emplace_back().records = Parts(log::test::batchOf({.valueBytes = bytes}));
+    request.topicData[0].partitionData.emplace_back().records = BufferChain(log::test::batchOf({.valueBytes = bytes}));
     return request;
   }
   static protocol::FetchRequest fetchOf(std::int32_t sessionId = 0, std::int32_t sessionEpoch = -1) {

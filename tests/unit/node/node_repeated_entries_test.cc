@@ -150,7 +150,7 @@ const Expected kRejectsDuplicates{.ifRepeated = {ErrorCode::InvalidRequest}};
 // --- the table -------------------------------------------------------------------------------------------------------
 
 std::vector<Row> recordRows() {
-  const Parts batch(log::test::batchOf({}));
+  const BufferChain batch(log::test::batchOf({}));
   const FetchRequest::FetchTopic fetched{.topic = "t", .partitions = {{.partitionMaxBytes = INT32_MAX}}};
   return {
       fixedRow(9, ProduceRequest{.acks = -1, .topicData = {{.name = "t", .partitionData = {{.records = batch}}}}}),

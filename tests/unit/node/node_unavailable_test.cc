@@ -50,7 +50,7 @@ class UnavailablePartition : public NodeRequests {
 
   ErrorCode produce(std::int16_t version) {
     protocol::ProduceRequest request{.acks = 1, .timeoutMs = 1000};
-    request.topicData.push_back({.name = "t", .partitionData = {{.records = Parts(log::test::batchOf({}))}}});
+    request.topicData.push_back({.name = "t", .partitionData = {{.records = BufferChain(log::test::batchOf({}))}}});
     return responseTo(request, version).responses.at(0).partitionResponses.at(0).errorCode;
   }
   ErrorCode fetch(std::int16_t version) {

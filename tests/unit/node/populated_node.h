@@ -284,7 +284,7 @@ class PopulatedNode : private ServingNode {
     for (int producer = 0; producer < size_; ++producer) {
       const Buffer batch =
           log::test::batchOf({.timestamp = producer, .producerId = producer, .epoch = 0, .sequence = 0});
-      produce.topicData[0].partitionData.push_back({.records = Parts(batch)});
+      produce.topicData[0].partitionData.push_back({.records = BufferChain(batch)});
     }
     call(produce, 9);
   }

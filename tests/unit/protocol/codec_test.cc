@@ -82,8 +82,8 @@ TEST(Codec, SplicesRecordsByReferenceAndCopiesSmallOnes) {
   const Buffer large = Buffer::copyOf(std::string(5000, 'L'));
   auto& partitions = request.topicData.emplace_back().partitionData;
   request.topicData[0].name = "t";
-  partitions.push_back({.index = 0, .records = Parts(large)});
-  partitions.push_back({.index = 1, .records = Parts(Buffer::copyOf("small"))});
+  partitions.push_back({.index = 0, .records = BufferChain(large)});
+  partitions.push_back({.index = 1, .records = BufferChain(Buffer::copyOf("small"))});
   const auto parts = encode(request, 3);
   ASSERT_TRUE(parts);
   ASSERT_EQ(parts->list().size(), 3U);
@@ -98,7 +98,7 @@ TEST(Codec, SplicesRecordsByReferenceAndCopiesSmallOnes) {
 
 TEST(Codec, PassesFileRangeThroughAndRefusesToCopyIt) {
   FetchResponse response;
-  Parts records;
+  BufferChain records;
   records.add(Part(FileRange{.file = std::make_shared<FileHandle>(-1), .offset = 7, .length = 9}));
   auto& partition = response.responses.emplace_back().partitions.emplace_back();
   partition.records = records;

@@ -15,7 +15,7 @@ namespace {
 using ::testing::HasSubstr;
 
 /// Checks and removes a frame's size.
-Buffer unframed(const Parts& parts) {
+Buffer unframed(const BufferChain& parts) {
   const Buffer all = joined(parts);
   EXPECT_EQ(loadBigEndian<std::int32_t>(all.data()), static_cast<std::int32_t>(all.size() - 4));
   return all.slice(4);

@@ -197,7 +197,7 @@ TEST(BatchBuilder, ExtendedBatchHasTheSameBytesHoweverItIsClosed) {
     const BatchFields fields{.compression = {codec, {}}, .producerId = 5, .producerEpoch = 1, .baseSequence = 77};
     const std::string expected = toHex(*build(false).close(fields));
     EXPECT_EQ(toHex(*build(true).close(fields)), expected);
-    const Parts parts = *build(true).closeInParts({.compression = fields.compression});
+    const BufferChain parts = *build(true).closeAsChain({.compression = fields.compression});
     EXPECT_EQ(parts.list().size() > 1, codec == CompressionType::None) << "only compression should copy the records";
     EXPECT_EQ(toHex(joined(withProducerState(parts, 5, 1, 77))), expected);
   }

@@ -40,7 +40,7 @@ TEST_F(FollowerAtLogStart, KeepsProducersIfItsLastRecordCameFromThisLeader) {
 }
 
 TEST_F(FollowerAtLogStart, AdoptsTheLogStartEvenIfItsDiskIsFull) {
-  response_.records = Parts(log::test::keyed("a=1", {.baseOffset = 3, .partitionLeaderEpoch = 0}));
+  response_.records = BufferChain(log::test::keyed("a=1", {.baseOffset = 3, .partitionLeaderEpoch = 0}));
   disk_.setSpace(0);
   EXPECT_EQ(follow(*log_.log, 0, true, response_, 0).error().code(), ErrorCode::KafkaStorageError);
   EXPECT_EQ(log_->logStartOffset(), 3);
@@ -69,7 +69,7 @@ class FollowerAtGap : public FollowerAtLogStart {
     response_.logStartOffset = 0;
     response_.highWatermark = 9;
     response_.snapshotId.endOffset = deletionsGoneBelow;
-    response_.records = Parts(log::test::keyed("a=1", {.baseOffset = 5, .partitionLeaderEpoch = 0}));
+    response_.records = BufferChain(log::test::keyed("a=1", {.baseOffset = 5, .partitionLeaderEpoch = 0}));
     return follow(*log_.log, 0, true, response_, 0, mayMissDeletions).value();
   }
 };
@@ -125,7 +125,7 @@ TEST_F(FollowerAtLogStart, RejectsImpossibleOffsetsFromTheLeader) {
     header.crc = record::computeCrc(bytes);
     header.store(bytes.data());
     response = {};
-    response.records = Parts(Buffer::adopt(std::move(bytes)));
+    response.records = BufferChain(Buffer::adopt(std::move(bytes)));
     expectRejected(response);
   }
 }
@@ -139,7 +139,7 @@ TEST_F(FollowerAtLogStart, FollowsAJumpThatNoIndexCanSpan) {
   header.partitionLeaderEpoch = 0;
   header.store(bytes.data());
   protocol::FetchResponse::PartitionData response;
-  response.records = Parts(Buffer::adopt(std::move(bytes)));
+  response.records = BufferChain(Buffer::adopt(std::move(bytes)));
   EXPECT_EQ(follow(*log_.log, 0, true, response, 0), Followed::Appended);
   EXPECT_EQ(log_->logEndOffset(), header.nextOffset());
   EXPECT_TRUE(disk_.has(fmt::format("{}/{:020}.log", log_->directory(), kJump)));

@@ -86,7 +86,7 @@ class ServerTest : public testing::Test {
     kept_.push_back(connection);
     return !connection->isClosed() && connection->sent.size() == 1;
   }
-  static std::int32_t correlationOf(const Parts& sent) {
+  static std::int32_t correlationOf(const BufferChain& sent) {
     return loadBigEndian<std::int32_t>(std::get<Buffer>(sent.list().front()).data() + 4);
   }
   void respond() {
@@ -149,7 +149,7 @@ TEST_F(ServerTest, ProduceRequestsOverlapButResponsesAndOtherRequestsStayInOrder
   parked.front().skipResponse();
   loop_.runPosted();
   std::vector<std::int32_t> order;
-  for (const Parts& sent : connection->sent) order.push_back(correlationOf(sent));
+  for (const BufferChain& sent : connection->sent) order.push_back(correlationOf(sent));
   EXPECT_EQ(order, (std::vector{1, 3, 4}));
   EXPECT_FALSE(connection->isPaused());
 }

@@ -8,7 +8,7 @@
 #include <optional>
 #include <string>
 
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "base/result.h"
 #include "record/batch.h"
 

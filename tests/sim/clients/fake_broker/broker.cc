@@ -81,9 +81,9 @@ void Broker::readNext(const ChannelPtr& channel) {
   channel->isBusy = true;
   channel->client = parsed->header.clientId.value_or("");
   ++requests_;
-  dispatch(std::make_shared<const Request>(channel->end, *std::move(parsed), [this, channel](Result<Parts> response) {
-    send(channel, std::move(response));
-  }));
+  dispatch(std::make_shared<const Request>(
+      channel->end, *std::move(parsed),
+      [this, channel](Result<BufferChain> response) { send(channel, std::move(response)); }));
 }
 
 void Broker::dispatch(const RequestPtr& request) {
@@ -132,7 +132,7 @@ void Broker::dispatch(const RequestPtr& request) {
 
 bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
 
-void Broker::send(const ChannelPtr& channel, Result<Parts> frame) {
+void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
   if (frozen_) return channel->responses.push_back(std::move(frame));
   if (!frame) return channel->end->reset("cannot encode the response: " + frame.error().message());
   // A client does not wait for a response with acks=0, so it would never notice the stalled connection.
@@ -143,7 +143,7 @@ void Broker::send(const ChannelPtr& channel, Result<Parts> frame) {
   cluster_.world().in(delay, [this, channel, parts = *std::move(frame)] { sendNow(channel, parts); });
 }
 
-void Broker::sendNow(const ChannelPtr& channel, const Parts& frame) {
+void Broker::sendNow(const ChannelPtr& channel, const BufferChain& frame) {
   if (!frame.empty()) channel->end->respond(frame);
   if (!frame.empty() && once(condition.duplicateOnceIn)) channel->end->respond(frame);
   channel->isBusy = false;

@@ -67,15 +67,15 @@ class Broker final : public Server {
     std::shared_ptr<ServerEnd> end;
     std::string client = {};  ///< known from the first request on
     std::deque<Buffer> waiting = {};
-    std::deque<Result<Parts>> responses = {};  ///< held while the broker is frozen
+    std::deque<Result<BufferChain>> responses = {};  ///< held while the broker is frozen
     bool isBusy = false;
     TimePoint mutedUntil = {};
   };
   using ChannelPtr = std::shared_ptr<Channel>;
 
   void readNext(const ChannelPtr& channel);
-  void send(const ChannelPtr& channel, Result<Parts> frame);
-  void sendNow(const ChannelPtr& channel, const Parts& frame);
+  void send(const ChannelPtr& channel, Result<BufferChain> frame);
+  void sendNow(const ChannelPtr& channel, const BufferChain& frame);
   void dispatch(const RequestPtr& request);
   [[nodiscard]] std::int32_t throttle(const Request& request);
   [[nodiscard]] bool once(std::uint32_t in);

@@ -93,7 +93,7 @@ FetchResponse::PartitionData Broker::readPartition(const FetchSession::Partition
   FetchResponse::PartitionData data;
   data.partitionIndex = of.requested.partition;
   data.highWatermark = -1;
-  data.records = Parts();
+  data.records = BufferChain();
   const bool byId = wait.request->version() >= 13;
   const Topic* topic = byId ? image_->topic(of.topicId) : image_->topic(of.topic);
   const Led led = this->led(topic, of.requested.partition, of.requested.currentLeaderEpoch, byId);

@@ -71,8 +71,8 @@ void PartitionLog::truncate() {
   end_ = batches_.empty() ? 0 : batches_.back().header.nextOffset();
 }
 
-Parts PartitionLog::read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const {
-  Parts parts;
+BufferChain PartitionLog::read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const {
+  BufferChain parts;
   auto at = std::partition_point(batches_.begin(), batches_.end(),
                                  [offset](const Batch& one) { return one.header.lastOffset() < offset; });
   for (; at != batches_.end() && at->header.baseOffset < limit; ++at) {

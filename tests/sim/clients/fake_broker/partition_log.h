@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 #include "record/batch_header.h"
 
 namespace klamm::sim {
@@ -58,7 +58,7 @@ class PartitionLog {
 
   /// Returns whole batches from the one containing `offset`, up to `limit` and `maxBytes`. With `atLeastOne`, the first
   /// batch may exceed `maxBytes`.
-  [[nodiscard]] Parts read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const;
+  [[nodiscard]] BufferChain read(std::int64_t offset, std::int64_t limit, std::size_t maxBytes, bool atLeastOne) const;
   [[nodiscard]] std::int64_t start() const noexcept { return 0; }
   [[nodiscard]] std::int64_t end() const noexcept { return end_; }
   [[nodiscard]] std::int64_t highWatermark() const noexcept { return highWatermark_; }

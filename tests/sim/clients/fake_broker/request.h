@@ -14,7 +14,7 @@ namespace klamm::sim {
 /// responded to this one. Threading: only the simulation's thread.
 class Request {
  public:
-  using OnResponse = std::function<void(Result<Parts>)>;
+  using OnResponse = std::function<void(Result<BufferChain>)>;
   Request(std::shared_ptr<ServerEnd> from, protocol::RequestFrame frame, OnResponse onResponse)
       : from_(std::move(from)), frame_(std::move(frame)), onResponse_(std::move(onResponse)) {}
 
@@ -30,7 +30,7 @@ class Request {
     onResponse_(protocol::encodeResponse(response, version(), frame_.header.correlationId));
   }
   /// Completes the request without a response, for acks=0.
-  void finishWithoutResponse() const { onResponse_(Parts()); }
+  void finishWithoutResponse() const { onResponse_(BufferChain()); }
   [[nodiscard]] const std::shared_ptr<ServerEnd>& from() const noexcept { return from_; }
 
  private:

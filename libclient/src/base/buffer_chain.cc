@@ -1,4 +1,4 @@
-#include "base/parts.h"
+#include "base/buffer_chain.h"
 
 #include <unistd.h>
 

@@ -39,14 +39,14 @@ using Part = std::variant<Buffer, FileRange>;
 
 /// A byte sequence held by reference. A decoded `records` field is a single slice. A field to encode may have any
 /// number of slices and file ranges. Threading: value type.
-class Parts {
+class BufferChain {
  public:
-  Parts() = default;
-  Parts(Buffer buffer) { add(Part(std::move(buffer))); }  // NOLINT(google-explicit-constructor)
+  BufferChain() = default;
+  BufferChain(Buffer buffer) { add(Part(std::move(buffer))); }  // NOLINT(google-explicit-constructor)
   void add(Part part) {
     if (sizeOf(part) != 0) parts_.push_back(std::move(part));
   }
-  void add(const Parts& more) { parts_.insert(parts_.end(), more.parts_.begin(), more.parts_.end()); }
+  void add(const BufferChain& more) { parts_.insert(parts_.end(), more.parts_.begin(), more.parts_.end()); }
   [[nodiscard]] std::uint64_t size() const noexcept {
     std::uint64_t sum = 0;
     for (const Part& part : parts_) sum += sizeOf(part);
@@ -59,7 +59,7 @@ class Parts {
     const auto* first = parts_.empty() ? nullptr : std::get_if<Buffer>(&parts_.front());
     return first != nullptr && parts_.size() == 1 ? *first : Buffer();
   }
-  friend bool operator==(const Parts&, const Parts&) = default;
+  friend bool operator==(const BufferChain&, const BufferChain&) = default;
 
  private:
   std::vector<Part> parts_;
