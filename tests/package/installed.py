@@ -320,7 +320,7 @@ LOUD = re.compile(
 )
 # In a debug build, the headers of Asio, nlohmann JSON and the standard library contain assertions.
 ONLY_IN_DEBUG = ("abort", "__assert_fail")
-# A failed check is logged to standard error. It aborts only if KLAMM_STRICT_STATES is set.
+# A failed check is logged to standard error. It aborts only if KLAMM_ABORT_ON_BUG is set.
 # libprotobuf includes <iostream> too.
 IOSTREAM = "std::ios_base::Init::Init()"
 ALLOWED = {

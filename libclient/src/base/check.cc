@@ -16,7 +16,7 @@ void reportBug(std::string_view description) noexcept {
   if (reports.fetch_add(1, std::memory_order_relaxed) < kMaxLines)
     std::fprintf(stderr, "klamm: %.*s; please report this bug\n", static_cast<int>(description.size()),
                  description.data());
-  if (std::getenv("KLAMM_STRICT_STATES") != nullptr) std::abort();
+  if (std::getenv("KLAMM_ABORT_ON_BUG") != nullptr) std::abort();
 }
 
 }  // namespace klamm

@@ -6,7 +6,7 @@
 namespace klamm {
 
 /// Logs a bug to standard error, because pure cores have no log sink. Only the first few in a process are logged.
-/// Aborts if KLAMM_STRICT_STATES is in the environment, as it is in tests. Threading: any thread.
+/// Aborts if KLAMM_ABORT_ON_BUG is in the environment, as it is in tests. Threading: any thread.
 [[gnu::cold]] void reportBug(std::string_view description) noexcept;
 
 }  // namespace klamm

@@ -11,7 +11,7 @@
 namespace klamm {
 
 /// Logs an illegal transition to standard error, because pure cores have no log sink. Only the first few in a process
-/// are logged. Aborts if KLAMM_STRICT_STATES is in the environment, as it is in tests. Threading: any thread.
+/// are logged. Aborts if KLAMM_ABORT_ON_BUG is in the environment, as it is in tests. Threading: any thread.
 void reportIllegalTransition(std::string_view machine, std::string_view from, std::string_view to) noexcept;
 
 /// Lists the legal transitions of a state machine. `State` is an enum with the values 0 to Count - 1. Staying in a

@@ -68,7 +68,7 @@ def test(tree, broker):
         (tree / "client.properties").write_text(
             f"bootstrap.servers=localhost:{ready.split(':')[-1]}security.protocol=SSL\nssl.truststore.location=ca.pem\n"
         )
-        run(tree / "tests", "--gtest_brief=1", cwd=tree, env={**os.environ, "KLAMM_STRICT_STATES": "1"})
+        run(tree / "tests", "--gtest_brief=1", cwd=tree, env={**os.environ, "KLAMM_ABORT_ON_BUG": "1"})
     finally:
         process.terminate()
         process.wait()

@@ -15,7 +15,7 @@ TEST(CheckDeathTest, AbortsATestAndNamesTheCondition) {
 
 TEST(CheckDeathTest, LogsAndContinuesInProduction) {
   const auto production = [] {
-    ::unsetenv("KLAMM_STRICT_STATES");
+    ::unsetenv("KLAMM_ABORT_ON_BUG");
     KLAMM_CHECK(1 + 1 == 3);
     std::_Exit(0);
   };

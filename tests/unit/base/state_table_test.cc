@@ -32,7 +32,7 @@ TEST(StateTableDeathTest, AnIllegalTransitionAbortsATest) {
 
 TEST(StateTableDeathTest, IllegalTransitionIsLoggedButAppliedInProduction) {
   const auto production = [] {
-    ::unsetenv("KLAMM_STRICT_STATES");
+    ::unsetenv("KLAMM_ABORT_ON_BUG");
     Door door = Door::Broken;
     kDoor.move(door, Door::Open);
     std::_Exit(door == Door::Open ? 0 : 1);
