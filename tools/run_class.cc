@@ -12,9 +12,9 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kRunClassOptions[] = {
-    {"daemon", Takes::Nothing, "", "Run kafka.Kafka in the background."},
-    {"name", Takes::Value, "", ""},
-    {"loggc", Takes::Nothing, "", ""},
+    {.name = "daemon", .takes = Takes::Nothing, .value = "", .help = "Run kafka.Kafka in the background."},
+    {.name = "name", .takes = Takes::Value, .value = "", .help = ""},
+    {.name = "loggc", .takes = Takes::Nothing, .value = "", .help = ""},
 };
 
 /// Returns the position of the class name. The words after it belong to the class.

@@ -68,7 +68,10 @@ constexpr auto kDrainCheck = std::chrono::milliseconds(2);
     const std::uint16_t port = bound == nullptr ? listener.port : bound->port;
     const bool hasOneAddress = listener.hosts == std::vector{advertisedHost(listener.hosts.front())};
     const std::string host = needsHosts || hasOneAddress ? advertisedHost(listener.hosts.front()) : std::string();
-    image::BrokerEndpoint endpoint{listener.name, host, port, static_cast<std::int16_t>(listener.protocol)};
+    image::BrokerEndpoint endpoint{.listener = listener.name,
+                                   .host = host,
+                                   .port = port,
+                                   .securityProtocol = static_cast<std::int16_t>(listener.protocol)};
     if (!listener.advertised.host.empty()) endpoint.host = listener.advertised.host;
     if (listener.advertised.port != 0) endpoint.port = listener.advertised.port;
     endpoints.push_back(std::move(endpoint));

@@ -37,9 +37,13 @@ constexpr Option kBrokerOptions[] = {
 constexpr auto kServerStartOptions = [] {
   std::array<Option, std::size(kBrokerOptions) + 1> options{};
   std::copy(std::begin(kBrokerOptions), std::end(kBrokerOptions), options.begin());
-  options.back() = {"daemon", Takes::Nothing, "",
-                    "Run in the background until server-stop. The log is kafkaServer.out in the directory LOG_DIR, by "
-                    "default ~/.local/state/klamm."};
+  options.back() = {
+      .name = "daemon",
+      .takes = Takes::Nothing,
+      .value = "",
+      .help =
+          "Run in the background until server-stop. The log is kafkaServer.out in the directory LOG_DIR, by "
+          "default ~/.local/state/klamm."};
   return options;
 }();
 

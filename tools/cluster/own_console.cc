@@ -6,7 +6,7 @@ namespace klamm::tools {
 
 broker::faults::Injector::Listener faultRecorder(ui::Timeline& timeline) {
   return [&timeline](std::string_view command, std::int64_t time) {
-    timeline.add({time, time, "fault", fmt::format("{:.300}", command)});
+    timeline.add({.time = time, .after = time, .kind = "fault", .text = fmt::format("{:.300}", command)});
   };
 }
 

@@ -21,9 +21,14 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kServerStopOptions[] = {
-    {"node-id", Takes::Value, "ID", "Stop only this node. Takes precedence over --process-role."},
-    {"process-role", Takes::Value, "ROLES",
-     "Stop only the nodes with exactly these roles: broker, controller or broker,controller."},
+    {.name = "node-id",
+     .takes = Takes::Value,
+     .value = "ID",
+     .help = "Stop only this node. Takes precedence over --process-role."},
+    {.name = "process-role",
+     .takes = Takes::Value,
+     .value = "ROLES",
+     .help = "Stop only the nodes with exactly these roles: broker, controller or broker,controller."},
 };
 
 constexpr std::chrono::seconds kServerStopTimeout{60};

@@ -14,8 +14,8 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kCommonOptions[] = {
-    {"help", Takes::Nothing, "", "Print this help."},
-    {"version", Takes::Nothing, "", "Print the version."},
+    {.name = "help", .takes = Takes::Nothing, .value = "", .help = "Print this help."},
+    {.name = "version", .takes = Takes::Nothing, .value = "", .help = "Print the version."},
 };
 
 std::vector<Option> optionsOf(const Command& command) {

@@ -33,15 +33,20 @@ struct Option {
 };
 
 /// Every tool that connects to a cluster has this option. mergeBootstrap() reads it.
-inline constexpr Option kBootstrapServer = {
-    "bootstrap-server", Takes::Value, "HOST:PORT,...",
-    "The brokers to connect to first. Defaults to bootstrap.servers in the client settings, then to the environment "
-    "variable KLAMM_BOOTSTRAP.",
-    'b'};
+inline constexpr Option kBootstrapServer = {.name = "bootstrap-server",
+                                            .takes = Takes::Value,
+                                            .value = "HOST:PORT,...",
+                                            .help =
+                                                "The brokers to connect to first. Defaults to bootstrap.servers in the "
+                                                "client settings, then to the environment "
+                                                "variable KLAMM_BOOTSTRAP.",
+                                            .letter = 'b'};
 
 /// adminConfig() reads this option.
-inline constexpr Option kAdminConfigFile = {"command-config", Takes::Value, "FILE",
-                                            "A .properties file with admin client settings."};
+inline constexpr Option kAdminConfigFile = {.name = "command-config",
+                                            .takes = Takes::Value,
+                                            .value = "FILE",
+                                            .help = "A .properties file with admin client settings."};
 
 /// An action of a command, such as "describe".
 struct Verb {

@@ -150,7 +150,9 @@ void mergeBrokerList(PropertyMap& properties, const Arguments& arguments) {
 }
 
 PropertyMap quickProperties(const Arguments& arguments, std::string_view clientId) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "command-property", ""});
+  PropertyMap properties = readProperties(
+      arguments,
+      {.file = "command-config", .deprecatedFile = "", .properties = "command-property", .deprecatedProperties = ""});
   const char* const variable = std::getenv("KLAMM_BOOTSTRAP");
   mergeOption(properties, arguments, "bootstrap-server", "bootstrap.servers",
               variable != nullptr && *variable != 0 ? variable : "localhost:9092");
@@ -159,7 +161,11 @@ PropertyMap quickProperties(const Arguments& arguments, std::string_view clientI
 }
 
 Config adminConfig(const Arguments& arguments, std::string_view clientId) {
-  return adminConfig(arguments, readProperties(arguments, {"command-config", "", "", ""}), clientId);
+  return adminConfig(
+      arguments,
+      readProperties(arguments,
+                     {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""}),
+      clientId);
 }
 
 Config adminConfig(const Arguments& arguments, PropertyMap properties, std::string_view clientId) {

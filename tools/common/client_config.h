@@ -51,15 +51,24 @@ void mergeBootstrap(PropertyMap& properties, const Arguments& arguments);
 void mergeBrokerList(PropertyMap& properties, const Arguments& arguments);
 
 /// The connection options of the commands that Kafka does not have. quickProperties() reads them.
-inline constexpr Option kQuickBootstrap = {
-    "bootstrap-server", Takes::Value, "HOST:PORT,...",
-    "The brokers to connect to first. Defaults to bootstrap.servers in the client settings, then to KLAMM_BOOTSTRAP, "
-    "then to localhost:9092.",
-    'b'};
-inline constexpr Option kQuickConfig = {"command-config", Takes::Value, "FILE",
-                                        "Client settings, such as a login, as a .properties file.", 'F'};
-inline constexpr Option kQuickProperty = {"command-property", Takes::Value, "KEY=VALUE",
-                                          "A client setting, which overrides the file. May be repeated.", 'X'};
+inline constexpr Option kQuickBootstrap = {.name = "bootstrap-server",
+                                           .takes = Takes::Value,
+                                           .value = "HOST:PORT,...",
+                                           .help =
+                                               "The brokers to connect to first. Defaults to bootstrap.servers in the "
+                                               "client settings, then to KLAMM_BOOTSTRAP, "
+                                               "then to localhost:9092.",
+                                           .letter = 'b'};
+inline constexpr Option kQuickConfig = {.name = "command-config",
+                                        .takes = Takes::Value,
+                                        .value = "FILE",
+                                        .help = "Client settings, such as a login, as a .properties file.",
+                                        .letter = 'F'};
+inline constexpr Option kQuickProperty = {.name = "command-property",
+                                          .takes = Takes::Value,
+                                          .value = "KEY=VALUE",
+                                          .help = "A client setting, which overrides the file. May be repeated.",
+                                          .letter = 'X'};
 [[nodiscard]] PropertyMap quickProperties(const Arguments& arguments, std::string_view clientId);
 
 /// Builds the configuration for a command that takes --command-config, and --bootstrap-server or

@@ -84,7 +84,7 @@ class EmbeddedRun {
   if (options.timeout <= Millis(0) || options.timeout > std::chrono::hours(24))
     rejectOption("timeout must be 1 ms to 1 day");
   const char* replay = std::getenv("KLAMM_REPLAY");
-  return {.selection = {options.all, options.faults, options.apis, options.clients},
+  return {.selection = {.all = options.all, .faults = options.faults, .apis = options.apis, .clients = options.clients},
           .replay = options.replay || replay == nullptr || *replay == '\0' ? options.replay : replay,
           .repeat = options.repeat,
           .separation = separationOf(options),
@@ -106,7 +106,11 @@ class EmbeddedRun {
 
 klamm::broker::ExploreReport klamm::broker::explore(const ExploreOptions& options) {
   const auto report = klamm::explore::exploreEmbedded(options);
-  ExploreReport result{report.exitCode() == 0, {}, report.text(), report.json(), report.untried};
+  ExploreReport result{.passed = report.exitCode() == 0,
+                       .findings = {},
+                       .text = report.text(),
+                       .json = report.json(),
+                       .untried = report.untried};
   for (const auto& finding : report.findings) result.findings.push_back(finding.fault.text());
   return result;
 }

@@ -136,7 +136,8 @@ bool NodeMonitor::learnBrokers() {
   for (auto& [id, broker] : brokers_) broker.isActive = broker.isListed = false;
   bool hasNews = false;
   for (const Node& node : nodes) {
-    const Broker broker{joinAddress(node.host, node.port), node.rack, !node.isFenced, true};
+    const Broker broker{
+        .address = joinAddress(node.host, node.port), .rack = node.rack, .isActive = !node.isFenced, .isListed = true};
     if (std::exchange(brokers_[node.id], broker).address == broker.address) continue;
     probe(broker.address);
     hasNews = true;

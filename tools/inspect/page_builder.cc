@@ -24,7 +24,11 @@ std::size_t weightOf(const Record& record) {
 
 FoundRecord storedCopy(const RecordView& record) {
   using Field = FoundRecord::Field;
-  FoundRecord copy{record.partition, record.offset, record.timestamp, Field(record.key), Field(record.value)};
+  FoundRecord copy{.partition = record.partition,
+                   .offset = record.offset,
+                   .timestamp = record.timestamp,
+                   .key = Field(record.key),
+                   .value = Field(record.value)};
   copy.topic = std::string_view(record.topic);
   for (const auto& [key, value] : record.headers) {
     if (copy.headers.size() == kMaxStoredHeaders) break;

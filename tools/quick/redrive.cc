@@ -45,7 +45,8 @@ RedriveSettings redriveSettings(const Arguments& arguments) {
       .group = arguments.textOr("group", "klamm-redrive"),
       .maxRecords = arguments.int64("max-messages").value_or(std::numeric_limits<std::int64_t>::max()),
       .isDryRun = arguments.has("dry-run"),
-      .properties = readProperties(arguments, {"command-config", "", "", ""})};
+      .properties = readProperties(
+          arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""})};
   if (settings.maxRecords < 1) throw UsageError("Value for --max-messages must be an integer, 1 or more");
   if (settings.to == settings.topic) throw UsageError("--to and --topic must name different topics");
   PropertyMap& properties = settings.properties;

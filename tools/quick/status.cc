@@ -21,13 +21,26 @@ namespace klamm::tools {
 namespace quick {
 namespace {
 
-constexpr Option kNodeTimeout = {"timeout", Takes::Value, "DURATION",
-                                 "How long a node may take to respond, such as 500ms (default 2s). The first "
-                                 "connection gets three times as long, and at least 5s."};
-constexpr Option kSnapshotJson = {"json", Takes::Nothing, "", "Print everything as JSON, one line for each snapshot."};
-constexpr Option kInterval = {"interval", Takes::Value, "DURATION", "The time between snapshots (default 1s).", 'i'};
-constexpr Option kSnapshotCount = {"count", Takes::Value, "N",
-                                   "Print this many snapshots one after another, then exit.", 'n'};
+constexpr Option kNodeTimeout = {.name = "timeout",
+                                 .takes = Takes::Value,
+                                 .value = "DURATION",
+                                 .help =
+                                     "How long a node may take to respond, such as 500ms (default 2s). The first "
+                                     "connection gets three times as long, and at least 5s."};
+constexpr Option kSnapshotJson = {.name = "json",
+                                  .takes = Takes::Nothing,
+                                  .value = "",
+                                  .help = "Print everything as JSON, one line for each snapshot."};
+constexpr Option kInterval = {.name = "interval",
+                              .takes = Takes::Value,
+                              .value = "DURATION",
+                              .help = "The time between snapshots (default 1s).",
+                              .letter = 'i'};
+constexpr Option kSnapshotCount = {.name = "count",
+                                   .takes = Takes::Value,
+                                   .value = "N",
+                                   .help = "Print this many snapshots one after another, then exit.",
+                                   .letter = 'n'};
 
 constexpr Option kStatusOptions[] = {
     kQuickBootstrap,

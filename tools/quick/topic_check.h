@@ -6,8 +6,11 @@
 namespace klamm::tools {
 
 /// For the habits of kcat and Kafka's tools.
-inline constexpr Option kTopicOption = {"topic", Takes::Value, "TOPIC", "The topic, instead of the first argument.",
-                                        't'};
+inline constexpr Option kTopicOption = {.name = "topic",
+                                        .takes = Takes::Value,
+                                        .value = "TOPIC",
+                                        .help = "The topic, instead of the first argument.",
+                                        .letter = 't'};
 /// Returns the positional arguments, after the value of --topic if there is one.
 [[nodiscard]] std::vector<std::string> topicAndWords(const Arguments& arguments);
 

@@ -336,7 +336,7 @@ RequestHandler::Candidate RequestHandler::readCandidate(bool isForRegistration) 
   const std::int32_t id = state_.idFor(guid);
   if (id <= state_.lastId && state_.schemas.at(id).schema != schema)
     throw Refusal(Code::InvalidSchema, fmt::format("Invalid schema: it has the same MD5 as schema {}", id));
-  return {std::move(schema), std::move(parsed), guid, id};
+  return {.schema = std::move(schema), .parsed = std::move(parsed), .guid = guid, .id = id};
 }
 
 /// Returns why the subject's compatibility level forbids the candidate, or nothing. Starts with the newest version, and

@@ -162,7 +162,10 @@ void Store::open() {
 
 /// Tries each replication factor, because only the controller knows all brokers.
 void Store::create() {
-  NewTopic topic{topic_, 1, 3, {std::begin(kTopicSettings), std::end(kTopicSettings)}};
+  NewTopic topic{.name = topic_,
+                 .partitions = 1,
+                 .replicationFactor = 3,
+                 .configs = {std::begin(kTopicSettings), std::end(kTopicSettings)}};
   for (;; --topic.replicationFactor) {
     topic.configs["min.insync.replicas"] = std::to_string(topic.replicationFactor == 3 ? 2 : 1);
     try {

@@ -55,9 +55,11 @@ Result<std::shared_ptr<const KnownSchema>> Decoder::lookUp(const serdes::SchemaI
   if (!receivedAt_) receivedAt_ = registry_->connection().now();
   KLAMM_TRY_ASSIGN(const auto found, registry_->schemaOf(id, serdes::topicSubject(raw.topic, raw.role), receivedAt_));
   return std::make_shared<const KnownSchema>(
-      KnownSchema{found->source.type, found->source.type == SchemaType::Avro && style_ == formats::AvroStyle::Standard,
-                  id.guid.has_value(), id.guid ? uuidText(*id.guid) : std::to_string(id.number),
-                  formats::parseRegisteredSchema(found->source, style_)});
+      KnownSchema{.type = found->source.type,
+                  .isAvroJson = found->source.type == SchemaType::Avro && style_ == formats::AvroStyle::Standard,
+                  .hasGuid = id.guid.has_value(),
+                  .id = id.guid ? uuidText(*id.guid) : std::to_string(id.number),
+                  .parsed = formats::parseRegisteredSchema(found->source, style_)});
 }
 
 void Decoder::cancel() noexcept { registry_->cancel(); }

@@ -18,9 +18,13 @@ using Registry = std::shared_ptr<serdes::RegistryClient>;
 
 inline constexpr const char* kRegistryUrl = "schema.registry.url";
 inline constexpr Option kRegistryOption = {
-    "registry", Takes::Value, "URL",
-    "The schema registry for Avro, Protobuf and JSON Schema. Defaults to schema.registry.url in the client settings, "
-    "then to SCHEMA_REGISTRY_URL. Its login and TLS keys are client settings too."};
+    .name = "registry",
+    .takes = Takes::Value,
+    .value = "URL",
+    .help =
+        "The schema registry for Avro, Protobuf and JSON Schema. Defaults to schema.registry.url in the client "
+        "settings, "
+        "then to SCHEMA_REGISTRY_URL. Its login and TLS keys are client settings too."};
 
 /// Returns SCHEMA_REGISTRY_URL, or `fallback` if that is unset or empty.
 [[nodiscard]] std::string_view defaultRegistryUrl(std::string_view fallback = {});

@@ -34,7 +34,9 @@ class Changes {
  private:
   Event& event(const char* kind, const std::string& text) {
     const auto [entry, isNew] = indexes_.try_emplace(text, events_.size());
-    if (isNew) events_.push_back({millisOf(now_.takenAt), millisOf(before_.takenAt), kind, text});
+    if (isNew)
+      events_.push_back(
+          {.time = millisOf(now_.takenAt), .after = millisOf(before_.takenAt), .kind = kind, .text = text});
     return events_[entry->second];
   }
 

@@ -178,9 +178,12 @@ int32_t klamm_admin_list_share_group_offsets(klamm_admin_t* admin, const char* g
         if (!at.startOffset && !at.error) continue;
         if (!first) first = at.error;
         c::ItemResult& item = list->add(partition, at.error);
-        item.add(klamm_share_partition_offset_info_t{
-            sizeof(klamm_share_partition_offset_info_t), item.keep(partition.topic), partition.partition,
-            at.leaderEpoch.value_or(-1), at.startOffset.value_or(-1), at.lag.value_or(-1)});
+        item.add(klamm_share_partition_offset_info_t{.struct_size = sizeof(klamm_share_partition_offset_info_t),
+                                                     .topic = item.keep(partition.topic),
+                                                     .partition = partition.partition,
+                                                     .leader_epoch = at.leaderEpoch.value_or(-1),
+                                                     .start_offset = at.startOffset.value_or(-1),
+                                                     .lag = at.lag.value_or(-1)});
       }
       if (results != nullptr) *results = list.release();
       return first;
@@ -248,8 +251,12 @@ int32_t klamm_admin_describe_configs(klamm_admin_t* admin, const klamm_config_re
     for (const auto& given : c::structsIn(resources, count)) request.push_back(resourceOf(given));
     const auto fill = [](c::ItemResult& item, const auto&, const std::vector<ConfigEntry>& entries) {
       for (const ConfigEntry& entry : entries)
-        item.add(klamm_config_entry_t{sizeof(klamm_config_entry_t), item.keep(entry.name), item.keep(entry.value),
-                                      item.keep(toString(entry.source)), entry.isReadOnly, entry.isSensitive});
+        item.add(klamm_config_entry_t{.struct_size = sizeof(klamm_config_entry_t),
+                                      .name = item.keep(entry.name),
+                                      .value = item.keep(entry.value),
+                                      .source = item.keep(toString(entry.source)),
+                                      .is_read_only = entry.isReadOnly,
+                                      .is_sensitive = entry.isSensitive});
     };
     return call.runForEach<std::vector<ConfigEntry>>(request, results, fill, &AdminBackend::describeConfigs, request);
   });
@@ -279,7 +286,10 @@ int32_t klamm_admin_create_acls(klamm_admin_t* admin, const klamm_acl_t* acls, s
       c::require(pattern.name && entry.principal && entry.host, "resource_name, principal or host of an ACL is NULL");
       AclBinding& acl = request.emplace_back();
       acl.pattern = {pattern.resourceType, *pattern.name, pattern.patternType};
-      acl.entry = {*entry.principal, *entry.host, entry.operation, entry.permissionType};
+      acl.entry = {.principal = *entry.principal,
+                   .host = *entry.host,
+                   .operation = entry.operation,
+                   .permissionType = entry.permissionType};
     }
     return call.runForEach<detail::Nothing>(request, results, c::kNoValue, &AdminBackend::createAcls, request);
   });
@@ -308,10 +318,16 @@ int32_t klamm_admin_describe_cluster(klamm_admin_t* admin, const klamm_admin_opt
   return c::adminCall(admin, options, results, error, [&](c::AdminCall& call) {
     const auto fill = [](klamm_results& list, const ClusterDescription& cluster) {
       c::ItemResult& item = list.items.emplace_back();
-      list.cluster = {sizeof(klamm_cluster_t), item.keep(cluster.clusterId),
-                      cluster.controller ? cluster.controller->id : -1, 0};
+      list.cluster = {.struct_size = sizeof(klamm_cluster_t),
+                      .cluster_id = item.keep(cluster.clusterId),
+                      .controller = cluster.controller ? cluster.controller->id : -1,
+                      .reserved = 0};
       for (const Node& node : cluster.nodes)
-        item.add(klamm_node_t{sizeof(klamm_node_t), item.keep(node.host), item.keep(node.rack), node.id, node.port});
+        item.add(klamm_node_t{.struct_size = sizeof(klamm_node_t),
+                              .host = item.keep(node.host),
+                              .rack = item.keep(node.rack),
+                              .id = node.id,
+                              .port = node.port});
     };
     return call.runForOne<ClusterDescription>(results, fill, &AdminBackend::describeCluster);
   });

@@ -48,7 +48,8 @@ namespace {
 void addTopic(klamm_rebalance& rebalance, const std::string& name, const std::vector<PartitionInfo>& partitions) {
   TopicDescription topic;
   for (const PartitionInfo& info : partitions) {
-    topic.partitions.push_back({info.partition, info.leader, info.replicas, info.inSyncReplicas});
+    topic.partitions.push_back(
+        {.partition = info.partition, .leader = info.leader, .replicas = info.replicas, .isr = info.inSyncReplicas});
     for (const Node& node : info.replicas) {
       if (!rebalance.racks.contains(node.id)) rebalance.racks[node.id] = rebalance.texts.keep(node.rack);
     }

@@ -20,9 +20,12 @@ struct GroupRow {
 
   void describe(const ClassicGroupDescription& group, const std::string& type) {
     for (const MemberDescription& member : group.members) {
-      members.push_back({sizeof(klamm_group_member_t), texts.keep(member.memberId), texts.keep(member.groupInstanceId),
-                         texts.keep(member.clientId), texts.keep(member.host),
-                         assignments.emplace_back(c::listOf(member.assignment)).get()});
+      members.push_back({.struct_size = sizeof(klamm_group_member_t),
+                         .member_id = texts.keep(member.memberId),
+                         .group_instance_id = texts.keep(member.groupInstanceId),
+                         .client_id = texts.keep(member.clientId),
+                         .host = texts.keep(member.host),
+                         .assignment = assignments.emplace_back(c::listOf(member.assignment)).get()});
     }
     seen.struct_size = sizeof seen;
     seen.group_id = texts.keep(group.groupId);
@@ -78,8 +81,12 @@ int32_t klamm_admin_describe_consumer_groups(klamm_admin_t* admin, const char* c
                                              const klamm_admin_options_t* options, klamm_groups_t** groups,
                                              klamm_error_t** error) {
   const auto fill = [](GroupRow& row, const auto&, const ConsumerGroupDescription& group) {
-    row.describe({group.groupId, group.isSimpleConsumerGroup ? "" : "consumer", group.partitionAssignor, group.state,
-                  group.coordinator, group.members},
+    row.describe({.groupId = group.groupId,
+                  .protocol = group.isSimpleConsumerGroup ? "" : "consumer",
+                  .protocolData = group.partitionAssignor,
+                  .state = group.state,
+                  .coordinator = group.coordinator,
+                  .members = group.members},
                  group.type);
   };
   return c::callWithNames<ConsumerGroupDescription>(admin, names, count, options, groups, error,
@@ -98,7 +105,13 @@ int32_t klamm_admin_describe_share_groups(klamm_admin_t* admin, const char* cons
                                           const klamm_admin_options_t* options, klamm_groups_t** groups,
                                           klamm_error_t** error) {
   const auto fill = [](GroupRow& row, const auto&, const ShareGroupDescription& group) {
-    row.describe({group.groupId, "share", "", group.state, group.coordinator, group.members}, "Share");
+    row.describe({.groupId = group.groupId,
+                  .protocol = "share",
+                  .protocolData = "",
+                  .state = group.state,
+                  .coordinator = group.coordinator,
+                  .members = group.members},
+                 "Share");
   };
   return c::callWithNames<ShareGroupDescription>(admin, names, count, options, groups, error,
                                                  &AdminBackend::describeShareGroups, fill);

@@ -30,8 +30,12 @@ namespace {
   for (const Metric& one : list->values) {
     auto& tags = list->tags.emplace_back();
     for (const auto& [name, value] : one.tags) tags.push_back({name.c_str(), value.c_str()});
-    list->rows.push_back(
-        {sizeof(klamm_metric_t), one.group.c_str(), one.name.c_str(), tags.data(), tags.size(), one.value});
+    list->rows.push_back({.struct_size = sizeof(klamm_metric_t),
+                          .group = one.group.c_str(),
+                          .name = one.name.c_str(),
+                          .tags = tags.data(),
+                          .tag_count = tags.size(),
+                          .value = one.value});
   }
   *out = list.release();
   return {};
@@ -51,7 +55,7 @@ template <class Consumer>
   if (Error wrong = c::readSized(given, row)) return wrong;
   if (row.group == nullptr || row.name == nullptr || (row.tags == nullptr && row.tag_count > 0))
     return c::illegalArgument("a metric's group, name or tags is NULL");
-  metric = {row.group, row.name, {}, row.value};
+  metric = {.group = row.group, .name = row.name, .tags = {}, .value = row.value};
   for (const klamm_property_t& tag : std::span(row.tags, row.tag_count)) {
     if (tag.name == nullptr || tag.value == nullptr) return c::illegalArgument("a tag's name or value is NULL");
     metric.tags.emplace_back(tag.name, tag.value);

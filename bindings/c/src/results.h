@@ -21,7 +21,8 @@ struct ItemResult {
   using Row =
       std::variant<PartitionRow, klamm_config_entry_t, klamm_acl_t, klamm_node_t, klamm_share_partition_offset_info_t>;
 
-  klamm_result_t seen = {sizeof seen, nullptr, 0, KLAMM_OK, 0};
+  klamm_result_t seen = {
+      .struct_size = sizeof seen, .error = nullptr, .row_count = 0, .error_code = KLAMM_OK, .reserved = 0};
   klamm_error error = {};
   Texts texts = {};
   std::vector<Row> rows = {};
@@ -34,23 +35,28 @@ struct ItemResult {
   }
 
   void add(const TopicPartition& partition, const OffsetAndMetadata& at, std::int64_t timestamp = -1) {
-    const klamm_partition_t row{sizeof(klamm_partition_t),
-                                keep(partition.topic),
-                                partition.partition,
-                                at.leaderEpoch.has_value(),
-                                at.leaderEpoch.value_or(-1),
-                                0,
-                                at.offset,
-                                timestamp,
-                                texts.keepExact(at.metadata)};
+    const klamm_partition_t row{.struct_size = sizeof(klamm_partition_t),
+                                .topic = keep(partition.topic),
+                                .partition = partition.partition,
+                                .has_leader_epoch = at.leaderEpoch.has_value(),
+                                .leader_epoch = at.leaderEpoch.value_or(-1),
+                                .reserved = 0,
+                                .offset = at.offset,
+                                .timestamp = timestamp,
+                                .metadata = texts.keepExact(at.metadata)};
     add(PartitionRow{row, at.metadata.size()});
   }
 
   void add(const std::vector<AclBinding>& acls) {
     for (const auto& [pattern, entry] : acls)
-      add(klamm_acl_t{sizeof(klamm_acl_t), keep(pattern.name), keep(entry.principal), keep(entry.host),
-                      static_cast<int32_t>(pattern.resourceType), static_cast<int32_t>(pattern.patternType),
-                      static_cast<int32_t>(entry.operation), static_cast<int32_t>(entry.permissionType)});
+      add(klamm_acl_t{.struct_size = sizeof(klamm_acl_t),
+                      .resource_name = keep(pattern.name),
+                      .principal = keep(entry.principal),
+                      .host = keep(entry.host),
+                      .resource_type = static_cast<int32_t>(pattern.resourceType),
+                      .pattern_type = static_cast<int32_t>(pattern.patternType),
+                      .operation = static_cast<int32_t>(entry.operation),
+                      .permission_type = static_cast<int32_t>(entry.permissionType)});
   }
 };
 

@@ -103,8 +103,10 @@ Result<std::shared_ptr<const KeySet>> KeySet::parse(std::string_view json) {
     const security::Json numbers = publicPartOf(key);
     std::shared_ptr<void> imported = numbers.is_null() ? nullptr : loadedCjose()->keyOf(numbers.dump());
     if (!imported) continue;
-    set->keys_.push_back(
-        {security::textOf(key, "kid"), numbers.value("crv", "RSA"), security::textOf(key, "alg"), std::move(imported)});
+    set->keys_.push_back({.id = security::textOf(key, "kid"),
+                          .family = numbers.value("crv", "RSA"),
+                          .algorithm = security::textOf(key, "alg"),
+                          .imported = std::move(imported)});
   }
   return set;
 }

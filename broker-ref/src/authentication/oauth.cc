@@ -156,11 +156,11 @@ Result<KeyRefresher::Source> keySource(const MechanismInputs& inputs, const secu
     return withinLimit(Millis(std::max<std::int64_t>(security::numberOf(inputs.lookUp, key, fallback), 1)));
   };
   const std::string url = settingOf(inputs.lookUp, kJwksKey);
-  KeyRefresher::Source source{printableUrl(url),
-                              {},
-                              millis("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3'600'000),
-                              {millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100),
-                               millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10'000)}};
+  KeyRefresher::Source source{.name = printableUrl(url),
+                              .fetch = {},
+                              .period = millis("sasl.oauthbearer.jwks.endpoint.refresh.ms", 3'600'000),
+                              .retry = {millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.ms", 100),
+                                        millis("sasl.oauthbearer.jwks.endpoint.retry.backoff.max.ms", 10'000)}};
   if (const auto path = security::pathOfFileUrl(url)) {
     source.period = std::min<Duration>(source.period, std::chrono::seconds(1));  // Kafka checks it for every token
     source.fetch = [path](const std::atomic<bool>&) { return readFile(*path); };

@@ -6,7 +6,11 @@
 namespace klamm::broker::config {
 
 [[nodiscard]] constexpr ConfigRow rateRow(std::string_view name, Acts acts, std::string_view doc) {
-  return {{name, ConfigType::Long, nullptr, config_ranges::atLeast(0), doc}, acts, Update::Cluster, {}};
+  return {
+      {.name = name, .type = ConfigType::Long, .defaultValue = nullptr, .range = config_ranges::atLeast(0), .doc = doc},
+      acts,
+      Update::Cluster,
+      {}};
 }
 
 /// Sorted by name.

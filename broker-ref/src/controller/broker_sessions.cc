@@ -51,7 +51,10 @@ std::vector<BrokerSessions::Fencing> BrokerSessions::takeDue(const image::Cluste
     if (session.whyEnded.empty())
       session.whyEnded = fmt::format("it has sent no heartbeat for {} ms", std::chrono::ceil<Millis>(timeout_).count());
     session.deadline = now + kFencingRetry;
-    due.push_back({broker, session.epoch, session.whyEnded, std::exchange(session.hasBeenDue, true)});
+    due.push_back({.broker = broker,
+                   .epoch = session.epoch,
+                   .why = session.whyEnded,
+                   .isRetry = std::exchange(session.hasBeenDue, true)});
   }
   return due;
 }

@@ -149,7 +149,10 @@ Result<RecordList> bootstrapRecords(const ControlContext& context, const std::ve
 FeatureUpdate::FeatureUpdate(const ControlContext& context, const Request& request) {
   const Status status = updateAll(context, request);
   for (const Wanted& wanted : request.featureUpdates)
-    outcome.response.results.push_back({wanted.feature, ErrorCode::None, std::nullopt, {}});
+    outcome.response.results.push_back({.feature = wanted.feature,
+                                        .errorCode = ErrorCode::None,
+                                        .errorMessage = std::nullopt,
+                                        .unknownTaggedFields = {}});
   outcome.response.errorMessage = std::nullopt;
   if (status && !request.validateOnly) return;
   outcome.records.clear();

@@ -77,7 +77,11 @@ Status ImagePipeline::append(const raft::VoterSet& voters) {
 
 void ImagePipeline::await(Respond respond, TimePoint deadline) {
   if (pending_.empty()) return respond(ErrorCode::None);
-  pending_.push_back({pending_.back().end, pending_.back().image, {}, std::move(respond), deadline});
+  pending_.push_back({.end = pending_.back().end,
+                      .image = pending_.back().image,
+                      .delta = {},
+                      .respond = std::move(respond),
+                      .deadline = deadline});
   deadlineChanged_();
 }
 

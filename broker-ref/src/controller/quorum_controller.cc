@@ -33,9 +33,17 @@ QuorumController::QuorumController(const Options& options, raft::MetadataLog& me
       sessions_(Millis(options.config->number("broker.session.timeout.ms"))) {}
 
 ControlContext QuorumController::context() const {
-  return {*images_.working(),    *options_.config,    *options_.random,      options_.log,
-          options_.nodeId,       offlineDirectories_, images_.nextOffset(),  &raft_.core(),
-          options_.clock->now(), &sessions_,          images_.committedEnd()};
+  return {.image = *images_.working(),
+          .config = *options_.config,
+          .random = *options_.random,
+          .log = options_.log,
+          .brokerId = options_.nodeId,
+          .offlineDirectories = offlineDirectories_,
+          .nextOffset = images_.nextOffset(),
+          .quorum = &raft_.core(),
+          .now = options_.clock->now(),
+          .sessions = &sessions_,
+          .committedEnd = images_.committedEnd()};
 }
 
 // --- startup and leadership ------------------------------------------------------------------------------------------

@@ -20,16 +20,26 @@ QuorumDescription describe(const raft::QuorumCore& core, std::int32_t self, std:
     const bool hasFetched = others.contains(voter.id) && voter.matches(others.at(voter.id).key);
     const auto known = others.extract(hasFetched ? voter.id : -1);
     if (voter.id == self)
-      quorum.voters.push_back({voter.id, voter.directory, logEnd, now, now});
+      quorum.voters.push_back({.id = voter.id,
+                               .directory = voter.directory,
+                               .logEndOffset = logEnd,
+                               .lastFetch = now,
+                               .lastCaughtUp = now});
     else if (known.empty())
       quorum.voters.push_back({.id = voter.id, .directory = voter.directory});
     else
-      quorum.voters.push_back({voter.id, voter.directory, known.mapped().end, millisOf(known.mapped().lastFetch),
-                               millisOf(known.mapped().lastCaughtUp)});
+      quorum.voters.push_back({.id = voter.id,
+                               .directory = voter.directory,
+                               .logEndOffset = known.mapped().end,
+                               .lastFetch = millisOf(known.mapped().lastFetch),
+                               .lastCaughtUp = millisOf(known.mapped().lastCaughtUp)});
   }
   for (const auto& [id, replica] : others) {
-    quorum.observers.push_back(
-        {id, replica.key.directory, replica.end, millisOf(replica.lastFetch), millisOf(replica.lastCaughtUp)});
+    quorum.observers.push_back({.id = id,
+                                .directory = replica.key.directory,
+                                .logEndOffset = replica.end,
+                                .lastFetch = millisOf(replica.lastFetch),
+                                .lastCaughtUp = millisOf(replica.lastCaughtUp)});
   }
   return quorum;
 }

@@ -79,8 +79,10 @@ void ReassignmentListing::add(const image::TopicImage* topic, std::int32_t index
   if (partition == nullptr || !isReassigning(*partition) || !listed_.emplace(topic->id, index).second) return;
   auto& topics = outcome.response.topics;
   if (topics.empty() || topics.back().name != topic->name) topics.push_back({topic->name});
-  topics.back().partitions.push_back(
-      {index, partition->replicas, partition->addingReplicas, partition->removingReplicas});
+  topics.back().partitions.push_back({.partitionIndex = index,
+                                      .replicas = partition->replicas,
+                                      .addingReplicas = partition->addingReplicas,
+                                      .removingReplicas = partition->removingReplicas});
 }
 
 }  // namespace klamm::broker::controller

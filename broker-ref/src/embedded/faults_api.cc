@@ -47,15 +47,15 @@ namespace {
   if (const JsonTree* lost = json.find("lost"))
     throwError(Error(ErrorCode::IllegalState, "the journal has overflowed: it starts after request " + lost->text));
   const auto at = [&](std::string_view key) { return json.find(key) != nullptr ? *json.find(key) : JsonTree(); };
-  RecordedRequest request{std::llround(at("number").number),
-                          std::llround(at("time").number),
-                          static_cast<int>(at("node").number),
-                          at("api").text,
-                          at("client").text,
-                          at("group").text,
-                          at("detail").text,
-                          at("fault").text,
-                          at("error").text};
+  RecordedRequest request{.number = std::llround(at("number").number),
+                          .time = std::llround(at("time").number),
+                          .node = static_cast<int>(at("node").number),
+                          .api = at("api").text,
+                          .clientId = at("client").text,
+                          .group = at("group").text,
+                          .detail = at("detail").text,
+                          .fault = at("fault").text,
+                          .error = at("error").text};
   for (const JsonTree& topic : at("topics").items) request.topics.push_back(topic.text);
   return request;
 }

@@ -65,7 +65,11 @@ class KitCall {
 };
 
 [[nodiscard]] StoredRecord copyOf(const ConsumerRecord<std::string, std::string>& record) {
-  StoredRecord copy{record.partition, record.offset, record.timestamp, record.key, record.value};
+  StoredRecord copy{.partition = record.partition,
+                    .offset = record.offset,
+                    .timestamp = record.timestamp,
+                    .key = record.key,
+                    .value = record.value};
   for (const Header& header : record.headers)
     copy.headers.emplace_back(header.key, header.value ? std::optional(asText(*header.value)) : std::nullopt);
   return copy;
@@ -98,7 +102,10 @@ class KitCall {
 
 void Embedded::createTopic(const std::string& topic, const TopicOptions& options) const {
   const KitCall call(clientConfig(), options.timeout);
-  const NewTopic created{topic, options.partitions, options.replicationFactor, options.configs};
+  const NewTopic created{.name = topic,
+                         .partitions = options.partitions,
+                         .replicationFactor = options.replicationFactor,
+                         .configs = options.configs};
   Admin admin(call.config());
   admin.createTopics({created}, {.timeout = call.left(), .validateOnly = true}).all.get();
   try {

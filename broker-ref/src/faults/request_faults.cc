@@ -219,7 +219,12 @@ class RequestFaults final : public server::RequestHook {
       if (ticket.remaining == 0 || ticket.serial <= after || (oldest && oldest->ticket.serial < ticket.serial))
         continue;
       if (selects(fault, dispatch) && hasSubjectsOf(fault, dispatch))
-        oldest = Match{&fault, ticket, fault.action, fault.error, fault.count, fault.api};
+        oldest = Match{.fault = &fault,
+                       .ticket = ticket,
+                       .action = fault.action,
+                       .error = fault.error,
+                       .count = fault.count,
+                       .api = fault.api};
     }
     return oldest;
   }

@@ -180,8 +180,10 @@ class Appending {
 
   void append(const ProduceRequest::PartitionProduceData& data) {
     auto& partitions = pending_->response.responses.back().partitionResponses;
-    const Write write{pending_, pending_->response.responses.size() - 1, partitions.size(),
-                      topic_ != nullptr ? std::string_view(topic_->name) : ""};
+    const Write write{.pending = pending_,
+                      .topic = pending_->response.responses.size() - 1,
+                      .partition = partitions.size(),
+                      .name = topic_ != nullptr ? std::string_view(topic_->name) : ""};
     partitions.emplace_back().index = data.index;
     ++pending_->open;
     ErrorCode rejected = rejected_;

@@ -152,9 +152,14 @@ struct Fetch {
   using Request = FetchRequest;
 
   static void handle(Context& context, FetchRequest request, Reply<FetchResponse> reply) {
-    FetchCall call{request, context.version(), paramsOf(context, request), context.broker.image};
-    auto responder = std::make_shared<Responder>(
-        Responder{context, std::move(reply), call.params.replicaId, request.isolationLevel == 1});
+    FetchCall call{.request = request,
+                   .version = context.version(),
+                   .params = paramsOf(context, request),
+                   .image = context.broker.image};
+    auto responder = std::make_shared<Responder>(Responder{.context = context,
+                                                           .reply = std::move(reply),
+                                                           .replicaId = call.params.replicaId,
+                                                           .readCommitted = request.isolationLevel == 1});
     call.mayRead = [self = responder.get()](std::string_view topic) { return self->mayRead(topic); };
     call.onWaiting = [self = responder.get()](Purgatory::Id id) { self->watchClient(id); };
     responder->limit(call);

@@ -30,7 +30,10 @@ struct ApiVersions {
     auto response = server::apiVersions(isController ? controllerTable() : handlerTable(), *context.broker.image,
                                         context.version());
     if (const std::int16_t level = context.broker.raft.core().voterSet().kraftVersion; level > 0)
-      response.finalizedFeatures.push_back({std::string(protocol::kKRaftVersionFeature), level, level, {}});
+      response.finalizedFeatures.push_back({.name = std::string(protocol::kKRaftVersionFeature),
+                                            .maxVersionLevel = level,
+                                            .minVersionLevel = level,
+                                            .unknownTaggedFields = {}});
     return response;
   }
 

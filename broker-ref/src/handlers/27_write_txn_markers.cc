@@ -68,8 +68,10 @@ struct WriteTxnMarkers {
       collected->response.markers[m].topics[t].partitions[p].errorCode = result.error.code();
       collected->finishOne();
     };
-    const log::TransactionMarker marker{wanted.producerId, wanted.producerEpoch, wanted.transactionResult,
-                                        wanted.coordinatorEpoch};
+    const log::TransactionMarker marker{.producerId = wanted.producerId,
+                                        .producerEpoch = wanted.producerEpoch,
+                                        .isCommit = wanted.transactionResult,
+                                        .coordinatorEpoch = wanted.coordinatorEpoch};
     const AppendParams params{.timeout = kReplicationTimeout,
                               .origin = log::AppendOrigin::Coordinator,
                               .isV2Marker = wanted.transactionVersion >= 2};

@@ -52,8 +52,12 @@ struct DescribeProducers {
     if (out.errorCode != ErrorCode::None) return out;
     for (const auto& [id, entry] : partition->log().producers().all()) {
       const std::int32_t sequence = entry.last() == nullptr ? -1 : entry.last()->lastSequence;
-      out.activeProducers.push_back(
-          {id, entry.epoch, sequence, entry.lastTimestamp, entry.coordinatorEpoch, entry.currentTxnFirstOffset});
+      out.activeProducers.push_back({.producerId = id,
+                                     .producerEpoch = entry.epoch,
+                                     .lastSequence = sequence,
+                                     .lastTimestamp = entry.lastTimestamp,
+                                     .coordinatorEpoch = entry.coordinatorEpoch,
+                                     .currentTxnStartOffset = entry.currentTxnFirstOffset});
     }
     return out;
   }

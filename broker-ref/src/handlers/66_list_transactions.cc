@@ -84,8 +84,10 @@ struct ListTransactions {
 
   static void handle(Context& context, ListTransactionsRequest request, Reply<ListTransactionsResponse> reply) {
     BrokerContext& broker = context.broker;
-    auto call = std::make_shared<TransactionQuery>(
-        TransactionQuery{context, std::move(request), std::move(reply), broker.clock.wallMillis()});
+    auto call = std::make_shared<TransactionQuery>(TransactionQuery{.context = context,
+                                                                    .request = std::move(request),
+                                                                    .reply = std::move(reply),
+                                                                    .nowMillis = broker.clock.wallMillis()});
     const auto finish = [call](coordinator::TransactionList found) {
       call->found = std::move(found);
       call->context.broker.compute.run(

@@ -76,7 +76,10 @@ struct DescribeTopicPartitions {
 
   static Page emptyPage(const Context& context, const Request& request) {
     const auto limit = static_cast<std::int32_t>(context.broker.config.number("max.request.partition.size.limit"));
-    Page page{context, context.broker.image, {}, std::clamp(request.responsePartitionLimit, 1, limit)};
+    Page page{.context = context,
+              .image = context.broker.image,
+              .from = {},
+              .room = std::clamp(request.responsePartitionLimit, 1, limit)};
     if (request.cursor)
       page.from = {.topicName = request.cursor->topicName, .partitionIndex = request.cursor->partitionIndex};
     return page;

@@ -18,7 +18,8 @@ struct UpdateRaftVoter {
       const raft::Leadership known = context.broker.raft.leadership();
       response.currentLeader = {known.leaderId, known.epoch};
       if (const auto* address = context.broker.raft.addressOf(known.leaderId, context.request.listener))
-        response.currentLeader = {known.leaderId, known.epoch, address->host, address->port};
+        response.currentLeader = {
+            .leaderId = known.leaderId, .leaderEpoch = known.epoch, .host = address->host, .port = address->port};
       reply(std::move(response));
     };
     Request::Response rejected;

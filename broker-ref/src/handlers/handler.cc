@@ -25,8 +25,12 @@ void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, 
     OwnedMessage message;
   };
   auto held = slot.target();
-  const auto large = std::make_shared<Large>(Large{context, body, std::move(held), std::move(slot),
-                                                   OwnedMessage(handler.request.create(), handler.request.destroy)});
+  const auto large =
+      std::make_shared<Large>(Large{.context = context,
+                                    .body = body,
+                                    .held = std::move(held),
+                                    .slot = std::move(slot),
+                                    .message = OwnedMessage(handler.request.create(), handler.request.destroy)});
   context.broker.compute.run(
       [large, &handler]() -> Status {
         KLAMM_TRY(

@@ -61,7 +61,7 @@ AclImage::AclImage(const AclImage& base, const AclChanges& changes) {
     const Acl& acl = *acls_[i];
     const Pattern* last = patterns_.empty() ? nullptr : &patterns_.back();
     if (last == nullptr || last->type != acl.type || last->pattern != acl.pattern || last->name != acl.name)
-      patterns_.push_back({acl.type, acl.pattern, acl.name, i, 0});
+      patterns_.push_back({.type = acl.type, .pattern = acl.pattern, .name = acl.name, .first = i, .count = 0});
     ++patterns_.back().count;
   }
 }

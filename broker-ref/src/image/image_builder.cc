@@ -279,9 +279,10 @@ struct Replayer {
   }
 
   Status operator()(const protocol::UserScramCredentialRecord& record) {
-    scramUsers()[record.name][record.mechanism] = {std::string(record.salt.text()),
-                                                   std::string(record.storedKey.text()),
-                                                   std::string(record.serverKey.text()), record.iterations};
+    scramUsers()[record.name][record.mechanism] = {.salt = std::string(record.salt.text()),
+                                                   .storedKey = std::string(record.storedKey.text()),
+                                                   .serverKey = std::string(record.serverKey.text()),
+                                                   .iterations = record.iterations};
     return {};
   }
 

@@ -58,8 +58,10 @@ Result<std::optional<RecordBatchView>> Cleaner::nextBatch() {
   const auto path = [&] { return plan_.directory + "/" + segmentFileName(segment.baseOffset, ".log"); };
   if (!input_) {
     KLAMM_TRY_ASSIGN(const auto file, plan_.disk->open(path(), OpenMode::Read));
-    input_ = {file, BatchScanner(*file, 0, segment.size, BatchScanner::kWholeBatches, stepBytes_), 0,
-              segment.baseOffset};
+    input_ = {.file = file,
+              .scanner = BatchScanner(*file, 0, segment.size, BatchScanner::kWholeBatches, stepBytes_),
+              .position = 0,
+              .nextOffset = segment.baseOffset};
   }
   if (input_->position == segment.size) {
     input_.reset();

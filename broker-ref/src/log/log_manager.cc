@@ -20,7 +20,8 @@ constexpr const char* kAssignment = "/.klamm_assigned";
 // --- start -----------------------------------------------------------------------------------------------------------
 
 Result<std::unique_ptr<LogManager>> LogManager::open(const Options& options) {
-  const DirectorySet::Options how{options.disk, options.log, options.bootId, options.acceptsDoubles};
+  const DirectorySet::Options how{
+      .disk = options.disk, .log = options.log, .bootId = options.bootId, .acceptsDoubles = options.acceptsDoubles};
   KLAMM_TRY_ASSIGN(DirectorySet directories, DirectorySet::open(how, options.directories, options.metadataDirectory));
   return std::unique_ptr<LogManager>(new LogManager(options, std::move(directories)));
 }

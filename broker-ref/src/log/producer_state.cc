@@ -131,7 +131,8 @@ std::uint64_t ProducerStates::beginVerification(std::int64_t producerId, const V
   Verification& current = verifications_.try_emplace(producerId, wanted).first->second;
   if (wanted.epoch > current.epoch ||
       (wanted.epoch == current.epoch && wanted.lowestSequence <= current.lowestSequence))
-    current = {current.guard, wanted.epoch, wanted.lowestSequence, wanted.isV2};
+    current = {
+        .guard = current.guard, .epoch = wanted.epoch, .lowestSequence = wanted.lowestSequence, .isV2 = wanted.isV2};
   return current.guard;
 }
 
@@ -168,7 +169,8 @@ std::optional<AbortedTransaction> ProducerStates::endTransaction(const Transacti
   if (first < 0) return std::nullopt;
   const std::int64_t stable = transactions_.end(first, offset);
   if (marker.isCommit) return std::nullopt;
-  return AbortedTransaction{marker.producerId, first, offset, stable};
+  return AbortedTransaction{
+      .producerId = marker.producerId, .firstOffset = first, .lastOffset = offset, .lastStableOffset = stable};
 }
 
 void ProducerStates::voidVerification(const TransactionMarker& marker, bool isV2) {

@@ -268,7 +268,8 @@ Result<std::optional<TimestampAndOffset>> Segment::findTimestamp(std::int64_t ti
     record::RecordView record;
     while (records->next(record))
       if (record.timestamp >= timestamp && record.offset >= from)
-        return TimestampAndOffset{record.timestamp, record.offset, epoch, {}};
+        return TimestampAndOffset{
+            .timestamp = record.timestamp, .offset = record.offset, .leaderEpoch = epoch, .unopened = {}};
   }
 }
 

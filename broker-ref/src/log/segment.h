@@ -43,8 +43,11 @@ struct BatchPlace {
   std::uint32_t size = 0;
 
   [[nodiscard]] static BatchPlace of(const record::BatchHeader& header, std::uint64_t position = 0) noexcept {
-    return {header.baseOffset, header.lastOffset(), header.maxTimestamp, static_cast<std::uint32_t>(position),
-            static_cast<std::uint32_t>(header.sizeInBytes())};
+    return {.baseOffset = header.baseOffset,
+            .lastOffset = header.lastOffset(),
+            .maxTimestamp = header.maxTimestamp,
+            .position = static_cast<std::uint32_t>(position),
+            .size = static_cast<std::uint32_t>(header.sizeInBytes())};
   }
 };
 

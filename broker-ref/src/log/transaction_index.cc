@@ -18,7 +18,8 @@ Result<bool> TransactionIndex::load(std::int64_t baseOffset, std::int64_t endOff
   ByteReader in(asBytes(bytes));
   for (std::size_t left = bytes.size() / kEntryBytes; left > 0 && *in.read<std::int16_t>() == kVersion; --left) {
     const auto next = [&in] { return *in.read<std::int64_t>(); };
-    const AbortedTransaction entry{next(), next(), next(), next()};
+    const AbortedTransaction entry{
+        .producerId = next(), .firstOffset = next(), .lastOffset = next(), .lastStableOffset = next()};
     const bool isPlausible = entry.producerId >= 0 && entry.firstOffset >= 0 && entry.firstOffset < entry.lastOffset &&
                              entry.lastOffset >= baseOffset && entry.lastOffset < endOffset &&
                              entry.lastStableOffset <= entry.lastOffset + 1;

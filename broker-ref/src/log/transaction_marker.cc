@@ -17,8 +17,10 @@ std::optional<TransactionMarker> TransactionMarker::of(const record::RecordBatch
   const auto value = record::EndTransactionMarker::parse(*only.value);
   if (!key || !value || (key->type != ControlRecordType::Commit && key->type != ControlRecordType::Abort))
     return std::nullopt;
-  return TransactionMarker{header.producerId, header.producerEpoch, key->type == ControlRecordType::Commit,
-                           value->coordinatorEpoch};
+  return TransactionMarker{.producerId = header.producerId,
+                           .producerEpoch = header.producerEpoch,
+                           .isCommit = key->type == ControlRecordType::Commit,
+                           .coordinatorEpoch = value->coordinatorEpoch};
 }
 
 Buffer TransactionMarker::toBatch(std::int64_t timestamp) const {

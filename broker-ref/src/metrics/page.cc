@@ -16,7 +16,7 @@ constexpr std::size_t kPendingSamples = 256;
 
 Page& Page::metric(std::string name, std::string help, Type type) {
   flush();
-  pending_.front() = {std::move(name), std::move(help), type, {}};
+  pending_.front() = {.name = std::move(name), .help = std::move(help), .type = type, .metric = {}};
   hasHeader_ = false;
   return *this;
 }

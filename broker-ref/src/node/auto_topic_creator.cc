@@ -27,14 +27,26 @@ struct InternalTopic {
 };
 
 constexpr InternalTopic kInternalTopics[] = {
-    {"__consumer_offsets", "compact", "producer", "offsets.topic.num.partitions", "offsets.topic.replication.factor",
-     "offsets.topic.segment.bytes"},
-    {"__transaction_state", "compact", "uncompressed", "transaction.state.log.num.partitions",
-     "transaction.state.log.replication.factor", "transaction.state.log.segment.bytes",
-     config::BrokerKey("transaction.state.log.min.isr")},
-    {"__share_group_state", "delete", "producer", "share.coordinator.state.topic.num.partitions",
-     "share.coordinator.state.topic.replication.factor", "share.coordinator.state.topic.segment.bytes",
-     config::BrokerKey("share.coordinator.state.topic.min.isr")},
+    {.name = "__consumer_offsets",
+     .policy = "compact",
+     .compression = "producer",
+     .partitions = "offsets.topic.num.partitions",
+     .replicas = "offsets.topic.replication.factor",
+     .segmentBytes = "offsets.topic.segment.bytes"},
+    {.name = "__transaction_state",
+     .policy = "compact",
+     .compression = "uncompressed",
+     .partitions = "transaction.state.log.num.partitions",
+     .replicas = "transaction.state.log.replication.factor",
+     .segmentBytes = "transaction.state.log.segment.bytes",
+     .minIsr = config::BrokerKey("transaction.state.log.min.isr")},
+    {.name = "__share_group_state",
+     .policy = "delete",
+     .compression = "producer",
+     .partitions = "share.coordinator.state.topic.num.partitions",
+     .replicas = "share.coordinator.state.topic.replication.factor",
+     .segmentBytes = "share.coordinator.state.topic.segment.bytes",
+     .minIsr = config::BrokerKey("share.coordinator.state.topic.min.isr")},
 };
 
 [[nodiscard]] const InternalTopic* findInternalTopic(std::string_view name) {

@@ -92,7 +92,10 @@ std::optional<security::ScramCredential> Node::scramCredential(security::Hash ha
   }
   const image::ScramCredential* found = users->scramCredential(raft::scramMechanismOf(hash), user);
   if (found == nullptr) return std::nullopt;
-  return security::ScramCredential{found->salt, found->storedKey, found->serverKey, found->iterations};
+  return security::ScramCredential{.salt = found->salt,
+                                   .storedKey = found->storedKey,
+                                   .serverKey = found->serverKey,
+                                   .iterations = found->iterations};
 }
 
 bool Node::isLive() const noexcept { return parts_->startup->isLive(); }

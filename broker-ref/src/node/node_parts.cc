@@ -95,8 +95,15 @@ Status NodeParts::openQuorum() {
   quorum.core.self.directory = logs->metadataDirectory().id;
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
-        .peers = {options.transport, &options.random, nodeId, identity.clusterId, options.tls, quorum.requestTimeout,
-                  quorum.bootstrapServers, options.sasl, options.log},
+        .peers = {.transport = options.transport,
+                  .random = &options.random,
+                  .nodeId = nodeId,
+                  .clusterId = identity.clusterId,
+                  .tls = options.tls,
+                  .connectTimeout = quorum.requestTimeout,
+                  .bootstrapServers = quorum.bootstrapServers,
+                  .sasl = options.sasl,
+                  .log = options.log},
         .requestTimeout = quorum.requestTimeout,
         .listener = quorum.listener,
         .ownListeners = quorum.ownListeners,
@@ -104,8 +111,12 @@ Status NodeParts::openQuorum() {
         .snapshotBytes =
             static_cast<std::int32_t>(options.config.number("controller.quorum.fetch.snapshot.max.bytes"))});
   }
-  const raft::RaftDriver::Options driver{quorum.core,     &options.loop, options.quorumWorker,
-                                         &options.random, channel.get(), options.log};
+  const raft::RaftDriver::Options driver{.core = quorum.core,
+                                         .loop = &options.loop,
+                                         .worker = options.quorumWorker,
+                                         .random = &options.random,
+                                         .network = channel.get(),
+                                         .log = options.log};
   KLAMM_TRY_ASSIGN(raft, raft::RaftDriver::open(driver, *metadata));
   if (channel) {
     channel->attach(*raft);
@@ -115,8 +126,12 @@ Status NodeParts::openQuorum() {
                                                              nodeId));
   }
   controller = std::make_unique<controller::QuorumController>(
-      controller::QuorumController::Options{nodeId, &options.config, &options.loop.clock(), &options.random,
-                                            options.log, &slices},
+      controller::QuorumController::Options{.nodeId = nodeId,
+                                            .config = &options.config,
+                                            .clock = &options.loop.clock(),
+                                            .random = &options.random,
+                                            .log = options.log,
+                                            .slices = &slices},
       *metadata, *raft);
   controller->setIncarnation(incarnation);
   snapshots = std::make_unique<SnapshotScheduler>(options.config, *controller, *metadata, options.loop);
@@ -238,10 +253,17 @@ void NodeParts::wireShares() {
   const auto createTopics = [this](protocol::CreateTopicsRequest request) {
     context->controller.createTopics(std::move(request), [](const protocol::CreateTopicsResponse&) {});
   };
-  shares = std::make_unique<share::ShareServices>(
-      share::Environment{nodeId, options.config, options.loop, options.log, options.ages, *replicas, sharePeers.get(),
-                         createStateTopic, createTopics, context->image},
-      *groups, options.random);
+  shares = std::make_unique<share::ShareServices>(share::Environment{.brokerId = nodeId,
+                                                                     .config = options.config,
+                                                                     .loop = options.loop,
+                                                                     .log = options.log,
+                                                                     .ages = options.ages,
+                                                                     .replicas = *replicas,
+                                                                     .peers = sharePeers.get(),
+                                                                     .createStateTopic = createStateTopic,
+                                                                     .createTopics = createTopics,
+                                                                     .image = context->image},
+                                                  *groups, options.random);
   context->shares = controllerContext->shares = shares.get();
 }
 
@@ -271,9 +293,15 @@ void NodeParts::wire() {
   fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
                                            options.random);
   if (channel) makePeerClients();
-  transactions = std::make_unique<TransactionServices>(
-      TransactionServices::Options{contextPointer, nodeId, options.config, *replicas, options.loop, options.random,
-                                   options.log, brokerPeers.get(), options.ages});
+  transactions = std::make_unique<TransactionServices>(TransactionServices::Options{.context = contextPointer,
+                                                                                    .brokerId = nodeId,
+                                                                                    .config = options.config,
+                                                                                    .replicas = *replicas,
+                                                                                    .loop = options.loop,
+                                                                                    .random = options.random,
+                                                                                    .log = options.log,
+                                                                                    .peers = brokerPeers.get(),
+                                                                                    .ages = options.ages});
   auto groupConfig = coordinator::GroupConfig::from(options.config);
   groupConfig.ages = options.ages;
   groups = std::make_unique<coordinator::GroupCoordinator>(
@@ -287,17 +315,52 @@ void NodeParts::wire() {
         static_cast<std::size_t>(options.config.number("socket.request.max.bytes")));
     changes = proxy.get();
   }
-  context.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop, options.loop.clock(),
-                                  options.log, controller->image(), *changes, topicCreator, *logs, *replicas, *groups,
-                                  transactions->coordinator(), transactions->gate(), *fetches, slices, compute, *raft});
-  controllerContext.reset(new BrokerContext{nodeId, identity.clusterId, options.config, options.loop,
-                                            options.loop.clock(), options.log, context->image, *controller,
-                                            topicCreator, *logs, *replicas, *groups, transactions->coordinator(),
-                                            transactions->gate(), *fetches, slices, compute, *raft, controller.get()});
+  context.reset(new BrokerContext{.nodeId = nodeId,
+                                  .clusterId = identity.clusterId,
+                                  .config = options.config,
+                                  .loop = options.loop,
+                                  .clock = options.loop.clock(),
+                                  .log = options.log,
+                                  .image = controller->image(),
+                                  .controller = *changes,
+                                  .topicCreator = topicCreator,
+                                  .logs = *logs,
+                                  .replicas = *replicas,
+                                  .groups = *groups,
+                                  .transactions = transactions->coordinator(),
+                                  .transactionGate = transactions->gate(),
+                                  .fetches = *fetches,
+                                  .slices = slices,
+                                  .compute = compute,
+                                  .raft = *raft});
+  controllerContext.reset(new BrokerContext{.nodeId = nodeId,
+                                            .clusterId = identity.clusterId,
+                                            .config = options.config,
+                                            .loop = options.loop,
+                                            .clock = options.loop.clock(),
+                                            .log = options.log,
+                                            .image = context->image,
+                                            .controller = *controller,
+                                            .topicCreator = topicCreator,
+                                            .logs = *logs,
+                                            .replicas = *replicas,
+                                            .groups = *groups,
+                                            .transactions = transactions->coordinator(),
+                                            .transactionGate = transactions->gate(),
+                                            .fetches = *fetches,
+                                            .slices = slices,
+                                            .compute = compute,
+                                            .raft = *raft,
+                                            .quorum = controller.get()});
   completeContexts();
   publisher = std::make_unique<MetadataPublisher>(*context, options.worker);
-  startup = std::make_unique<StartupGate>(StartupGate::Options{*context, *controller, *publisher, options.random,
-                                                               incarnation, options.caughtUp, options.live});
+  startup = std::make_unique<StartupGate>(StartupGate::Options{.context = *context,
+                                                               .controller = *controller,
+                                                               .publisher = *publisher,
+                                                               .random = options.random,
+                                                               .incarnation = incarnation,
+                                                               .caughtUp = options.caughtUp,
+                                                               .live = options.live});
   if (channel) wirePeers();
   if (quorum.isBroker) wireCleanup();
   publisher->onApplied([this] { imageApplied(); });
@@ -323,26 +386,47 @@ CleanerConfig NodeParts::cleanerConfig() const {
 
 void NodeParts::wireCleanup() {
   const Millis interval = std::min(Millis(options.config.number("log.retention.check.interval.ms")), kLongestInterval);
-  retention = std::make_unique<RetentionChecker>(
-      RetentionChecker::Options{*replicas, *logs, options.worker, options.loop, slices, interval, options.log});
-  cleaner = std::make_unique<LogCleanerManager>(
-      LogCleanerManager::Options{*replicas, *logs, options.worker, options.cleanerAt, options.loop, slices,
-                                 options.random, options.log},
-      cleanerConfig());
+  retention = std::make_unique<RetentionChecker>(RetentionChecker::Options{.replicas = *replicas,
+                                                                           .logs = *logs,
+                                                                           .worker = options.worker,
+                                                                           .loop = options.loop,
+                                                                           .slices = slices,
+                                                                           .interval = interval,
+                                                                           .log = options.log});
+  cleaner = std::make_unique<LogCleanerManager>(LogCleanerManager::Options{.replicas = *replicas,
+                                                                           .logs = *logs,
+                                                                           .worker = options.worker,
+                                                                           .cleanerAt = options.cleanerAt,
+                                                                           .loop = options.loop,
+                                                                           .slices = slices,
+                                                                           .random = options.random,
+                                                                           .log = options.log},
+                                                cleanerConfig());
   context->retention = retention.get();
   context->cleaner = cleaner.get();
 }
 
 void NodeParts::wirePeers() {
   makeLifecycles();
-  replication = std::make_unique<Replication>(
-      ReplicaFetcher::Options{nodeId, context->brokerEpoch, options.config, options.loop, slices, *replicas, *logs,
-                              *brokerPeers, options.disk, options.worker, options.log},
-      *proxy);
+  replication = std::make_unique<Replication>(ReplicaFetcher::Options{.brokerId = nodeId,
+                                                                      .brokerEpoch = context->brokerEpoch,
+                                                                      .config = options.config,
+                                                                      .loop = options.loop,
+                                                                      .slices = slices,
+                                                                      .replicas = *replicas,
+                                                                      .logs = *logs,
+                                                                      .peers = *brokerPeers,
+                                                                      .disk = options.disk,
+                                                                      .worker = options.worker,
+                                                                      .log = options.log},
+                                              *proxy);
   if (quorum.isController) {
     const Millis sessionTimeout(options.config.number("broker.session.timeout.ms"));
-    brokerWatch = std::make_unique<BrokerWatch>(
-        BrokerWatch::Options{*controller, *brokerPeers, options.loop, context->brokerEpoch, sessionTimeout});
+    brokerWatch = std::make_unique<BrokerWatch>(BrokerWatch::Options{.controller = *controller,
+                                                                     .peers = *brokerPeers,
+                                                                     .loop = options.loop,
+                                                                     .ownEpoch = context->brokerEpoch,
+                                                                     .sessionTimeout = sessionTimeout});
   }
   failovers = std::make_unique<FailoverWait>(options.loop, context->image);
   context->failovers = failovers.get();

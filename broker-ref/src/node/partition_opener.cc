@@ -49,15 +49,16 @@ void PartitionOpener::openAll() {
 void PartitionOpener::apply(const image::TopicImage& topic, std::int32_t p, const log::LogConfig& config,
                             bool mayPostpone) {
   const image::PartitionImage& partition = topic.partitions[static_cast<std::size_t>(p)];
-  const PartitionAssignment assignment{{topic.name, p},
-                                       topic.id,
-                                       partition.leader,
-                                       partition.leaderEpoch,
-                                       partition.partitionEpoch,
-                                       partition.replicas,
-                                       partition.isr,
-                                       partition.directoryOf(context_.nodeId),
-                                       image::contains(partition.eligibleLeaderReplicas, context_.nodeId)};
+  const PartitionAssignment assignment{
+      .partition = {topic.name, p},
+      .topicId = topic.id,
+      .leader = partition.leader,
+      .leaderEpoch = partition.leaderEpoch,
+      .partitionEpoch = partition.partitionEpoch,
+      .replicas = partition.replicas,
+      .isr = partition.isr,
+      .directory = partition.directoryOf(context_.nodeId),
+      .isEligible = image::contains(partition.eligibleLeaderReplicas, context_.nodeId)};
   if (withholdIfGone(assignment)) return;
   const Status applied = context_.replicas.apply(assignment, config, mayPostpone);
   if (applied) {

@@ -161,7 +161,9 @@ void QuorumCore::fetch() {
   // A fetch confirms that all earlier records are durable, so wait for the sync.
   if (isFetching_ || log_.durableEnd() < log_.end().offset) return;
   isFetching_ = true;
-  actions_.emplace_back(Send{state_.leaderId, FetchRequest{fetchKey(), epoch(), log_.end(), highWatermark_}});
+  actions_.emplace_back(
+      Send{state_.leaderId,
+           FetchRequest{.replica = fetchKey(), .epoch = epoch(), .end = log_.end(), .highWatermark = highWatermark_}});
 }
 
 /// Fetches from a voter to find the leader. Used by replicas that receive no announcements.
@@ -178,7 +180,9 @@ void QuorumCore::discoverLeader() {
   for (std::size_t i = 1; i <= options_.bootstrapServers; ++i) peers.push_back(-static_cast<std::int32_t>(i));
   // The peer may be the leader, which would take this fetch as confirmation that our log is durable.
   if (peers.empty() || log_.durableEnd() != log_.end().offset) return;
-  actions_.emplace_back(Send{peers[random_.below(peers.size())], FetchRequest{fetchKey(), epoch(), log_.end(), -1}});
+  actions_.emplace_back(
+      Send{peers[random_.below(peers.size())],
+           FetchRequest{.replica = fetchKey(), .epoch = epoch(), .end = log_.end(), .highWatermark = -1}});
 }
 
 void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
@@ -210,7 +214,7 @@ void QuorumCore::fetchSnapshot(const LogEnd& snapshot, TimePoint now) {
   if (snapshot.offset <= highWatermark_ || snapshot.offset > log::kMaxOffset || snapshot.epoch > epoch())
     return onRecordsRejected(now);
   retryAt_ = kNever;
-  awaitedPiece_ = {fetchKey(), epoch(), snapshot, 0};
+  awaitedPiece_ = {.replica = fetchKey(), .epoch = epoch(), .snapshot = snapshot, .position = 0};
   actions_.emplace_back(Send{state_.leaderId, *awaitedPiece_});
 }
 

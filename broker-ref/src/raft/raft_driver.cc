@@ -305,7 +305,11 @@ void RaftDriver::serve(const EndEpochRequest& request, Done<EpochResponse> done)
 
 void RaftDriver::serve(const FetchRequest& request, std::size_t maxBytes, Duration wait, Done<FetchResponse> done) {
   handle([this, request, maxBytes, wait, done = std::move(done)] {
-    WaitingFetch fetch{request, maxBytes, options_.loop->now(), options_.loop->now() + wait, done};
+    WaitingFetch fetch{.request = request,
+                       .maxBytes = maxBytes,
+                       .arrived = options_.loop->now(),
+                       .until = options_.loop->now() + wait,
+                       .done = done};
     if (!respond(fetch)) fetches_.push_back(std::move(fetch));
   });
 }

@@ -20,8 +20,11 @@ std::vector<Voter> votersOf(const protocol::VotersRecord& record) {
   std::vector<Voter> voters;
   for (const auto& stored : record.voters) {
     const auto& versions = stored.kRaftVersionFeature;
-    voters.push_back(
-        {stored.voterId, stored.voterDirectoryId, {}, versions.minSupportedVersion, versions.maxSupportedVersion});
+    voters.push_back({.id = stored.voterId,
+                      .directory = stored.voterDirectoryId,
+                      .listeners = {},
+                      .minVersion = versions.minSupportedVersion,
+                      .maxVersion = versions.maxSupportedVersion});
     copyListeners(stored.endpoints, voters.back().listeners);
   }
   return voters;

@@ -47,7 +47,11 @@ namespace fields = protocol::versions::fetch_request::topics;
 
 [[nodiscard]] SessionReader readerOf(const FetchCall& call) {
   const FetchParams& params = call.params;
-  return {call.version, params.replicaId, params.replicaEpoch, params.isOtherProcess, !params.nearerBrokers.empty()};
+  return {.version = call.version,
+          .replicaId = params.replicaId,
+          .replicaEpoch = params.replicaEpoch,
+          .isOtherProcess = params.isOtherProcess,
+          .hasNearerBrokers = !params.nearerBrokers.empty()};
 }
 
 }  // namespace

@@ -131,7 +131,12 @@ void FetchSessions::wake(Session& session, Entry& entry) {
   readers->second.erase(session.id);
   if (readers->second.empty()) idle_.erase(readers);
   session.active.emplace(entry.turn, &entry);
-  if (onWoken_) onWoken_({*replica, entry.position, session.id, session.reader.replicaId, session.lastUsed});
+  if (onWoken_)
+    onWoken_({.replica = *replica,
+              .position = entry.position,
+              .sessionId = session.id,
+              .replicaId = session.reader.replicaId,
+              .lastFetch = session.lastUsed});
 }
 
 void FetchSessions::wake(const Partition& replica) {

@@ -76,12 +76,20 @@ void LogCleanerManager::startPass(Partition& partition, std::int64_t endOffset) 
   if (config_.maxBytesPerSecond > 0 && config_.maxBytesPerSecond < static_cast<double>(stepBytes))
     stepBytes = static_cast<std::size_t>(config_.maxBytesPerSecond);
   passes_[thread] = std::make_unique<CleaningPass>(
-      CleaningPass::Options{options_.replicas, options_.logs, options_.worker, options_.cleanerAt(thread),
-                            options_.loop, options_.log, [this](std::uint64_t bytes) { return throttle(bytes); }, done},
+      CleaningPass::Options{.replicas = options_.replicas,
+                            .logs = options_.logs,
+                            .diskWorker = options_.worker,
+                            .worker = options_.cleanerAt(thread),
+                            .loop = options_.loop,
+                            .log = options_.log,
+                            .throttle = [this](std::uint64_t bytes) { return throttle(bytes); },
+                            .done = done},
       partition.topicPartition(),
       partition.log().planCleaning(endOffset, isFullyReplicated, options_.loop.clock().wallMillis()),
-      log::Cleaner::Options{std::min<std::size_t>(config_.dedupeBufferBytes / config_.threads, INT32_MAX),
-                            config_.loadFactor, stepBytes, options_.random.next()});
+      log::Cleaner::Options{.mapBytes = std::min<std::size_t>(config_.dedupeBufferBytes / config_.threads, INT32_MAX),
+                            .loadFactor = config_.loadFactor,
+                            .stepBytes = stepBytes,
+                            .seed = options_.random.next()});
   passes_[thread]->start();
 }
 

@@ -334,15 +334,15 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
     std::int64_t nowMillis;
     log::BatchValidation checked;
   };
-  auto shared = std::make_shared<Append>(Append{partition.topicPartition(),
-                                                partition.topicId(),
-                                                batches,
-                                                params,
-                                                std::move(done),
-                                                partition.log().config(),
-                                                partition.log().name(),
-                                                loop_.clock().wallMillis(),
-                                                {}});
+  auto shared = std::make_shared<Append>(Append{.partition = partition.topicPartition(),
+                                                .topicId = partition.topicId(),
+                                                .batches = batches,
+                                                .params = params,
+                                                .done = std::move(done),
+                                                .config = partition.log().config(),
+                                                .name = partition.log().name(),
+                                                .nowMillis = loop_.clock().wallMillis(),
+                                                .checked = {}});
   shared->params.parsed = nullptr;
   Executor& worker = options_.compute != nullptr ? *options_.compute : worker_;
   worker.run(
@@ -412,10 +412,14 @@ Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std
   switch (timestamp) {
     case protocol::kLatestTimestamp:
       if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, where.toString());
-      return ListedOffset{-1, fetchable, partition->leaderEpoch(), {}};
+      return ListedOffset{
+          .timestamp = -1, .offset = fetchable, .leaderEpoch = partition->leaderEpoch(), .unopened = {}};
     case protocol::kEarliestTimestamp:
     case protocol::kEarliestLocalTimestamp:
-      return ListedOffset{-1, log.logStartOffset(), log.leaderEpochs().epochOf(log.logStartOffset()), {}};
+      return ListedOffset{.timestamp = -1,
+                          .offset = log.logStartOffset(),
+                          .leaderEpoch = log.leaderEpochs().epochOf(log.logStartOffset()),
+                          .unopened = {}};
     case protocol::kLatestTieredTimestamp:
     case protocol::kEarliestPendingUploadTimestamp:
       return ListedOffset{};
@@ -425,7 +429,10 @@ Result<ListedOffset> ReplicaManager::listOffset(const TopicPartition& where, std
   KLAMM_TRY_ASSIGN(const auto found,
                    timestamp == protocol::kMaxTimestamp ? log.maxTimestampOffset() : log.offsetForTimestamp(timestamp));
   if (found && found->offset < fetchable)
-    return ListedOffset{found->timestamp, found->offset, found->leaderEpoch, found->unopened};
+    return ListedOffset{.timestamp = found->timestamp,
+                        .offset = found->offset,
+                        .leaderEpoch = found->leaderEpoch,
+                        .unopened = found->unopened};
   if (endUnknown) return fail(ErrorCode::OffsetNotAvailable, where.toString());
   return ListedOffset{};
 }

@@ -161,8 +161,12 @@ void ReplicaManager::noteFollower(Partition& partition, const FetchParams& param
   // We cannot check the follower's records below our log start for divergence. It must delete them before it may join
   // the ISR.
   const bool hasDeletedRecords = wanted.logStartOffset >= 0 && wanted.logStartOffset < partition.logStartOffset();
-  const FollowerFetch fetch{params.replicaId,   params.replicaEpoch, params.mayJoinIsr && !hasDeletedRecords,
-                            wanted.fetchOffset, loop_.now(),         wanted.logStartOffset};
+  const FollowerFetch fetch{.broker = params.replicaId,
+                            .brokerEpoch = params.replicaEpoch,
+                            .mayJoin = params.mayJoinIsr && !hasDeletedRecords,
+                            .offset = wanted.fetchOffset,
+                            .time = loop_.now(),
+                            .logStartOffset = wanted.logStartOffset};
   const std::int64_t start = partition.inSync().lowWatermark(partition.logStartOffset());
   // To join the ISR, a follower must also reach the start of this epoch, because an earlier leader may have committed
   // everything below it.

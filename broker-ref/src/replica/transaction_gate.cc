@@ -38,7 +38,8 @@ void TransactionGate::admit(const std::string& transactionalId, const Writer& wr
   if (!partition->isLeader() || isClosed_) return done(ErrorCode::NotLeaderOrFollower, 0);
   if (isOpen(where, writer.producerId, writer.producerEpoch)) return done(ErrorCode::None, 0);
   const std::uint64_t guard = partition->log().producers().beginVerification(
-      writer.producerId, {nextGuard_++, writer.producerEpoch, sequence, writer.isV2});
+      writer.producerId,
+      {.guard = nextGuard_++, .epoch = writer.producerEpoch, .lowestSequence = sequence, .isV2 = writer.isV2});
   if (!writer.isV2 && !options_.verifiesV1()) return done(ErrorCode::None, guard);
   std::list<Inquiry>& queue = waiting_[transactionalId];
   if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerInquiry)

@@ -14,8 +14,16 @@ Replication::Replication(ReplicaFetcher::Options options, controller::Controller
       maxLag_(
           std::clamp<Millis>(Millis(options_.config.number("replica.lag.time.max.ms")), {}, std::chrono::years(10))),
       lagTimer_(options_.loop, [this] { checkLag(); }),
-      proposer_({options_.brokerId, options_.brokerEpoch, options_.loop, options_.replicas, controller}),
-      leaver_({options_.brokerId, options_.brokerEpoch, options_.loop, options_.replicas, controller}) {
+      proposer_({.brokerId = options_.brokerId,
+                 .brokerEpoch = options_.brokerEpoch,
+                 .loop = options_.loop,
+                 .replicas = options_.replicas,
+                 .controller = controller}),
+      leaver_({.brokerId = options_.brokerId,
+               .brokerEpoch = options_.brokerEpoch,
+               .loop = options_.loop,
+               .replicas = options_.replicas,
+               .controller = controller}) {
   options_.replicas.setReplicationListener(this);
 }
 

@@ -13,7 +13,10 @@ void addKeys(const HandlerTable& table, protocol::ApiVersionsResponse& response)
   response.apiKeys.reserve(table.entries.size());
   for (const HandlerEntry* entry : table.entries) {
     const protocol::Versions versions = protocol::apiInfo(entry->api).announcedVersions();
-    response.apiKeys.push_back({static_cast<std::int16_t>(entry->api), versions.first, versions.last, {}});
+    response.apiKeys.push_back({.apiKey = static_cast<std::int16_t>(entry->api),
+                                .minVersion = versions.first,
+                                .maxVersion = versions.last,
+                                .unknownTaggedFields = {}});
   }
 }
 
@@ -36,9 +39,14 @@ protocol::ApiVersionsResponse apiVersions(const HandlerTable& table, const image
   for (const image::SupportedFeature& feature : image::kSupportedFeatures) {
     // Clients that use a version before v4 reject a minimum level of 0.
     if (feature.min > 0 || version >= kFirstWithFeatureLevelZero)
-      response.supportedFeatures.push_back({std::string(feature.name), feature.min, feature.max, {}});
+      response.supportedFeatures.push_back({.name = std::string(feature.name),
+                                            .minVersion = feature.min,
+                                            .maxVersion = feature.max,
+                                            .unknownTaggedFields = {}});
   }
-  for (const auto& [name, level] : image.features()) response.finalizedFeatures.push_back({name, level, level, {}});
+  for (const auto& [name, level] : image.features())
+    response.finalizedFeatures.push_back(
+        {.name = name, .maxVersionLevel = level, .minVersionLevel = level, .unknownTaggedFields = {}});
   response.finalizedFeaturesEpoch = image.offset();
   return response;
 }

@@ -117,7 +117,9 @@ class ClientConnection::Target final : public FrameTarget {
 
   void count(std::uint64_t responseBytes, ErrorCounts errors) const {
     const Duration time = systemClock().now() - context_.received;  // a request may end while its loop is destroyed
-    metrics_->add(context_.listener, context_.api, {time, requestBytes_, responseBytes, std::move(errors)});
+    metrics_->add(
+        context_.listener, context_.api,
+        {.time = time, .requestBytes = requestBytes_, .responseBytes = responseBytes, .errors = std::move(errors)});
   }
 
   void logRequest(const char* how) const {
@@ -284,7 +286,11 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
   auto target = std::make_shared<Target>(shared_from_this(), server_->transport_.loop(), server_->options_.requests,
                                          contextOf(connection, request));
   const RequestContext& context = target->context();
-  const Dispatch dispatch{*handler, *server_->broker_, context, std::move(request.body), std::move(target)};
+  const Dispatch dispatch{.handler = *handler,
+                          .broker = *server_->broker_,
+                          .request = context,
+                          .body = std::move(request.body),
+                          .target = std::move(target)};
   RequestHook* hook = server_->options_.hook;
   if (hook == nullptr || !hook->intercept(dispatch)) dispatch.serve(dispatch.target);
   chargeRequestTime(context);

@@ -48,7 +48,7 @@ namespace {
   KLAMM_TRY(loadOpenSsl());
   const std::string mechanism(config.text(key));
   const auto value = [&](std::string_view name) { return config.forListener(listener, mechanism, name); };
-  auto made = security::saslSettings({mechanism, value, {}, log});
+  auto made = security::saslSettings({.mechanism = mechanism, .lookUp = value, .tokenCallback = {}, .log = log});
   if (made) return made;
   return mechanismError(listener, fmt::format("{} ({})", mechanism, key.row().name), made.error());
 }

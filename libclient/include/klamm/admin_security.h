@@ -92,7 +92,9 @@ struct AccessControlEntry {
   std::string host = "*";      ///< the client's IP address, or "*" for all
   AclOperation operation = AclOperation::Unknown;
   AclPermissionType permissionType = AclPermissionType::Allow;
-  [[nodiscard]] AccessControlEntryFilter toFilter() const { return {principal, host, operation, permissionType}; }
+  [[nodiscard]] AccessControlEntryFilter toFilter() const {
+    return {.principal = principal, .host = host, .operation = operation, .permissionType = permissionType};
+  }
   friend auto operator<=>(const AccessControlEntry&, const AccessControlEntry&) = default;
 };
 

@@ -170,7 +170,7 @@ std::optional<T> ParallelConsumer<K, V>::field(Deserializer<T>* deserializer, co
   if (!bytes) return std::nullopt;
   const char* const failure = isKey ? "cannot deserialize the key" : "cannot deserialize the value";
   try {
-    const DeserializationContext context{raw.topic, role, raw.headers, &attempt};
+    const DeserializationContext context{.topic = raw.topic, .role = role, .headers = raw.headers, .caller = &attempt};
     return std::optional<T>(std::in_place, detail::deserialize(deserializer, context, *bytes));
   } catch (const std::bad_alloc&) {
     throw;  // the record may be good

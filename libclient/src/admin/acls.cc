@@ -141,8 +141,13 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
   if (acls.empty()) return;
   CreateAclsRequest request;
   for (const auto& [pattern, entry] : acls)
-    request.creations.push_back({toWire(pattern.resourceType), pattern.name, toWire(pattern.patternType),
-                                 entry.principal, entry.host, toWire(entry.operation), toWire(entry.permissionType)});
+    request.creations.push_back({.resourceType = toWire(pattern.resourceType),
+                                 .resourceName = pattern.name,
+                                 .resourcePatternType = toWire(pattern.patternType),
+                                 .principal = entry.principal,
+                                 .host = entry.host,
+                                 .operation = toWire(entry.operation),
+                                 .permissionType = toWire(entry.permissionType)});
   auto spec = specOf<CreateAclsRequest>("createAcls", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<CreateAclsRequest> { return request; };
   spec.retriableError = [](const CreateAclsResponse& response) { return wrongController(response.results); };

@@ -118,7 +118,7 @@ void fetchBrokers(Router& router, std::string name, Route route, TimePoint deadl
     if (!response) return done(fail(response.error()));
     std::vector<Node> nodes;
     for (const auto& broker : response->brokers)
-      nodes.push_back({broker.nodeId, broker.host, broker.port, broker.rack});
+      nodes.push_back({.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack});
     router.client().network().learn(nodes);
     done(std::move(nodes));
   };

@@ -47,7 +47,10 @@ struct Route {
   [[nodiscard]] static Route to(NodeId node) { return {Kind::Node, {}, node}; }
   /// Replaces the route with the option `address`, if that is set.
   [[nodiscard]] Route orAddress(const std::string& address) && {
-    return address.empty() ? std::move(*this) : Route{Kind::Address, address, -1, isServedByControllers};
+    return address.empty()
+               ? std::move(*this)
+               : Route{
+                     .kind = Kind::Address, .key = address, .node = -1, .isServedByControllers = isServedByControllers};
   }
   /// Marks the call as one that controllers also serve.
   [[nodiscard]] Route orActiveController() && {

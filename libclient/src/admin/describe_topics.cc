@@ -71,7 +71,7 @@ TopicDescription descriptionOf(const Nodes& nodes, const MetadataResponse::Metad
 Nodes nodesIn(const MetadataResponse& response) {
   Nodes nodes;
   for (const auto& broker : response.brokers)
-    nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
+    nodes[broker.nodeId] = {.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack};
   return nodes;
 }
 

@@ -296,7 +296,8 @@ class GroupList {
       if (!chosen(options.groupTypes, from.groupType.empty() ? kOnlyOldType : from.groupType)) continue;
       std::string type = from.groupType;  // brokers send it in lower case
       if (!type.empty()) type.front() = static_cast<char>(std::toupper(static_cast<unsigned char>(type.front())));
-      groups_[from.groupId] = {from.groupId, from.protocolType, from.groupState, std::move(type)};
+      groups_[from.groupId] = {
+          .groupId = from.groupId, .protocol = from.protocolType, .state = from.groupState, .type = std::move(type)};
     }
   }
 
@@ -347,7 +348,10 @@ void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const
   auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeEitherType(router_, {"describeConsumerGroups", id, deadlineOf(options), options.address}, into(gather, id));
+    describeEitherType(
+        router_,
+        {.name = "describeConsumerGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
+        into(gather, id));
 }
 
 void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
@@ -355,7 +359,10 @@ void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const 
   auto gather = std::make_shared<Gather<std::string, ClassicGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeClassic(router_, {"describeClassicGroups", id, deadlineOf(options), options.address}, into(gather, id));
+    describeClassic(
+        router_,
+        {.name = "describeClassicGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
+        into(gather, id));
 }
 
 void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const DescribeOptions& options,
@@ -365,8 +372,10 @@ void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const De
   for (const std::string& id : groups) {
     protocol::ShareGroupDescribeRequest request;
     request.groupIds = {id};
-    describeWith(router_, {"describeShareGroups", id, deadlineOf(options), options.address}, std::move(request),
-                 into(gather, id));
+    describeWith(
+        router_,
+        {.name = "describeShareGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
+        std::move(request), into(gather, id));
   }
 }
 

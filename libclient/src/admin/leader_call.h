@@ -90,7 +90,8 @@ class LeaderCall final : public PendingRetry, public std::enable_shared_from_thi
   }
   void onLeaders(const protocol::MetadataResponse& response) {
     std::vector<Node> nodes;
-    for (const auto& broker : response.brokers) nodes.push_back({broker.nodeId, broker.host, broker.port, broker.rack});
+    for (const auto& broker : response.brokers)
+      nodes.push_back({.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack});
     router_.client().network().learn(nodes);
     std::map<NodeId, TopicPartitions> byLeader;
     for (const auto& topic : response.topics) {

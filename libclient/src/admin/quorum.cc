@@ -21,8 +21,11 @@ std::optional<std::int64_t> timestampOf(std::int64_t value) { return value < 0 ?
 std::vector<QuorumInfo::ReplicaState> statesOf(const std::vector<DescribeQuorumResponse::ReplicaState>& from) {
   std::vector<QuorumInfo::ReplicaState> states;
   for (const auto& one : from) {
-    states.push_back({one.replicaId, idText(one.replicaDirectoryId), one.logEndOffset,
-                      timestampOf(one.lastFetchTimestamp), timestampOf(one.lastCaughtUpTimestamp)});
+    states.push_back({.replicaId = one.replicaId,
+                      .directoryId = idText(one.replicaDirectoryId),
+                      .logEndOffset = one.logEndOffset,
+                      .lastFetchTimestamp = timestampOf(one.lastFetchTimestamp),
+                      .lastCaughtUpTimestamp = timestampOf(one.lastCaughtUpTimestamp)});
   }
   return states;
 }

@@ -45,8 +45,11 @@ Status addAlteration(AlterUserScramCredentialsRequest& request, const UserScramC
   if (iterations > security::kMaxScramIterations) return fail(ErrorCode::UnacceptableCredential, "Too many iterations");
   const std::string salt = upsertion.salt ? *upsertion.salt : security::randomNonce();
   const std::string salted = security::saltedPassword(hash, upsertion.password, salt, iterations);
-  request.upsertions.push_back({upsertion.user, static_cast<std::int8_t>(mechanism), iterations,
-                                Buffer::copyOf(asBytes(salt)), Buffer::copyOf(asBytes(salted))});
+  request.upsertions.push_back({.name = upsertion.user,
+                                .mechanism = static_cast<std::int8_t>(mechanism),
+                                .iterations = iterations,
+                                .salt = Buffer::copyOf(asBytes(salt)),
+                                .saltedPassword = Buffer::copyOf(asBytes(salted))});
   return {};
 }
 

@@ -61,7 +61,10 @@ void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint d
                                         "unknown transaction state '" + response->unknownStateFilters.front() + "'"));
     Listings listings;
     for (const auto& one : response->transactionStates)
-      listings.push_back({one.transactionalId, one.producerId, one.transactionState, broker});
+      listings.push_back({.transactionalId = one.transactionalId,
+                          .producerId = one.producerId,
+                          .state = one.transactionState,
+                          .coordinatorId = broker});
     gather->set(broker, std::move(listings));
   };
   RoutedCall<ListTransactionsRequest>::start(router, std::move(spec));
@@ -90,9 +93,12 @@ Outcomes<TopicPartition, std::vector<ProducerState>> producersOf(const protocol:
       auto& [error, producers] = outcomes[partition];
       error = errorOf(one.errorCode, one.errorMessage, partition);
       for (const auto& from : one.activeProducers) {
-        producers.push_back({from.producerId, static_cast<std::int16_t>(from.producerEpoch), from.lastSequence,
-                             from.lastTimestamp, unlessNegative(from.coordinatorEpoch),
-                             unlessNegative(from.currentTxnStartOffset)});
+        producers.push_back({.producerId = from.producerId,
+                             .producerEpoch = static_cast<std::int16_t>(from.producerEpoch),
+                             .lastSequence = from.lastSequence,
+                             .lastTimestamp = from.lastTimestamp,
+                             .coordinatorEpoch = unlessNegative(from.coordinatorEpoch),
+                             .currentTransactionStartOffset = unlessNegative(from.currentTxnStartOffset)});
       }
       std::sort(producers.begin(), producers.end(), [](auto& a, auto& b) { return a.producerId < b.producerId; });
     }

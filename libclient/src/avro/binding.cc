@@ -179,7 +179,8 @@ class Binder : public Walk {
   const Binding* bind(const Node& node, const Shape& shape, ByName byName) {
     const Binding*& known = known_[{&node, &shape, byName.records, byName.enums}];
     if (known != nullptr) return known;
-    Binding& binding = state_.bindings.emplace_back(Binding{shape.kind, false, &node, &shape});
+    Binding& binding =
+        state_.bindings.emplace_back(Binding{.kind = shape.kind, .isUnion = false, .node = &node, .shape = &shape});
     known = &binding;
     if (!fill(binding, byName)) return nullptr;
     binding.shortcut = shortcutOf(binding);

@@ -278,7 +278,8 @@ class SchemaParser {
       KLAMM_TRY_ASSIGN(const JsonTree* name, attribute(json, "name", Json::String));
       KLAMM_TRY(addKey(node, name->text, "field"));
       path_.append(".").append(name->text);
-      Field& field = node.fields.emplace_back(Field{name->text, nullptr, &json, json.find("default")});
+      Field& field = node.fields.emplace_back(
+          Field{.name = name->text, .type = nullptr, .json = &json, .defaultJson = json.find("default")});
       KLAMM_TRY_ASSIGN(const JsonTree* fieldType, attribute(json, "type"));
       KLAMM_TRY_ASSIGN(field.type, type(*fieldType, namespaceOf(node.label())));
       KLAMM_TRY(aliases(json, "", field.aliases));

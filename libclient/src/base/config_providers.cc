@@ -37,9 +37,16 @@ std::optional<ConfigVariable> nextVariable(std::string_view text, std::size_t fr
     if (first == std::string_view::npos) continue;
     const std::size_t second = inside.find(':', first + 1);
     if (second == std::string_view::npos)
-      return ConfigVariable{begin, from, inside.substr(0, first), {}, inside.substr(first + 1)};
-    return ConfigVariable{begin, from, inside.substr(0, first), inside.substr(first + 1, second - first - 1),
-                          inside.substr(second + 1)};
+      return ConfigVariable{.begin = begin,
+                            .end = from,
+                            .provider = inside.substr(0, first),
+                            .path = {},
+                            .key = inside.substr(first + 1)};
+    return ConfigVariable{.begin = begin,
+                          .end = from,
+                          .provider = inside.substr(0, first),
+                          .path = inside.substr(first + 1, second - first - 1),
+                          .key = inside.substr(second + 1)};
   }
   return std::nullopt;
 }

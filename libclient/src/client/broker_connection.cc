@@ -123,7 +123,12 @@ void BrokerConnection::disconnectIfIdle(Error reason) {
 
 ConnectionStatus BrokerConnection::status() const {
   MutexLock lock(mutex_);
-  return {state_.isReady(), inFlight_.size(), waiting_.size(), state_.retryAt(), throttledUntil_, lastFailure_};
+  return {.ready = state_.isReady(),
+          .inFlight = inFlight_.size(),
+          .waiting = waiting_.size(),
+          .retryAt = state_.retryAt(),
+          .throttledUntil = throttledUntil_,
+          .lastFailure = lastFailure_};
 }
 
 ConnectionState::State BrokerConnection::state() const {
@@ -157,7 +162,12 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   if (!call.options().expectsResponse) discardsResponses_ = true;
   logRequest(call.key(), *version, id, *frame);
-  inFlight_.push({id, *version, stalledAt, std::move(submission.call), submission.anyNode, now});
+  inFlight_.push({.correlationId = id,
+                  .version = *version,
+                  .stalledAt = stalledAt,
+                  .call = std::move(submission.call),
+                  .anyNode = submission.anyNode,
+                  .sentAt = now});
   watchLocked();
   // If this fails, the connection is closing and onClosed fails the in-flight calls.
   if (writeLocked(*std::move(frame))) completeWrittenLocked();
@@ -322,7 +332,10 @@ void BrokerConnection::startConnecting(Endings& endings) {
   session_.reset();
   host_ = endpoint->host;
   net::ConnectionOptions options;
-  options.socket = {settings.sendBuffer, settings.receiveBuffer, settings.loopbackCongestion, settings.maxUnsent};
+  options.socket = {.sendBuffer = settings.sendBuffer,
+                    .receiveBuffer = settings.receiveBuffer,
+                    .loopbackCongestion = settings.loopbackCongestion,
+                    .maxUnsent = settings.maxUnsent};
   options.maxFrame = kMaxFrameBeforeReady;
   options.tls = settings.tls;
   options.route = settings.route;

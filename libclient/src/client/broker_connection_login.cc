@@ -58,9 +58,11 @@ void BrokerConnection::authenticate(const std::weak_ptr<net::Connection>& socket
   auto done = [weak, socket](const Result<Millis>& lifetime) {
     if (const auto self = weak.lock()) self->onLoggedIn(socket.lock(), lifetime);
   };
-  std::make_shared<SaslClientAuthenticator>(
-      SaslClientAuthenticator::Options{owner_.logins()->mechanism(), std::move(client), loginTimeout(owner_.settings()),
-                                       std::move(send), std::move(done)})
+  std::make_shared<SaslClientAuthenticator>(SaslClientAuthenticator::Options{.mechanism = owner_.logins()->mechanism(),
+                                                                             .client = std::move(client),
+                                                                             .timeout = loginTimeout(owner_.settings()),
+                                                                             .send = std::move(send),
+                                                                             .done = std::move(done)})
       ->start();
 }
 

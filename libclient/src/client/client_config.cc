@@ -52,8 +52,10 @@ Status configureSecurity(const Config& config, ClientKind client, ClientSettings
     problems.take(clientTlsContext(config, client), settings.tls);
   }
   if (protocol.starts_with("sasl")) {
-    problems.take(security::saslSettings({config.get(klamm::config::saslMechanism, client), value,
-                                          config.oauthBearerTokenCallback(), logOf(config)}),
+    problems.take(security::saslSettings({.mechanism = config.get(klamm::config::saslMechanism, client),
+                                          .lookUp = value,
+                                          .tokenCallback = config.oauthBearerTokenCallback(),
+                                          .log = logOf(config)}),
                   settings.sasl);
   } else if (config.has(klamm::config::saslJaasConfig.name) || config.oauthBearerTokenCallback()) {
     logOf(config).warn("the SASL settings are ignored: set security.protocol to SASL_SSL or SASL_PLAINTEXT to log in");

@@ -173,7 +173,7 @@ MetadataCore::Outcome MetadataCore::onResponse(const Response& response, TimePoi
   next->controllerId = response.controllerId;
   next->hasAllTopics = sentAllTopics_;
   for (const auto& broker : response.brokers) {
-    next->nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
+    next->nodes[broker.nodeId] = {.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack};
   }
   bool again = false;
   bool isRepeat = !response.topics.empty();

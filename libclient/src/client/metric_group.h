@@ -20,7 +20,7 @@ struct MetricGroup {
 
   template <class Number>
   void add(std::string name, Number value) const {
-    metrics.push_back({group, std::move(name), tags, static_cast<double>(value)});
+    metrics.push_back({.group = group, .name = std::move(name), .tags = tags, .value = static_cast<double>(value)});
   }
   /// Adds NAME-avg and NAME-max.
   void addSummary(const std::string& name, const WindowedStat::Summary& summary) const {

@@ -20,10 +20,11 @@ namespace {
 Result<PartitionsByTopic> partitionsIn(const protocol::MetadataResponse& response) {
   std::map<std::int32_t, Node> nodes;
   for (const auto& broker : response.brokers)
-    nodes[broker.nodeId] = {broker.nodeId, broker.host, broker.port, broker.rack};
+    nodes[broker.nodeId] = {.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack};
   const auto nodesOf = [&](const std::vector<std::int32_t>& ids) {
     std::vector<Node> result;
-    for (const std::int32_t id : ids) result.push_back(nodes.count(id) != 0 ? nodes[id] : Node{id, "", -1, {}});
+    for (const std::int32_t id : ids)
+      result.push_back(nodes.count(id) != 0 ? nodes[id] : Node{.id = id, .host = "", .port = -1, .rack = {}});
     return result;
   };
   PartitionsByTopic topics;
@@ -57,7 +58,10 @@ OffsetQueries::Settings querySettings(const ConsumerSettings& settings) {
 }
 
 Positions::Settings positionSettings(const ConsumerSettings& settings) {
-  return {settings.hasGroup, settings.fetch.readCommitted, settings.group.requestTimeout, settings.group.retryBackoff};
+  return {.hasGroup = settings.hasGroup,
+          .readCommitted = settings.fetch.readCommitted,
+          .requestTimeout = settings.group.requestTimeout,
+          .retryBackoff = settings.group.retryBackoff};
 }
 
 std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared, EngineParts& parts,
@@ -86,11 +90,11 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   };
   hooks.changed = std::move(changed);
   return std::make_unique<OffsetCommits>(
-      OffsetCommits::Settings{settings.group.groupId,
-                              settings.group.instanceId,
-                              settings.group.requestTimeout,
-                              {settings.group.retryBackoff, settings.group.retryBackoffMax},
-                              settings.group.protocol == GroupProtocol::Consumer},
+      OffsetCommits::Settings{.groupId = settings.group.groupId,
+                              .instanceId = settings.group.instanceId,
+                              .requestTimeout = settings.group.requestTimeout,
+                              .backoff = {settings.group.retryBackoff, settings.group.retryBackoffMax},
+                              .hasEpochs = settings.group.protocol == GroupProtocol::Consumer},
       parts.network, parts.metadata, coordinator, parts.clock, parts.log, std::move(hooks));
 }
 

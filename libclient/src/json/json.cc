@@ -69,7 +69,8 @@ class TreeBuilder {
  private:
   bool add(Type type, std::string text = {}, double number = 0) {
     JsonTree* value = root_ == nullptr || open_.empty() ? root_ : &open_.back()->items.emplace_back();
-    if (value != nullptr) *value = {type, number, std::exchange(key_, {}), std::move(text)};
+    if (value != nullptr)
+      *value = {.type = type, .number = number, .key = std::exchange(key_, {}), .text = std::move(text)};
     if (type == Type::Array || type == Type::Object) open_.push_back(value);
     if (open_.size() > maxDepth_) error_ = fmt::format("the JSON is nested more than {} levels deep", maxDepth_);
     return error_.empty();

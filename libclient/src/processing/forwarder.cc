@@ -11,8 +11,10 @@ void runForwarder(Dispatcher& dispatcher, detail::ProducerBackend& producer, con
     const PendingRecord& pending = *forward->pending;
     const BytesRecord record =
         pending.record.view(pending.assignment->partition.partition, pending.assignment->stage->isRetry());
-    const FailureReport failure{settings.group, pending.attempts, forward->outcome.exceptionType,
-                                forward->outcome.message};
+    const FailureReport failure{.group = settings.group,
+                                .attempts = pending.attempts,
+                                .exceptionType = forward->outcome.exceptionType,
+                                .message = forward->outcome.message};
     const Stage* retry = forward->retry;
     const std::string& topic = retry != nullptr ? retry->topic : settings.options.deadLetterTopic;
     const std::int64_t now = clock.wallMillis();  // with its old timestamp, retention could delete the record at once

@@ -321,7 +321,10 @@ Metrics Processor::metrics() const {
                                                          {"discarded-bytes-total", discardedBytes_}};
   Metrics metrics;
   for (const auto& [name, value] : values)
-    metrics.push_back({"parallel-consumer-metrics", name, {{"group-id", settings_.group}}, static_cast<double>(value)});
+    metrics.push_back({.group = "parallel-consumer-metrics",
+                       .name = name,
+                       .tags = {{"group-id", settings_.group}},
+                       .value = static_cast<double>(value)});
   throwIfError(consumer_->metrics(metrics));
   if (producer_) std::ranges::move(producer_->metrics(), std::back_inserter(metrics));
   return metrics;

@@ -71,7 +71,9 @@ struct Room {
     return isEmpty || (ownBytes > 0 && bytes <= totalBytes);
   }
   [[nodiscard]] bool fits(std::int64_t bytes) const noexcept { return records > 0 && hasBytes(bytes); }
-  void take(std::int64_t bytes) noexcept { *this = {records - 1, ownBytes - bytes, totalBytes - bytes, false}; }
+  void take(std::int64_t bytes) noexcept {
+    *this = {.records = records - 1, .ownBytes = ownBytes - bytes, .totalBytes = totalBytes - bytes, .isEmpty = false};
+  }
 };
 
 /// The memory of the fetched batches that each partition has not admitted yet.

@@ -150,11 +150,13 @@ Result<Stages> Settings::stagesOf(const std::vector<std::string>& topics) const 
       KLAMM_TRY(requireTopicName(name, "the retry topic"));
       KLAMM_TRY(
           require(!sources.contains(name), "the consumer reads the retry topic '" + name + "' by itself: remove it"));
-      next = stages[name] = std::make_shared<const Stage>(Stage{name, source, *delay, next});
+      next = stages[name] =
+          std::make_shared<const Stage>(Stage{.topic = name, .source = source, .delay = *delay, .next = next});
     }
     const auto own = options.topicDelays.find(source);
     const Millis delay = own != options.topicDelays.end() ? own->second : options.delay;
-    stages[source] = std::make_shared<const Stage>(Stage{source, source, delay, next});
+    stages[source] =
+        std::make_shared<const Stage>(Stage{.topic = source, .source = source, .delay = delay, .next = next});
   }
   KLAMM_TRY(require(!stages.contains(options.deadLetterTopic),
                     "the consumer must not read its own dead-letter topic, '" + options.deadLetterTopic + "'"));

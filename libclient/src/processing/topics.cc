@@ -64,7 +64,10 @@ std::vector<NewTopic> missingTopics(const Settings& settings, const Stages& stag
     const std::int32_t partitions =
         source.partitions.empty() ? -1 : static_cast<std::int32_t>(source.partitions.size());
     const Millis retention = stage->delay + std::chrono::days(7);
-    topics.push_back({name, partitions, replicasOf(source), {{"retention.ms", std::to_string(retention.count())}}});
+    topics.push_back({.name = name,
+                      .partitions = partitions,
+                      .replicationFactor = replicasOf(source),
+                      .configs = {{"retention.ms", std::to_string(retention.count())}}});
     copyMinIsr(configs, {stage->source}, topics.back());
   }
   copyMinIsr(configs, sources, deadLetters);
@@ -182,7 +185,13 @@ Result<Names> createMissingTopics(const Settings& settings, const Stages& stages
   Error error;
   const auto admin = detail::makeAdminBackend(settings.producer, error);
   if (error) return fail(std::move(error));
-  TopicCreation creation{settings, stages, assigned, dispatcher, wake, log, *admin};
+  TopicCreation creation{.settings = settings,
+                         .stages = stages,
+                         .assigned = assigned,
+                         .dispatcher = dispatcher,
+                         .wake = wake,
+                         .log = log,
+                         .admin = *admin};
   client::StallLog stall(log, {.activity = "prepare", .memory = std::chrono::hours(1)});
   const client::StallLog::Subject subject("the topics for failed records");
   for (;;) {

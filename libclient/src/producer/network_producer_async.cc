@@ -68,7 +68,8 @@ Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& co
     return {};
   }
   const MutexLock lock(refusedMutex_);
-  refused_[std::this_thread::get_id()] = {std::string(name), -1, 0, clock_.now()};
+  refused_[std::this_thread::get_id()] = {
+      .topic = std::string(name), .partition = -1, .bytes = 0, .refusedAt = clock_.now()};
   return {ErrorCode::WouldBlock, fmt::format("the metadata of topic '{}' has not arrived yet", name)};
 }
 
@@ -91,7 +92,10 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
 }
 
 NetworkProducer::Need NetworkProducer::needOf(const detail::BytesRecord& record) const {
-  return {std::string(record.topic), record.partition.value_or(-1), accumulator_.memoryFor(record), clock_.now()};
+  return {.topic = std::string(record.topic),
+          .partition = record.partition.value_or(-1),
+          .bytes = accumulator_.memoryFor(record),
+          .refusedAt = clock_.now()};
 }
 
 Error NetworkProducer::takeDenial(std::string_view topic) {
@@ -142,7 +146,7 @@ void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, Ti
     then(isMet ? Error() : noMemoryFor(bytes));
   };
   // Polled, because the socket may release a batch's memory after its response.
-  waits_.add({check, deadline, report, /*isPolled=*/true});
+  waits_.add({.condition = check, .deadline = deadline, .then = report, /*isPolled=*/.isPolled = true});
   if (hurry) sender_.drive();
 }
 

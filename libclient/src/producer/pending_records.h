@@ -81,8 +81,10 @@ class PendingRecords {
       } else {
         timestamp = baseTimestamp_ + header.timestampDelta;
       }
-      each(Record{timestamp, header.index, header.keySize, header.valueSize},
-           Callback(header.table, bytes_.get() + at));
+      each(
+          Record{
+              .timestamp = timestamp, .index = header.index, .keySize = header.keySize, .valueSize = header.valueSize},
+          Callback(header.table, bytes_.get() + at));
       at += header.table->size;
     }
   }

@@ -151,7 +151,11 @@ Status RecordAccumulator::enqueue(Topic& topic, const detail::BytesRecord& recor
   const auto gate = [this, pauses] {
     return admits(pauses) ? Error() : Error(closed() ? ErrorCode::Closed : ErrorCode::IllegalState);
   };
-  return queued_.push(topic, record, callback, {needed, clock_.now() + settings_.maxBlock, waitsForRoom, gate});
+  return queued_.push(topic, record, callback,
+                      {.batchBytes = needed,
+                       .deadline = clock_.now() + settings_.maxBlock,
+                       .waitsForRoom = waitsForRoom,
+                       .gate = gate});
 }
 
 /// Estimates the batch's size on the wire.
@@ -200,7 +204,10 @@ bool RecordAccumulator::write(OpenBatches& queue, Batch& batch, const detail::By
     return false;
   builder.prefetch();
   if (callback)
-    batch.pending.add(std::move(callback), {timestamp, index, sizeOrNull(record.key), sizeOrNull(record.value)});
+    batch.pending.add(std::move(callback), {.timestamp = timestamp,
+                                            .index = index,
+                                            .keySize = sizeOrNull(record.key),
+                                            .valueSize = sizeOrNull(record.value)});
   return true;
 }
 

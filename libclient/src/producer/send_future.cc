@@ -60,7 +60,12 @@ SendState::~SendState() {
 
 void SendState::complete(const RecordMetadata& sent, const Error& error) noexcept {
   // If memory runs out, only the texts are missing.
-  sent_ = {{}, sent.partition, sent.offset, sent.timestamp, sent.serializedKeySize, sent.serializedValueSize};
+  sent_ = {.topic = {},
+           .partition = sent.partition,
+           .offset = sent.offset,
+           .timestamp = sent.timestamp,
+           .serializedKeySize = sent.serializedKeySize,
+           .serializedValueSize = sent.serializedValueSize};
   error_ = error.code();
   try {
     if (error) error_ = error;

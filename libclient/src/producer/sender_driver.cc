@@ -222,14 +222,17 @@ void SenderDriver::applyLeaderHints(const ProduceResponse& response) {
         if (known == nullptr) continue;
         name = known->name;
       }
-      hints.push_back({std::move(name), partition.index, partition.currentLeader.leaderId,
-                       partition.currentLeader.leaderEpoch, topic.topicId});
+      hints.push_back({.topic = std::move(name),
+                       .partition = partition.index,
+                       .leader = partition.currentLeader.leaderId,
+                       .leaderEpoch = partition.currentLeader.leaderEpoch,
+                       .topicId = topic.topicId});
     }
   }
   if (hints.empty()) return;
   std::vector<klamm::Node> nodes;
   for (const auto& endpoint : response.nodeEndpoints)
-    nodes.push_back({endpoint.nodeId, endpoint.host, endpoint.port, endpoint.rack});
+    nodes.push_back({.id = endpoint.nodeId, .host = endpoint.host, .port = endpoint.port, .rack = endpoint.rack});
   metadata_.applyHints(hints, nodes);
 }
 

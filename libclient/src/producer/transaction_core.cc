@@ -220,8 +220,12 @@ std::shared_ptr<const TransactionRequest> TransactionCore::poll(TimePoint now, b
       endTransaction(now);
       return poll(now, flushed);
     }
-    attempt_.request = std::make_shared<const TransactionRequest>(
-        TransactionRequest{*kind, identity_, v2_, transaction_.partitionsToAdd, offsets_});
+    attempt_.request =
+        std::make_shared<const TransactionRequest>(TransactionRequest{.kind = *kind,
+                                                                      .identity = identity_,
+                                                                      .v2 = v2_,
+                                                                      .partitions = transaction_.partitionsToAdd,
+                                                                      .offsets = offsets_});
     attempt_.startedAt = attempt_.retryAt = now;
     if (kind == Kind::CommitOffsets) transaction_.started = true;
   }

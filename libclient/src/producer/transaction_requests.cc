@@ -182,7 +182,8 @@ struct CoordinatorRequest {
 
 void sendTransactionRequest(client::NetworkClient& network, client::NodeId node, const ProducerSettings& settings,
                             const TransactionRequest& request, std::function<void(const TransactionResponse&)> done) {
-  CoordinatorRequest call{network, node, settings, request, std::move(done)};
+  CoordinatorRequest call{
+      .network = network, .node = node, .settings = settings, .request = request, .done = std::move(done)};
   switch (request.kind) {
     case Kind::Features:
       return call.readFeatures();

@@ -285,8 +285,10 @@ class TicketSource final : public CredentialSource {
     return placeNamed(jaas.option(place).value_or(""));
   };
   const std::string service(trimmed(lookUp("sasl.kerberos.service.name").value_or("")));
-  LoginOptions options{jaas.option("serviceName").value_or(service), jaas.option("principal").value_or(""),
-                       placeIf("useTicketCache", "ticketCache"), placeIf("useKeyTab", "keyTab")};
+  LoginOptions options{.service = jaas.option("serviceName").value_or(service),
+                       .principal = jaas.option("principal").value_or(""),
+                       .ticketCache = placeIf("useTicketCache", "ticketCache"),
+                       .keyTab = placeIf("useKeyTab", "keyTab")};
   if (options.service.empty())
     return refuse("GSSAPI needs the first part of the brokers' principals: set sasl.kerberos.service.name=kafka");
   if (!service.empty() && service != options.service)

@@ -28,11 +28,11 @@ RefreshPolicy refreshPolicyOf(const LookUp& lookUp) {
   const auto millis = [&](std::string_view key, std::int64_t unit) {
     return withinLimit(Millis(parseDecimal<std::int64_t>(lookUp(key).value_or("")).value_or(0) * unit));
   };
-  return {number("sasl.login.refresh.window.factor"),
-          number("sasl.login.refresh.window.jitter"),
-          millis("sasl.login.refresh.min.period.seconds", 1000),
-          millis("sasl.login.refresh.buffer.seconds", 1000),
-          {millis("sasl.login.retry.backoff.ms", 1), millis("sasl.login.retry.backoff.max.ms", 1)}};
+  return {.windowFactor = number("sasl.login.refresh.window.factor"),
+          .windowJitter = number("sasl.login.refresh.window.jitter"),
+          .minPeriod = millis("sasl.login.refresh.min.period.seconds", 1000),
+          .buffer = millis("sasl.login.refresh.buffer.seconds", 1000),
+          .retry = {millis("sasl.login.retry.backoff.ms", 1), millis("sasl.login.retry.backoff.max.ms", 1)}};
 }
 
 Status configurePassword(const SaslInputs& inputs, const JaasConfig& jaas, SaslSettings& settings) {

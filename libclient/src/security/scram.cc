@@ -253,8 +253,10 @@ std::string saltedPassword(Hash hash, std::string_view password, std::string_vie
 }
 
 ScramCredential credentialOf(Hash hash, std::string_view saltedPassword, std::string salt, std::int32_t iterations) {
-  return {std::move(salt), digest(hash, hmac(hash, saltedPassword, "Client Key")),
-          hmac(hash, saltedPassword, "Server Key"), iterations};
+  return {.salt = std::move(salt),
+          .storedKey = digest(hash, hmac(hash, saltedPassword, "Client Key")),
+          .serverKey = hmac(hash, saltedPassword, "Server Key"),
+          .iterations = iterations};
 }
 
 std::string randomNonce() { return toBase64Url(randomBytes(24)); }

@@ -86,7 +86,10 @@ std::unique_ptr<UntypedSerializer> untypedAvroSerializer(const SchemaRegistry& r
     return avroPayloadWriter(converting(write, own, other), other);
   };
   return serdes::makeSerializer(registry, overrides,
-                                {{.schema = schema}, own.fullName(), avroPayloadWriter(write, own), forOther});
+                                {.request = {.schema = schema},
+                                 .recordName = own.fullName(),
+                                 .own = avroPayloadWriter(write, own),
+                                 .forOther = forOther});
 }
 
 std::unique_ptr<UntypedDeserializer> untypedAvroDeserializer(const SchemaRegistry& registry, AvroShape::Describe type,

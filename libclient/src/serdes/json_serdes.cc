@@ -28,10 +28,10 @@ std::unique_ptr<UntypedSerializer> jsonTextSerializer(const SchemaRegistry& regi
   const auto json = orThrow(JsonTree::parse(schema.text));
   const JsonTree* title = json.find("title");
   return serdes::makeSerializer(registry, overrides,
-                                {{.schema = schema},
-                                 title == nullptr ? "" : title->text,
-                                 jsonPayloadWriter(source, settings),
-                                 jsonPayloadWriter});
+                                {.request = {.schema = schema},
+                                 .recordName = title == nullptr ? "" : title->text,
+                                 .own = jsonPayloadWriter(source, settings),
+                                 .forOther = jsonPayloadWriter});
 }
 
 }  // namespace klamm::detail

@@ -431,7 +431,7 @@ class CompiledSchema {
       if (draft < keyword->firstDraft || draft > keyword->lastDraft ||
           (draft == 2020 && member.key == "items" && member.type == JsonType::Array))
         return unusable(member, fmt::format("it is not part of draft {}; name the right draft in $schema", draft));
-      Rule rule{keyword->check, keyword->types, &schema, &member};
+      Rule rule{.check = keyword->check, .types = keyword->types, .schema = &schema, .keyword = &member};
       KLAMM_TRY(prepareValue(rule));
       KLAMM_TRY(prepareSubschemas(rule));
       if (rule.check) rules.push_back(std::move(rule));

@@ -184,8 +184,12 @@ RegistryClient::RegistryClient(RegistrySettings settings, RegistrySeams seams)
 
 RegistryClient::Found RegistryClient::schemaOf(const SchemaId& id, std::string_view subject,
                                                std::optional<TimePoint> receivedAt, IsInterrupted isInterrupted) {
-  return share({fmt::format("{} {}", id.text(), id.guid ? "" : subject), nullptr, id, subject,
-                receivedAt.value_or(connection_.now()), std::move(isInterrupted)});
+  return share({.key = fmt::format("{} {}", id.text(), id.guid ? "" : subject),
+                .writer = nullptr,
+                .id = id,
+                .subject = subject,
+                .receivedAt = receivedAt.value_or(connection_.now()),
+                .isInterrupted = std::move(isInterrupted)});
 }
 
 RegistryClient::Found RegistryClient::writerSchema(const WriterRequest& request) {

@@ -61,8 +61,10 @@ std::optional<RegisteredSchema> asRegistered(const JsonTree& json, std::string_v
                                              std::optional<std::int32_t> id = {}, const Schema* schema = nullptr) {
   if (!id) id = asInt(member(json, "id"));
   if (!id || *id < 0) return std::nullopt;
-  RegisteredSchema result{*id, asString(member(json, "guid")).value_or(""), std::string(subject),
-                          asInt(member(json, "version")).value_or(0)};
+  RegisteredSchema result{.id = *id,
+                          .guid = asString(member(json, "guid")).value_or(""),
+                          .subject = std::string(subject),
+                          .version = asInt(member(json, "version")).value_or(0)};
   const auto type = schemaTypeNamed(asString(member(json, "schemaType")).value_or("AVRO"));
   const auto text = asString(member(json, "schema"));
   const auto references = asList<SchemaReference, asReference>(member(json, "references"));
@@ -165,9 +167,11 @@ struct RegistryCall::Request {
   /// Returns a request for `folder`/`subject``rest`. The subject's name completes `action`.
   static Request about(std::string_view subject, std::string_view action, const char* method, std::string_view rest,
                        std::string body = {}, std::string_view folder = "/subjects") {
-    return {fmt::format("{} subject '{}'", action, printableText(subject)), method,
-            fmt::format("{}/{}{}", folder, urlEncoded(subject), rest), std::move(body),
-            subject.empty() || subject == "." || subject == ".."};
+    return {.action = fmt::format("{} subject '{}'", action, printableText(subject)),
+            .method = method,
+            .path = fmt::format("{}/{}{}", folder, urlEncoded(subject), rest),
+            .body = std::move(body),
+            .hasBadSubject = subject.empty() || subject == "." || subject == ".."};
   }
 
   std::string action = {};  ///< follows "cannot"
@@ -362,10 +366,11 @@ Result<std::string> RegistryCall::compatibility(std::string_view subject) {
 
 Result<std::string> RegistryCall::setCompatibility(std::string_view subject, std::string_view level) {
   const std::string body = fmt::format(R"({{"compatibility":{}}})", jsonString(level));
-  return fetch<std::string>(subject.empty()
-                                ? Request{"set the default compatibility", "PUT", "/config", body}
-                                : Request::about(subject, "set the compatibility of", "PUT", "", body, "/config"),
-                            [](const JsonTree& json) { return asString(member(json, "compatibility")); });
+  return fetch<std::string>(
+      subject.empty()
+          ? Request{.action = "set the default compatibility", .method = "PUT", .path = "/config", .body = body}
+          : Request::about(subject, "set the compatibility of", "PUT", "", body, "/config"),
+      [](const JsonTree& json) { return asString(member(json, "compatibility")); });
 }
 
 }  // namespace klamm::serdes

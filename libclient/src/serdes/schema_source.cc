@@ -52,7 +52,8 @@ struct ReferenceWalk {
     for (const SchemaReference& next : schema.references) KLAMM_TRY(follow(next, depth + 1, isUnused));
     entry->second = true;
     std::string origin = fmt::format("version {} of subject '{}'", reference.version, printableText(reference.subject));
-    source.imports.push_back({reference.name, std::move(schema.text), std::move(origin), isUnused});
+    source.imports.push_back(
+        {.name = reference.name, .text = std::move(schema.text), .origin = std::move(origin), .isUnused = isUnused});
     return {};
   }
 

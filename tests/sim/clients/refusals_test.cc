@@ -65,7 +65,8 @@ std::vector<Row> allRows() {
                        {OffsetCommit, group}});
   add(Kind::Admin, {{CreateTopics, topic}, {ListOffsets, topic}, {FindCoordinator, group}, {OffsetFetch, group}});
   for (const ApiKey api : {AddPartitionsToTxn, Produce, AddOffsetsToTxn, TxnOffsetCommit, EndTxn}) {
-    for (const ErrorCode error : {id, fenced}) rows.push_back({Kind::Transactional, api, error, true});
+    for (const ErrorCode error : {id, fenced})
+      rows.push_back({.kind = Kind::Transactional, .api = api, .error = error, .isFatal = true});
   }
   return rows;
 }

@@ -117,7 +117,8 @@ void Cluster::start(std::int32_t id) {
   host.starts = ++starts_;
   Running& run = *host.running;
   run.loop.process->afterEvent = [this, &host] { noteEvent(host); };
-  broker::Node::Options options{host.config, host.disk, run.worker, run.loop, *random};
+  broker::Node::Options options{
+      .config = host.config, .disk = host.disk, .worker = run.worker, .loop = run.loop, .random = *random};
   if (trace.hasListener())
     options.log =
         Log([this, &host](LogLevel, std::string_view line) { trace.logEvent("node {}: {}", host.place, line); });

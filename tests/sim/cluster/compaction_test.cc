@@ -38,7 +38,10 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
     auto marker = sim::TableWriter::endTransaction(kProducer, false, cluster.scheduler.clock().wallMillis());
     GetParam() ? append(marker) : put("key", std::nullopt);
     // The cleaner keeps a producer's last batch and its marker, unless the producer has a newer epoch.
-    marker.batch = broker::log::TransactionMarker{kProducer, 1, true, 0}.toBatch(0);
+    marker.batch =
+        broker::log::TransactionMarker{
+            .producerId = kProducer, .producerEpoch = 1, .isCommit = true, .coordinatorEpoch = 0}
+            .toBatch(0);
     if (GetParam()) append(marker);
     for (int i = 0; i < 20; ++i) put("other", asBytes("filler"));
   }

@@ -164,7 +164,9 @@ class OperatorOfTwoDirectories : public Operator {
  protected:
   OperatorOfTwoDirectories() : Operator(true) {}
   void createInSecondDirectory(const Ids& replicas) {
-    controller().controller.createTopics({{{"first", -1, -1, {{0, replicas}}}}, 1000}, [](const auto&) {});
+    controller().controller.createTopics(
+        {{{.name = "first", .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, replicas}}}}, 1000},
+        [](const auto&) {});
     createTopic(replicas, "min.insync.replicas", "2");
     ASSERT_TRUE(cluster.disk(2).exists("/more/orders-0").value());
     produce(replicas[0], "kept");
@@ -276,7 +278,9 @@ TEST_F(OperatorOfTwoDirectories, DeletedRecordsStayDeletedWhenAPartitionIsMoved)
 class OperatorWithoutACopy : public OperatorOfTwoDirectories, public testing::WithParamInterface<bool> {};
 
 TEST_P(OperatorWithoutACopy, GivesUpTheRecordsWithAnEmptyPartitionDirectory) {
-  controller().controller.createTopics({{{"first", -1, -1, {{0, {2}}}}}, 1000}, [](const auto&) {});
+  controller().controller.createTopics(
+      {{{.name = "first", .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {2}}}}}, 1000},
+      [](const auto&) {});
   createTopic({2});
   stop(2);
   ASSERT_TRUE(cluster.disk(2).removeAll("/more/orders-0"));

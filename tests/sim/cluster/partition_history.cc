@@ -28,9 +28,15 @@ struct LoggedTransactions {
 
 void PartitionHistory::observe(std::int32_t id, broker::Partition& replica) {
   const broker::log::PartitionLog& log = replica.log();
-  const State state{cluster_.starts(id),  cluster_.node(id)->isLive(), replica.leaderEpoch(),
-                    log.logStartOffset(), log.highWatermark(),         log.logEndOffset(),
-                    log.bytesAppended(),  log.sizeInBytes(),           log.cleanedUpTo()};
+  const State state{.starts = cluster_.starts(id),
+                    .isLive = cluster_.node(id)->isLive(),
+                    .leaderEpoch = replica.leaderEpoch(),
+                    .start = log.logStartOffset(),
+                    .highWatermark = log.highWatermark(),
+                    .end = log.logEndOffset(),
+                    .bytesAppended = log.bytesAppended(),
+                    .bytes = log.sizeInBytes(),
+                    .cleanedUpTo = log.cleanedUpTo()};
   Copy& copy = copies_[id];
   isCompacted_ |= log.config().compact && log.isSwapping();
   if (state == copy.state || log.failure()) return;

@@ -31,7 +31,11 @@ void throttle(BrokerContext& broker, const std::string& topic, const std::string
 
 void Requests::createTopic(BrokerContext& broker, const char* name, std::int32_t partitions, Configs configs) {
   protocol::CreateTopicsRequest request;
-  request.topics.push_back({name, partitions, 3, {}, std::move(configs)});
+  request.topics.push_back({.name = name,
+                            .numPartitions = partitions,
+                            .replicationFactor = 3,
+                            .assignments = {},
+                            .configs = std::move(configs)});
   request.timeoutMs = 3000;
   broker.controller.createTopics(std::move(request), [](const auto&) {});
 }

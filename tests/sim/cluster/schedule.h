@@ -109,7 +109,11 @@ class Schedule : public testing::Test {
   }
   void createTopic(const Ids& replicas, const char* key = "min.insync.replicas", const char* value = "1") {
     protocol::CreateTopicsRequest request;
-    request.topics.push_back({"orders", -1, -1, {{0, replicas}}, {{key, value}}});
+    request.topics.push_back({.name = "orders",
+                              .numPartitions = -1,
+                              .replicationFactor = -1,
+                              .assignments = {{0, replicas}},
+                              .configs = {{key, value}}});
     controller().controller.createTopics(request, [](const auto&) {});
     cluster.pass(1s);
     settle();

@@ -91,7 +91,11 @@ TEST_F(Schedule, ATopicThatWasRecreatedInABrokersAbsenceNeverGoesOffline) {
   deletion.topicNames = {"orders"};
   controller().controller.deleteTopics(deletion, [](const auto&) {});
   protocol::CreateTopicsRequest creation;
-  creation.topics.push_back({"orders", -1, -1, {{0, {1, 3}}, {1, {2, 3}}}, {}});
+  creation.topics.push_back({.name = "orders",
+                             .numPartitions = -1,
+                             .replicationFactor = -1,
+                             .assignments = {{0, {1, 3}}, {1, {2, 3}}},
+                             .configs = {}});
   controller().controller.createTopics(creation, [](const auto&) {});
   cluster.pass(1s);
   events.clear();

@@ -41,9 +41,15 @@ class ShareSchedule : public Schedule {
       : Schedule(Settings{{"group.share.min.record.lock.duration.ms", "1000"},
                           {"share.coordinator.state.topic.num.partitions", "1"}}) {
     protocol::CreateTopicsRequest request;
-    request.topics.push_back({kOffsets.topic, -1, -1, {{0, {1, 2}}}});
-    request.topics.push_back({kShareState.topic, -1, -1, {{0, {2, 1}}}});
-    request.topics.push_back({kDeadLetters, -1, -1, {{0, {1}}}, {{"errors.deadletterqueue.group.enable", "true"}}});
+    request.topics.push_back(
+        {.name = kOffsets.topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {1, 2}}}});
+    request.topics.push_back(
+        {.name = kShareState.topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {2, 1}}}});
+    request.topics.push_back({.name = kDeadLetters,
+                              .numPartitions = -1,
+                              .replicationFactor = -1,
+                              .assignments = {{0, {1}}},
+                              .configs = {{"errors.deadletterqueue.group.enable", "true"}}});
     controller().controller.createTopics(request, [](const auto&) {});
     createTopic({3, 2});
     configureGroup("share.auto.offset.reset", "earliest");
@@ -58,7 +64,11 @@ class ShareSchedule : public Schedule {
     return RawClient(cluster, cluster.image()->partition(kOffsets.topic, 0)->leader).call(request).value();
   }
   static protocol::ShareGroupHeartbeatRequest heartbeat(std::int32_t epoch, const std::string& group = kGroup) {
-    return {group, "first", epoch, std::nullopt, std::vector<std::string>{"orders"}};
+    return {.groupId = group,
+            .memberId = "first",
+            .memberEpoch = epoch,
+            .rackId = std::nullopt,
+            .subscribedTopicNames = std::vector<std::string>{"orders"}};
   }
   void join(const std::string& group = kGroup) {
     std::int32_t epoch = 0;
@@ -260,7 +270,11 @@ class LargeOriginals : public ShareSchedule {
 
   LargeOriginals() {
     protocol::CreateTopicsRequest request;
-    request.topics.push_back({kLocalLetters, -1, -1, {{0, {3}}}, {{"errors.deadletterqueue.group.enable", "true"}}});
+    request.topics.push_back({.name = kLocalLetters,
+                              .numPartitions = -1,
+                              .replicationFactor = -1,
+                              .assignments = {{0, {3}}},
+                              .configs = {{"errors.deadletterqueue.group.enable", "true"}}});
     controller().controller.createTopics(request, [](const auto&) {});
     record::BatchBuilder builder;
     for (int job = 0; job <= kJobs; ++job) {

@@ -26,7 +26,8 @@ class Timing : public testing::Test {
   }
   void create(const std::string& topic, const std::vector<std::int32_t>& replicas) {
     protocol::CreateTopicsRequest request;
-    request.topics.push_back({topic, -1, -1, {{0, replicas}}, {}});
+    request.topics.push_back(
+        {.name = topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, replicas}}, .configs = {}});
     cluster->node(cluster->controller())->controllerContext().controller.createTopics(request, [](const auto&) {});
     ASSERT_TRUE(leadsWithin(5s, replicas.front(), topic));
   }

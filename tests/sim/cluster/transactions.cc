@@ -229,7 +229,11 @@ void Transactions::start() {
   const auto version = cluster_.anyOf<std::int16_t>({0, 1, 2, 2});
   cluster_.trace.logEvent("transaction.version is {}", version);
   broker::BrokerContext& node = cluster_.node(1)->context();
-  node.controller.updateFeatures({3000, {{std::string(kTransactionVersion), version, false, kSafeDowngrade}}},
+  node.controller.updateFeatures({3000,
+                                  {{.feature = std::string(kTransactionVersion),
+                                    .maxVersionLevel = version,
+                                    .allowDowngrade = false,
+                                    .upgradeType = kSafeDowngrade}}},
                                  [](const auto&) {});
   node.topicCreator.create({kOffsets.topic, kTransactionLog.topic}, {});
   const auto isReady = [&] {

@@ -33,8 +33,10 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
  protected:
   explicit TransactionSchedule(Settings settings = {}) : Schedule(std::move(settings)) {
     protocol::CreateTopicsRequest request;
-    request.topics.push_back({kTransactionLog.topic, -1, -1, {{0, {1, 2}}}});
-    request.topics.push_back({kOffsets.topic, -1, -1, {{0, {2, 3}}}});
+    request.topics.push_back(
+        {.name = kTransactionLog.topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {1, 2}}}});
+    request.topics.push_back(
+        {.name = kOffsets.topic, .numPartitions = -1, .replicationFactor = -1, .assignments = {{0, {2, 3}}}});
     controller().controller.createTopics(request, [](const auto&) {});
     createTopic({3});
     init(60s);
@@ -73,9 +75,18 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   ErrorCode add(const TopicPartition& partition) {
     if (isV2()) return ErrorCode::None;
     if (partition == kOffsets)
-      return send(coordinator, protocol::AddOffsetsToTxnRequest{transactionalId, producer, epoch, group}, 4)()
+      return send(coordinator,
+                  protocol::AddOffsetsToTxnRequest{.transactionalId = transactionalId,
+                                                   .producerId = producer,
+                                                   .producerEpoch = epoch,
+                                                   .groupId = group},
+                  4)()
           .errorCode;
-    const protocol::AddPartitionsToTxnRequest request{{}, transactionalId, producer, epoch, {{partition.topic, {0}}}};
+    const protocol::AddPartitionsToTxnRequest request{.transactions = {},
+                                                      .v3AndBelowTransactionalId = transactionalId,
+                                                      .v3AndBelowProducerId = producer,
+                                                      .v3AndBelowProducerEpoch = epoch,
+                                                      .v3AndBelowTopics = {{partition.topic, {0}}}};
     return send(coordinator, request, 3)().resultsByTopicV3AndBelow.at(0).resultsByPartition.at(0).partitionErrorCode;
   }
   std::function<ErrorCode()> startWrite() {
@@ -84,7 +95,10 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     const Buffer bytes =
         batch.close({.producerId = producer, .producerEpoch = epoch, .baseSequence = sequence_, .transactional = true})
             .value();
-    const protocol::ProduceRequest request{transactionalId, -1, 5000, {{"orders", {}, {{0, BufferChain(bytes)}}}}};
+    const protocol::ProduceRequest request{.transactionalId = transactionalId,
+                                           .acks = -1,
+                                           .timeoutMs = 5000,
+                                           .topicData = {{"orders", {}, {{0, BufferChain(bytes)}}}}};
     return [response = send(3, request, isV2() ? 12 : 11)] {
       return response().responses.at(0).partitionResponses.at(0).errorCode;
     };
@@ -95,7 +109,11 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     if (!isV2()) ++sequence_;  // each v2 transaction here has one record
   }
   auto startEnd(bool commits) {
-    return send(coordinator, protocol::EndTxnRequest{transactionalId, producer, epoch, commits}, isV2() ? 5 : 4);
+    return send(
+        coordinator,
+        protocol::EndTxnRequest{
+            .transactionalId = transactionalId, .producerId = producer, .producerEpoch = epoch, .committed = commits},
+        isV2() ? 5 : 4);
   }
   ErrorCode end(bool commits) {
     const auto response = startEnd(commits)();
@@ -104,7 +122,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
   }
   void sendOffset(std::int64_t offset) {
     ASSERT_EQ(add(kOffsets), ErrorCode::None);
-    protocol::TxnOffsetCommitRequest request{transactionalId, group, producer, epoch};
+    protocol::TxnOffsetCommitRequest request{
+        .transactionalId = transactionalId, .groupId = group, .producerId = producer, .producerEpoch = epoch};
     request.topics.push_back({"orders", {}, {{0, offset}}});
     ASSERT_EQ(send(groupCoordinator, request, isV2() ? 5 : 4)().topics.at(0).partitions.at(0).errorCode,
               ErrorCode::None);
@@ -115,7 +134,8 @@ class TransactionSchedule : public Schedule, public testing::WithParamInterface<
     ASSERT_EQ(send(groupCoordinator, plain, 8)().topics.at(0).partitions.at(0).errorCode, ErrorCode::None);
   }
   auto fetchOffset(bool requireStable = true) {
-    const protocol::OffsetFetchRequest request{group, {{{"orders", {0}}}}, {}, requireStable};
+    const protocol::OffsetFetchRequest request{
+        .groupId = group, .topics = {{{"orders", {0}}}}, .groups = {}, .requireStable = requireStable};
     return send(groupCoordinator, request, 7)().topics.at(0).partitions.at(0);
   }
   void hold(ApiKey api, bool isResponse) {
@@ -330,7 +350,13 @@ TEST_P(CleanedCoordinator, CleanedOffsetsReplay) {
   endWithOffset(11, true);
   use("joined");  // its last group record follows its offset
   commitOffset(12);
-  const protocol::JoinGroupRequest join{group, 60'000, 100, "", {}, "consumer", {{"range"}}};
+  const protocol::JoinGroupRequest join{.groupId = group,
+                                        .sessionTimeoutMs = 60'000,
+                                        .rebalanceTimeoutMs = 100,
+                                        .memberId = "",
+                                        .groupInstanceId = {},
+                                        .protocolType = "consumer",
+                                        .protocols = {{"range"}}};
   const auto member = send(groupCoordinator, join, 3)();
   ASSERT_EQ(
       send(groupCoordinator, protocol::SyncGroupRequest{group, member.generationId, member.memberId}, 2)().errorCode,

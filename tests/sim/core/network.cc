@@ -72,7 +72,8 @@ class Network::End final : public test::MemoryConnection {
   }
   void noteRequest(const Frame& frame) {
     const protocol::RequestHeader header = protocol::parseRequest(frame.bytes).value().header;
-    exchanges_[header.correlationId] = {node, frame.api, header.requestApiVersion, network_.scheduler_.now()};
+    exchanges_[header.correlationId] = {
+        .node = node, .api = frame.api, .version = header.requestApiVersion, .requestRead = network_.scheduler_.now()};
   }
   void reportResponse(const Buffer& response) {
     auto exchange = exchanges_.extract(protocol::correlationIdOf(response).value());
@@ -84,7 +85,12 @@ class Network::End final : public test::MemoryConnection {
     while (!inbox_.empty() && !isClosed() && !isPaused() && handler && !network_.isCut(other, node)) {
       const Frame frame = inbox_.front();
       if (frame.bytes.empty()) return close(Error(ErrorCode::NetworkException, "the peer closed the connection"));
-      if (network_.holds_ && network_.holds_({other, node, frame.api, isClient, isOnControllerPort(), frame.sent}))
+      if (network_.holds_ && network_.holds_({.from = other,
+                                              .to = node,
+                                              .api = frame.api,
+                                              .isResponse = isClient,
+                                              .isOnControllerPort = isOnControllerPort(),
+                                              .sent = frame.sent}))
         return;
       inbox_.pop_front();
       api_ = frame.api;

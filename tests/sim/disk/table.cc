@@ -25,7 +25,11 @@ void Table::create(Random& random) {
   const char* policy = kPolicies[random.below(std::size(kPolicies))];
   context_.trace.logEvent("topic {} is created with cleanup.policy={}", kTable.topic, policy);
   protocol::CreateTopicsRequest request;
-  request.topics.push_back({kTable.topic, 1, 1, {}, {{"cleanup.policy", policy}, {"retention.ms", "1500"}}});
+  request.topics.push_back({.name = kTable.topic,
+                            .numPartitions = 1,
+                            .replicationFactor = 1,
+                            .assignments = {},
+                            .configs = {{"cleanup.policy", policy}, {"retention.ms", "1500"}}});
   request.timeoutMs = 30'000;
   const auto isDone = std::make_shared<bool>(false);
   context_.broker.context().controller.createTopics(std::move(request), [isDone](const auto&) { *isDone = true; });

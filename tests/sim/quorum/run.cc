@@ -285,7 +285,8 @@ class Quorum {
   void carry(Node& from, std::int32_t to, const Request& request, QuorumNetwork::Done done) {
     invariants_.sends(*from.replica, request);
     step(from);
-    const auto call = std::make_shared<Call>(Call{std::move(done), from.replica->process(), from.replica->id(), to});
+    const auto call = std::make_shared<Call>(
+        Call{.done = std::move(done), .sender = from.replica->process(), .from = from.replica->id(), .to = to});
     scheduler_.in(kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->sender);
     if (isCut(call->from, to)) return;
     scheduler_.in(delay(), [this, call, request = std::make_shared<Request>(request)] {

@@ -14,8 +14,14 @@ Status decodeRecords(const record::RecordBatchView& batch, std::vector<Record>& 
   if (const auto marker = broker::log::TransactionMarker::of(batch))
     kind = marker->isCommit ? Record::Kind::Commit : Record::Kind::Abort;
   for (record::RecordView one; reader.next(one);) {
-    records.push_back({one.offset, header.partitionLeaderEpoch, std::string(one.value ? asText(*one.value) : ""), kind,
-                       header.producerId, std::string(one.key ? asText(*one.key) : ""), !one.value, one.timestamp});
+    records.push_back({.offset = one.offset,
+                       .leaderEpoch = header.partitionLeaderEpoch,
+                       .value = std::string(one.value ? asText(*one.value) : ""),
+                       .kind = kind,
+                       .producerId = header.producerId,
+                       .key = std::string(one.key ? asText(*one.key) : ""),
+                       .isTombstone = !one.value,
+                       .timestamp = one.timestamp});
   }
   return reader.status();
 }

@@ -54,7 +54,9 @@ TableWriter::Write TableWriter::next(broker::log::PartitionLog& log, Random& ran
 }
 
 TableWriter::Write TableWriter::endTransaction(std::int64_t producerId, bool isCommit, std::int64_t nowMillis) {
-  return {broker::log::TransactionMarker{producerId, 0, isCommit, 0}.toBatch(nowMillis),
+  return {broker::log::TransactionMarker{
+              .producerId = producerId, .producerEpoch = 0, .isCommit = isCommit, .coordinatorEpoch = 0}
+              .toBatch(nowMillis),
           {.requiredAcks = 1, .origin = broker::log::AppendOrigin::Coordinator}};
 }
 

@@ -111,7 +111,10 @@ class ExploreCommand {
   }
 
   [[nodiscard]] explore::Settings settings() const {
-    return {.selection = {arguments_.has("all"), listOf("fault"), listOf("api"), listOf("client")},
+    return {.selection = {.all = arguments_.has("all"),
+                          .faults = listOf("fault"),
+                          .apis = listOf("api"),
+                          .clients = listOf("client")},
             .replay = arguments_.text("replay"),
             .repeat = arguments_.int32("repeat"),
             .separation = separation_,
@@ -185,7 +188,11 @@ class ExploreCommand {
     broker::RemoteFaults faults(url);
     const PropertyMap login = consoleClient(arguments_, servers, cluster.value("clients", std::vector<std::string>()));
     explore::Trial trial(faults, explore::ownClient({login.begin(), login.end()}), fault);
-    const auto failure = Program{launch(command_), limits_, separation_, arguments_.all("until-committed")}.run(trial);
+    const auto failure = Program{.launch = launch(command_),
+                                 .limits = limits_,
+                                 .separation = separation_,
+                                 .untilCommitted = arguments_.all("until-committed")}
+                             .run(trial);
     if (failure || !check_) return trial.outcome(failure);
     ProcessTree check(launch({"/bin/sh", "-c", *check_}));
     return trial.outcome(awaitCommand("check", check, limits_));

@@ -63,8 +63,10 @@ class ExploreSession {
   }
 
   void start(const Json& call) {
-    explore::Settings settings{.selection = {call.value("all", false), call.value("faults", Texts()),
-                                             call.value("apis", Texts()), call.value("clients", Texts())},
+    explore::Settings settings{.selection = {.all = call.value("all", false),
+                                             .faults = call.value("faults", Texts()),
+                                             .apis = call.value("apis", Texts()),
+                                             .clients = call.value("clients", Texts())},
                                .howToSeparate = "start the program with kafka.run()",
                                .beforeFault = call.at("command")};
     if (call.contains("replay")) settings.replay = call.at("replay").get<std::string>();

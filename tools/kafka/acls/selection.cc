@@ -80,7 +80,10 @@ void addEntries(AclEntries& entries, const Arguments& arguments, const std::stri
   for (const std::string& principal : principalsOf(arguments, side + "-principal"))
     for (const std::string& host : hosts)
       for (const AclOperation operation : operations)
-        entries.insert({principal, std::string(trimmed(host)), operation, permission});
+        entries.insert({.principal = principal,
+                        .host = std::string(trimmed(host)),
+                        .operation = operation,
+                        .permissionType = permission});
 }
 
 PatternType patternTypeOf(const Arguments& arguments) {

@@ -14,7 +14,8 @@ constexpr Option kBrokerApiVersionsOptions[] = {
 };
 
 int runBrokerApiVersions(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(
+      arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""});
   // Health checks run this inside a container, which may not reach the advertised port. Kafka reports that at once.
   properties.try_emplace("retries", "2");
   Admin admin(adminConfig(arguments, properties, "klamm-broker-api-versions"));

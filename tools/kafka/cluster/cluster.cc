@@ -78,7 +78,12 @@ int runCluster(const Arguments& arguments) {
   if (verb.starts_with("unregister") && !id) throw UsageError("argument --id/-i is required");
   if (toControllers && arguments.has("include-fenced-brokers"))
     throw ToolError("The option --include-fenced-brokers is only supported with --bootstrap-server option");
-  Admin admin(adminConfig(arguments, readProperties(arguments, {"command-config", "config", "", ""}), "klamm-cluster"));
+  Admin admin(adminConfig(
+      arguments,
+      readProperties(
+          arguments,
+          {.file = "command-config", .deprecatedFile = "config", .properties = "", .deprecatedProperties = ""}),
+      "klamm-cluster"));
   if (verb == "cluster-id")
     print("Cluster ID: " + admin.describeCluster().get().clusterId + "\n");
   else if (verb == "list-endpoints")

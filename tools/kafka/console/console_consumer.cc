@@ -66,8 +66,10 @@ Start startOf(const Arguments& arguments) {
 }
 
 PropertyMap consoleConsumerProperties(const Arguments& arguments) {
-  PropertyMap properties =
-      readProperties(arguments, {"command-config", "consumer.config", "command-property", "consumer-property"});
+  PropertyMap properties = readProperties(arguments, {.file = "command-config",
+                                                      .deprecatedFile = "consumer.config",
+                                                      .properties = "command-property",
+                                                      .deprecatedProperties = "consumer-property"});
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-consumer");
   mergeOption(properties, arguments, "isolation-level", "isolation.level", "read_uncommitted");

@@ -60,8 +60,10 @@ constexpr RetiredOption kConsoleProducerRetired[] = {
 };
 
 PropertyMap consoleProducerProperties(const Arguments& arguments) {
-  PropertyMap properties =
-      readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-property"});
+  PropertyMap properties = readProperties(arguments, {.file = "command-config",
+                                                      .deprecatedFile = "producer.config",
+                                                      .properties = "command-property",
+                                                      .deprecatedProperties = "producer-property"});
   renameProducerKeys(properties);
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-producer");
@@ -181,7 +183,10 @@ int runConsoleProducer(const Arguments& arguments) {
   const std::string reader = arguments.textOr("line-reader", "LineMessageReader");
   if (!reader.ends_with("LineMessageReader") && !schemaTypeOfClass(reader, "Reader"))
     throw UsageError("--line-reader: Java classes cannot be loaded; only the built-in readers are supported");
-  PropertyMap readerProperties = readProperties(arguments, {"reader-config", "", "reader-property", "property"});
+  PropertyMap readerProperties = readProperties(arguments, {.file = "reader-config",
+                                                            .deprecatedFile = "",
+                                                            .properties = "reader-property",
+                                                            .deprecatedProperties = "property"});
   const PropertyMap properties = consoleProducerProperties(arguments);
   const auto encoder = takeEncoder(reader, readerProperties, topic);
   LineParser parser(readerProperties);

@@ -12,7 +12,10 @@ namespace klamm::tools {
 namespace {
 
 PropertyMap formatterProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"formatter-config", "", "formatter-property", ""});
+  PropertyMap properties = readProperties(arguments, {.file = "formatter-config",
+                                                      .deprecatedFile = "",
+                                                      .properties = "formatter-property",
+                                                      .deprecatedProperties = ""});
   if (arguments.has("property")) {
     say("Option --property is deprecated and will be removed in a future version. Use --formatter-property instead.");
     for (auto& [key, value] : parsePairs(arguments.all("property"))) properties[key] = std::move(value);

@@ -26,8 +26,10 @@ constexpr RetiredOption kConsoleShareRetired[] = {
 };
 
 Config consoleShareConfig(const Arguments& arguments) {
-  PropertyMap properties =
-      readProperties(arguments, {"command-config", "consumer-config", "command-property", "consumer-property"});
+  PropertyMap properties = readProperties(arguments, {.file = "command-config",
+                                                      .deprecatedFile = "consumer-config",
+                                                      .properties = "command-property",
+                                                      .deprecatedProperties = "consumer-property"});
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", "console-share-consumer");
   properties["group.id"] = consoleGroupOf(arguments, properties).value_or("console-share-consumer");

@@ -15,8 +15,10 @@ namespace klamm::tools {
 namespace {
 
 constexpr Option kShareGroupsOwnOptions[] = {
-    {"topic", Takes::Value, "TOPIC[:0,1,...]",
-     "--reset-offsets: the topic, or some of its partitions. --delete-offsets: a whole topic."},
+    {.name = "topic",
+     .takes = Takes::Value,
+     .value = "TOPIC[:0,1,...]",
+     .help = "--reset-offsets: the topic, or some of its partitions. --delete-offsets: a whole topic."},
 };
 constexpr auto kShareGroupsOptions = joinOptions(kGroupToolOptions, kShareGroupsOwnOptions);
 

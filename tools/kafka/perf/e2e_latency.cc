@@ -94,7 +94,8 @@ class RandomRecords {
 };
 
 PropertyMap latencyProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(
+      arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""});
   mergeBootstrap(properties, arguments);
   const std::string acks = arguments.required("producer-acks");
   if (acks != "1" && acks != "all") throw UsageError("Invalid value for --producer-acks: use 1 or all");

@@ -237,8 +237,10 @@ class Statistics {
 };
 
 PropertyMap perfProducerProperties(const Arguments& arguments) {
-  PropertyMap properties =
-      readProperties(arguments, {"command-config", "producer.config", "command-property", "producer-props"});
+  PropertyMap properties = readProperties(arguments, {.file = "command-config",
+                                                      .deprecatedFile = "producer.config",
+                                                      .properties = "command-property",
+                                                      .deprecatedProperties = "producer-props"});
   for (auto& [key, value] : parsePairs(arguments.words()))
     properties[key] = std::move(value);  // --command-property a=1 b=2
   mergeBootstrap(properties, arguments);

@@ -54,7 +54,10 @@ void ReadingPlan::warnOfTimeout() const {
 }
 
 PropertyMap readingPerfProperties(const Arguments& arguments, std::string_view clientId) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "command-property", ""});
+  PropertyMap properties = readProperties(arguments, {.file = "command-config",
+                                                      .deprecatedFile = "consumer.config",
+                                                      .properties = "command-property",
+                                                      .deprecatedProperties = ""});
   mergeBootstrap(properties, arguments);
   properties.try_emplace("client.id", clientId);
   mergeOption(properties, arguments, "socket-buffer-size", "receive.buffer.bytes", "2097152");

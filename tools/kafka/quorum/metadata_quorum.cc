@@ -147,7 +147,8 @@ int runMetadataQuorum(const Arguments& arguments) {
   const std::string_view verb = arguments.verb();
   const auto file = arguments.text("command-config");
   if (file && !std::filesystem::exists(*file)) throw ToolError("Properties file " + *file + " does not exist.");
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(
+      arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""});
   Controller controller;
   if (verb == "describe") {
     checkDescribe(arguments);

@@ -16,9 +16,11 @@ namespace {
 constexpr Option kDeleteRecordsOptions[] = {
     kBootstrapServer,
     kAdminConfigFile,
-    {"offset-json-file", Takes::Value, "FILE",
-     "The first offset to keep in each partition; -1 deletes all records. Required. Example: "
-     R"({"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]})"},
+    {.name = "offset-json-file",
+     .takes = Takes::Value,
+     .value = "FILE",
+     .help = "The first offset to keep in each partition; -1 deletes all records. Required. Example: "
+             R"({"partitions": [{"topic": "orders", "partition": 0, "offset": 100}]})"},
 };
 
 int runDeleteRecords(const Arguments& arguments) {

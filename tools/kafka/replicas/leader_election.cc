@@ -81,7 +81,9 @@ int runLeaderElection(const Arguments& arguments) {
   checkElectionOptions(arguments);
   const ElectionType type = parseType(arguments.required("election-type"));
   const auto partitions = partitionsToElect(arguments);
-  PropertyMap properties = readProperties(arguments, {"command-config", "admin.config", "", ""});
+  PropertyMap properties = readProperties(
+      arguments,
+      {.file = "command-config", .deprecatedFile = "admin.config", .properties = "", .deprecatedProperties = ""});
   if (!properties.contains("default.api.timeout.ms") && !properties.contains("request.timeout.ms"))
     properties.insert({{"default.api.timeout.ms", "30000"}, {"request.timeout.ms", "15000"}});
   Admin admin(adminConfig(arguments, properties, "klamm-leader-election"));

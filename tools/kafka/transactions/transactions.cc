@@ -131,7 +131,10 @@ AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments
   if (const auto start = arguments.int64("start-offset")) {
     for (const ProducerState& one : producersOf(admin, partition, std::nullopt)) {
       if (one.currentTransactionStartOffset == start)
-        return {partition, one.producerId, one.producerEpoch, one.coordinatorEpoch.value_or(0)};
+        return {.partition = partition,
+                .producerId = one.producerId,
+                .producerEpoch = one.producerEpoch,
+                .coordinatorEpoch = one.coordinatorEpoch.value_or(0)};
     }
     throw ToolError(fmt::format("Could not find any open transactions starting at offset {} on partition {}", *start,
                                 partition.toString()));
@@ -140,8 +143,10 @@ AbortTransactionSpec transactionToAbort(Admin& admin, const Arguments& arguments
   if (!producerId)
     throw UsageError("abort needs --start-offset, or --producer-id, --producer-epoch and --coordinator-epoch");
   // A producer without a marker is listed with coordinator epoch -1.
-  return {partition, *producerId, requiredInteger<std::int16_t>(arguments, "producer-epoch"),
-          std::max(requiredInteger<std::int32_t>(arguments, "coordinator-epoch"), 0)};
+  return {.partition = partition,
+          .producerId = *producerId,
+          .producerEpoch = requiredInteger<std::int16_t>(arguments, "producer-epoch"),
+          .coordinatorEpoch = std::max(requiredInteger<std::int32_t>(arguments, "coordinator-epoch"), 0)};
 }
 
 void abortOnPartition(Admin& admin, const Arguments& arguments) {
@@ -152,8 +157,10 @@ void abortOnPartition(Admin& admin, const Arguments& arguments) {
 
 void printHanging(Admin& admin, const Arguments& arguments) {
   const std::int64_t timeout = arguments.int32("max-transaction-timeout").value_or(15) * kMillisPerMinute;
-  const HangingSearch search{arguments.int32("broker-id"), arguments.text("topic"), arguments.int32("partition"),
-                             systemClock().wallMillis() - timeout};
+  const HangingSearch search{.broker = arguments.int32("broker-id"),
+                             .topic = arguments.text("topic"),
+                             .partition = arguments.int32("partition"),
+                             .idleSince = systemClock().wallMillis() - timeout};
   if (!search.topic && !search.broker) throw UsageError("find-hanging needs --topic or --broker-id");
   if (search.partition && !search.topic) throw UsageError("--partition needs --topic");
   const auto hanging = attempt("find hanging transactions", [&] { return findHanging(admin, search); });

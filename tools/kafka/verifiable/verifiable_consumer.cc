@@ -57,7 +57,9 @@ std::optional<Millis> closeTimeoutOf(const Arguments& arguments) {
 }
 
 PropertyMap verifiableConsumerProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "consumer.config", "", ""});
+  PropertyMap properties = readProperties(
+      arguments,
+      {.file = "command-config", .deprecatedFile = "consumer.config", .properties = "", .deprecatedProperties = ""});
   mergeBrokerList(properties, arguments);
   properties["group.id"] = arguments.required("group-id");
   mergeProtocol(properties, arguments);

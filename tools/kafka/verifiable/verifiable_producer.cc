@@ -35,7 +35,9 @@ constexpr Option kVerifiableProducerOptions[] = {
 using TextProducer = Producer<std::string_view, std::string_view>;
 
 PropertyMap verifiableProducerProperties(const Arguments& arguments) {
-  PropertyMap properties = readProperties(arguments, {"command-config", "producer.config", "", ""});
+  PropertyMap properties = readProperties(
+      arguments,
+      {.file = "command-config", .deprecatedFile = "producer.config", .properties = "", .deprecatedProperties = ""});
   renameProducerKeys(properties);
   // Here the file overrides the options, as in Kafka's tool.
   if (!properties.contains("bootstrap.servers")) mergeBrokerList(properties, arguments);

@@ -142,7 +142,8 @@ int runVerifiableShareConsumer(const Arguments& arguments) {
     throw UsageError("--offset-reset-strategy must be earliest or latest");
   VerifiableEvents events(1, [] { return systemClock().wallMillis(); });
   VerifiableSharing sharing(events, arguments);
-  PropertyMap properties = readProperties(arguments, {"command-config", "", "", ""});
+  PropertyMap properties = readProperties(
+      arguments, {.file = "command-config", .deprecatedFile = "", .properties = "", .deprecatedProperties = ""});
   mergeBootstrap(properties, arguments);
   properties["group.id"] = group;
   if (sharing.isExplicit()) properties["share.acknowledgement.mode"] = "explicit";

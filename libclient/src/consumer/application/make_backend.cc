@@ -20,9 +20,14 @@ class ClientThread final : public EngineThread {
       : client_(std::move(client)),
         settings_(settings),
         engine_(settings_, shared,
-                EngineParts{client_->network(), client_->metadata(), client_->coordinators(), client_->loop().clock(),
-                            systemRandom(), client_->log(), [this](TimePoint when) { wakeAt(when); },
-                            [this] { spareTimer_.restart(); }}) {
+                EngineParts{.network = client_->network(),
+                            .metadata = client_->metadata(),
+                            .coordinators = client_->coordinators(),
+                            .clock = client_->loop().clock(),
+                            .random = systemRandom(),
+                            .log = client_->log(),
+                            .wakeAt = [this](TimePoint when) { wakeAt(when); },
+                            .onRecords = [this] { spareTimer_.restart(); }}) {
     client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
   ~ClientThread() override { stop(); }

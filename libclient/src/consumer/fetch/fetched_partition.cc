@@ -230,8 +230,12 @@ Status FetchedPartition::take(std::size_t limit, detail::FetchedRecords& out, de
   // If the last record has just met the limit, the response must not stay in memory until the next poll.
   if (!inBatch_ && !damage_ && batches_.rest().empty()) nextBatch(helper);
   if (position_ > from) {
-    out.partitions.push_back(
-        {source_.partition, firstRun, out.runs.size() - firstRun, out.count - before, from, {position_, epoch_, {}}});
+    out.partitions.push_back({.partition = source_.partition,
+                              .firstRun = firstRun,
+                              .runCount = out.runs.size() - firstRun,
+                              .count = out.count - before,
+                              .from = from,
+                              .next = {position_, epoch_, {}}});
     return {};  // the next call reports any failure
   }
   if (isRejected) return klamm::fail(ErrorCode::SerializationFailed, "cannot deserialize a record");

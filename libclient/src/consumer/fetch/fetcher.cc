@@ -26,8 +26,12 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
   result.preferredReplica = data.preferredReadReplica;
   Buffer records = data.records ? data.records->buffer() : Buffer();
   if (data.errorCode != ErrorCode::None || records.empty()) return result;
-  FetchedSource source{requested.name,      requested.incarnation,   requested.target.offset,
-                       settings_.checkCrcs, settings_.readCommitted, {}};
+  FetchedSource source{.partition = requested.name,
+                       .incarnation = requested.incarnation,
+                       .fetchOffset = requested.target.offset,
+                       .checkCrcs = settings_.checkCrcs,
+                       .readCommitted = settings_.readCommitted,
+                       .aborted = {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
   if (copies) records = Buffer::copyOf(records.view());
   result.records = FetchedPartition::arrive(std::move(source), std::move(records));
@@ -103,8 +107,11 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
       }
       if (of == nullptr) continue;
       if (data.currentLeader.leaderId >= 0) {
-        result.hints.push_back({of->name->topic, of->name->partition, data.currentLeader.leaderId,
-                                data.currentLeader.leaderEpoch, topic.topicId});
+        result.hints.push_back({.topic = of->name->topic,
+                                .partition = of->name->partition,
+                                .leader = data.currentLeader.leaderId,
+                                .leaderEpoch = data.currentLeader.leaderEpoch,
+                                .topicId = topic.topicId});
       }
       if (data.records) result.bytes += data.records->size();
       result.partitions.push_back(digestPartition(*of, data, copies));
@@ -115,7 +122,8 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
     if (one.error != ErrorCode::None) result.firstReads.erase(*one.name);
   }
   for (const auto& endpoint : response->nodeEndpoints)
-    result.nodes.push_back({endpoint.nodeId, endpoint.host, endpoint.port, endpoint.rack});
+    result.nodes.push_back(
+        {.id = endpoint.nodeId, .host = endpoint.host, .port = endpoint.port, .rack = endpoint.rack});
   return result;
 }
 
@@ -215,7 +223,12 @@ void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions
 }
 
 void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
-  FetchedSource source{result.name, result.incarnation, result.fetchOffset, false, false, {}};
+  FetchedSource source{.partition = result.name,
+                       .incarnation = result.incarnation,
+                       .fetchOffset = result.fetchOffset,
+                       .checkCrcs = false,
+                       .readCommitted = false,
+                       .aborted = {}};
   state.blocked = true;
   Error error = client::errorAbout(
       result.error, "fetching " + result.name->toString() + " from offset " + std::to_string(result.fetchOffset));

@@ -88,7 +88,7 @@ RequestedPartition Fetcher::requestFor(const Broker& broker, const PartitionStat
   const std::int64_t offset = promised(broker, state);
   const std::int32_t epoch = state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : route.leaderEpoch;
   return {.name = state.name,
-          .target = {route.topicId, offset, limitOf(state), epoch},
+          .target = {.topicId = route.topicId, .offset = offset, .maxBytes = limitOf(state), .leaderEpoch = epoch},
           .incarnation = state.incarnation,
           .fromReplica = route.fromReplica,
           .onPromise = offset != state.nextFetch};

@@ -280,7 +280,10 @@ void ClassicMembership::tryToAssign(TimePoint now) {
   watched.insert(joinedTopics_.begin(), joinedTopics_.end());
   layout_ = AssignedLayout(*cluster, watched, settings_.rack.has_value());
   if (skipsAssignment_) return transitionTo(State::Syncing);
-  AssignorTask task{chosen_.assignor, {}, std::exchange(members_, {}), isCooperative_};
+  AssignorTask task{.assignor = chosen_.assignor,
+                    .topics = {},
+                    .members = std::exchange(members_, {}),
+                    .isCooperative = isCooperative_};
   for (const std::string& topic : groupTopics_) {
     if (auto partitions = cluster->partitionInfos(topic); !partitions.empty())
       task.topics.emplace(topic, std::move(partitions));
@@ -586,7 +589,10 @@ GroupActions ClassicMembership::poll(TimePoint now) {
 }
 
 ConsumerGroupMetadata ClassicMembership::metadata() const {
-  return {settings_.groupId, generation_, memberId_, settings_.instanceId};
+  return {.groupId = settings_.groupId,
+          .generationId = generation_,
+          .memberId = memberId_,
+          .groupInstanceId = settings_.instanceId};
 }
 
 }  // namespace klamm::consumer

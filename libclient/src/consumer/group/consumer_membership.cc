@@ -276,7 +276,10 @@ GroupActions ConsumerMembership::poll(TimePoint now) {
 }
 
 ConsumerGroupMetadata ConsumerMembership::metadata() const {
-  return {settings_.groupId, epoch_ > 0 ? epoch_ : -1, memberId_, settings_.instanceId};
+  return {.groupId = settings_.groupId,
+          .generationId = epoch_ > 0 ? epoch_ : -1,
+          .memberId = memberId_,
+          .groupInstanceId = settings_.instanceId};
 }
 
 }  // namespace klamm::consumer

@@ -88,8 +88,11 @@ void EpochChecks::onResponse(client::NodeId node, const protocol::MetadataRespon
       }
       check = {
           .epoch = check.epoch, .offset = check.offset, .neededAt = check.neededAt};  // the confirmations were stale
-      hints.push_back(
-          {at->first.topic, partition.partitionIndex, partition.leaderId, partition.leaderEpoch, topic.topicId});
+      hints.push_back({.topic = at->first.topic,
+                       .partition = partition.partitionIndex,
+                       .leader = partition.leaderId,
+                       .leaderEpoch = partition.leaderEpoch,
+                       .topicId = topic.topicId});
       leaders.insert(partition.leaderId);
     }
   }
@@ -97,7 +100,8 @@ void EpochChecks::onResponse(client::NodeId node, const protocol::MetadataRespon
   if (hints.empty()) return;
   std::vector<Node> nodes;
   for (const auto& broker : response.brokers) {
-    if (leaders.contains(broker.nodeId)) nodes.push_back({broker.nodeId, broker.host, broker.port, broker.rack});
+    if (leaders.contains(broker.nodeId))
+      nodes.push_back({.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack});
   }
   metadata_.applyHints(hints, nodes);
   metadata_.requestUpdate("a broker knows a newer leader epoch");  // a hint cannot bring a new topic id

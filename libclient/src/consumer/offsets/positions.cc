@@ -239,8 +239,11 @@ void Positions::resetFound(const std::vector<Pending>& requested, Result<protoco
       const FoundOffsets found = foundOffsets(*response);
       for (const Pending& one : requested) {
         const auto at = found.find(one.partition);
-        const FoundOffset result =
-            at == found.end() ? FoundOffset{ErrorCode::UnknownTopicOrPartition, -1, -1, {}} : at->second;
+        const FoundOffset result = at == found.end() ? FoundOffset{.error = ErrorCode::UnknownTopicOrPartition,
+                                                                   .offset = -1,
+                                                                   .timestamp = -1,
+                                                                   .leaderEpoch = {}}
+                                                     : at->second;
         refresh = refresh || result.error != ErrorCode::None;
         applyReset(one, result, now);
       }

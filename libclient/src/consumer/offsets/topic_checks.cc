@@ -114,7 +114,10 @@ TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
       } else if (inFlight_[known->leader] < kMaxChecksPerBroker) {
         ++inFlight_[known->leader];
         state.looksUp = true;
-        checks.push_back({partition, state.incarnation, known->leader, requestForLastBatch(state, known->leaderEpoch)});
+        checks.push_back({.partition = partition,
+                          .incarnation = state.incarnation,
+                          .leader = known->leader,
+                          .request = requestForLastBatch(state, known->leaderEpoch)});
       }
     }
   }

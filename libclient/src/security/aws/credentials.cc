@@ -120,8 +120,10 @@ class Finder {
   }
 
   Result<AwsCredentials> fromEnvironment() const {
-    return complete({variable("AWS_ACCESS_KEY_ID"), variable("AWS_SECRET_ACCESS_KEY"), variable("AWS_SESSION_TOKEN"),
-                     parseExpiry(variable("AWS_CREDENTIAL_EXPIRATION"))},
+    return complete({.accessKeyId = variable("AWS_ACCESS_KEY_ID"),
+                     .secretAccessKey = variable("AWS_SECRET_ACCESS_KEY"),
+                     .sessionToken = variable("AWS_SESSION_TOKEN"),
+                     .expiresAt = parseExpiry(variable("AWS_CREDENTIAL_EXPIRATION"))},
                     "the environment");
   }
 
@@ -196,15 +198,20 @@ class Finder {
                                                region.starts_with("cn-") ? ".cn" : ""));
     if (!url.starts_with("https://") && !url.starts_with("http://"))
       return fail(kRefused, "AWS_ENDPOINT_URL_STS and AWS_ENDPOINT_URL must be https: or http: URLs");
-    HttpRequest request{"POST", url, {"Content-Type: application/x-www-form-urlencoded"}, std::move(form)};
+    HttpRequest request{.method = "POST",
+                        .url = url,
+                        .headers = {"Content-Type: application/x-www-form-urlencoded"},
+                        .body = std::move(form)};
     if (caller != nullptr)
       signStsRequest(request, *caller, isGlobal ? "us-east-1" : region, seams_.clock->wallMillis());
     KLAMM_TRY_ASSIGN(const HttpResponse response, seams_.http(request, cancelled_));
     const auto field = [&](std::string_view name) { return elementOf(response.body, name); };
     if (response.succeeded()) {
-      return complete(
-          {field("AccessKeyId"), field("SecretAccessKey"), field("SessionToken"), parseExpiry(field("Expiration"))},
-          "the response of AWS STS", ErrorCode::NetworkException);
+      return complete({.accessKeyId = field("AccessKeyId"),
+                       .secretAccessKey = field("SecretAccessKey"),
+                       .sessionToken = field("SessionToken"),
+                       .expiresAt = parseExpiry(field("Expiration"))},
+                      "the response of AWS STS", ErrorCode::NetworkException);
     }
     // Other messages can quote the request, with its tokens.
     const std::string code = field("Code");
@@ -230,8 +237,10 @@ class Finder {
   Result<AwsCredentials> fetchCredentials(const HttpRequest& request) const {
     KLAMM_TRY_ASSIGN(const std::string text, fetch(request));
     const Json body = parseObject(text);
-    return complete({textOf(body, "AccessKeyId"), textOf(body, "SecretAccessKey"), textOf(body, "Token"),
-                     parseExpiry(textOf(body, "Expiration"))},
+    return complete({.accessKeyId = textOf(body, "AccessKeyId"),
+                     .secretAccessKey = textOf(body, "SecretAccessKey"),
+                     .sessionToken = textOf(body, "Token"),
+                     .expiresAt = parseExpiry(textOf(body, "Expiration"))},
                     "the response of " + printableUrl(request.url), ErrorCode::NetworkException);
   }
 

@@ -88,17 +88,18 @@ Status applyTemplate(const std::string& path, Json& header, Json& claims, ErrorC
 }  // namespace
 
 AssertionSettings AssertionSettings::from(const LookUp& lookUp) {
-  return {settingOf(lookUp, "sasl.oauthbearer.assertion.file"),
-          lowerCase(settingOf(lookUp, "sasl.oauthbearer.assertion.algorithm")) == "es256" ? "ES256" : "RS256",
-          settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.file"),
-          settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.passphrase"),
-          settingOf(lookUp, "sasl.oauthbearer.assertion.template.file"),
-          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.aud"),
-          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.iss"),
-          settingOf(lookUp, "sasl.oauthbearer.assertion.claim.sub"),
-          numberOf(lookUp, "sasl.oauthbearer.assertion.claim.exp.seconds", 300),
-          numberOf(lookUp, "sasl.oauthbearer.assertion.claim.nbf.seconds", 60),
-          isEnabled(lookUp, "sasl.oauthbearer.assertion.claim.jti.include")};
+  return {
+      .file = settingOf(lookUp, "sasl.oauthbearer.assertion.file"),
+      .algorithm = lowerCase(settingOf(lookUp, "sasl.oauthbearer.assertion.algorithm")) == "es256" ? "ES256" : "RS256",
+      .keyFile = settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.file"),
+      .passphrase = settingOf(lookUp, "sasl.oauthbearer.assertion.private.key.passphrase"),
+      .templateFile = settingOf(lookUp, "sasl.oauthbearer.assertion.template.file"),
+      .audience = settingOf(lookUp, "sasl.oauthbearer.assertion.claim.aud"),
+      .issuer = settingOf(lookUp, "sasl.oauthbearer.assertion.claim.iss"),
+      .subject = settingOf(lookUp, "sasl.oauthbearer.assertion.claim.sub"),
+      .lifetimeSeconds = numberOf(lookUp, "sasl.oauthbearer.assertion.claim.exp.seconds", 300),
+      .backdatedSeconds = numberOf(lookUp, "sasl.oauthbearer.assertion.claim.nbf.seconds", 60),
+      .hasId = isEnabled(lookUp, "sasl.oauthbearer.assertion.claim.jti.include")};
 }
 
 /// As in Kafka, the template overrides the configured claims, and the times and the algorithm override the template.

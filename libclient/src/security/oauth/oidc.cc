@@ -165,9 +165,11 @@ Result<std::shared_ptr<const CredentialSource>> oidcTokens(const SaslInputs& inp
                                 "remove it, or set a token callback"));
   KLAMM_TRY(builtInClass(inputs.lookUp, "sasl.oauthbearer.jwt.validator.class",
                          {"DefaultJwtValidator", "ClientJwtValidator", "BrokerJwtValidator"}, "remove it"));
-  OidcSettings settings{settingOf(inputs.lookUp, kEndpointKey), std::nullopt,
-                        settingOf(inputs.lookUp, "sasl.oauthbearer.sub.claim.name", "sub"),
-                        settingOf(inputs.lookUp, "sasl.oauthbearer.scope.claim.name", "scope"), std::move(extensions)};
+  OidcSettings settings{.url = settingOf(inputs.lookUp, kEndpointKey),
+                        .grant = std::nullopt,
+                        .subjectClaim = settingOf(inputs.lookUp, "sasl.oauthbearer.sub.claim.name", "sub"),
+                        .scopeClaim = settingOf(inputs.lookUp, "sasl.oauthbearer.scope.claim.name", "scope"),
+                        .extensions = std::move(extensions)};
   const auto path = pathOfFileUrl(settings.url);
   const bool isDefault = retriever.empty() || retriever == "DefaultJwtRetriever";
   if (!isDefault && path.has_value() != (retriever == "FileJwtRetriever")) {

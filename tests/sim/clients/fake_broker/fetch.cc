@@ -24,7 +24,8 @@ void Broker::onFetch(const RequestPtr& request) {
   if (opened.error != ErrorCode::None) return respond(request, FetchResponse{.errorCode = opened.error});
   cluster_.onFetch(*request, *opened.session);
   const TimePoint deadline = cluster_.world().now() + Millis(body->maxWaitMs);
-  auto wait = std::make_shared<FetchWait>(FetchWait{request, *std::move(body), opened, deadline});
+  auto wait = std::make_shared<FetchWait>(
+      FetchWait{.request = request, .body = *std::move(body), .opened = opened, .deadline = deadline});
   if (tryFetch(*wait, wait->opened.session->partitions.empty())) return;
   fetches_.push_back(wait);
   cluster_.world().at(deadline, [this, weak = std::weak_ptr(wait)] {

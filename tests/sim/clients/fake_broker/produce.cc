@@ -85,8 +85,13 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
   if (appended.error != ErrorCode::None) return;
   if (production->acks == -1) {
     ++production->open;
-    unreplicated_.push_back(std::make_shared<Unreplicated>(Unreplicated{
-        production, topicAt, partitionAt, topic->id, result.index, led.partition->epoch, led.partition->log->end()}));
+    unreplicated_.push_back(std::make_shared<Unreplicated>(Unreplicated{.of = production,
+                                                                        .topicAt = topicAt,
+                                                                        .partitionAt = partitionAt,
+                                                                        .topic = topic->id,
+                                                                        .index = result.index,
+                                                                        .epoch = led.partition->epoch,
+                                                                        .end = led.partition->log->end()}));
   }
   if (deposed) return;
   if (cluster_.onAccepted) cluster_.onAccepted(*production->request, result.index, batch.size());

@@ -121,7 +121,10 @@ void Member::take(const ConsumerRecord<std::string, std::string>& record) {
     return context_.reportViolation("a member skips or repeats records", where());
   next_[record.partition] = record.offset + 1;
   group_.read(app_.name, record.partition, record.offset, isFirst);
-  context_.history.returned.push_back({&app_, record.partition, record.offset, context_.history.find(*record.value)});
+  context_.history.returned.push_back({.app = &app_,
+                                       .partition = record.partition,
+                                       .offset = record.offset,
+                                       .sent = context_.history.find(*record.value)});
 }
 
 // ---- commits --------------------------------------------------------------------------------------------------------

@@ -53,7 +53,10 @@ void Reader::take(const ConsumerRecord<std::string, std::string>& record) {
   next = record.offset + 1;
   std::int64_t& furthest = context_.history.furthest[app_.name][record.partition];
   furthest = std::max(furthest, next);
-  context_.history.returned.push_back({&app_, record.partition, record.offset, context_.history.find(*record.value)});
+  context_.history.returned.push_back({.app = &app_,
+                                       .partition = record.partition,
+                                       .offset = record.offset,
+                                       .sent = context_.history.find(*record.value)});
 }
 
 // ---- what else applications do --------------------------------------------------------------------------------------

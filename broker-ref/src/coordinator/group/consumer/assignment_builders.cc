@@ -38,8 +38,10 @@ TargetAssignmentBuilder::TargetAssignmentBuilder(const ConsumerGroup& group,
                                                  std::shared_ptr<const image::ClusterImage> image, std::string assignor)
     : groupId_(group.groupId()), epoch_(group.epoch().epoch), image_(std::move(image)), assignor_(std::move(assignor)) {
   for (const ConsumerMember* member : inAssignmentOrder(group))
-    members_.push_back(
-        {member->id, member->metadata.topics, group.matchesOf(member->metadata.pattern), member->target});
+    members_.push_back({.id = member->id,
+                        .topics = member->metadata.topics,
+                        .matches = group.matchesOf(member->metadata.pattern),
+                        .target = member->target});
 }
 
 GroupSpec TargetAssignmentBuilder::spec() const {

@@ -142,9 +142,11 @@ struct Schema<CurrentAssignment> {
             .partitionsPendingRevocation = write(part.revoking)};
   }
   static CurrentAssignment read(const Value& value) {
-    return {value.memberEpoch, value.previousMemberEpoch, MemberState{value.state},
-            read(value.assignedPartitions, value.memberEpoch),
-            read(value.partitionsPendingRevocation, value.memberEpoch)};
+    return {.epoch = value.memberEpoch,
+            .previousEpoch = value.previousMemberEpoch,
+            .state = MemberState{value.state},
+            .assigned = read(value.assignedPartitions, value.memberEpoch),
+            .revoking = read(value.partitionsPendingRevocation, value.memberEpoch)};
   }
 };
 

@@ -18,7 +18,9 @@ void PendingOffsets::add(const OffsetRecord& record, std::int64_t producerId) {
     const auto own = std::find_if(all.rbegin(), all.rend(), isOwn);
     if (own != all.rend()) all.erase(std::prev(own.base()));
   }
-  all.push_back({producerId, {std::get<0>(key), record.topic, record.partition, record.value}});
+  all.push_back(
+      {producerId,
+       {.group = std::get<0>(key), .topic = record.topic, .partition = record.partition, .value = record.value}});
 }
 
 void PendingOffsets::supersede(const OffsetRecord& record) {
