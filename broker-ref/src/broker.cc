@@ -181,7 +181,10 @@ Status Broker::Components::startControllerServer() {
 /// close.
 void Broker::Components::shutDown() {
   if (std::exchange(stopping, true)) return;
-  if (!handsOver) return closeServers();
+  if (!handsOver) {
+    closeServers();
+    return;
+  }
   node->leave([this] { closeServers(); });
 }
 
@@ -196,7 +199,10 @@ void Broker::Components::closeServers() {
 
 void Broker::Components::stopWhenDrained(TimePoint deadline) {
   const bool isDrained = (!server || server->isDrained()) && (!controllerServer || controllerServer->isDrained());
-  if (isDrained || loop->now() >= deadline + kDrainCheck) return loop->stop();
+  if (isDrained || loop->now() >= deadline + kDrainCheck) {
+    loop->stop();
+    return;
+  }
   (void)loop->schedule(loop->now() + kDrainCheck, [this, deadline] { stopWhenDrained(deadline); });
 }
 

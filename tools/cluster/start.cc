@@ -214,7 +214,8 @@ class LocalCluster {
       if (registryPort_) json_["registry"] = registryUrl_;
       if (!directory_.empty()) json_["directory"] = directory_;
       if (!files.empty()) json_["clients"] = files;
-      return print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+      print(json_.dump(-1, ' ', false, nlohmann::json::error_handler_t::replace) + "\n");
+      return;
     }
     if (!faultUrl.empty()) print("faults " + faultUrl + "\n");
     if (!uiLink_.empty()) print("ui " + uiLink_ + "\n");

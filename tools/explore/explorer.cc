@@ -104,7 +104,10 @@ void Explorer::plan(Separation separation) {
 
 void Explorer::addFailure(const Fault& fault, const Outcome& outcome) {
   for (Finding& finding : report_.findings)
-    if (isSameFailure(finding, fault, outcome)) return finding.similar.push_back(fault.text());
+    if (isSameFailure(finding, fault, outcome)) {
+      finding.similar.push_back(fault.text());
+      return;
+    }
   report_.findings.emplace_back(fault, outcome).replay = replayCommand(fault);
   if (!replay_) queue_.insert(queue_.end(), static_cast<std::size_t>(repeat_ - 1), fault);
 }

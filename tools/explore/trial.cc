@@ -217,7 +217,10 @@ void Trial::killLeader(int node) {
   for (auto& [topic, nodes] : replicasOf(topicsWrittenBy({hit}, "acks=1"), client_)) followers.merge(nodes);
   followers.erase(node);
   outcome_.isReached = !followers.empty();
-  if (followers.empty()) return cluster_.release(fault_.api);
+  if (followers.empty()) {
+    cluster_.release(fault_.api);
+    return;
+  }
   addEvent(fmt::format("node {} is cut off from its followers ({}), and only then gets the write", node,
                        fmt::join(followers, ", ")));
   std::string healing;

@@ -95,7 +95,10 @@ class Doctor {
     };
     const auto response =
         prober_.call<protocol::MetadataRequest>(source_, build, kIncludeClusterAuthorizedOperations.last);
-    if (!response) return addError("cannot list the permissions: " + client::causeOf(response.error()));
+    if (!response) {
+      addError("cannot list the permissions: " + client::causeOf(response.error()));
+      return;
+    }
     addPermissions("cluster", operationsText(response->clusterAuthorizedOperations));
     if (topic && !response->topics.empty()) judgeTopic(*topic, response->topics.front(), needsRead);
   }
@@ -111,11 +114,17 @@ class Doctor {
       request.memberId = "klamm-doctor";
       return request;
     });
-    if (!heartbeat) return addError(fmt::format("cannot check {}: {}", resource, client::causeOf(heartbeat.error())));
+    if (!heartbeat) {
+      addError(fmt::format("cannot check {}: {}", resource, client::causeOf(heartbeat.error())));
+      return;
+    }
     const bool mayRead = heartbeat->errorCode != ErrorCode::GroupAuthorizationFailed;
     if (!mayRead) addError(fmt::format("this login may not join {}: add an ACL that allows Read on it", resource));
     const std::int32_t operations = groupOperations(group);
-    if (operations != kUnlisted) return addPermissions(resource, operationsText(operations));
+    if (operations != kUnlisted) {
+      addPermissions(resource, operationsText(operations));
+      return;
+    }
     addPermissions(resource, fmt::format("{}READ (no coordinator lists the others)", mayRead ? "" : "not "));
   }
 
@@ -212,8 +221,10 @@ class Doctor {
   template <class Topic>
   void judgeTopic(const std::string& name, const Topic& topic, bool needsRead) {
     const std::string resource = fmt::format("topic '{}'", name);
-    if (topic.errorCode == ErrorCode::UnknownTopicOrPartition)
-      return addError(resource + " does not exist: check its name, or create it with klamm topics --create");
+    if (topic.errorCode == ErrorCode::UnknownTopicOrPartition) {
+      addError(resource + " does not exist: check its name, or create it with klamm topics --create");
+      return;
+    }
     const bool isDenied = topic.errorCode == ErrorCode::TopicAuthorizationFailed;
     if (!isDenied && topic.errorCode != ErrorCode::None)
       return addError(client::causeOf(client::errorAbout(topic.errorCode, resource)));

@@ -108,7 +108,10 @@ void RecordPrinter::appendNumber(std::int64_t number) {
 void RecordPrinter::appendData(std::string_view data) { layout_.isTerminal ? append(printable(data)) : append(data); }
 
 void RecordPrinter::appendJson(Field field) {
-  if (!field) return append("null");
+  if (!field) {
+    append("null");
+    return;
+  }
   char* const to = reserve(maxJsonFieldSize(field->size()));
   const auto length = static_cast<std::size_t>(writeJsonField(*field, to) - to);
   if (layout_.isTerminal)
@@ -118,7 +121,10 @@ void RecordPrinter::appendJson(Field field) {
 }
 
 inline void RecordPrinter::appendJson(Field field, std::string_view name, const schemas::DecodedField* decoded) {
-  if (decoded == nullptr) return appendJson(field);
+  if (decoded == nullptr) {
+    appendJson(field);
+    return;
+  }
   for (std::size_t at = 0; (at = field->find('\x7f')) != field->npos; field->remove_prefix(at + 1)) {
     appendData(field->substr(0, at));
     append("\\u007f");  // the terminal's escape for it is not JSON
@@ -142,9 +148,11 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
   const auto lengthOf = [](const auto& field) { return field ? static_cast<std::int64_t>(field->size()) : -1; };
   switch (letter) {
     case 's':
-      return appendData(Field(record.value).value_or(""));
+      appendData(Field(record.value).value_or(""));
+      return;
     case 'k':
-      return appendData(Field(record.key).value_or(""));
+      appendData(Field(record.key).value_or(""));
+      return;
     case 'S':
       return appendNumber(lengthOf(record.value));
     case 'K':
@@ -152,7 +160,8 @@ void RecordPrinter::addLetter(char letter, const Record& record) {
     case 'T':
       return appendNumber(record.timestamp);
     case 't':
-      return appendData(topic_);
+      appendData(topic_);
+      return;
     case 'p':
       return appendNumber(record.partition);
     case 'o':

@@ -248,7 +248,8 @@ class Redriver {
     }
     while (!offsets.empty()) {
       try {
-        return commit(offsets, stop.stopped() != 0);
+        commit(offsets, stop.stopped() != 0);
+        return;
       } catch (const WakeupException&) {  // interrupt() ends only one call
       }
     }

@@ -322,7 +322,8 @@ class TopicTail {
     if (found > page.records.size() ||
         std::ranges::any_of(page.records, [](auto& one) { return one.omittedHeaders > 0; })) {
       for (auto& [partition, range] : plan.ranges) range = {range.end, ends.at(partition)};
-      return stream(plan);
+      stream(plan);
+      return;
     }
     for (const auto& record : page.records) printer_.makeRoomFor(record, decoder_.get());
     for (; !page.records.empty(); page.records.pop_back()) {

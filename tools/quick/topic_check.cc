@@ -49,7 +49,10 @@ class RefusalProbe {
     const bool isElsewhere = has(" advertises ") || has(": proxy ") || has(": mapped to ");
     const bool isRefused = has("connection refused") && !isElsewhere;
     const bool needsLogin = has("if the broker requires a login");
-    if (!line.starts_with("cannot reach") || !(isRefused || needsLogin)) return sayWarning(level, line);
+    if (!line.starts_with("cannot reach") || !(isRefused || needsLogin)) {
+      sayWarning(level, line);
+      return;
+    }
     const std::lock_guard lock(mutex_);
     if (needsLogin) loginAdvice_ = line;
     refusals_.emplace(line.substr(0, line.find(": ")));

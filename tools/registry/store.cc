@@ -145,7 +145,8 @@ void Store::retry(const std::function<void()>& step) {
   const TimePoint began = systemClock().now();
   for (int failures = 0;; ++failures) {
     try {
-      return step();
+      step();
+      return;
     } catch (const KafkaException& failure) {
       if (!isTransient(failure.error()) || isStopped_ || systemClock().now() >= deadline_) throw;
       backOff(failures, isFenced(failure.error()) ? timeSince(began) : Millis(0));
@@ -344,7 +345,8 @@ void Store::confirmEnd() {
       const std::int64_t end = send({&probe, 1}).first;  // only the real leader can acknowledge a record
       endTransaction(false);
       readTo(end);
-      return requireSameTopic();
+      requireSameTopic();
+      return;
     } catch (const TopicChanged&) {
       catchUp();
     }
@@ -495,13 +497,19 @@ void Store::endTransaction(bool commits) try {
 /// Gives up the open transaction. The last writer aborts it and tries to keep its producer: as long as that producer is
 /// not fenced, no other registry can have written.
 void Store::abandonTransaction() try {
-  if (!isLastWriter_) return dropProducer();
+  if (!isLastWriter_) {
+    dropProducer();
+    return;
+  }
   isInTransaction_ = false;
   auto aborted = futureOf([this](const DoneCallback& done) { producer_->abortTransactionAsync(done); });
   const TimePoint end = systemClock().now() + kRestoreStallLimit;
   while (aborted.wait_for(kStopCheckInterval) != std::future_status::ready) {
     checkTime();
-    if (systemClock().now() > end) return dropProducer();
+    if (systemClock().now() > end) {
+      dropProducer();
+      return;
+    }
     create();  // the abort waits for records that wait for the topic
   }
   throwIfError(aborted.get());

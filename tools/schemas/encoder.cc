@@ -109,7 +109,10 @@ void Encoder::encode(Record& record, std::string_view keyMessage, std::string_vi
 
 void Encoder::encode(Field& field, std::optional<std::string_view>& data, std::string_view message, Record& record) {
   if (!data) return;
-  if (!field.schema) return checkPlain(field, record);
+  if (!field.schema) {
+    checkPlain(field, record);
+    return;
+  }
   const auto require = [&](const Status& status) {
     if (!status)
       throw std::invalid_argument(fmt::format("cannot encode the {}: {}", field.name, status.error().context()));

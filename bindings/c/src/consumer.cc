@@ -73,9 +73,9 @@ class CListener final : public RebalanceListener {
 void warnAboutOffsets(const klamm_partitions_t& partitions, const Log& log) {
   for (const c::PartitionRow& row : partitions.rows) {
     if (row.offset <= 0) continue;
-    return log.warn(
-        "klamm_consumer_assign() ignores offsets, such as {} for {}-{}: call klamm_consumer_seek() after it",
-        row.offset, row.topic, row.partition);
+    log.warn("klamm_consumer_assign() ignores offsets, such as {} for {}-{}: call klamm_consumer_seek() after it",
+             row.offset, row.topic, row.partition);
+    return;
   }
 }
 

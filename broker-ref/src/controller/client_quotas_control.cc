@@ -126,7 +126,10 @@ void ClientQuotaChange::alter(const Request::EntryData& entry) {
   auto& results = outcome.response.entries;
   const auto [known, isNew] = results_.try_emplace(image::quotaEntityOf(entry.entity), results.size());
   const auto& [entity, place] = *known;
-  if (!isNew) return setError(results[place], duplicateEntity(entity).value());
+  if (!isNew) {
+    setError(results[place], duplicateEntity(entity).value());
+    return;
+  }
   image::addQuotaEntity(entity, results.emplace_back().entity);
   auto records = quotaRecords(context_.image, entity, entry);
   setError(results.back(), records ? Error() : records.error());

@@ -323,9 +323,14 @@ void warnAboutIgnoredConfigs(const Log& log, const image::ConfigResource& resour
   }
   if (ignored.empty()) return;
   const std::string list = shortened(fmt::format("{}", fmt::join(ignored, ", ")), kMaxListLength);
-  if (resource.type == image::ConfigResourceType::Group)
-    return log.warn("group {}: these settings have no effect yet: {}", shortened(resource.name), list);
-  if (!isBroker) return log.warn("topic {}: these settings have no effect yet: {}", resource.name, list);
+  if (resource.type == image::ConfigResourceType::Group) {
+    log.warn("group {}: these settings have no effect yet: {}", shortened(resource.name), list);
+    return;
+  }
+  if (!isBroker) {
+    log.warn("topic {}: these settings have no effect yet: {}", resource.name, list);
+    return;
+  }
   log.warn("{}: these settings have no effect when they are set dynamically: {}",
            resource.name.empty() ? "all brokers" : "broker " + shortened(resource.name), list);
 }

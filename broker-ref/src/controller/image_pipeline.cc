@@ -76,7 +76,10 @@ Status ImagePipeline::append(const raft::VoterSet& voters) {
 }
 
 void ImagePipeline::await(Respond respond, TimePoint deadline) {
-  if (pending_.empty()) return respond(ErrorCode::None);
+  if (pending_.empty()) {
+    respond(ErrorCode::None);
+    return;
+  }
   pending_.push_back({.end = pending_.back().end,
                       .image = pending_.back().image,
                       .delta = {},

@@ -95,7 +95,10 @@ void QuorumController::listen(std::function<void()> leaderChanged) {
 void QuorumController::leaderChanged() {
   if (isLeading()) resign();
   if (raft_.isActive()) {
-    if (const Status active = activate(); !active) return failed(active.error());
+    if (const Status active = activate(); !active) {
+      failed(active.error());
+      return;
+    }
     options_.log.info("node {} is the active controller of epoch {}", options_.nodeId, changes_.leaderEpoch());
     const ImagePipeline::ImagePtr image = images_.working();
     for (const std::int32_t id : image->liveBrokers()) renewSession(*image->broker(id));
@@ -137,7 +140,10 @@ void QuorumController::resign() {
 
 void QuorumController::committed(std::int64_t highWatermark) {
   if (!isLeading()) {
-    if (const Status built = images_.replayUpTo(highWatermark); !built) return failed(built.error());
+    if (const Status built = images_.replayUpTo(highWatermark); !built) {
+      failed(built.error());
+      return;
+    }
   }
   images_.commitUpTo(highWatermark);
 }
@@ -216,8 +222,10 @@ void QuorumController::heartbeat(protocol::BrokerHeartbeatRequest request,
     renewSession(*sender);
     sessions_.noteProgress(*sender, request.currentMetadataOffset);
   }
-  if (sender == nullptr || !request.wantShutDown)
-    return changes_.submit<BrokerHeartbeatChange>(std::move(request), std::move(done));
+  if (sender == nullptr || !request.wantShutDown) {
+    changes_.submit<BrokerHeartbeatChange>(std::move(request), std::move(done));
+    return;
+  }
   auto respond = [this, id = sender->id, epoch = sender->epoch,
                   hasServed = request.currentMetadataOffset >= sender->epoch,
                   done = std::make_unique<Done<Response>>(std::move(done))](Response response) {

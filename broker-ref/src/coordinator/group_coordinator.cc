@@ -123,7 +123,8 @@ void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest 
   if (error != ErrorCode::None) {
     protocol::JoinGroupResponse rejected;
     rejected.memberId = request.memberId;
-    return respondWithError(respond, std::move(rejected), error);
+    respondWithError(respond, std::move(rejected), error);
+    return;
   }
   host_.run(*shard, [&](GroupShard& groups, Moment now) {
     return groups.join(info, std::move(request), std::move(respond), now);
@@ -135,7 +136,10 @@ void GroupCoordinator::sync(protocol::SyncGroupRequest request, Respond<protocol
   ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   if (error == ErrorCode::None && request.assignments.size() > config_.maxNamedMembers)
     error = ErrorCode::InvalidRequest;
-  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  if (error != ErrorCode::None) {
+    respondWithError(respond, {}, error);
+    return;
+  }
   host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.sync(request, std::move(respond), now); });
 }
 
@@ -144,8 +148,14 @@ void GroupCoordinator::heartbeat(const protocol::HeartbeatRequest& request,
   Runtime* shard = nullptr;
   const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   // While the shard is loading, report success so that the members keep consuming.
-  if (error == ErrorCode::CoordinatorLoadInProgress) return respond({});
-  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  if (error == ErrorCode::CoordinatorLoadInProgress) {
+    respond({});
+    return;
+  }
+  if (error != ErrorCode::None) {
+    respondWithError(respond, {}, error);
+    return;
+  }
   host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.heartbeat(request, std::move(respond), now); });
 }
 
@@ -154,15 +164,23 @@ void GroupCoordinator::leave(const protocol::LeaveGroupRequest& request,
   Runtime* shard = nullptr;
   ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
   if (error == ErrorCode::None && request.members.size() > config_.maxNamedMembers) error = ErrorCode::InvalidRequest;
-  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  if (error != ErrorCode::None) {
+    respondWithError(respond, {}, error);
+    return;
+  }
   host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.leave(request, std::move(respond), now); });
 }
 
 void GroupCoordinator::consumerHeartbeat(std::shared_ptr<ConsumerHeartbeat> call) {
-  if (const Status valid = validateHeartbeat(*call, config_); !valid)
-    return call->respond({.errorCode = valid.error().code(), .errorMessage = valid.error().context()});
+  if (const Status valid = validateHeartbeat(*call, config_); !valid) {
+    call->respond({.errorCode = valid.error().code(), .errorMessage = valid.error().context()});
+    return;
+  }
   std::string pattern = call->request.subscribedTopicRegex.value_or("");
-  if (pattern.empty()) return route(call);
+  if (pattern.empty()) {
+    route(call);
+    return;
+  }
   resolver_.validate(std::move(pattern), [this, call](Status compiled) {
     call->pattern = std::move(compiled);
     route(call);
@@ -171,8 +189,10 @@ void GroupCoordinator::consumerHeartbeat(std::shared_ptr<ConsumerHeartbeat> call
 
 void GroupCoordinator::route(const std::shared_ptr<ConsumerHeartbeat>& call) {
   Runtime* shard = nullptr;
-  if (const ErrorCode error = host_.find(call->request.groupId, shard); error != ErrorCode::None)
-    return respondWithError(call->respond, {}, error);
+  if (const ErrorCode error = host_.find(call->request.groupId, shard); error != ErrorCode::None) {
+    respondWithError(call->respond, {}, error);
+    return;
+  }
   host_.run(*shard, [&](GroupShard& groups, Moment now) { return groups.consumerHeartbeat(call, now); });
 }
 
@@ -192,7 +212,8 @@ void GroupCoordinator::commitOffsets(const RequestInfo& info, const protocol::Of
       }
       rejected.topics.push_back(std::move(reported));
     }
-    return respondWithError(respond, std::move(rejected), error);
+    respondWithError(respond, std::move(rejected), error);
+    return;
   }
   const std::size_t maxBytes = host_.writer().maxBatchBytes(shard->partition());
   host_.run(*shard, [&](GroupShard& groups, Moment now) {
@@ -248,7 +269,10 @@ void GroupCoordinator::deleteOffsets(const protocol::OffsetDeleteRequest& reques
                                      Respond<protocol::OffsetDeleteResponse> respond) {
   Runtime* shard = nullptr;
   const ErrorCode error = request.groupId.empty() ? ErrorCode::InvalidGroupId : host_.find(request.groupId, shard);
-  if (error != ErrorCode::None) return respondWithError(respond, {}, error);
+  if (error != ErrorCode::None) {
+    respondWithError(respond, {}, error);
+    return;
+  }
   host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.deleteOffsets(request, std::move(respond)); });
 }
 

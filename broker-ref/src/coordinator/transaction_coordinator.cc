@@ -63,8 +63,10 @@ void TransactionCoordinator::runOnShard(const std::string& id, Respond<Response>
 }
 
 void TransactionCoordinator::initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Done done) {
-  if (!caller.transactionalId.empty() && (timeoutMs <= 0 || Millis(timeoutMs) > config_.maxTimeout))
-    return done({ErrorCode::InvalidTransactionTimeout});
+  if (!caller.transactionalId.empty() && (timeoutMs <= 0 || Millis(timeoutMs) > config_.maxTimeout)) {
+    done({ErrorCode::InvalidTransactionTimeout});
+    return;
+  }
   runOnShard(caller.transactionalId, std::move(done),
              [&](auto& shard, Moment now, auto& step) { return shard.initProducer(caller, timeoutMs, now, step); });
 }

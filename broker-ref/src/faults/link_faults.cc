@@ -73,7 +73,10 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   void onPeerEnded(net::Connection&) override { handler_->onPeerEnded(*this); }
   void onFrame(net::Connection&, Buffer frame) override {
     if (!std::exchange(knowsPeer_, true)) identifyPeer(frame);
-    if (in_.isClear()) return handler_->onFrame(*this, std::move(frame));
+    if (in_.isClear()) {
+      handler_->onFrame(*this, std::move(frame));
+      return;
+    }
     in_.push(loop_.now(), std::move(frame));
     updateReading();
     pollLater();
@@ -125,7 +128,10 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
   void identifyPeer(const Buffer& frame) {
     const auto request = protocol::parseRequest(frame);
     const std::string clientId = request ? request->header.clientId.value_or("") : "";
-    if (clientId == kInjectorClientId) return dropLinksOf(node_.board->drops[node_.slot].exchange(0));
+    if (clientId == kInjectorClientId) {
+      dropLinksOf(node_.board->drops[node_.slot].exchange(0));
+      return;
+    }
     const Slot peer = node_.board->senderOf(clientId);
     client_ = nameHash(clientId);
     isFromNode_ = peer != kClientSlot;
@@ -146,7 +152,10 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
 
   void updateReading() {
     if (ended_) return;
-    if (isPaused_ || in_.isFull()) return socket_->pauseReading();
+    if (isPaused_ || in_.isFull()) {
+      socket_->pauseReading();
+      return;
+    }
     socket_->resumeReading();
   }
 

@@ -37,7 +37,10 @@ void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, cons
   };
   coordinator::ShardRuntime<coordinator::GroupShard>* runtime = nullptr;
   const ErrorCode error = broker.groups.shards().find(order.groupId, runtime);
-  if (error != ErrorCode::None) return finish({.errorCode = error});
+  if (error != ErrorCode::None) {
+    finish({.errorCode = error});
+    return;
+  }
   broker.groups.shards().run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
     if (aging.lastExpiry.first != order.rackId) aging.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
     const auto share = shard.shares().find(order.groupId);
@@ -52,12 +55,15 @@ void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, cons
 
 void carryOut(const Order& order, BrokerContext& broker, Aging& aging, const OrderDone& done) {
   const auto task = static_cast<Task>(order.memberEpoch);
-  if (task == Task::ExpireMembers) return expireMembers(broker, order, aging, done);
+  if (task == Task::ExpireMembers) {
+    expireMembers(broker, order, aging, done);
+    return;
+  }
   Status status;
   if (task == Task::EndTransactions) status = aging.endTransactions(broker);
   if (task == Task::StartChecks) aging.startChecks(broker);
   if (task == Task::FinishChecks) status = aging.finishChecks(broker);
-  return status ? done(ErrorCode::None, "") : done(status.error().code(), status.error().context());
+  status ? done(ErrorCode::None, "") : done(status.error().code(), status.error().context());
 }
 
 }  // namespace

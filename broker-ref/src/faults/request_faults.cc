@@ -62,8 +62,14 @@ void addBrokers(const Dispatch& dispatch, protocol::MetadataResponse& response) 
 
 /// An empty frame means that the request gets no response.
 void respond(const Dispatch& dispatch, const Result<BufferChain>& frame) {
-  if (!frame) return dispatch.target->close(frame.error());
-  if (frame->empty()) return dispatch.target->skipResponse();
+  if (!frame) {
+    dispatch.target->close(frame.error());
+    return;
+  }
+  if (frame->empty()) {
+    dispatch.target->skipResponse();
+    return;
+  }
   dispatch.target->sendFrame(*frame);
 }
 
@@ -247,34 +253,46 @@ class RequestFaults final : public server::RequestHook {
 
   void apply(const Match& match, const Dispatch& dispatch) {
     const bool hasShareSession = match.api == ApiKey::ShareFetch || match.api == ApiKey::ShareAcknowledge;
-    if (hasShareSession && match.error != ErrorCode::None && !concernsWholeRequest(match.error))
-      return failSharePartitions(match, dispatch);
+    if (hasShareSession && match.error != ErrorCode::None && !concernsWholeRequest(match.error)) {
+      failSharePartitions(match, dispatch);
+      return;
+    }
     switch (match.action) {
       case Action::FailRequest:
-        return respond(dispatch, errorFrame(dispatch, match.error));
+        respond(dispatch, errorFrame(dispatch, match.error));
+        return;
       case Action::FailResponse:
-        return dispatch.serve(std::make_shared<Capture>(
+        dispatch.serve(std::make_shared<Capture>(
             dispatch, [dispatch, frame = errorFrame(dispatch, match.error)](const Result<BufferChain>&) {
               respond(dispatch, frame);
             }));
+        return;
       case Action::DropRequest:
-        return drop(dispatch);
+        drop(dispatch);
+        return;
       case Action::DropResponse:
-        return dispatch.serve(std::make_shared<Capture>(dispatch, [dispatch](const auto&) { drop(dispatch); }));
+        dispatch.serve(std::make_shared<Capture>(dispatch, [dispatch](const auto&) { drop(dispatch); }));
+        return;
       case Action::HoldRequest:
-        return hold(match, dispatch, [dispatch] { dispatch.serve(dispatch.target); });
+        hold(match, dispatch, [dispatch] { dispatch.serve(dispatch.target); });
+        return;
       case Action::HoldResponse:
-        return dispatch.serve(
-            std::make_shared<Capture>(dispatch, [this, match, dispatch](const Result<BufferChain>& frame) {
-              hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
-            }));
+        dispatch.serve(std::make_shared<Capture>(dispatch, [this, match, dispatch](const Result<BufferChain>& frame) {
+          hold(match, dispatch, [dispatch, frame] { respond(dispatch, frame); });
+        }));
+        return;
     }
   }
 
   void hold(const Match& match, const Dispatch& dispatch, std::function<void()> resume) {
-    if (match.isReleased()) return resume();
-    if (held_.size() >= kMaxHeld)
-      return dispatch.target->close(Error(ErrorCode::IllegalState, "too many requests are being held"));
+    if (match.isReleased()) {
+      resume();
+      return;
+    }
+    if (held_.size() >= kMaxHeld) {
+      dispatch.target->close(Error(ErrorCode::IllegalState, "too many requests are being held"));
+      return;
+    }
     held_.push_back({match, dispatch, std::move(resume)});
     ++match.fault->held[slot_];
     if (!timer_.isSet()) timer_.setAfter(kPollInterval);

@@ -66,7 +66,10 @@ struct Pending {
 
   void finishOne() {
     if (--open != 0) return;
-    if (acks != 0) return reply(std::move(response));
+    if (acks != 0) {
+      reply(std::move(response));
+      return;
+    }
     finishWithoutResponse();
     destroyOnWorker(context.broker.compute, response, response.responses);
   }
@@ -75,8 +78,10 @@ struct Pending {
   void finishWithoutResponse() {
     for (const auto& topic : response.responses)
       for (const auto& partition : topic.partitionResponses)
-        if (partition.errorCode != ErrorCode::None)
-          return reply.close({partition.errorCode, "produce with acks=0 to '" + topic.name + "'"});
+        if (partition.errorCode != ErrorCode::None) {
+          reply.close({partition.errorCode, "produce with acks=0 to '" + topic.name + "'"});
+          return;
+        }
     reply.skipResponse();
   }
 };
@@ -190,9 +195,15 @@ class Appending {
     if (rejected == ErrorCode::None &&
         (data.index < 0 || static_cast<std::size_t>(data.index) >= topic_->partitions.size()))
       rejected = ErrorCode::UnknownTopicOrPartition;
-    if (rejected != ErrorCode::None) return write({.error = Error(rejected)});
+    if (rejected != ErrorCode::None) {
+      write({.error = Error(rejected)});
+      return;
+    }
     const auto batch = parseBatch(pending_->context, request_, data.records);
-    if (!batch) return write({.error = batch.error()});
+    if (!batch) {
+      write({.error = batch.error()});
+      return;
+    }
     // Older clients send only a name, which refers to whichever topic has that name now.
     const bool byId = protocol::versions::produce_request::topic_data::kTopicId.contains(pending_->context.version());
     const AppendParams params{
@@ -200,8 +211,10 @@ class Appending {
     const TopicPartition where{topic_->name, data.index};
     const record::BatchHeader& header = batch->header();
     if (header.isTransactional() && header.hasProducerId() &&
-        !pending_->context.broker.transactionGate.isOpen(where, header.producerId, header.producerEpoch))
-      return appendAfterGate(write, where, *batch, params);
+        !pending_->context.broker.transactionGate.isOpen(where, header.producerId, header.producerEpoch)) {
+      appendAfterGate(write, where, *batch, params);
+      return;
+    }
     isAppended_ &= write.append(where, *batch, params);
   }
 
@@ -213,7 +226,10 @@ class Appending {
     pending_->context.broker.transactionGate.admit(
         *request_.transactionalId, {header.producerId, header.producerEpoch, version >= kTransactionsV2}, where,
         header.baseSequence, [write, where, batch, params, version](ErrorCode error, std::uint64_t guard) mutable {
-          if (error != ErrorCode::None) return write(rejectionByGate(error, version));
+          if (error != ErrorCode::None) {
+            write(rejectionByGate(error, version));
+            return;
+          }
           params.guard = guard;
           write.append(where, batch, params);
         });

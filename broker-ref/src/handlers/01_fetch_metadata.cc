@@ -41,8 +41,10 @@ struct FetchMetadata {
   using Request = protocol::FetchRequest;
   static void handle(Context& context, const Request& request, Reply<Request::Response> reply) {
     if (!protocol::versions::fetch_response::kErrorCode.contains(context.version()) &&
-        !allowsOnCluster(context, Operation::ClusterAction))
-      return reply(denyEach(request));
+        !allowsOnCluster(context, Operation::ClusterAction)) {
+      reply(denyEach(request));
+      return;
+    }
     if (isRejected(context, request, reply)) return;
     const auto maxBytes = static_cast<std::size_t>(std::clamp(request.maxBytes, 0, raft::kFetchMaxBytes));
     const std::chrono::milliseconds wait(std::clamp(request.maxWaitMs, 0, kMaxMillis));

@@ -93,8 +93,10 @@ struct PendingFetch {
     for (std::size_t i = 0; i < groups.size(); ++i)
       if (groups[i].errorCode == ErrorCode::None)
         std::move(rejectedTopics[i].begin(), rejectedTopics[i].end(), std::back_inserter(groups[i].topics));
-    if (!protocol::versions::offset_fetch_request::kGroups.contains(version))
-      return reply(single(std::move(groups.front()), named, version));
+    if (!protocol::versions::offset_fetch_request::kGroups.contains(version)) {
+      reply(single(std::move(groups.front()), named, version));
+      return;
+    }
     OffsetFetchResponse response;
     response.groups = std::move(groups);
     reply(std::move(response));
@@ -104,7 +106,10 @@ struct PendingFetch {
   void add(const Part& part, OffsetFetchResponse::OffsetFetchResponseGroup reported) {
     OffsetFetchResponse::OffsetFetchResponseGroup& group = groups[part.group];
     if (reported.errorCode != ErrorCode::None) group.errorCode = reported.errorCode;
-    if (group.errorCode != ErrorCode::None) return group.topics.clear();
+    if (group.errorCode != ErrorCode::None) {
+      group.topics.clear();
+      return;
+    }
     bool continues = part.continuesTopic;
     for (auto& topic : reported.topics) {
       if (std::exchange(continues, false)) {
@@ -246,7 +251,10 @@ struct OffsetFetch {
         });
       }
       constexpr std::size_t kPartsInPlace = 4;  // merging more is slow, so the compute worker does it
-      if (reported.size() <= kPartsInPlace) return pending->finish(std::move(reported));
+      if (reported.size() <= kPartsInPlace) {
+        pending->finish(std::move(reported));
+        return;
+      }
       context.broker.compute.run(
           [pending, reported = std::move(reported)]() mutable -> Status {
             pending->finish(std::move(reported));

@@ -50,7 +50,10 @@ struct FindCoordinator {
                             std::any_of(request.coordinatorKeys.begin(), request.coordinatorKeys.end(), isAllowed);
     Steps steps = findAll(context, std::move(request), std::move(reply));
     Slices& slices = context.broker.slices;
-    if (!needsTopic) return slices.run(std::move(steps));
+    if (!needsTopic) {
+      slices.run(std::move(steps));
+      return;
+    }
     context.broker.topicCreator.create({std::string(topic)},
                                        [&slices, steps = std::move(steps)]() mutable { slices.run(std::move(steps)); });
   }

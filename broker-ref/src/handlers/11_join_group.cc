@@ -24,7 +24,8 @@ struct JoinGroup {
     if (!mayRead(context, request.groupId)) {
       Response rejected;
       rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(fit(std::move(rejected), context.version()));
+      reply(fit(std::move(rejected), context.version()));
+      return;
     }
     if (!protocol::versions::join_group_request::kRebalanceTimeoutMs.contains(context.version()))
       request.rebalanceTimeoutMs = request.sessionTimeoutMs;

@@ -18,7 +18,8 @@ struct Heartbeat {
     if (!mayRead(context, request.groupId)) {
       Response rejected;
       rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(rejected);
+      reply(rejected);
+      return;
     }
     context.broker.groups.heartbeat(request,
                                     [reply = std::move(reply)](Response response) mutable { reply(response); });

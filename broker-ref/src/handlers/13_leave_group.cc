@@ -21,7 +21,8 @@ struct LeaveGroup {
     if (!mayRead(context, request.groupId)) {
       Response rejected;
       rejected.errorCode = ErrorCode::GroupAuthorizationFailed;
-      return reply(rejected);
+      reply(rejected);
+      return;
     }
     const std::int16_t version = context.version();
     if (!protocol::versions::leave_group_request::kMembers.contains(version)) {

@@ -18,9 +18,14 @@ struct SyncGroup {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const bool namesProtocol = request.protocolType && request.protocolName;
-    if (protocol::versions::sync_group_request::kProtocolName.contains(context.version()) && !namesProtocol)
-      return reply(error(ErrorCode::InconsistentGroupProtocol));
-    if (!mayRead(context, request.groupId)) return reply(error(ErrorCode::GroupAuthorizationFailed));
+    if (protocol::versions::sync_group_request::kProtocolName.contains(context.version()) && !namesProtocol) {
+      reply(error(ErrorCode::InconsistentGroupProtocol));
+      return;
+    }
+    if (!mayRead(context, request.groupId)) {
+      reply(error(ErrorCode::GroupAuthorizationFailed));
+      return;
+    }
     context.broker.groups.sync(std::move(request),
                                [reply = std::move(reply)](Response response) mutable { reply(response); });
   }

@@ -65,7 +65,10 @@ struct DeleteRecords {
       if (error == ErrorCode::None) result.lowWatermark = lowWatermark;
       collected->finishOne();
     };
-    if (!start) return done(start.error().code());
+    if (!start) {
+      done(start.error().code());
+      return;
+    }
     replicas.awaitLowWatermark(partition, *start, timeout, done);
   }
 

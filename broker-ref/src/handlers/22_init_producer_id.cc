@@ -41,13 +41,21 @@ struct InitProducerId {
 
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const auto call = std::make_shared<Call>(context, std::move(request), std::move(reply));
-    if (const ErrorCode error = validate(context, call->request); error != ErrorCode::None)
-      return call->respond({error});
-    if (!call->request.transactionalId) return takeId(call);
+    if (const ErrorCode error = validate(context, call->request); error != ErrorCode::None) {
+      call->respond({error});
+      return;
+    }
+    if (!call->request.transactionalId) {
+      takeId(call);
+      return;
+    }
     // Try the coordinator first. A known transactional id already has a producer id, so it does not have to wait for a
     // block of ids from the controller.
     callCoordinator(*call, [call](const coordinator::TransactionResult& result) {
-      if (result.error == ErrorCode::CoordinatorLoadInProgress) return takeId(call);
+      if (result.error == ErrorCode::CoordinatorLoadInProgress) {
+        takeId(call);
+        return;
+      }
       call->respond(result);
     });
   }
@@ -73,8 +81,14 @@ struct InitProducerId {
       if (id) call->context.broker.replicas.producerIds().giveBack(*id);
       return;
     }
-    if (!id) return call->respond({ErrorCode::CoordinatorLoadInProgress});  // makes the client retry
-    if (!call->request.transactionalId) return call->respond({.producer = {*id, 0}});
+    if (!id) {
+      call->respond({ErrorCode::CoordinatorLoadInProgress});  // makes the client retry
+      return;
+    }
+    if (!call->request.transactionalId) {
+      call->respond({.producer = {*id, 0}});
+      return;
+    }
     call->context.broker.replicas.producerIds().giveBack(*id);  // for the coordinator to take
     callCoordinator(*call, [call](const coordinator::TransactionResult& result) { call->respond(result); });
   }

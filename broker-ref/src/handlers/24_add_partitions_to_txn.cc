@@ -169,8 +169,10 @@ struct AddPartitionsToTxn {
 
   static void handle(Context& context, AddPartitionsToTxnRequest request, Reply<AddPartitionsToTxnResponse> reply) {
     if (!isBatched(context.version())) makeBatched(request);
-    if (!isBatched(context.version()) || allowsOnCluster(context, Operation::ClusterAction))
-      return serveLocally(context, std::move(request), std::move(reply));
+    if (!isBatched(context.version()) || allowsOnCluster(context, Operation::ClusterAction)) {
+      serveLocally(context, std::move(request), std::move(reply));
+      return;
+    }
     AddPartitionsToTxnResponse denied;
     denied.errorCode = ErrorCode::ClusterAuthorizationFailed;
     reply(denied);

@@ -24,8 +24,14 @@ struct AddOffsetsToTxn {
       response.errorCode = fencingError(result.error, version >= kAddOffsetsKnowsFenced);
       reply(response);
     };
-    if (!mayTransact(context, request.transactionalId)) return done({ErrorCode::TransactionalIdAuthorizationFailed});
-    if (!mayRead(context, request.groupId)) return done({ErrorCode::GroupAuthorizationFailed});
+    if (!mayTransact(context, request.transactionalId)) {
+      done({ErrorCode::TransactionalIdAuthorizationFailed});
+      return;
+    }
+    if (!mayRead(context, request.groupId)) {
+      done({ErrorCode::GroupAuthorizationFailed});
+      return;
+    }
     context.broker.transactions.addPartitions({request.transactionalId, {request.producerId, request.producerEpoch}},
                                               {offsetsPartitionOf(context.broker, request.groupId)}, std::move(done));
   }

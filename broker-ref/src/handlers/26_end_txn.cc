@@ -28,7 +28,10 @@ struct EndTxn {
       response.producerEpoch = result.producer.epoch;
       reply(response);
     };
-    if (!mayTransact(context, request.transactionalId)) return done({ErrorCode::TransactionalIdAuthorizationFailed});
+    if (!mayTransact(context, request.transactionalId)) {
+      done({ErrorCode::TransactionalIdAuthorizationFailed});
+      return;
+    }
     const bool isV2 = protocol::versions::end_txn_response::kProducerEpoch.contains(context.version());
     context.broker.transactions.endTransaction(
         {request.transactionalId, {request.producerId, request.producerEpoch}, isV2}, request.committed,

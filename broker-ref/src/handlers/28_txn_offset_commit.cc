@@ -53,7 +53,10 @@ struct TxnOffsetCommit {
   static void handle(Context& context, Request request, Reply<Request::Response> reply) {
     const auto call = std::make_shared<Call>(Call{context, std::move(request), std::move(reply)});
     const Request& sent = call->request;
-    if (const ErrorCode error = validate(context, sent); error != ErrorCode::None) return call->commit(error, 0);
+    if (const ErrorCode error = validate(context, sent); error != ErrorCode::None) {
+      call->commit(error, 0);
+      return;
+    }
     context.broker.transactionGate.admit(sent.transactionalId,
                                          {sent.producerId, sent.producerEpoch, context.version() >= kFirstCommitOfV2},
                                          offsetsPartitionOf(context.broker, sent.groupId), 0,

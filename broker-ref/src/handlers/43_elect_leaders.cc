@@ -25,7 +25,8 @@ struct ElectLeaders {
     if (const ErrorCode error = checkClusterChange(context, request); error != ErrorCode::None) {
       Response rejected = rejectEach(request.topicPartitions.value_or(Topics()), error);
       rejected.errorCode = error;
-      return respond(std::move(rejected));
+      respond(std::move(rejected));
+      return;
     }
     context.broker.controller.electLeaders(std::move(request), std::move(respond));
   }

@@ -19,8 +19,10 @@ struct AlterPartitionReassignments {
       reply(std::move(response));
     };
     const ErrorCode error = checkClusterChange(context, request);
-    if (error != ErrorCode::None)
-      return respond({.errorCode = error, .errorMessage = std::string(errorSentence(error))});
+    if (error != ErrorCode::None) {
+      respond({.errorCode = error, .errorMessage = std::string(errorSentence(error))});
+      return;
+    }
     context.broker.controller.alterPartitionReassignments(std::move(request), std::move(respond));
   }
 

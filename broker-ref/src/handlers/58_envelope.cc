@@ -21,13 +21,19 @@ struct Envelope {
 
     void respond(protocol::ConstMessage body, std::int16_t) override {
       auto wrapped = server::wrapResponse(client, body);
-      if (!wrapped) return close(wrapped.error());
+      if (!wrapped) {
+        close(wrapped.error());
+        return;
+      }
       reply(*std::move(wrapped));
     }
     void skipResponse() override { reply(Response{.errorCode = ErrorCode::InvalidRequest}); }
     /// Keeps the connection, which carries the requests of other clients too. A stopping node drops its requests.
     void close(Error reason) override {
-      if (reason.code() == ErrorCode::BrokerNotAvailable) return reply.close(std::move(reason));
+      if (reason.code() == ErrorCode::BrokerNotAvailable) {
+        reply.close(std::move(reason));
+        return;
+      }
       reply(Response{.errorCode = ErrorCode::UnsupportedVersion});
     }
 
@@ -38,11 +44,19 @@ struct Envelope {
   static void handle(Context& context, const Request& request, Reply<Response> reply) {
     if (rejectsUnless(Operation::ClusterAction, context, reply)) return;
     auto inner = server::unwrapRequest(context.request, request);
-    if (!inner) return reply(Response{.errorCode = inner.error().code()});
+    if (!inner) {
+      reply(Response{.errorCode = inner.error().code()});
+      return;
+    }
     const server::HandlerEntry* handler = controllerTable().find(inner->context.api);
-    if (handler == nullptr) return reply(Response{.errorCode = ErrorCode::UnsupportedVersion});
-    if (!isReadyFor(inner->context, *context.broker.quorum))
-      return reply(Response{.errorCode = ErrorCode::NotController});
+    if (handler == nullptr) {
+      reply(Response{.errorCode = ErrorCode::UnsupportedVersion});
+      return;
+    }
+    if (!isReadyFor(inner->context, *context.broker.quorum)) {
+      reply(Response{.errorCode = ErrorCode::NotController});
+      return;
+    }
     const auto target = std::make_shared<Target>(std::move(inner->context), std::move(reply));
     server::ResponseSlot slot(target);
     if (const Status served = handler->serve(context.broker, target->client, inner->body, slot); !served)

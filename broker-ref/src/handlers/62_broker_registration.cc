@@ -14,7 +14,8 @@ struct BrokerRegistration {
     if (request.clusterId != context.broker.clusterId) {
       Request::Response rejected;
       rejected.errorCode = ErrorCode::InconsistentClusterId;
-      return reply(std::move(rejected));
+      reply(std::move(rejected));
+      return;
     }
     context.broker.quorum->registerBroker(std::move(request), std::move(reply));
   }

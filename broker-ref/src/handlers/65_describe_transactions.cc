@@ -40,8 +40,10 @@ struct DescribeTransactions {
       if (found.error == ErrorCode::None) fill(context, *found.transactions.front().value, out);
       collected->finishOne();
     };
-    if (!context.request.allows(Operation::Describe, ResourceType::TransactionalId, id))
-      return done({ErrorCode::TransactionalIdAuthorizationFailed});
+    if (!context.request.allows(Operation::Describe, ResourceType::TransactionalId, id)) {
+      done({ErrorCode::TransactionalIdAuthorizationFailed});
+      return;
+    }
     context.broker.transactions.describe(id, done);
   }
 

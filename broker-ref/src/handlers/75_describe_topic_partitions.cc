@@ -31,7 +31,10 @@ struct DescribeTopicPartitions {
 
     void add(std::string_view name) {
       const image::TopicImage* topic = image->topic(name);
-      if (topic == nullptr) return response.topics.push_back(reject(context, std::string(name)));
+      if (topic == nullptr) {
+        response.topics.push_back(reject(context, std::string(name)));
+        return;
+      }
       const std::int32_t first = name == from.topicName ? from.partitionIndex : 0;
       const auto count = static_cast<std::int32_t>(topic->partitions.size());
       const std::int32_t end = first >= count ? count : first + std::min(count - first, room);

@@ -24,7 +24,10 @@ struct UpdateRaftVoter {
     };
     Request::Response rejected;
     rejected.errorCode = checkClusterId(context, request);
-    if (rejected.errorCode != ErrorCode::None) return respond(std::move(rejected));
+    if (rejected.errorCode != ErrorCode::None) {
+      respond(std::move(rejected));
+      return;
+    }
     context.broker.controller.updateRaftVoter(std::move(request), std::move(respond));
   }
 };

@@ -60,8 +60,14 @@ struct DescribeShareGroupOffsets {
       DescribedTopic& topic = collected_->response.groups.back().topics.back();
       topic.partitions.push_back({.partitionIndex = index, .startOffset = -1});
       Offsets& offsets = topic.partitions.back();
-      if (!isTopicAllowed_) return setShareError(offsets, ErrorCode::TopicAuthorizationFailed);
-      if (collected_->open > kMaxLookups) return setShareError(offsets, ErrorCode::ThrottlingQuotaExceeded);
+      if (!isTopicAllowed_) {
+        setShareError(offsets, ErrorCode::TopicAuthorizationFailed);
+        return;
+      }
+      if (collected_->open > kMaxLookups) {
+        setShareError(offsets, ErrorCode::ThrottlingQuotaExceeded);
+        return;
+      }
       if (groupId_.text().empty() || image_->partition(topic.topicName, index) == nullptr) return;
       lookUp({.topic = topic.topicId, .index = index}, offsets);
     }

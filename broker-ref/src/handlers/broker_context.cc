@@ -27,7 +27,8 @@ void BrokerContext::requestProducerIds() {
                          block.producerIdStart <= INT64_MAX - block.producerIdLen;
     if (block.errorCode != ErrorCode::None || !isValid) {
       const ErrorCode code = block.errorCode != ErrorCode::None ? block.errorCode : ErrorCode::UnknownServerError;
-      return ids.blockRejected({code, "the controller returned no producer ids"});
+      ids.blockRejected({code, "the controller returned no producer ids"});
+      return;
     }
     ids.blockArrived(block.producerIdStart, block.producerIdLen, [this] { requestProducerIds(); });
   });

@@ -39,7 +39,10 @@ void serveLarge(const AnyHandler& handler, Context context, const Buffer& body, 
         return {};
       },
       [large, &handler](const Status& decoded) {
-        if (!decoded) return large->slot.close(decoded.error());
+        if (!decoded) {
+          large->slot.close(decoded.error());
+          return;
+        }
         handler.call(large->context, large->message.get(), large->slot, &large->context.broker.compute);
       });
 }

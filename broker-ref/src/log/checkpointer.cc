@@ -215,7 +215,10 @@ void Checkpointer::save(Executor& worker, Done done) {
     dropHiddenSegments(saving->contents);
     if (saving->done) saving->done();
   };
-  if (saving->contents.files.empty()) return finish(Status());
+  if (saving->contents.files.empty()) {
+    finish(Status());
+    return;
+  }
   for (const auto& [path, rows] : saving->contents.files) saved_.erase(path);  // unknown until the write completes
   worker.run([saving, disk = &disk_] { return saving->contents.write(*disk); }, lifetime_.guard(finish));
 }

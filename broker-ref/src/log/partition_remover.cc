@@ -73,7 +73,10 @@ void PartitionRemover::removeLeftovers(Executor& worker) {
   const auto paths = std::make_shared<const std::vector<std::string>>(std::exchange(leftovers_, {}));
   const auto finish = [this, &worker, paths](const Status& removed) {
     isRemoving_ = false;
-    if (removed) return removeLeftovers(worker);  // remove any that were added in the meantime
+    if (removed) {
+      removeLeftovers(worker);  // remove any that were added in the meantime
+      return;
+    }
     log_.warn("{}", removed.error().context());
     leftovers_.insert(leftovers_.end(), paths->begin(), paths->end());  // retry at the next housekeeping
   };

@@ -161,8 +161,10 @@ void AutoTopicCreator::request(const std::shared_ptr<Creation>& creation, const 
     creation->timeout.cancel();
     creation->release();
   };
-  if (client != nullptr)
-    return handlers::createTopicsFor(*context_, *client, std::move(request), lifetime_.guard(finish));
+  if (client != nullptr) {
+    handlers::createTopicsFor(*context_, *client, std::move(request), lifetime_.guard(finish));
+    return;
+  }
   context_->controller.createTopics(std::move(request), lifetime_.guard(finish));
 }
 
@@ -172,8 +174,10 @@ void AutoTopicCreator::logFailure(const protocol::CreateTopicsResponse::Creatabl
   if (context_->loop.now() < next) return;
   next = context_->loop.now() + kFailureLogInterval;
   const std::string reason = result.errorMessage.value_or(std::string(errorSentence(result.errorCode)));
-  if (result.errorCode != ErrorCode::InvalidReplicationFactor)
-    return context_->log.warn("topic {} could not be created automatically: {}", result.name, reason);
+  if (result.errorCode != ErrorCode::InvalidReplicationFactor) {
+    context_->log.warn("topic {} could not be created automatically: {}", result.name, reason);
+    return;
+  }
   context_->log.warn(
       "topic {} could not be created automatically: {} Start more brokers, or set {}={} and restart this broker",
       result.name, reason, internal == nullptr ? "default.replication.factor" : internal->replicas.row().name,

@@ -122,11 +122,17 @@ void BrokerLifecycle::noteSilence() {
 template <class Request, class Local, class OnResponse>
 void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) {
   const std::int32_t leader = local_.quorum().leaderId();
-  if (leader < 0) return noteSilence();
+  if (leader < 0) {
+    noteSilence();
+    return;
+  }
   isDue_ = false;
   const auto onResult = inFlight_.emplace().guard([this, onResponse](Result<typename Request::Response> response) {
     inFlight_.reset();
-    if (!response) return noteSilence();
+    if (!response) {
+      noteSilence();
+      return;
+    }
     warnAt_.reset();
     (this->*onResponse)(*response);
   });
@@ -136,8 +142,10 @@ void BrokerLifecycle::send(Request request, Local local, OnResponse onResponse) 
 
 void BrokerLifecycle::contactController() {
   if (inFlight_ || isStopped_) return;
-  if (epoch_ < 0)
-    return send(options_.registration, &controller::QuorumController::registerBroker, &BrokerLifecycle::onRegistration);
+  if (epoch_ < 0) {
+    send(options_.registration, &controller::QuorumController::registerBroker, &BrokerLifecycle::onRegistration);
+    return;
+  }
   protocol::BrokerHeartbeatRequest request;
   request.brokerId = options_.registration.brokerId;
   request.brokerEpoch = epoch_;
@@ -150,9 +158,18 @@ void BrokerLifecycle::contactController() {
 
 void BrokerLifecycle::onRegistration(const protocol::BrokerRegistrationResponse& response) {
   const ErrorCode error = response.errorCode;
-  if (error == ErrorCode::NotController || error == ErrorCode::RequestTimedOut) return timer_.setAfter(kSoon);
-  if (error != ErrorCode::None) return onRejected(error);
-  if (response.brokerEpoch < 0) return onRejected(ErrorCode::UnknownServerError);
+  if (error == ErrorCode::NotController || error == ErrorCode::RequestTimedOut) {
+    timer_.setAfter(kSoon);
+    return;
+  }
+  if (error != ErrorCode::None) {
+    onRejected(error);
+    return;
+  }
+  if (response.brokerEpoch < 0) {
+    onRejected(ErrorCode::UnknownServerError);
+    return;
+  }
   KLAMM_CHECK(epoch_ == -1);
   epoch_ = response.brokerEpoch;
   isFenced_ = true;
@@ -166,7 +183,10 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
   if (!rejectedSince_) rejectedSince_ = now;
   const Duration waited = now - *rejectedSince_;
   const std::string message = "the controller rejects this broker: " + whyRejected(error, *local_.image());
-  if (waited >= options_.registrationTimeout) return fail(error, message);
+  if (waited >= options_.registrationTimeout) {
+    fail(error, message);
+    return;
+  }
   const bool isExpected = error == ErrorCode::DuplicateBrokerRegistration && waited < kWarnAfter;
   if (!isExpected && std::exchange(loggedRejection_, message) != message) options_.log.warn("{}", message);
   timer_.setAfter(std::clamp<Duration>(waited / 4, kWhileLeaving, kTimeout));
@@ -174,12 +194,20 @@ void BrokerLifecycle::onRejected(ErrorCode error) {
 
 void BrokerLifecycle::onHeartbeat(const protocol::BrokerHeartbeatResponse& response) {
   const ErrorCode error = response.errorCode;
-  if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch)
-    return fail(ErrorCode::StaleBrokerEpoch, whyLost(options_.registration.brokerId, nullptr));
-  if (error != ErrorCode::None) return timer_.setAfter(kSoon);
+  if (error == ErrorCode::BrokerIdNotRegistered || error == ErrorCode::StaleBrokerEpoch) {
+    fail(ErrorCode::StaleBrokerEpoch, whyLost(options_.registration.brokerId, nullptr));
+    return;
+  }
+  if (error != ErrorCode::None) {
+    timer_.setAfter(kSoon);
+    return;
+  }
   if (sentOfflineDirectories_ == options_.offlineDirectories().size()) directoryTimer_.cancel();
   isFenced_ = response.isFenced;
-  if (left_ && response.shouldShutDown) return finishLeaving();
+  if (left_ && response.shouldShutDown) {
+    finishLeaving();
+    return;
+  }
   timer_.setAfter(isDue_ ? Duration() : left_ ? kWhileLeaving : isFenced_ ? kSoon : options_.interval);
 }
 
@@ -188,7 +216,10 @@ void BrokerLifecycle::fail(ErrorCode code, std::string why) {
 }
 
 void BrokerLifecycle::leave(Duration limit, std::function<void()> done) {
-  if (epoch_ < 0 || isStopped_) return done();
+  if (epoch_ < 0 || isStopped_) {
+    done();
+    return;
+  }
   left_ = std::move(done);
   leaveTimer_.setAfter(limit);
   wake();

@@ -55,7 +55,10 @@ void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const R
   const bool hasAddress = to < 0 || raft_->addressOf(to, options_.listener) != nullptr;
   send(to, channel, std::move(wire), how,
        [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
-         if (!response) return (*done)(Silence{.isRefused = !hasAddress || isAbsent(response.error())});
+         if (!response) {
+           (*done)(Silence{.isRefused = !hasAddress || isAbsent(response.error())});
+           return;
+         }
          const auto nodes = std::move(response->nodeEndpoints);
          auto decoded = raft::fromWire(*std::move(response));
          for (const auto& node : nodes) {

@@ -42,9 +42,14 @@ auto ControllerLifecycle::onResponse(OnSuccess onSuccess) {
 
 void ControllerLifecycle::step() {
   if (quorum_.leaderId() < 0) return;
-  if (!isRegistered_)
-    return controller_.registerController(options_.registration, onResponse([this] { isRegistered_ = true; }));
-  if (quorum_.isVoter()) return updateVoter();
+  if (!isRegistered_) {
+    controller_.registerController(options_.registration, onResponse([this] { isRegistered_ = true; }));
+    return;
+  }
+  if (quorum_.isVoter()) {
+    updateVoter();
+    return;
+  }
   if (options_.joinsVoters && quorum_.voterSet().isDynamic()) join();
 }
 
@@ -61,8 +66,10 @@ void ControllerLifecycle::updateVoter() {
 }
 
 void ControllerLifecycle::join() {
-  if (const raft::Voter* lostDisk = quorum_.voterSet().find(options_.self.id))
-    return controller_.removeRaftVoter(requestFor<protocol::RemoveRaftVoterRequest>(*lostDisk), onResponse([] {}));
+  if (const raft::Voter* lostDisk = quorum_.voterSet().find(options_.self.id)) {
+    controller_.removeRaftVoter(requestFor<protocol::RemoveRaftVoterRequest>(*lostDisk), onResponse([] {}));
+    return;
+  }
   auto request = requestFor<protocol::AddRaftVoterRequest>(options_.self);
   request.timeoutMs = 2000;
   controller_.addRaftVoter(std::move(request), onResponse([] {}));

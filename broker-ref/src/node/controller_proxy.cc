@@ -257,7 +257,10 @@ void ControllerProxy::imageChanged() {
 
 void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescription> done) {
   const std::int32_t leader = raft_.core().leaderId();
-  if (local_.isActive() || leader < 0) return local_.describeQuorum(std::move(done));
+  if (local_.isActive() || leader < 0) {
+    local_.describeQuorum(std::move(done));
+    return;
+  }
   protocol::DescribeQuorumRequest request;
   request.topics.emplace_back().topicName = raft::kMetadataTopic;
   request.topics.back().partitions.emplace_back();
@@ -265,8 +268,10 @@ void ControllerProxy::describeQuorum(controller::Done<controller::QuorumDescript
                 lifetime_.guard([done = std::make_unique<controller::Done<controller::QuorumDescription>>(
                                      std::move(done))](const Result<protocol::DescribeQuorumResponse>& response) {
                   controller::QuorumDescription quorum{.error = ErrorCode::NotLeaderOrFollower};
-                  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1)
-                    return (*done)(std::move(quorum));
+                  if (!response || response->topics.size() != 1 || response->topics[0].partitions.size() != 1) {
+                    (*done)(std::move(quorum));
+                    return;
+                  }
                   const auto& described = response->topics[0].partitions[0];
                   quorum.error = described.errorCode;
                   quorum.leaderId = described.leaderId;

@@ -20,7 +20,10 @@ void DirectoryReporter::close() {
 }
 
 void DirectoryReporter::send() {
-  if (brokerEpoch_ < 0) return timer_.setAfter(kRetryDelay);
+  if (brokerEpoch_ < 0) {
+    timer_.setAfter(kRetryDelay);
+    return;
+  }
   while (!waiting_.empty() && inFlight_.size() < controller::DirectoryAssignment::kMaxReplicas)
     inFlight_.insert(waiting_.extract(waiting_.begin()));
   protocol::AssignReplicasToDirsRequest request{brokerId_, brokerEpoch_};

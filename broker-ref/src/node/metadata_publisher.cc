@@ -98,7 +98,10 @@ void MetadataPublisher::workLater() {
 
 void MetadataPublisher::step(Topic& topic) {
   const TopicPartition partition{topic.topic->name, static_cast<std::int32_t>(topic.next++)};
-  if (topic.removed) return partitions_.remove(partition);
+  if (topic.removed) {
+    partitions_.remove(partition);
+    return;
+  }
   partitions_.apply(*topic.topic, partition.partition, topic.config, !topic.isSecondPass);
   if (topic.isSecondPass) return;
   topic.hasPostponed |= context_.logs.hasStaleCheckpoint(partition);

@@ -104,8 +104,14 @@ BrokerContext& Node::controllerContext() noexcept { return *parts_->controllerCo
 
 void Node::leave(std::function<void()> done) {
   const bool isOnlyNode = parts_->raft->core().isSoleVoter() && parts_->context->image->brokers().size() < 2;
-  if (!parts_->lifecycle || isOnlyNode) return done();
-  if (!parts_->options.config.flag("controlled.shutdown.enable")) return done();
+  if (!parts_->lifecycle || isOnlyNode) {
+    done();
+    return;
+  }
+  if (!parts_->options.config.flag("controlled.shutdown.enable")) {
+    done();
+    return;
+  }
   parts_->lifecycle->leave(std::chrono::seconds(1), std::move(done));
 }
 

@@ -219,14 +219,20 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
     const Status secure = controller::checkStoredSecurity(*image, options.config, nodeId);
     if (!secure) options.log.error("{}", secure.error().context());
   }
-  if (lifecycle && !lifecycle->holdsId(*image)) return applied();
+  if (lifecycle && !lifecycle->holdsId(*image)) {
+    applied();
+    return;
+  }
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
 void NodeParts::imageApplied() {
   if (!startup->isLive()) {
     const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
-    if (!secure) return fail(secure.error());
+    if (!secure) {
+      fail(secure.error());
+      return;
+    }
   }
   if (cleaner) cleaner->configure(cleanerConfig());
   if (proxy) proxy->imageChanged();

@@ -128,12 +128,18 @@ void PartitionOpener::retryLater() {
 
 /// Retries all offline partitions in slices, then waits a second.
 void PartitionOpener::retryOffline() {
-  if (isImageStale_()) return retryLater();
+  if (isImageStale_()) {
+    retryLater();
+    return;
+  }
   const auto image = context_.image;
   const TimePoint until = context_.loop.now() + Slices::kSlice;
   bool madeProgress = false;
   for (auto next = offline_.upper_bound(retried_); next != offline_.end(); next = offline_.upper_bound(retried_)) {
-    if (std::exchange(madeProgress, true) && context_.loop.now() >= until) return retrySoon();
+    if (std::exchange(madeProgress, true) && context_.loop.now() >= until) {
+      retrySoon();
+      return;
+    }
     retried_ = *next;
     const image::TopicImage* topic = image->topic(retried_.topic);
     if (topic == nullptr || static_cast<std::size_t>(retried_.partition) >= topic->partitions.size())

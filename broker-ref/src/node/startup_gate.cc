@@ -26,7 +26,10 @@ void StartupGate::publish(std::shared_ptr<const image::ClusterImage> image, imag
                           MetadataPublisher::Done applied) {
   if (!isPublishing_) {
     const image::BrokerImage* self = image->broker(options_.context.nodeId);
-    if (self == nullptr || self->incarnation != options_.incarnation) return applied();
+    if (self == nullptr || self->incarnation != options_.incarnation) {
+      applied();
+      return;
+    }
     isPublishing_ = true;
     delta = {.changedTopics = image->topics()};
   }

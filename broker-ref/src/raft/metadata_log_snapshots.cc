@@ -88,8 +88,14 @@ void MetadataLog::takeSnapshot(std::int64_t end, std::function<Result<std::vecto
   };
   options_.worker->run(std::move(write), lifetime_.guard([this, id](const Status& written) {
     isTakingSnapshot_ = false;
-    if (log_->failure() && synced_) return synced_(fail(log_->failure()));
-    if (!written) return options_.log.warn("cannot write a snapshot of the metadata: {}", written.error().context());
+    if (log_->failure() && synced_) {
+      synced_(fail(log_->failure()));
+      return;
+    }
+    if (!written) {
+      options_.log.warn("cannot write a snapshot of the metadata: {}", written.error().context());
+      return;
+    }
     if (id.offset > snapshot_.offset) snapshotWritten(id);  // unless the leader has sent a newer one meanwhile
   }));
 }

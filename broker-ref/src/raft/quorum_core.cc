@@ -166,30 +166,48 @@ void QuorumCore::tick(TimePoint now) {
   switch (role_) {
     case Role::Unattached:
     case Role::Resigned:
-      if (now >= deadline_ && isElectable()) return becomeProspective(now);
+      if (now >= deadline_ && isElectable()) {
+        becomeProspective(now);
+        return;
+      }
       if (now >= retryAt_ && !isElectable()) searchForLeader(now);
       return;
     case Role::Prospective:
       if (now >= deadline_) {
         if (options_.bootstrapServers > 0) discoverLeader();  // the voters that it knows may have been replaced
         // Other nodes may still be in contact with the leader.
-        if (state_.leaderId != -1 && state_.leaderId != options_.self.id)
-          return becomeFollower({state_.leaderId, epoch()}, now);
-        return becomeProspective(now);
+        if (state_.leaderId != -1 && state_.leaderId != options_.self.id) {
+          becomeFollower({state_.leaderId, epoch()}, now);
+          return;
+        }
+        becomeProspective(now);
+        return;
       }
       if (now >= retryAt_) requestVotes(now);
       return;
     case Role::Candidate:
-      if (now >= deadline_) return becomeProspective(now);
+      if (now >= deadline_) {
+        becomeProspective(now);
+        return;
+      }
       if (now >= retryAt_) requestVotes(now);
       return;
     case Role::Leader:
-      if (!isElectable()) return becomeResigned(now);
-      if (!hasMajorityOfFetches(now)) return becomeResigned(now);
+      if (!isElectable()) {
+        becomeResigned(now);
+        return;
+      }
+      if (!hasMajorityOfFetches(now)) {
+        becomeResigned(now);
+        return;
+      }
       if (now >= retryAt_) announce(now);
       return;
     case Role::Follower:
-      if (now >= deadline_) return isElectable() ? becomeProspective(now) : becomeUnattached(epoch(), now);
+      if (now >= deadline_) {
+        isElectable() ? becomeProspective(now) : becomeUnattached(epoch(), now);
+        return;
+      }
       if (now >= retryAt_) fetch();
       return;
   }
@@ -282,8 +300,14 @@ void QuorumCore::requestVotes(TimePoint now) {
 
 void QuorumCore::countVotes(TimePoint now) {
   if (isMajority(granted_.size())) {
-    if (role_ == Role::Candidate) return becomeLeader(now);
-    if (now >= yieldsUntil_) return becomeCandidate(now);
+    if (role_ == Role::Candidate) {
+      becomeLeader(now);
+      return;
+    }
+    if (now >= yieldsUntil_) {
+      becomeCandidate(now);
+      return;
+    }
     retryAt_ = std::min(retryAt_, yieldsUntil_);
   }
   // After losing, wait a random time to avoid repeating the split vote.
@@ -348,7 +372,10 @@ void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool is
   if (piece != nullptr ? *piece != awaitedPiece_ : !isFetching_) return;
   isFetching_ = false;
   awaitedPiece_.reset();
-  if (isRefused && isElectable()) return becomeProspective(now);  // the leader's process has ended
+  if (isRefused && isElectable()) {
+    becomeProspective(now);  // the leader's process has ended
+    return;
+  }
   if (isRefused) becomeUnattached(epoch(), now);
   retryAt_ = now + backoff();
   ++retries_;

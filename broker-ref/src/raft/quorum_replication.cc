@@ -198,8 +198,14 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
   if (!std::exchange(hasFetched_, true)) firstFetchedAt_ = lastFetchedAt_ = now;
   const TimePoint sentAfter = std::exchange(lastFetchedAt_, now);  // the response itself may have been delayed
   deadline_ = now + options_.fetchTimeout;
-  if (response.snapshot) return fetchSnapshot(*response.snapshot, now);
-  if (response.diverging) return truncateToMatch(*response.diverging, now);
+  if (response.snapshot) {
+    fetchSnapshot(*response.snapshot, now);
+    return;
+  }
+  if (response.diverging) {
+    truncateToMatch(*response.diverging, now);
+    return;
+  }
   leaderHighWatermark_ = response.highWatermark;
   if (response.records.size() != 0) {
     actions_.emplace_back(AppendFetched{response.records.buffer(), epoch()});
@@ -211,8 +217,10 @@ void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, Fetc
 }
 
 void QuorumCore::fetchSnapshot(const LogEnd& snapshot, TimePoint now) {
-  if (snapshot.offset <= highWatermark_ || snapshot.offset > log::kMaxOffset || snapshot.epoch > epoch())
-    return onRecordsRejected(now);
+  if (snapshot.offset <= highWatermark_ || snapshot.offset > log::kMaxOffset || snapshot.epoch > epoch()) {
+    onRecordsRejected(now);
+    return;
+  }
   retryAt_ = kNever;
   awaitedPiece_ = {.replica = fetchKey(), .epoch = epoch(), .snapshot = snapshot, .position = 0};
   actions_.emplace_back(Send{state_.leaderId, *awaitedPiece_});
@@ -220,7 +228,10 @@ void QuorumCore::fetchSnapshot(const LogEnd& snapshot, TimePoint now) {
 
 void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
   const std::int64_t end = std::min(diverging.offset, log_.endOf(diverging.epoch).offset);
-  if (end < 0 || end >= log_.end().offset) return onRecordsRejected(now);
+  if (end < 0 || end >= log_.end().offset) {
+    onRecordsRejected(now);
+    return;
+  }
   if (end >= highWatermark_) {
     actions_.emplace_back(Truncate{end});
     return;
@@ -266,7 +277,10 @@ void QuorumCore::onRecordsRejected(TimePoint now) {
 }
 
 void QuorumCore::onLogChanged(TimePoint) {
-  if (role_ == Role::Leader) return advanceHighWatermark();
+  if (role_ == Role::Leader) {
+    advanceHighWatermark();
+    return;
+  }
   if (role_ != Role::Follower) return;
   // A snapshot contains only committed data.
   commitUpTo(std::max(log_.start().offset, std::min(leaderHighWatermark_, log_.end().offset)));

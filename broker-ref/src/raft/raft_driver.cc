@@ -171,24 +171,33 @@ void RaftDriver::perform(const Persist& persist) {
 }
 
 void RaftDriver::perform(const AppendLeaderChange& change) {
-  if (const auto done = log_.appendLeaderChange(options_.core.self.id, change.epoch, change.granted); !done)
-    return fail(done.error());
+  if (const auto done = log_.appendLeaderChange(options_.core.self.id, change.epoch, change.granted); !done) {
+    fail(done.error());
+    return;
+  }
   activeEpoch_ = change.epoch;
   if (!isStarting_) log_.sync();
 }
 
 void RaftDriver::perform(const AppendFetched& fetched) {
   if (const Status done = log_.appendFetched(fetched.records, fetched.epoch); !done) {
-    if (done.error().code() != ErrorCode::CorruptMessage) return fail(done.error());
+    if (done.error().code() != ErrorCode::CorruptMessage) {
+      fail(done.error());
+      return;
+    }
     options_.log.warn("metadata log: {}", done.error().context());
-    return core_.onRecordsRejected(options_.loop->now());
+    core_.onRecordsRejected(options_.loop->now());
+    return;
   }
   log_.sync();
   core_.onLogChanged(options_.loop->now());
 }
 
 void RaftDriver::perform(const Truncate& cut) {
-  if (const Status done = log_.truncateTo(cut.offset); !done) return fail(done.error());
+  if (const Status done = log_.truncateTo(cut.offset); !done) {
+    fail(done.error());
+    return;
+  }
   steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
   waitForDisk(log_.syncCut());
 }
@@ -220,7 +229,10 @@ void RaftDriver::waitForDisk(Executor::Job job) {
   isWaitingForDisk_ = true;
   options_.worker->run(std::move(job), lifetime_.guard([this](const Status& done) {
     isWaitingForDisk_ = false;
-    if (!done) return fail(done.error());
+    if (!done) {
+      fail(done.error());
+      return;
+    }
     executeActions();
   }));
 }
@@ -232,7 +244,10 @@ void RaftDriver::fail(const Error& error) {
 }
 
 void RaftDriver::logChanged(const Status& status) {
-  if (!status) return fail(status.error());
+  if (!status) {
+    fail(status.error());
+    return;
+  }
   handle([this] { core_.onLogChanged(options_.loop->now()); });
 }
 
@@ -240,7 +255,10 @@ void RaftDriver::schedule() {
   TimePoint at = core_.nextTick();
   for (const WaitingFetch& fetch : fetches_) at = std::min(at, fetch.until);
   at = std::min(at, log_.nextSync().value_or(at));
-  if (at == TimePoint::max()) return timer_.cancel();
+  if (at == TimePoint::max()) {
+    timer_.cancel();
+    return;
+  }
   if (timer_.isSet() && timerAt_ == at) return;
   timerAt_ = at;
   timer_.setAt(at);
@@ -324,7 +342,10 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
         response.size = piece->fileSize;
       } else {
         response.error = piece.error().code();
-        if (response.error == ErrorCode::CorruptMessage) return fail(piece.error());  // no replica could ever join
+        if (response.error == ErrorCode::CorruptMessage) {
+          fail(piece.error());  // no replica could ever join
+          return;
+        }
       }
     }
     steps_.emplace_back([done, response = std::move(response)] { done(response); });
@@ -363,8 +384,10 @@ void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request,
   if (!core_.onResponse(from, request, response, options_.loop->now())) return;
   if (request.position == 0)
     options_.log.info("metadata log: node {} is sending a snapshot up to offset {}", from, request.snapshot.offset);
-  if (const Status stored = log_.storeSnapshotPiece(response.position, response.bytes); !stored)
-    return fail(stored.error());
+  if (const Status stored = log_.storeSnapshotPiece(response.position, response.bytes); !stored) {
+    fail(stored.error());
+    return;
+  }
   if (response.isLast()) completeSnapshot(request.snapshot);
 }
 
@@ -374,9 +397,13 @@ void RaftDriver::completeSnapshot(const LogEnd& snapshot) {
   steps_.emplace_front(Event([this, snapshot, voters] {
     if (!*voters) {
       options_.log.warn("metadata log: {}", voters->error().context());
-      return core_.onRecordsRejected(options_.loop->now());
+      core_.onRecordsRejected(options_.loop->now());
+      return;
     }
-    if (const Status begun = log_.startAfter(snapshot, **voters); !begun) return fail(begun.error());
+    if (const Status begun = log_.startAfter(snapshot, **voters); !begun) {
+      fail(begun.error());
+      return;
+    }
     steps_.emplace_front(Event([this] { core_.onLogChanged(options_.loop->now()); }));
     waitForDisk(log_.syncCut());
   }));

@@ -57,27 +57,49 @@ Partition* CleaningPass::find() const {
 
 void CleaningPass::resume(const Status& outcome) {
   Partition* const partition = find();
-  if (partition == nullptr) return end();
+  if (partition == nullptr) {
+    end();
+    return;
+  }
   log::PartitionLog& log = partition->log();
   const log::Cleaner& cleaner = *shared_->cleaner;
-  if (!log.isSwapping() && !log.matches(cleaner.plan())) return end();
-  if (!log.isSwapping() && !outcome) return fail(*partition, outcome.error());
+  if (!log.isSwapping() && !log.matches(cleaner.plan())) {
+    end();
+    return;
+  }
+  if (!log.isSwapping() && !outcome) {
+    fail(*partition, outcome.error());
+    return;
+  }
   if (log.isSwapping() || ready_) {
     // A coordinator that has read a record must also find the tombstone or marker that follows it.
-    if (outcome && partition->compaction().isHeld) return timer_.setAfter(kSwapRetryDelay);
-    if (log.isSwapping()) return continueSwap(log, outcome);
+    if (outcome && partition->compaction().isHeld) {
+      timer_.setAfter(kSwapRetryDelay);
+      return;
+    }
+    if (log.isSwapping()) {
+      continueSwap(log, outcome);
+      return;
+    }
     if (std::int64_t& gone = log.compactionHistory().deletionsGoneBelow; gone < cleaner.deletionsGoneBelow()) {
       gone = cleaner.deletionsGoneBelow();
-      return saveCheckpoints();
+      saveCheckpoints();
+      return;
     }
     nextOffset_ = ready_->endOffset;
     log.pinSegmentsFrom(nextOffset_);
     for (const auto& segment : ready_->segments) bytesAfter_ += segment->size();
-    if (const Status begun = log.beginSwap(*std::exchange(ready_, std::nullopt)); !begun)
-      return fail(*partition, begun.error());
-    return continueSwap(log, outcome);
+    if (const Status begun = log.beginSwap(*std::exchange(ready_, std::nullopt)); !begun) {
+      fail(*partition, begun.error());
+      return;
+    }
+    continueSwap(log, outcome);
+    return;
   }
-  if (!cleaner.isFinished()) return step();
+  if (!cleaner.isFinished()) {
+    step();
+    return;
+  }
   std::uint64_t bytesBefore = 0;
   for (const log::SegmentSummary& segment : cleaner.plan().segments)
     if (segment.baseOffset < nextOffset_) bytesBefore += segment.size;
@@ -105,9 +127,18 @@ void CleaningPass::step() {
 }
 
 void CleaningPass::continueSwap(log::PartitionLog& log, const Status& synced) {
-  if (!synced) return syncDirectory();
-  if (const Status advanced = log.advanceSwap(); !advanced) return retrySwap(advanced.error());
-  if (log.isSwapping()) return syncDirectory();
+  if (!synced) {
+    syncDirectory();
+    return;
+  }
+  if (const Status advanced = log.advanceSwap(); !advanced) {
+    retrySwap(advanced.error());
+    return;
+  }
+  if (log.isSwapping()) {
+    syncDirectory();
+    return;
+  }
   resume({});
 }
 
@@ -125,7 +156,8 @@ void CleaningPass::syncDirectory() {
   };
   options_.worker.run(job, lifetime_.guard([this](const Status& synced) {
     // Only a failure to open the directory is retried. Any other takes the log offline first.
-    return synced ? resume(synced) : retrySwap(synced.error());
+    synced ? resume(synced) : retrySwap(synced.error());
+    return;
   }));
 }
 

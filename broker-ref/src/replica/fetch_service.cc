@@ -79,8 +79,14 @@ FetchService::~FetchService() { replicas_.setChangeListener({}); }
 void FetchService::fetch(FetchCall call, Done done) {
   FetchContext session =
       sessions_.begin(call.request, fields::kTopicId.contains(call.version), loop_.now(), readerOf(call));
-  if (session.kind == FetchContext::Kind::Failed) return done({{session.error}});
-  if (call.isThrottled) return done({{ErrorCode::None, session.sessionId}});
+  if (session.kind == FetchContext::Kind::Failed) {
+    done({{session.error}});
+    return;
+  }
+  if (call.isThrottled) {
+    done({{ErrorCode::None, session.sessionId}});
+    return;
+  }
   auto running = std::make_shared<Running>(Running{std::move(call), std::move(done), std::move(session)});
   if (running->session.hasIdle) running_[running->session.sessionId] = running;
   running->wanted.reserve(running->session.partitions.size());

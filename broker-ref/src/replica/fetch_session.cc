@@ -93,7 +93,10 @@ void FetchSessions::Session::moveToEnd(Entry& entry) {
 void FetchSessions::put(Session& session, const SessionPartition& position) {
   const auto [place, isNew] = session.entries.try_emplace(position.key, Entry{position});
   Entry& entry = place->second;
-  if (isNew) return session.moveToEnd(entry);
+  if (isNew) {
+    session.moveToEnd(entry);
+    return;
+  }
   wake(session, entry);
   const SessionPartition before = std::exchange(entry.position, position);
   entry.position.sentHighWatermark = before.sentHighWatermark;

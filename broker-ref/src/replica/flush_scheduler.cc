@@ -22,7 +22,10 @@ bool FlushScheduler::isNeeded(const log::LogConfig& config) noexcept {
 void FlushScheduler::update() {
   const log::PartitionLog& log = partition_.log();
   if (failure_ || log.syncedEndOffset() == log.logEndOffset()) return;
-  if (partition_.isLeader() && partition_.awaitsFlush() && !isFlushing_) return start();
+  if (partition_.isLeader() && partition_.awaitsFlush() && !isFlushing_) {
+    start();
+    return;
+  }
   const Millis delay(std::max<std::int64_t>(log.config().flushMs, 0));
   if (delay <= kLongestFlushDelay) timer_.runBy(loop_.now() + delay);
 }
@@ -38,7 +41,10 @@ void FlushScheduler::start() {
 void FlushScheduler::finish(const Status& outcome) {
   isFlushing_ = false;
   failure_ = outcome ? Error() : outcome.error();
-  if (failure_) return timer_.runBy(loop_.now() + kFlushRetryDelay);
+  if (failure_) {
+    timer_.runBy(loop_.now() + kFlushRetryDelay);
+    return;
+  }
   isDue_ ? start() : update();
 }
 

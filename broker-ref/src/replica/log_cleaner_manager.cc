@@ -53,7 +53,8 @@ void LogCleanerManager::finishSearch(const Candidate& dirtiest) {
   isSearching_ = false;
   if (dirtiest.ratio < 0) {
     if (std::exchange(hasCleaned_, false)) options_.logs.housekeep(options_.worker);
-    return timer_.setAfter(config_.backoff);
+    timer_.setAfter(config_.backoff);
+    return;
   }
   // The search ran in slices, so anything may have changed.
   Partition* partition = options_.replicas.find(dirtiest.partition);

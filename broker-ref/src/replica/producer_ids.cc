@@ -24,8 +24,10 @@ std::optional<std::int64_t> ProducerIds::tryTake(const RequestBlock& requestBloc
 }
 
 void ProducerIds::blockArrived(std::int64_t first, std::int32_t count, const RequestBlock& requestBlock) {
-  if (first < 0 || count <= 0 || first > INT64_MAX - count)
-    return blockRejected({ErrorCode::UnknownServerError, "the controller returned invalid producer ids"});
+  if (first < 0 || count <= 0 || first > INT64_MAX - count) {
+    blockRejected({ErrorCode::UnknownServerError, "the controller returned invalid producer ids"});
+    return;
+  }
   isRequested_ = false;
   next_ = first;
   end_ = first + count;

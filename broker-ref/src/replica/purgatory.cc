@@ -41,7 +41,10 @@ void Purgatory::tryOne(Id id, std::uint64_t bytes) {
     found = waiting_.find(id);
     if (found == waiting_.end()) return;
     found->second.operation = std::move(operation);
-    if (done) return leave(take(id));
+    if (done) {
+      leave(take(id));
+      return;
+    }
     if (!found->second.wokenAgain) return;
     bytes = std::exchange(found->second.bytesDuringTry, 0);
   }

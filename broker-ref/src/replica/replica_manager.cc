@@ -353,8 +353,10 @@ void ReplicaManager::appendLater(Partition& partition, const Buffer& batches, co
       },
       [this, shared](const Status&) {
         const Partition* const still = find(shared->partition);
-        if (still != nullptr && still->topicId() != shared->topicId)  // the topic was recreated
-          return shared->done({.error = Error(ErrorCode::UnknownTopicOrPartition, shared->partition.toString())});
+        if (still != nullptr && still->topicId() != shared->topicId) {  // the topic was recreated
+          shared->done({.error = Error(ErrorCode::UnknownTopicOrPartition, shared->partition.toString())});
+          return;
+        }
         append(shared->partition, shared->batches, shared->params, &shared->checked, std::move(shared->done));
       });
 }

@@ -6,15 +6,25 @@ namespace klamm::broker {
 
 void ReplicaManager::flush(const TopicPartition& where, FlushScheduler::Done done) {
   Partition* partition = find(where);
-  if (partition == nullptr) return done(fail(whyMissing(where), where.toString()));
+  if (partition == nullptr) {
+    done(fail(whyMissing(where), where.toString()));
+    return;
+  }
   log::PartitionLog& log = partition->log();
-  if (log.failure()) return finishFlush(where, fail(log.failure()), std::move(done));
+  if (log.failure()) {
+    finishFlush(where, fail(log.failure()), std::move(done));
+    return;
+  }
   std::optional<log::FlushJob> job = log.prepareFlush();
   if ((job ? job->recordsUpTo : log.syncedEndOffset()) < log.logEndOffset()) {
-    return finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
-                       std::move(done));
+    finishFlush(where, fail(ErrorCode::KafkaStorageError, log.name() + ": its files cannot be written"),
+                std::move(done));
+    return;
   }
-  if (!job) return finishFlush(where, {}, std::move(done));
+  if (!job) {
+    finishFlush(where, {}, std::move(done));
+    return;
+  }
   // The partition's directory may be new, and no checkpoint may have synced its parent yet.
   if (job->nameChanges != 0) job->paths.push_back(logs_.directoryOf(where)->path);
   struct Flushing {

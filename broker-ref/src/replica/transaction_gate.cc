@@ -34,13 +34,25 @@ bool TransactionGate::isOpen(const TopicPartition& where, std::int64_t producerI
 void TransactionGate::admit(const std::string& transactionalId, const Writer& writer, const TopicPartition& where,
                             std::int32_t sequence, Done done) {
   Partition* partition = replicas_.find(where);
-  if (partition == nullptr) return done(replicas_.whyMissing(where), 0);
-  if (!partition->isLeader() || isClosed_) return done(ErrorCode::NotLeaderOrFollower, 0);
-  if (isOpen(where, writer.producerId, writer.producerEpoch)) return done(ErrorCode::None, 0);
+  if (partition == nullptr) {
+    done(replicas_.whyMissing(where), 0);
+    return;
+  }
+  if (!partition->isLeader() || isClosed_) {
+    done(ErrorCode::NotLeaderOrFollower, 0);
+    return;
+  }
+  if (isOpen(where, writer.producerId, writer.producerEpoch)) {
+    done(ErrorCode::None, 0);
+    return;
+  }
   const std::uint64_t guard = partition->log().producers().beginVerification(
       writer.producerId,
       {.guard = nextGuard_++, .epoch = writer.producerEpoch, .lowestSequence = sequence, .isV2 = writer.isV2});
-  if (!writer.isV2 && !options_.verifiesV1()) return done(ErrorCode::None, guard);
+  if (!writer.isV2 && !options_.verifiesV1()) {
+    done(ErrorCode::None, guard);
+    return;
+  }
   std::list<Inquiry>& queue = waiting_[transactionalId];
   if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerInquiry)
     queue.push_back({writer, {}, loop_.now() + options_.retryFor});
@@ -103,7 +115,8 @@ void TransactionGate::settle(Inquiry inquiry, const Added::AddPartitionsToTxnRes
   if (isEarly && inquiry.writer.isV2 && loop_.now() < inquiry.retryUntil && !isClosed_) {
     inquiry.notBefore = loop_.now() + inquiry.backoff;
     inquiry.backoff = std::min<Duration>(2 * inquiry.backoff, options_.maxBackoff);
-    return waiting_[result.transactionalId].push_front(std::move(inquiry));
+    waiting_[result.transactionalId].push_front(std::move(inquiry));
+    return;
   }
   for (Write& write : inquiry.writes) {
     const auto found = errors.find(write.partition);

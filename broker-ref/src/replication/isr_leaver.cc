@@ -48,7 +48,10 @@ bool IsrLeaver::mayHandOver(const Key& key, const PartitionAssignment& assignmen
 /// new request.
 void IsrLeaver::leaveIsrs() {
   if (leaving_.empty()) return;
-  if (context_.brokerEpoch < 0) return leaveTimer_.setAfter(kLeaveRetryDelay);
+  if (context_.brokerEpoch < 0) {
+    leaveTimer_.setAfter(kLeaveRetryDelay);
+    return;
+  }
   protocol::AlterPartitionRequest request{context_.brokerId, context_.brokerEpoch};
   std::map<Key, PartitionAssignment> sent;
   while (!leaving_.empty() && sent.size() < kProposalsPerRequest) {

@@ -13,7 +13,10 @@ void IsrProposer::add(const Partition& partition) {
 }
 
 void IsrProposer::propose() {
-  if (context_.brokerEpoch < 0) return proposalTimer_.setAfter(kProposalRetryDelay);
+  if (context_.brokerEpoch < 0) {
+    proposalTimer_.setAfter(kProposalRetryDelay);
+    return;
+  }
   protocol::AlterPartitionRequest request{context_.brokerId, context_.brokerEpoch};
   PartitionEpochs sent;
   for (auto key = proposing_.begin(); key != proposing_.end() && sent.size() < kProposalsPerRequest;) {

@@ -78,7 +78,10 @@ Duration ReplicaFetcher::backoff(int& failures) const {
 /// Interrupts the long poll. Otherwise, writes to a partition that the poll does not cover would wait until the poll
 /// ends.
 void ReplicaFetcher::wake() {
-  if (state_ == State::Idle) return fetch();
+  if (state_ == State::Idle) {
+    fetch();
+    return;
+  }
   if (state_ != State::Polling) return;
   kStates.move(state_, State::Interrupted);
   options_.peers.network().disconnect(leader_, client::Channel::Fetch, Error(ErrorCode::Cancelled, "more to fetch"));
@@ -124,7 +127,10 @@ bool ReplicaFetcher::addPartitions(Draft& draft) {
 void ReplicaFetcher::fetch() {
   timer_.cancel();
   kStates.move(state_, State::Fetching);
-  if (!truncatedDirectories_.empty()) return syncTruncations();
+  if (!truncatedDirectories_.empty()) {
+    syncTruncations();
+    return;
+  }
   nextDue_ = TimePoint::max();
   if (session_.isFull() || options_.loop.now() >= reviewAt_) {
     reviewAt_ = options_.loop.now() + FetchSessions::kRereadInterval;
@@ -141,8 +147,14 @@ void ReplicaFetcher::fetch() {
 void ReplicaFetcher::finish(Draft& draft) {
   if (!truncatedDirectories_.empty() || !unflushed_.empty() || options_.brokerEpoch < 0)
     for (const Key& key : draft.keys) session_.mark(key);
-  if (!truncatedDirectories_.empty()) return syncTruncations();  // an emptied log was added between two slices
-  if (!unflushed_.empty()) return flushLogs();
+  if (!truncatedDirectories_.empty()) {
+    syncTruncations();  // an emptied log was added between two slices
+    return;
+  }
+  if (!unflushed_.empty()) {
+    flushLogs();
+    return;
+  }
   timer_.cancel();
   kStates.move(state_, State::Idle);
   if (session_.isEmpty()) {
@@ -150,7 +162,10 @@ void ReplicaFetcher::finish(Draft& draft) {
     if (nextDue_ != TimePoint::max()) timer_.setAt(nextDue_);
     return;
   }
-  if (options_.brokerEpoch < 0) return timer_.setAfter(backoff(failures_));
+  if (options_.brokerEpoch < 0) {
+    timer_.setAfter(backoff(failures_));
+    return;
+  }
   send(std::move(draft.request));
 }
 
@@ -187,7 +202,8 @@ void ReplicaFetcher::onResponse(Result<protocol::FetchResponse> response) {
     kStates.move(state_, State::Idle);
     if (failures_ == kFailuresUntilWarning)
       options_.log.warn("cannot fetch from broker {}: {}", leader_, describeFailure(response.error()));
-    return timer_.setAfter(wasInterrupted ? Duration() : backoff(failures_));
+    timer_.setAfter(wasInterrupted ? Duration() : backoff(failures_));
+    return;
   }
   failures_ = 0;
   isServed_ = false;
@@ -264,7 +280,10 @@ void ReplicaFetcher::flushLogs() {
 
 /// Saves the checkpoints afterwards, because truncation may have lowered recovery points and log start offsets.
 void ReplicaFetcher::syncTruncations() {
-  if (truncatedDirectories_.empty()) return fetch();
+  if (truncatedDirectories_.empty()) {
+    fetch();
+    return;
+  }
   options_.worker.run([&disk = options_.disk,
                        directories = std::exchange(truncatedDirectories_, {})] { return syncEnds(disk, directories); },
                       lifetime_.guard([this](const Status&) {  // a failed sync takes its directory offline

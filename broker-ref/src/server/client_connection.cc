@@ -52,7 +52,10 @@ class ClientConnection::Target final : public FrameTarget {
 
   void respond(protocol::ConstMessage body, std::int16_t version) override {
     auto frame = protocol::encodeResponseFrame(context_.api, body, version, context_.correlationId);
-    if (!frame) return close(frame.error());
+    if (!frame) {
+      close(frame.error());
+      return;
+    }
     if (metrics_ != nullptr) count(frame->size(), errorsIn(body, version));
     reportErrors(body, version);
     logRequest("");
@@ -92,7 +95,10 @@ class ClientConnection::Target final : public FrameTarget {
     const auto pause = [weak = owner_, time] {
       if (const auto owner = weak.lock()) owner->throttleFor(time);
     };
-    if (loop_.runsHere()) return pause();
+    if (loop_.runsHere()) {
+      pause();
+      return;
+    }
     (void)loop_.post(pause);
   }
 
@@ -111,7 +117,10 @@ class ClientConnection::Target final : public FrameTarget {
       }
       if (isInHand) owner->requestDone();
     };
-    if (loop_.runsHere()) return finished();
+    if (loop_.runsHere()) {
+      finished();
+      return;
+    }
     (void)loop_.post(std::move(finished));
   }
 
@@ -219,19 +228,28 @@ void ClientConnection::onPeerEnded(net::Connection& connection) {
 void ClientConnection::serveFrame(net::Connection& connection, const Buffer& frame) {
   if (awaitsBroker_) {
     const auto first = protocol::parseRequest(frame);
-    if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) return refuse();
+    if (!first || !server_->admitPeer(*this, first->header.clientId.value_or(""))) {
+      refuse();
+      return;
+    }
     awaitsBroker_ = false;
   }
   if (!sasl_ && !certificateUser_ && !connection.peerSubject().empty()) {
     auto user =
         principals_.nameOfSubject(connection.peerSubject() == net::kEmptySubject ? "" : connection.peerSubject());
-    if (!user) return connection.close(user.error());
+    if (!user) {
+      connection.close(user.error());
+      return;
+    }
     certificateUser_ = *std::move(user);
   }
   if (stage_ == Stage::Negotiating) enter(connection, sasl_ ? Stage::Authenticating : Stage::Ready);
   if (sasl_ && authenticate(connection, frame)) return;
   auto request = protocol::parseRequest(frame);
-  if (!request) return connection.close(request.error());
+  if (!request) {
+    connection.close(request.error());
+    return;
+  }
   serveRequest(connection, *std::move(request));
 }
 
@@ -273,14 +291,19 @@ void ClientConnection::refuseLater(BufferChain response, Error failure) {
 void ClientConnection::serveRequest(net::Connection& connection, protocol::RequestFrame request) {
   const HandlerEntry* handler = request.api == nullptr ? nullptr : server_->handlers_.find(request.api->key);
   if (handler == nullptr) {
-    return connection.close(Error(ErrorCode::UnsupportedVersion,
-                                  fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
+    connection.close(Error(ErrorCode::UnsupportedVersion,
+                           fmt::format("request with unsupported API key {}", request.header.requestApiKey)));
+    return;
   }
   if (!request.api->stableVersions.contains(request.version())) {
-    if (request.api->key == protocol::ApiKey::ApiVersions) return rejectApiVersions(connection, request);
+    if (request.api->key == protocol::ApiKey::ApiVersions) {
+      rejectApiVersions(connection, request);
+      return;
+    }
     countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, 0);
-    return connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
-                                                                             request.api->name, request.version())));
+    connection.close(Error(ErrorCode::UnsupportedVersion, fmt::format("{} request with unsupported version {}",
+                                                                      request.api->name, request.version())));
+    return;
   }
   if (request.api->key == protocol::ApiKey::ApiVersions) noteSoftware(request);
   auto target = std::make_shared<Target>(shared_from_this(), server_->transport_.loop(), server_->options_.requests,
@@ -300,7 +323,10 @@ void ClientConnection::serveRequest(net::Connection& connection, protocol::Reque
 void ClientConnection::rejectApiVersions(net::Connection& connection, const protocol::RequestFrame& request) {
   const auto frame =
       protocol::encodeResponse(unsupportedApiVersions(server_->handlers_), 0, request.header.correlationId);
-  if (!frame) return connection.close(frame.error());
+  if (!frame) {
+    connection.close(frame.error());
+    return;
+  }
   countUnhandled(request.api->key, ErrorCode::UnsupportedVersion, frame->size());
   (void)connection.send(*frame);
   requestDone();
@@ -385,12 +411,20 @@ void ClientConnection::onClosed(net::Connection&, const Error& reason) {
 void ClientConnection::checkIdle(TimePoint now) {
   const auto connection = connection_.lock();
   if (connection == nullptr || server_ == nullptr) return;
-  if (awaitsBroker_ && now - opened_ >= kTimeToIdentify) return closeAsExcess();
+  if (awaitsBroker_ && now - opened_ >= kTimeToIdentify) {
+    closeAsExcess();
+    return;
+  }
   if ((busy_ || !queued_.empty()) && !connection->hasPeerEnded()) return;
-  if (auto ended = std::exchange(clientEnded_, {})) return ended();
+  if (auto ended = std::exchange(clientEnded_, {})) {
+    ended();
+    return;
+  }
   const ConnectionLimits& limits = server_->options_.limits;
-  if (now - connection->lastActive() >= limits.idle)
-    return connection->close(Error(ErrorCode::RequestTimedOut, "idle for longer than connections.max.idle.ms"));
+  if (now - connection->lastActive() >= limits.idle) {
+    connection->close(Error(ErrorCode::RequestTimedOut, "idle for longer than connections.max.idle.ms"));
+    return;
+  }
   if (stage_ != Stage::Ready && now - stageBegan_ >= limitsOf(stage_, protocol_, limits).deadline) {
     // Cancelled is not logged. Controllers watch a broker's port without logging in.
     const ErrorCode code = sasl_ && !sasl_->hasBegun() ? ErrorCode::Cancelled : ErrorCode::RequestTimedOut;

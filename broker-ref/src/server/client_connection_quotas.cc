@@ -35,13 +35,19 @@ void ClientConnection::throttleFor(Millis time) {
 }
 
 void ClientConnection::endThrottle() {
-  if (awaitsBroker_) return closeAsExcess();
+  if (awaitsBroker_) {
+    closeAsExcess();
+    return;
+  }
   continueReading();
 }
 
 /// A client that is refused at once would reconnect at once.
 void ClientConnection::refuse() {
-  if (throttledUntil_ <= received_) return closeAsExcess();
+  if (throttledUntil_ <= received_) {
+    closeAsExcess();
+    return;
+  }
   throttle_.setAt(throttledUntil_);
 }
 

@@ -55,7 +55,10 @@ ClientQuotaManager::ClientQuotaManager(const config::BrokerConfig& config)
 void ClientQuotaManager::update(const std::shared_ptr<const image::ClientQuotas>& quotas) {
   if (std::exchange(quotas_, quotas) == quotas) return;
   for (Limits& limits : limits_) limits = {limits.key, limits.burst};
-  if (quotas == nullptr) return evict(TimePoint::max());
+  if (quotas == nullptr) {
+    evict(TimePoint::max());
+    return;
+  }
   for (const auto& [entity, values] : quotas->entities) {
     for (Limits& limits : limits_) {
       const auto value = values.find(limits.key);

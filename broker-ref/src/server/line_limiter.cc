@@ -14,13 +14,17 @@ thread_local const std::string* servedClient = nullptr;
 void pass(const Log& target, LogLevel level, std::string_view line) {
   switch (level) {
     case LogLevel::Debug:
-      return target.debug("{}", line);
+      target.debug("{}", line);
+      return;
     case LogLevel::Info:
-      return target.info("{}", line);
+      target.info("{}", line);
+      return;
     case LogLevel::Warn:
-      return target.warn("{}", line);
+      target.warn("{}", line);
+      return;
     case LogLevel::Error:
-      return target.error("{}", line);
+      target.error("{}", line);
+      return;
   }
 }
 

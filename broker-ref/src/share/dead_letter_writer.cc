@@ -140,7 +140,10 @@ void DeadLetterWriter::attempt() {
   originals_.limitMemory();  // or writers could wait for each other's batches
   const TimePoint now = environment_.loop.now();
   const bool needsRoom = settings_.copiesDeadLetters && !originals_.hasRoom();
-  if (needsRoom && now < progressAt_ + kRoomTimeout) return attempts_.runBy(now + kRetryDelay);
+  if (needsRoom && now < progressAt_ + kRoomTimeout) {
+    attempts_.runBy(now + kRetryDelay);
+    return;
+  }
   if (const Status sent = send(); !sent) finish(sent.error());
 }
 
@@ -183,7 +186,10 @@ void DeadLetterWriter::produce(const image::TopicImage& topic, std::int32_t part
 void DeadLetterWriter::finish(const Error& error) {
   KLAMM_CHECK(batchEnd_ > letters_.front().first);  // or the writer would never end
   const TimePoint now = environment_.loop.now();
-  if (error.retriable() && now < progressAt_ + kRetryTimeout) return attempts_.runBy(now + kRetryDelay);
+  if (error.retriable() && now < progressAt_ + kRetryTimeout) {
+    attempts_.runBy(now + kRetryDelay);
+    return;
+  }
   if (error) {
     environment_.log.error(
         "share partition {}: the dead letters between offsets {} and {} cannot be written to '{}': {}",

@@ -30,10 +30,15 @@ void ShareGroupService::heartbeat(const std::shared_ptr<coordinator::ShareHeartb
   // A member that joined during a reset or a deletion would lose its progress.
   const auto running = changing_.find(groupId);
   const bool admitsMembers = running == changing_.end() || running->second == Change::Kind::Initialize;
-  if (call->request.memberEpoch == 0 && !admitsMembers)
-    return call->respond({.errorCode = ErrorCode::CoordinatorLoadInProgress});
+  if (call->request.memberEpoch == 0 && !admitsMembers) {
+    call->respond({.errorCode = ErrorCode::CoordinatorLoadInProgress});
+    return;
+  }
   const Result<Runtime*> runtime = findShard(groupId);
-  if (!runtime) return call->respond({.errorCode = runtime.error().code()});
+  if (!runtime) {
+    call->respond({.errorCode = runtime.error().code()});
+    return;
+  }
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
     coordinator::Step step;
     shard.shares().heartbeat(call, now, step);
@@ -63,7 +68,8 @@ void ShareGroupService::change(Change change, coordinator::Respond<Status> done)
   if (changing_.contains(change.groupId)) {
     const auto group = find(change.groupId);
     const bool hasMembers = group && !(*group)->members().empty();
-    return done(fail(hasMembers ? ErrorCode::NonEmptyGroup : ErrorCode::CoordinatorLoadInProgress));
+    done(fail(hasMembers ? ErrorCode::NonEmptyGroup : ErrorCode::CoordinatorLoadInProgress));
+    return;
   }
   changing_[change.groupId] = change.kind;
   storeBeginning(std::make_shared<Job>(Job{.change = std::move(change), .done = std::move(done)}));
@@ -71,10 +77,16 @@ void ShareGroupService::change(Change change, coordinator::Respond<Status> done)
 
 void ShareGroupService::storeBeginning(const std::shared_ptr<Job>& job) {
   const Result<Runtime*> runtime = findShard(job->change.groupId);
-  if (!runtime) return finish(*job, fail(runtime.error()));
+  if (!runtime) {
+    finish(*job, fail(runtime.error()));
+    return;
+  }
   job->term = (*runtime)->term();
   const auto onStored = [this, job = job](const Status& stored) {
-    if (!stored) return finish(*job, stored);
+    if (!stored) {
+      finish(*job, stored);
+      return;
+    }
     changePartitions(job);
   };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
@@ -87,13 +99,19 @@ void ShareGroupService::storeBeginning(const std::shared_ptr<Job>& job) {
 
 void ShareGroupService::changePartitions(const std::shared_ptr<Job>& job) {
   job->pending = job->change.partitions.size();
-  if (job->pending == 0) return storeEnd(job);
+  if (job->pending == 0) {
+    storeEnd(job);
+    return;
+  }
   const auto onResult = [this, job](const auto& result) {
     KLAMM_CHECK(job->pending > 0);
     if (result.errorCode != ErrorCode::None) job->error = coordinator::coordinatorError(result.errorCode);
     --job->pending;
     if (job->pending > 0) return;
-    if (job->error != ErrorCode::None) return finish(*job, fail(job->error));
+    if (job->error != ErrorCode::None) {
+      finish(*job, fail(job->error));
+      return;
+    }
     storeEnd(job);
   };
   const coordinator::SharedId group = job->change.groupId;
@@ -108,8 +126,14 @@ void ShareGroupService::changePartitions(const std::shared_ptr<Job>& job) {
 
 void ShareGroupService::storeEnd(const std::shared_ptr<Job>& job) {
   const Result<Runtime*> runtime = findShard(job->change.groupId);
-  if (!runtime) return finish(*job, fail(runtime.error()));
-  if ((*runtime)->term() != job->term) return finish(*job, fail(ErrorCode::NotCoordinator));
+  if (!runtime) {
+    finish(*job, fail(runtime.error()));
+    return;
+  }
+  if ((*runtime)->term() != job->term) {
+    finish(*job, fail(ErrorCode::NotCoordinator));
+    return;
+  }
   const auto onStored = [this, job = job](const Status& stored) { finish(*job, stored); };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
     coordinator::Step step;
@@ -131,7 +155,10 @@ void ShareGroupService::describeOffsets(const ShareKey& key, const std::function
       return done({.partitionIndex = id.index, .startOffset = -1, .lag = -1, .errorCode = state.errorCode});
     const Offsets stored{
         .partitionIndex = id.index, .startOffset = state.startOffset, .leaderEpoch = state.leaderEpoch, .lag = -1};
-    if (state.startOffset < 0 || state.deliveryCompleteCount < 0) return done(stored);
+    if (state.startOffset < 0 || state.deliveryCompleteCount < 0) {
+      done(stored);
+      return;
+    }
     findEndOffset(id, [stored, finished = state.deliveryCompleteCount, done](const Result<std::int64_t>& end) {
       Offsets offsets = stored;
       if (end) {
@@ -147,23 +174,35 @@ void ShareGroupService::describeOffsets(const ShareKey& key, const std::function
 
 void ShareGroupService::findEndOffset(const PartitionId& id, const EndOffsetCallback& done) {
   const image::TopicImage* topic = environment_.image->topic(id.topic);
-  if (topic == nullptr) return done(fail(ErrorCode::UnknownTopicOrPartition));
+  if (topic == nullptr) {
+    done(fail(ErrorCode::UnknownTopicOrPartition));
+    return;
+  }
   const std::int32_t leader = topic->partitions[static_cast<std::size_t>(id.index)].leader;
   if (leader == environment_.brokerId) {
     const auto end = environment_.replicas.listOffset({topic->name, id.index}, protocol::kLatestTimestamp,
                                                       IsolationLevel::ReadUncommitted, {});
-    if (!end) return done(fail(end.error()));
-    return done(end->offset);
+    if (!end) {
+      done(fail(end.error()));
+      return;
+    }
+    done(end->offset);
+    return;
   }
   protocol::ListOffsetsRequest request{.replicaId = -1};
   request.topics.push_back({.name = topic->name});
   request.topics.back().partitions.push_back(
       {.partitionIndex = id.index, .currentLeaderEpoch = -1, .timestamp = protocol::kLatestTimestamp});
   const auto onResponse = [done = done](const Result<protocol::ListOffsetsResponse>& response) {
-    if (!response || response->topics.empty() || response->topics[0].partitions.empty())
-      return done(fail(ErrorCode::LeaderNotAvailable));
+    if (!response || response->topics.empty() || response->topics[0].partitions.empty()) {
+      done(fail(ErrorCode::LeaderNotAvailable));
+      return;
+    }
     const auto& partition = response->topics[0].partitions[0];
-    if (partition.errorCode != ErrorCode::None) return done(fail(partition.errorCode));
+    if (partition.errorCode != ErrorCode::None) {
+      done(fail(partition.errorCode));
+      return;
+    }
     done(partition.offset);
   };
   environment_.send(leader, client::Channel::Fetch, std::move(request), onResponse);

@@ -189,7 +189,10 @@ void SharePartitionDriver::verify() {
 }
 
 void SharePartitionDriver::whenStored(Stored done) {
-  if (!core_ || core_->isStored()) return done(failure_);
+  if (!core_ || core_->isStored()) {
+    done(failure_);
+    return;
+  }
   waiting_.push_back({.change = core_->lastChange(), .done = std::move(done)});
 }
 
@@ -235,7 +238,10 @@ void SharePartitionDriver::writeDeadLetters() {
 void SharePartitionDriver::callCoordinator() {
   const bool isDue = mustRead_ || !core_->isStored();
   if (isInFlight_ || !isDue) return;
-  if (environment_.loop.now() < retryAt_) return timer_.runBy(retryAt_);
+  if (environment_.loop.now() < retryAt_) {
+    timer_.runBy(retryAt_);
+    return;
+  }
   isInFlight_ = true;
   if (mustRead_)
     readState();
@@ -269,13 +275,17 @@ Result<std::int64_t> SharePartitionDriver::chooseStartOffset() const {
 }
 
 void SharePartitionDriver::onRead(const SharePartition::StoredState& stored) {
-  if (!endRequest(stored.errorCode)) return drive();
+  if (!endRequest(stored.errorCode)) {
+    drive();
+    return;
+  }
   if (!core_ || !core_->continues(stored)) {
     forget(ErrorCode::NotLeaderOrFollower);
     const Result<std::int64_t> start = stored.startOffset == -1 ? chooseStartOffset() : stored.startOffset;
     if (!start) {  // a new leader does not know the end of its log yet
       retryLater();
-      return drive();
+      drive();
+      return;
     }
     core_.emplace(settings_, stored, *start);
     isStarting_ = stored.startOffset < 0;

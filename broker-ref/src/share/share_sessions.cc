@@ -189,13 +189,19 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
   calls_.push_back(call);
   call->deadline = environment_.loop.now() + Millis(std::max(0, request.maxWaitMs));
   call->error = continueSession(*call);
-  if (call->error != ErrorCode::None) return wake();
+  if (call->error != ErrorCode::None) {
+    wake();
+    return;
+  }
   for (const auto& [id, entries] : call->named) {
     // A ShareAcknowledge reports a partition that it cannot use, even if there is nothing to acknowledge.
     const bool needsResult = !entries.empty() || (call->onlyAcknowledges && !find(*call, id));
     if (needsResult) acknowledge(*call, id, entries);
   }
-  if (request.shareSessionEpoch == kClosingEpoch) return endSession(*request.memberId, call.get());
+  if (request.shareSessionEpoch == kClosingEpoch) {
+    endSession(*request.memberId, call.get());
+    return;
+  }
   if (const auto session = call->session.lock(); session && !request.isRenewAck) addSources(*call, *session);
   if (call->unstored == 0) wake();
 }
@@ -225,13 +231,23 @@ void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const En
   const Result<DriverPtr> found = find(call, id);
   const bool isTopicKnown = environment_.image->topic(id.topic) != nullptr;
   const auto isValid = [&](const auto& batches) { return isWellFormed(batches, call.request.isRenewAck); };
-  if (isTopicKnown && !std::ranges::all_of(entries, isValid))
-    return setAcknowledgeError(result, ErrorCode::InvalidRequest);
-  if (!found) return setAcknowledgeError(result, found.error());
+  if (isTopicKnown && !std::ranges::all_of(entries, isValid)) {
+    setAcknowledgeError(result, ErrorCode::InvalidRequest);
+    return;
+  }
+  if (!found) {
+    setAcknowledgeError(result, found.error());
+    return;
+  }
   const DriverPtr& driver = *found;
-  if (driver == nullptr) return setAcknowledgeError(result, ErrorCode::UnknownTopicOrPartition);
-  if (const Status applied = applyEntries(*driver, *call.request.memberId, entries); !applied)
-    return setAcknowledgeError(result, applied.error());
+  if (driver == nullptr) {
+    setAcknowledgeError(result, ErrorCode::UnknownTopicOrPartition);
+    return;
+  }
+  if (const Status applied = applyEntries(*driver, *call.request.memberId, entries); !applied) {
+    setAcknowledgeError(result, applied.error());
+    return;
+  }
   ++call.unstored;
   driver->whenStored([&call, &result](const Error& error) {
     if (error) setAcknowledgeError(result, error);

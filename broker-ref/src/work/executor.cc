@@ -18,7 +18,10 @@ ThreadExecutor::~ThreadExecutor() {
 
 void ThreadExecutor::run(Job job, Done done) {
   auto item = std::make_unique<Item>(Item{std::move(job), std::move(done)});
-  if (!startWorker()) return finish(std::move(item));
+  if (!startWorker()) {
+    finish(std::move(item));
+    return;
+  }
   {
     const MutexLock lock(mutex_);
     queue_.push_back(std::move(item));

@@ -48,7 +48,8 @@ class Slices {
       if (loop_.now() < until) continue;
       if (closed_) return;
       waiting_.push_back(makeDerived<Work, Held<Step>>(std::move(step)));
-      return post();
+      post();
+      return;
     }
   }
 

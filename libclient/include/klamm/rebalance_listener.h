@@ -88,7 +88,10 @@ inline void CallbackListener::onPartitionsAssigned(const TopicPartitions& partit
 }
 
 inline void CallbackListener::onPartitionsLost(const TopicPartitions& partitions) {
-  if (callbacks_.onPartitionsLost) return callbacks_.onPartitionsLost(partitions);
+  if (callbacks_.onPartitionsLost) {
+    callbacks_.onPartitionsLost(partitions);
+    return;
+  }
   onPartitionsRevoked(partitions);
 }
 

@@ -152,7 +152,10 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
   spec.build = [request = std::move(request)](std::int16_t) -> Result<CreateAclsRequest> { return request; };
   spec.retriableError = [](const CreateAclsResponse& response) { return wrongController(response.results); };
   spec.done = [gather, acls = std::move(acls)](Result<CreateAclsResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     for (std::size_t i = 0; i < std::min(acls.size(), response->results.size()); ++i)
       gather->fail(acls[i], errorOf(response->results[i].errorCode, response->results[i].errorMessage));
   };
@@ -161,14 +164,23 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
 
 void NetworkAdmin::describeAcls(AclBindingFilter filter, const AdminOptions& options,
                                 OutcomeCallback<std::vector<AclBinding>> done) {
-  if (Error error = checkFilter(filter)) return done({std::move(error), {}});
+  if (Error error = checkFilter(filter)) {
+    done({std::move(error), {}});
+    return;
+  }
   auto spec = specOf<DescribeAclsRequest>("describeAcls", Route::anyNode().orActiveController(), options);
   spec.build = [filter = std::move(filter)](std::int16_t) -> Result<DescribeAclsRequest> {
     return wireFilterOf<DescribeAclsRequest>(filter);
   };
   spec.done = [done = std::move(done)](Result<DescribeAclsResponse> response) {
-    if (!response) return done({response.error(), {}});
-    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) {
+      done({std::move(error), {}});
+      return;
+    }
     std::vector<AclBinding> acls;
     for (const auto& resource : response->resources)
       for (const auto& entry : resource.acls) acls.push_back(bindingOf(resource, entry));
@@ -190,7 +202,10 @@ void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const Admin
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DeleteAclsRequest> { return request; };
   spec.retriableError = [](const DeleteAclsResponse& response) { return wrongController(response.filterResults); };
   spec.done = [gather, filters = std::move(filters)](Result<DeleteAclsResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     for (std::size_t i = 0; i < std::min(filters.size(), response->filterResults.size()); ++i) {
       if (auto acls = deletedAcls(response->filterResults[i]))
         gather->set(filters[i], *std::move(acls));

@@ -26,30 +26,41 @@ Result<NodeId> Router::nodeAt(const std::string& address) {
 
 void Router::resolve(const Route& route, TimePoint deadline, std::function<void(Result<NodeId>)> found) {
   const bool toControllers = client_.settings().toControllers;
-  if (toControllers && !route.isServedByControllers)
-    return found(
-        fail(ErrorCode::UnsupportedEndpointType, "controllers do not support this call: use bootstrap.servers"));
+  if (toControllers && !route.isServedByControllers) {
+    found(fail(ErrorCode::UnsupportedEndpointType, "controllers do not support this call: use bootstrap.servers"));
+    return;
+  }
   switch (route.kind) {
     case Route::Kind::AnyNode:
       if (toControllers) break;
-      return found(client::kAnyNode);
+      found(client::kAnyNode);
+      return;
     case Route::Kind::Node:
-      if (client_.metadata().version() > 0 || client_.network().node(route.node)) return found(route.node);
+      if (client_.metadata().version() > 0 || client_.network().node(route.node)) {
+        found(route.node);
+        return;
+      }
       // The node's address comes from the metadata.
-      return client_.metadata().await(0, deadline,
-                                      [node = route.node, found = std::move(found)](Result<client::Snapshot> update) {
-                                        found(update ? Result<NodeId>(node) : Result<NodeId>(fail(update.error())));
-                                      });
+      client_.metadata().await(0, deadline,
+                               [node = route.node, found = std::move(found)](Result<client::Snapshot> update) {
+                                 found(update ? Result<NodeId>(node) : Result<NodeId>(fail(update.error())));
+                               });
+      return;
     case Route::Kind::Coordinator:
-      return client_.coordinators().find(route.coordinatorType, route.key, deadline, std::move(found));
+      client_.coordinators().find(route.coordinatorType, route.key, deadline, std::move(found));
+      return;
     case Route::Kind::Address:
-      return found(nodeAt(route.key));
+      found(nodeAt(route.key));
+      return;
     case Route::Kind::Controller:
       break;
   }
   const auto snapshot = client_.metadata().snapshot();
   const std::uint64_t staleVersion = staleVersion_.load();
-  if (snapshot->version > staleVersion) return found(controllerIn(*snapshot));
+  if (snapshot->version > staleVersion) {
+    found(controllerIn(*snapshot));
+    return;
+  }
   client_.metadata().await(staleVersion, deadline, [found = std::move(found)](Result<client::Snapshot> update) {
     if (update)
       found(controllerIn(**update));
@@ -59,7 +70,10 @@ void Router::resolve(const Route& route, TimePoint deadline, std::function<void(
 }
 
 void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) {
-  if (closed_) return call->giveUp(closed_);
+  if (closed_) {
+    call->giveUp(closed_);
+    return;
+  }
   client_.loop().schedule(until, [this, weak = std::weak_ptr(call)] {
     const auto due = weak.lock();
     if (due && pendingRetries_.erase(due) != 0) due->retry();
@@ -69,7 +83,10 @@ void Router::scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call) 
 
 void Router::report(const std::string& name, NodeId node, const Error& error, std::optional<TimePoint>& since) {
   const client::StallLog::Subject call(name);
-  if (!error) return since ? calls_.succeed(call, client_.loop().now()) : void();
+  if (!error) {
+    since ? calls_.succeed(call, client_.loop().now()) : void();
+    return;
+  }
   const TimePoint now = client_.loop().now();
   if (!since) since = now;
   calls_.fail(call, error, now, {.node = node, .since = since});
@@ -87,9 +104,11 @@ void Router::invalidate(const Route& route, const Error& error) {
       [[fallthrough]];
     case Route::Kind::Controller:
       staleVersion_.store(client_.metadata().version());
-      return client_.metadata().requestUpdate(error.message());
+      client_.metadata().requestUpdate(error.message());
+      return;
     case Route::Kind::Node:
-      return client_.metadata().requestUpdate(error.message());
+      client_.metadata().requestUpdate(error.message());
+      return;
     case Route::Kind::Coordinator:
     case Route::Kind::Address:
       return;
@@ -115,7 +134,10 @@ void fetchBrokers(Router& router, std::string name, Route route, TimePoint deadl
     return response.brokers.empty() ? Error(ErrorCode::NetworkException, "the cluster has no active broker") : Error();
   };
   spec.done = [&router, done = std::move(done)](Result<protocol::MetadataResponse> response) {
-    if (!response) return done(fail(response.error()));
+    if (!response) {
+      done(fail(response.error()));
+      return;
+    }
     std::vector<Node> nodes;
     for (const auto& broker : response->brokers)
       nodes.push_back({.id = broker.nodeId, .host = broker.host, .port = broker.port, .rack = broker.rack});
@@ -127,7 +149,10 @@ void fetchBrokers(Router& router, std::string name, Route route, TimePoint deadl
 
 void routeToAll(Router& router, std::string name, const std::string& address, TimePoint deadline,
                 std::function<void(Result<std::map<NodeId, Route>>)> done) {
-  if (!address.empty()) return done(std::map<NodeId, Route>{{-1, Route().orAddress(address)}});
+  if (!address.empty()) {
+    done(std::map<NodeId, Route>{{-1, Route().orAddress(address)}});
+    return;
+  }
   fetchBrokers(router, std::move(name), Route::anyNode(), deadline, [done = std::move(done)](const auto& brokers) {
     if (!brokers) return done(fail(brokers.error()));
     std::map<NodeId, Route> routes;

@@ -70,7 +70,10 @@ void describeClusterByMetadata(Router& router, CallSpec<MetadataRequest> spec,
     return request;
   };
   spec.done = [done = std::move(done)](Result<MetadataResponse> response) {
-    if (!response) return done({response.error(), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
     done({Error(),
           clusterOf(*response, response->clusterId.value_or(""), [](const auto& broker) { return broker.nodeId; })});
   };
@@ -168,8 +171,10 @@ void addChanges(IncrementalAlterConfigsRequest& request, const ConfigResource& r
 
 void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, OutcomeCallback<ClusterDescription> done) {
   const bool toControllers = client_->settings().toControllers;
-  if (toControllers && options.includeFencedBrokers)
-    return done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
+  if (toControllers && options.includeFencedBrokers) {
+    done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
+    return;
+  }
   auto spec = specOf<DescribeClusterRequest>("describeCluster",
                                              Route::anyNode().orAddress(options.address).orActiveController(), options);
   DescribeClusterRequest request;
@@ -179,11 +184,18 @@ void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, Outcom
   const bool hasFallback = !toControllers && !options.includeFencedBrokers;
   spec.done = [this, hasFallback, route = spec.route, deadline = spec.deadline,
                done = std::move(done)](Result<DescribeClusterResponse> response) {
-    if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback)
-      return describeClusterByMetadata(router_, {.name = "describeCluster", .route = route, .deadline = deadline},
-                                       done);
-    if (!response) return done({response.error(), {}});
-    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
+    if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback) {
+      describeClusterByMetadata(router_, {.name = "describeCluster", .route = route, .deadline = deadline}, done);
+      return;
+    }
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) {
+      done({std::move(error), {}});
+      return;
+    }
     done({Error(), clusterOf(*response, response->clusterId, [](const auto& broker) { return broker.brokerId; })});
   };
   RoutedCall<DescribeClusterRequest>::start(router_, std::move(spec));
@@ -203,8 +215,14 @@ void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, con
     return request;
   };
   spec.done = [done = std::move(done)](Result<Request::Response> response) {
-    if (!response) return done({response.error(), {}});
-    if (response->errorCode != ErrorCode::None) return done({response->errorCode, {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      done({response->errorCode, {}});
+      return;
+    }
     std::vector<ConfigResource> resources;
     for (const auto& entry : response->configResources) resources.push_back(resourceOf(entry));
     std::sort(resources.begin(), resources.end());

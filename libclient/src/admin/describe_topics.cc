@@ -82,7 +82,10 @@ void describeByMetadata(Router& router, CallSpec<MetadataRequest> spec, Metadata
   request.allowAutoTopicCreation = false;
   spec.build = [request = std::move(request)](std::int16_t) -> Result<MetadataRequest> { return request; };
   spec.done = [gather = std::move(gather), keyOf](Result<MetadataResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     const Nodes nodes = nodesIn(*response);
     for (const auto& topic : response->topics) {
       if (topic.errorCode != ErrorCode::None)
@@ -109,7 +112,10 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
   void start() {
     fetchBrokers(router_, spec_.name, spec_.route, spec_.deadline,
                  [self = shared_from_this()](Result<std::vector<Node>> brokers) {
-                   if (!brokers) return self->gather_->failRest(brokers.error());
+                   if (!brokers) {
+                     self->gather_->failRest(brokers.error());
+                     return;
+                   }
                    for (const Node& broker : *brokers) self->nodes_[broker.id] = broker;
                    self->page(std::nullopt);
                  });
@@ -128,17 +134,24 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
       return request;
     };
     spec.done = [self = shared_from_this(), before = cursor](Result<DescribeTopicPartitionsResponse> response) {
-      if (!response) return self->failed(response.error());
+      if (!response) {
+        self->failed(response.error());
+        return;
+      }
       self->take(*response);
-      if (!response->nextCursor) return self->publish();
+      if (!response->nextCursor) {
+        self->publish();
+        return;
+      }
       DescribeTopicPartitionsRequest::Cursor next;
       next.topicName = response->nextCursor->topicName;
       next.partitionIndex = response->nextCursor->partitionIndex;
       const bool forward = !before || std::tie(next.topicName, next.partitionIndex) >
                                           std::tie(before->topicName, before->partitionIndex);
-      if (!forward)
-        return self->failed(
-            Error(ErrorCode::MalformedResponse, "describeTopics: the broker's cursor does not advance"));
+      if (!forward) {
+        self->failed(Error(ErrorCode::MalformedResponse, "describeTopics: the broker's cursor does not advance"));
+        return;
+      }
       self->page(std::move(next));
     };
     RoutedCall<DescribeTopicPartitionsRequest>::start(router_, std::move(spec));
@@ -166,7 +179,10 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
     }
   }
   void failed(const Error& error) {
-    if (error.code() != ErrorCode::UnsupportedVersion) return gather_->failRest(error);
+    if (error.code() != ErrorCode::UnsupportedVersion) {
+      gather_->failRest(error);
+      return;
+    }
     MetadataRequest request;
     auto& topics = request.topics.emplace();
     for (const std::string& name : names_) topics.emplace_back().name = name;

@@ -39,14 +39,23 @@ Error errorIn(const std::string& feature, const FeatureUpdate& update) {
 }  // namespace
 
 void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeCallback<FeatureMetadata> done) {
-  if (options.nodeId && !options.address.empty()) return done({{ErrorCode::IllegalArgument, kNodeOrAddress}, {}});
+  if (options.nodeId && !options.address.empty()) {
+    done({{ErrorCode::IllegalArgument, kNodeOrAddress}, {}});
+    return;
+  }
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
   auto spec = specOf<ApiVersionsRequest>("describeFeatures",
                                          std::move(route).orAddress(options.address).orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<ApiVersionsRequest> { return client::apiVersionsRequest(); };
   spec.done = [done = std::move(done)](Result<ApiVersionsResponse> response) {
-    if (!response) return done({response.error(), {}});
-    if (response->errorCode != ErrorCode::None) return done({Error(response->errorCode), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      done({Error(response->errorCode), {}});
+      return;
+    }
     done({Error(), featuresOf(*response)});
   };
   RoutedCall<ApiVersionsRequest>::start(router_, std::move(spec));
@@ -57,7 +66,10 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   for (const auto& [feature, update] : updates) gather->expect(feature);
   for (const auto& [feature, update] : updates) {
-    if (const Error error = errorIn(feature, update)) return gather->failRest(error);  // all or none
+    if (const Error error = errorIn(feature, update)) {
+      gather->failRest(error);  // all or none
+      return;
+    }
   }
   if (updates.empty()) return;
   UpdateFeaturesRequest request;
@@ -74,10 +86,16 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
     return response.errorCode == ErrorCode::NotController ? Error(response.errorCode) : Error();
   };
   spec.done = [gather](Result<UpdateFeaturesResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     // Since v2 there are no per-feature results, so the top-level error applies to all.
     const Error error = errorOf(response->errorCode, response->errorMessage);
-    if (error || response->results.empty()) return gather->failRest(error);
+    if (error || response->results.empty()) {
+      gather->failRest(error);
+      return;
+    }
     for (const auto& result : response->results)
       gather->fail(result.feature, errorOf(result.errorCode, result.errorMessage));
   };

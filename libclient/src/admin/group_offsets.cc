@@ -139,8 +139,14 @@ void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions
     return errorIfRetriable(protocol::ApiKey::OffsetDelete, response.errorCode);
   };
   spec.done = [gather](Result<protocol::OffsetDeleteResponse> response) {
-    if (!response) return gather->failRest(response.error());
-    if (response->errorCode != ErrorCode::None) return gather->failRest(response->errorCode);
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      gather->failRest(response->errorCode);
+      return;
+    }
     for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
     }
@@ -154,8 +160,10 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
   if (offsets.empty()) return;
   for (const auto& [partition, committed] : offsets) gather->expect(partition);
   const auto isNegative = [](const auto& one) { return one.second.offset < 0; };
-  if (std::any_of(offsets.begin(), offsets.end(), isNegative))  // a broker would read -1 as "no offset"
-    return gather->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
+  if (std::any_of(offsets.begin(), offsets.end(), isNegative)) {  // a broker would read -1 as "no offset"
+    gather->failRest(Error(ErrorCode::IllegalArgument, "Invalid negative offset"));
+    return;
+  }
   OffsetCommitRequest request;
   request.groupId = group;
   request.generationIdOrMemberEpoch = -1;  // commit as a non-member
@@ -185,7 +193,10 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
     return Error();
   };
   spec.done = [gather](Result<protocol::OffsetCommitResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions) gather->fail({topic.name, one.partitionIndex}, one.errorCode);
     }

@@ -180,7 +180,10 @@ void describeEitherType(Router& router, const GroupCall& call, Done<ConsumerGrou
   request.groupIds = {call.group};
   auto fallBack = [&router, call, done = std::move(done)](Result<ConsumerGroupDescription> group) {
     const ErrorCode code = group ? ErrorCode::None : group.error().code();
-    if (code != ErrorCode::GroupIdNotFound && code != ErrorCode::UnsupportedVersion) return done(std::move(group));
+    if (code != ErrorCode::GroupIdNotFound && code != ErrorCode::UnsupportedVersion) {
+      done(std::move(group));
+      return;
+    }
     // The group is classic, or the broker supports only classic groups.
     describeClassic(router, call, [done](Result<ClassicGroupDescription> classic) {
       done(std::move(classic).and_then(asConsumerGroup));
@@ -233,8 +236,14 @@ void removeMembers(Router& router, const GroupCall& call, const std::vector<Memb
   spec.minVersion = 3;  // the first with a list of members
   spec.retriableError = [](const auto& response) { return errorIfRetriable(ApiKey::LeaveGroup, response.errorCode); };
   spec.done = [gather](Result<LeaveGroupResponse> response) {
-    if (!response) return gather->failRest(response.error());
-    if (response->errorCode != ErrorCode::None) return gather->failRest(response->errorCode);
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      gather->failRest(response->errorCode);
+      return;
+    }
     for (const auto& member : response->members) {
       const Error error(member.errorCode);
       gather->fail(memberNameOf(member),
@@ -257,7 +266,10 @@ void deleteGroups(Router& router, const std::string& name, std::vector<std::stri
                                       : errorIfRetriable(ApiKey::DeleteGroups, response.results.front().errorCode);
     };
     spec.done = [id, gather](Result<protocol::DeleteGroupsResponse> response) {
-      if (!response) return gather->fail(id, response.error());
+      if (!response) {
+        gather->fail(id, response.error());
+        return;
+      }
       for (const auto& result : response->results)
         gather->fail(result.groupId, errorOf(result.errorCode, result.errorMessage));
     };
@@ -290,7 +302,10 @@ class GroupList {
     if (!error_) error_ = error;
   }
   void take(const ListGroupsResponse& response, const ListGroupsOptions& options) {
-    if (response.errorCode != ErrorCode::None) return fail(response.errorCode);
+    if (response.errorCode != ErrorCode::None) {
+      fail(response.errorCode);
+      return;
+    }
     for (const auto& from : response.groups) {
       if (!chosen(options.groupStates, from.groupState)) continue;
       if (!chosen(options.groupTypes, from.groupType.empty() ? kOnlyOldType : from.groupType)) continue;
@@ -392,10 +407,16 @@ void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const Re
   const GroupCall call{"removeAllMembersFromConsumerGroup", std::move(group), deadlineOf(options)};
   describeEitherType(
       router_, call, [this, call, reason = options.reason, done](Result<ConsumerGroupDescription> found) {
-        if (!found) return done({found.error(), {}});
+        if (!found) {
+          done({found.error(), {}});
+          return;
+        }
         removeMembers(router_, call, found->members, reason, [done](const Outcomes<std::string, Nothing>& outcomes) {
           for (const auto& [member, outcome] : outcomes)
-            if (outcome.error) return done(outcome);
+            if (outcome.error) {
+              done(outcome);
+              return;
+            }
           done({});
         });
       });

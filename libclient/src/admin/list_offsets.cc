@@ -49,8 +49,10 @@ void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, 
                   .address = options.address,
                   .waitsForTopics = false};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
-  if (options.nodeId && options.readCommitted)
-    return refuseAll(spec.partitions, "readCommitted cannot be combined with nodeId", done);
+  if (options.nodeId && options.readCommitted) {
+    refuseAll(spec.partitions, "readCommitted cannot be combined with nodeId", done);
+    return;
+  }
   const NodeId replicaId = options.nodeId ? kAnyReplica : kLeaderOnly;
   spec.build = [wanted = std::move(partitions), readCommitted = options.readCommitted, replicaId](
                    const TopicPartitions& hosted, client::CallOptions& call) {

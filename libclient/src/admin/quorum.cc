@@ -116,8 +116,14 @@ void NetworkAdmin::describeMetadataQuorum(const DescribeOptions& options, Outcom
     return client::isRetriableFailure(ApiKey::DescribeQuorum, error.code()) ? error : Error();
   };
   spec.done = [done = std::move(done)](Result<DescribeQuorumResponse> response) {
-    if (!response) return done({response.error(), {}});
-    if (Error error = errorIn(*response)) return done({std::move(error), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (Error error = errorIn(*response)) {
+      done({std::move(error), {}});
+      return;
+    }
     done({Error(), quorumOf(*response)});
   };
   RoutedCall<DescribeQuorumRequest>::start(router_, std::move(spec));
@@ -128,7 +134,10 @@ void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectory
                                 OutcomeCallback<Nothing> done) {
   using Request = protocol::AddRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
-  if (!directory) return done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
+  if (!directory) {
+    done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
+    return;
+  }
   Request request;
   request.clusterId = options.clusterId;
   request.voterId = voterId;
@@ -146,7 +155,10 @@ void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirect
                                    OutcomeCallback<Nothing> done) {
   using Request = protocol::RemoveRaftVoterRequest;
   const auto directory = Uuid::parse(voterDirectoryId);
-  if (!directory) return done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
+  if (!directory) {
+    done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
+    return;
+  }
   auto spec = specOf<Request>("removeRaftVoter", Route::anyNode().orActiveController(), options);
   spec.build = [request = Request{options.clusterId, voterId, *directory}](std::int16_t) -> Result<Request> {
     return request;

@@ -30,9 +30,18 @@ void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOpt
   auto spec = specOf<DescribeClientQuotasRequest>("describeClientQuotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeClientQuotasRequest> { return request; };
   spec.done = [done = std::move(done)](Result<DescribeClientQuotasResponse> response) {
-    if (!response) return done({response.error(), {}});
-    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
-    if (!response->entries) return done({});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) {
+      done({std::move(error), {}});
+      return;
+    }
+    if (!response->entries) {
+      done({});
+      return;
+    }
     std::map<ClientQuotaEntity, ClientQuotas> entities;
     for (const auto& entry : *response->entries) {
       ClientQuotas& quotas = entities[quotaEntityOf(entry)];
@@ -58,7 +67,10 @@ void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterati
   auto spec = specOf<AlterClientQuotasRequest>("alterClientQuotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
   spec.done = [gather](Result<AlterClientQuotasResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     for (const auto& entry : response->entries)
       gather->fail(quotaEntityOf(entry), errorOf(entry.errorCode, entry.errorMessage));
   };

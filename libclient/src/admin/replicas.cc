@@ -61,8 +61,14 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
   if (type != ElectionType::Preferred) spec.minVersion = protocol::versions::elect_leaders_request::kElectionType.first;
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ElectRequest::Response> response) {
-    if (!response) return done({response.error(), {}});
-    if (response->errorCode != ErrorCode::None) return done({Error(response->errorCode), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      done({Error(response->errorCode), {}});
+      return;
+    }
     std::map<TopicPartition, Error> results;
     for (const auto& topic : response->replicaElectionResults) {
       for (const auto& result : topic.partitionResult)
@@ -108,7 +114,10 @@ void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> par
   if (partitions) {
     auto& topics = request.topics.emplace();
     for (const TopicPartition& partition : distinct(*partitions)) {
-      if (Error error = checkPartition(partition)) return done({std::move(error), {}});
+      if (Error error = checkPartition(partition)) {
+        done({std::move(error), {}});
+        return;
+      }
       entryFor(topics, &ListRequest::ListPartitionReassignmentsTopics::name, partition.topic)
           .partitionIndexes.push_back(partition.partition);
     }
@@ -116,8 +125,14 @@ void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> par
   auto spec = specOf<ListRequest>("listPartitionReassignments", Route::controller().orActiveController(), options);
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ListRequest::Response> response) {
-    if (!response) return done({response.error(), {}});
-    if (Error error = errorOf(response->errorCode, response->errorMessage)) return done({std::move(error), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
+    if (Error error = errorOf(response->errorCode, response->errorMessage)) {
+      done({std::move(error), {}});
+      return;
+    }
     std::map<TopicPartition, PartitionReassignment> found;
     for (const auto& topic : response->topics) {
       for (const auto& one : topic.partitions)

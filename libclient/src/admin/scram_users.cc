@@ -99,7 +99,10 @@ void NetworkAdmin::describeUserScramCredentials(std::vector<std::string> users, 
     return request;
   };
   spec.done = [done = std::move(done)](Result<DescribeUserScramCredentialsResponse> response) {
-    if (!response) return done({response.error(), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
     done(credentialsIn(*response));
   };
   RoutedCall<DescribeUserScramCredentialsRequest>::start(router_, std::move(spec));
@@ -118,7 +121,10 @@ void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlte
     return wrongController(response.results);
   };
   spec.done = [gather](Result<AlterUserScramCredentialsResponse> response) {
-    if (!response) return gather->failRest(response.error());
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
     for (const auto& result : response->results)
       gather->fail(result.user, errorOf(result.errorCode, result.errorMessage));
   };

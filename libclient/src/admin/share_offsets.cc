@@ -66,10 +66,16 @@ void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<Top
       return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
     };
     spec.done = [group = group, gather](Result<ShareQuery::Response> response) {
-      if (!response) return gather->fail(group, response.error());
+      if (!response) {
+        gather->fail(group, response.error());
+        return;
+      }
       if (response->groups.empty()) return;
       const auto& found = response->groups.front();
-      if (Error error = errorOf(found.errorCode, found.errorMessage)) return gather->fail(group, std::move(error));
+      if (Error error = errorOf(found.errorCode, found.errorMessage)) {
+        gather->fail(group, std::move(error));
+        return;
+      }
       gather->set(group, offsetsOf(found));
     };
     RoutedCall<ShareQuery>::start(router_, std::move(spec));
@@ -94,8 +100,14 @@ void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicParti
   spec.build = [request](std::int16_t) -> Result<AlterRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
   spec.done = [gather](Result<AlterRequest::Response> response) {
-    if (!response) return gather->failRest(response.error());
-    if (const Error error = errorOf(response->errorCode, response->errorMessage)) return gather->failRest(error);
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
+    if (const Error error = errorOf(response->errorCode, response->errorMessage)) {
+      gather->failRest(error);
+      return;
+    }
     for (const auto& topic : response->responses) {
       for (const auto& one : topic.partitions) {
         const TopicPartition partition{topic.topicName, one.partitionIndex};
@@ -118,8 +130,14 @@ void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::s
   spec.build = [request](std::int16_t) -> Result<DeleteRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
   spec.done = [gather](Result<DeleteRequest::Response> response) {
-    if (!response) return gather->failRest(response.error());
-    if (const Error error = errorOf(response->errorCode, response->errorMessage)) return gather->failRest(error);
+    if (!response) {
+      gather->failRest(response.error());
+      return;
+    }
+    if (const Error error = errorOf(response->errorCode, response->errorMessage)) {
+      gather->failRest(error);
+      return;
+    }
     for (const auto& topic : response->responses)
       gather->fail(topic.topicName, errorOf(topic.errorCode, topic.errorMessage));
   };

@@ -185,7 +185,10 @@ void NetworkAdmin::listTopics(const ListTopicsOptions& options,
     return request;
   };
   spec.done = [done = std::move(done), internal = options.listInternal](Result<protocol::MetadataResponse> response) {
-    if (!response) return done({response.error(), {}});
+    if (!response) {
+      done({response.error(), {}});
+      return;
+    }
     std::map<std::string, TopicListing> topics;
     for (const auto& topic : response->topics) {
       if (topic.name && (internal || !topic.isInternal))

@@ -54,11 +54,19 @@ void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint d
     return errorIfRetriable(ApiKey::ListTransactions, response.errorCode);
   };
   spec.done = [broker, gather](Result<protocol::ListTransactionsResponse> response) {
-    if (!response) return gather->fail(broker, response.error());
-    if (response->errorCode != ErrorCode::None) return gather->fail(broker, response->errorCode);
-    if (!response->unknownStateFilters.empty())
-      return gather->fail(broker, Error(ErrorCode::InvalidRequest,
-                                        "unknown transaction state '" + response->unknownStateFilters.front() + "'"));
+    if (!response) {
+      gather->fail(broker, response.error());
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      gather->fail(broker, response->errorCode);
+      return;
+    }
+    if (!response->unknownStateFilters.empty()) {
+      gather->fail(broker, Error(ErrorCode::InvalidRequest,
+                                 "unknown transaction state '" + response->unknownStateFilters.front() + "'"));
+      return;
+    }
     Listings listings;
     for (const auto& one : response->transactionStates)
       listings.push_back({.transactionalId = one.transactionalId,
@@ -120,7 +128,10 @@ void NetworkAdmin::listTransactions(TransactionFilter filter, const DescribeOpti
   const TimePoint deadline = deadlineOf(options);
   routeToAll(router_, "listTransactions", options.address, deadline,
              [this, deadline, filter, gather](Result<std::map<NodeId, Route>> brokers) {
-               if (!brokers) return gather->fail(client::kAnyNode, brokers.error());
+               if (!brokers) {
+                 gather->fail(client::kAnyNode, brokers.error());
+                 return;
+               }
                for (const auto& [id, route] : *brokers) gather->expect(id);
                for (const auto& [id, route] : *brokers) listOnBroker(router_, id, route, deadline, filter, gather);
              });
@@ -144,10 +155,16 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
     };
     spec.done = [this, id, gather,
                  isRouted = options.address.empty()](Result<protocol::DescribeTransactionsResponse> response) {
-      if (!response) return gather->fail(id, response.error());
+      if (!response) {
+        gather->fail(id, response.error());
+        return;
+      }
       if (response->transactionStates.empty()) return;
       const auto& state = response->transactionStates.front();
-      if (state.errorCode != ErrorCode::None) return gather->fail(id, errorForId(state.errorCode, id));
+      if (state.errorCode != ErrorCode::None) {
+        gather->fail(id, errorForId(state.errorCode, id));
+        return;
+      }
       const auto coordinator = client_->coordinators().known(client::CoordinatorType::Transaction, id);
       gather->set(id, transactionOf(state, isRouted ? coordinator.value_or(-1) : -1));
     };
@@ -157,7 +174,10 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
 
 void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeNodeOptions& options,
                                      OutcomesCallback<TopicPartition, std::vector<ProducerState>> done) {
-  if (options.nodeId && !options.address.empty()) return refuseAll(partitions, kNodeOrAddress, done);
+  if (options.nodeId && !options.address.empty()) {
+    refuseAll(partitions, kNodeOrAddress, done);
+    return;
+  }
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
   Call::Spec spec{.name = "describeProducers",
                   .deadline = deadlineOf(options),
@@ -224,8 +244,14 @@ void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptio
       return errorIfRetriable(ApiKey::InitProducerId, response.errorCode);
     };
     spec.done = [id, gather](Result<protocol::InitProducerIdResponse> response) {
-      if (!response) return gather->fail(id, response.error());
-      if (response->errorCode != ErrorCode::None) return gather->fail(id, errorForId(response->errorCode, id));
+      if (!response) {
+        gather->fail(id, response.error());
+        return;
+      }
+      if (response->errorCode != ErrorCode::None) {
+        gather->fail(id, errorForId(response->errorCode, id));
+        return;
+      }
       gather->set(id, {response->producerId, response->producerEpoch});
     };
     RoutedCall<InitProducerIdRequest>::start(router_, std::move(spec));

@@ -45,11 +45,19 @@ class SchemaPrinter {
       : state_(state), normalize_(normalize), out_(out) {}
 
   void type(const Node& node, std::string_view space) {
-    if (node.type == AvroType::Union) return list(node.children, [&](const Node* branch) { type(*branch, space); });
-    if (node.names && (node.isImported || !defined_.insert(&node).second)) return reference(node.label(), space);
+    if (node.type == AvroType::Union) {
+      list(node.children, [&](const Node* branch) { type(*branch, space); });
+      return;
+    }
+    if (node.names && (node.isImported || !defined_.insert(&node).second)) {
+      reference(node.label(), space);
+      return;
+    }
     const auto isReserved = [](const JsonTree& item) { return std::ranges::count(kTypeAttributes, item.key) > 0; };
-    if (!node.names && node.children.empty() && std::ranges::all_of(node.json->items, isReserved))
-      return text(node.label());
+    if (!node.names && node.children.empty() && std::ranges::all_of(node.json->items, isReserved)) {
+      text(node.label());
+      return;
+    }
     out_ += "{\"type\":";
     text(node.json->find("type")->text);
     if (node.names) {
@@ -84,7 +92,10 @@ class SchemaPrinter {
   }
 
   void value(const JsonTree& json) {
-    if (json.type == JsonTree::Type::Array) return list(json.items, [&](const JsonTree& item) { value(item); });
+    if (json.type == JsonTree::Type::Array) {
+      list(json.items, [&](const JsonTree& item) { value(item); });
+      return;
+    }
     if (json.type == JsonTree::Type::Object) {
       out_ += '{';
       const char* separator = "";
@@ -112,9 +123,15 @@ class SchemaPrinter {
   void defaultValue(const Field& each) {
     const JsonTree* json = each.json->find("default");
     const bool isReal = each.type->type == AvroType::Float || each.type->type == AvroType::Double;
-    if (!isReal || json == nullptr || json->type != JsonTree::Type::String) return copy(json);
+    if (!isReal || json == nullptr || json->type != JsonTree::Type::String) {
+      copy(json);
+      return;
+    }
     const auto quoted = JsonTree::parse(json->text, 0);
-    if (!quoted || quoted->type != JsonTree::Type::Number) return copy(json);
+    if (!quoted || quoted->type != JsonTree::Type::Number) {
+      copy(json);
+      return;
+    }
     key("default");
     appendJsonReal(out_, quoted->number, false);
   }
@@ -124,7 +141,10 @@ class SchemaPrinter {
   }
 
   void reference(std::string_view name, std::string_view space) {
-    if (!needsNamespace(name, space)) return text(shortName(name));
+    if (!needsNamespace(name, space)) {
+      text(shortName(name));
+      return;
+    }
     const std::string dotted = std::string(".").append(name);
     text(namespaceOf(name).empty() && state_.named.contains(std::string(space) + dotted) ? dotted : name);
   }

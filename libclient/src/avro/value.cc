@@ -58,11 +58,14 @@ void printValue(const AvroValue& value, std::string& out) {
       out += std::to_string(value.asLong());
       return;
     case AvroType::Double:
-      return appendJsonReal(out, value.asDouble(), value.type() == AvroType::Float);
+      appendJsonReal(out, value.asDouble(), value.type() == AvroType::Float);
+      return;
     case AvroType::String:
-      return appendJsonText(out, value.asString());
+      appendJsonText(out, value.asString());
+      return;
     case AvroType::Bytes:
-      return appendJsonBytes(out, asText(value.asBytes()));
+      appendJsonBytes(out, asText(value.asBytes()));
+      return;
     default:
       break;
   }

@@ -16,8 +16,10 @@ namespace klamm {
 class KLAMM_CAPABILITY("mutex") Mutex {
  public:
   void lock() KLAMM_ACQUIRE() {
-    if (Simulation* simulation = Simulation::current()) [[unlikely]]
-      return lockIn(*simulation);
+    if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+      lockIn(*simulation);
+      return;
+    }
     mutex_.lock();
   }
   void unlock() KLAMM_RELEASE() { mutex_.unlock(); }
@@ -49,18 +51,24 @@ class KLAMM_SCOPED_CAPABILITY MutexLock {
 class CondVar {
  public:
   void notifyOne() noexcept {
-    if (Simulation* simulation = Simulation::current()) [[unlikely]]
-      return simulation->wake(this);
+    if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+      simulation->wake(this);
+      return;
+    }
     condition_.notify_one();
   }
   void notifyAll() noexcept {
-    if (Simulation* simulation = Simulation::current()) [[unlikely]]
-      return simulation->wake(this);
+    if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+      simulation->wake(this);
+      return;
+    }
     condition_.notify_all();
   }
   void wait(Mutex& mutex) KLAMM_REQUIRES(mutex) {
-    if (Simulation* simulation = Simulation::current()) [[unlikely]]
-      return static_cast<void>(waitIn(*simulation, mutex, TimePoint::max()));
+    if (Simulation* simulation = Simulation::current()) [[unlikely]] {
+      static_cast<void>(waitIn(*simulation, mutex, TimePoint::max()));
+      return;
+    }
     const detail::CancellationGuard noCancel;
     condition_.wait(mutex);
   }

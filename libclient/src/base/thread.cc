@@ -47,7 +47,10 @@ Thread::Thread(std::function<void()> run) {
 }
 
 void Thread::join() {
-  if (simulated_ != 0) return Simulation::current()->join(std::exchange(simulated_, 0));
+  if (simulated_ != 0) {
+    Simulation::current()->join(std::exchange(simulated_, 0));
+    return;
+  }
   const detail::CancellationGuard noCancel;
   throwIfFailed(thread_ ? ::pthread_join(*thread_, nullptr) : EINVAL);
   thread_.reset();

@@ -155,10 +155,16 @@ void BrokerConnection::sendLocked(Submission submission, Endings& endings) {
   const TimePoint stalledAt = now + call.options().timeout;
   wakeByLocked(std::min(stalledAt, call.options().deadline));
   const auto version = versions_->choose(call.key(), call.minVersion(), call.maxVersion());
-  if (!version) return endings.push_back({std::move(submission.call), version.error()});
+  if (!version) {
+    endings.push_back({std::move(submission.call), version.error()});
+    return;
+  }
   const std::int32_t id = nextCorrelationId_;
   auto frame = encode(call, *version, id, owner_.settings().clientId);
-  if (!frame) return endings.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
+  if (!frame) {
+    endings.push_back({std::move(submission.call), withNeededRelease(frame.error(), call, *version)});
+    return;
+  }
   nextCorrelationId_ = id == std::numeric_limits<std::int32_t>::max() ? 0 : id + 1;
   if (!call.options().expectsResponse) discardsResponses_ = true;
   logRequest(call.key(), *version, id, *frame);
@@ -228,7 +234,10 @@ void BrokerConnection::arm() {
     when = armedFor_;
   }
   owner_.loop().cancel(timer_);
-  if (when <= owner_.loop().now()) return drive();
+  if (when <= owner_.loop().now()) {
+    drive();
+    return;
+  }
   if (when == TimePoint::max()) return;
   // The timer keeps the connection alive, so its calls still finish if the owner drops a broker that left the cluster.
   timer_ = owner_.loop().schedule(when, [self = shared_from_this()] { self->drive(); });
@@ -322,8 +331,10 @@ TimePoint BrokerConnection::nextWakeLocked() const {
 
 void BrokerConnection::startConnecting(Endings& endings) {
   const auto endpoint = owner_.endpointOf(node_, channel_);
-  if (!endpoint)
-    return giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), endings);
+  if (!endpoint) {
+    giveUpWaiting(Error(ErrorCode::NetworkException, fmt::format("node {} is not known", node_)), endings);
+    return;
+  }
   const ClientSettings& settings = owner_.settings();
   MutexLock lock(mutex_);
   if (closed_ || state_.state() != ConnectionState::State::Disconnected) return;
@@ -372,7 +383,10 @@ void BrokerConnection::negotiate(std::int16_t version) {
   negotiationVersion_ = version;
   negotiationId_ = nextCorrelationId_++;
   auto frame = protocol::encodeRequest(request, version, negotiationId_, owner_.settings().clientId);
-  if (!frame) return socket_->close(frame.error());
+  if (!frame) {
+    socket_->close(frame.error());
+    return;
+  }
   logRequest(protocol::ApiKey::ApiVersions, version, negotiationId_, *frame);
   (void)writeLocked(*std::move(frame));  // onClosed reports any failure
 }
@@ -393,8 +407,10 @@ void BrokerConnection::onVersions(const Buffer& frame) {
   ByteReader reader(frame);
   const auto id = reader.read<std::int32_t>();
   const auto code = reader.read<std::int16_t>();
-  if (!id || *id != expectedId)
-    return socket->close(Error(ErrorCode::MalformedResponse, "the first response does not match any request"));
+  if (!id || *id != expectedId) {
+    socket->close(Error(ErrorCode::MalformedResponse, "the first response does not match any request"));
+    return;
+  }
   const bool unsupported = code && errorFromWire(*code) == ErrorCode::UnsupportedVersion;
   const auto response =
       protocol::decode<protocol::ApiVersionsResponse>(frame.slice(kHeader), unsupported ? 0 : version);
@@ -406,9 +422,13 @@ void BrokerConnection::onVersions(const Buffer& frame) {
           next = std::min<std::int16_t>(api.maxVersion, version - 1);
       }
     }
-    return negotiate(std::max<std::int16_t>(next, 0));
+    negotiate(std::max<std::int16_t>(next, 0));
+    return;
   }
-  if (!response) return socket->close(response.error());
+  if (!response) {
+    socket->close(response.error());
+    return;
+  }
   if (response->errorCode != ErrorCode::None) {
     socket->close(errorAbout(response->errorCode, "negotiating versions"));
     if (response->errorCode == ErrorCode::RebootstrapRequired && owner_.settings().rebootstrap) owner_.rebootstrap();
@@ -424,7 +444,10 @@ void BrokerConnection::onVersions(const Buffer& frame) {
     if (response->throttleTimeMs > 0)
       throttledUntil_ = std::max(throttledUntil_, owner_.loop().now() + Millis(response->throttleTimeMs));
   }
-  if (owner_.logins() != nullptr && !session_) return logIn();
+  if (owner_.logins() != nullptr && !session_) {
+    logIn();
+    return;
+  }
   becomeReady(socket);
 }
 
@@ -460,10 +483,16 @@ void BrokerConnection::onFrame(net::Connection& connection, Buffer frame) {
       const auto id = protocol::correlationIdOf(frame);
       if (id && discardsResponses_ && !inFlight_.contains(*id)) return;
       request = id ? inFlight_.takeMatching(*id) : Result<InFlightRequests::Request>(fail(id.error()));
-      if (!request) return socket_->close(request.error());
+      if (!request) {
+        socket_->close(request.error());
+        return;
+      }
     }
   }
-  if (!request) return onVersions(frame);
+  if (!request) {
+    onVersions(frame);
+    return;
+  }
   onResponse(*std::move(request), frame);
 }
 

@@ -59,8 +59,8 @@ void BrokerConnection::reportSlow(const net::Connection* attempt, TimePoint when
     }
     const TimePoint now = owner_.loop().now();
     if (awaitsCredential) {
-      return owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn,
-                               address());
+      owner_.log().warn("{}{} yet: the provider of the token or ticket has not responded", kCannotLogIn, address());
+      return;
     }
     owner_.connectionLog().unreachable(address(), "no response", now, /*isStillTrying=*/true);
     reportSlow(attempt, now + ConnectionLog::kCheckInterval);

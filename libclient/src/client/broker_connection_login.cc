@@ -43,7 +43,10 @@ void BrokerConnection::logIn() {
   auto begun = [weak = weak_from_this(), socket](Result<std::unique_ptr<security::SaslClient>> client) {
     const auto self = weak.lock();
     if (self == nullptr) return;
-    if (!client) return self->onLoggedIn(socket.lock(), fail(client.error()));
+    if (!client) {
+      self->onLoggedIn(socket.lock(), fail(client.error()));
+      return;
+    }
     self->authenticate(socket, *std::move(client));
   };
   owner_.logins()->begin(this, host_, std::move(begun));
@@ -92,7 +95,8 @@ void BrokerConnection::onLoggedIn(const std::shared_ptr<net::Connection>& socket
     const auto perMille = static_cast<std::int64_t>(850 + owner_.random().below(100));
     session_ = *lifetime > Millis(0) ? now + Duration(*lifetime) / 1000 * perMille : BootTime::max();
     // Apache Kafka checks the cluster and node ids only after the login.
-    return confirmsCluster_ && !isRenewal ? negotiate(version) : becomeReady(socket);
+    confirmsCluster_ && !isRenewal ? negotiate(version) : becomeReady(socket);
+    return;
   }
   if (isLoginFailure(lifetime.error().code())) owner_.logins()->onRefused();
   // A new connection may succeed where a renewal fails, for example with a token for another principal.

@@ -38,13 +38,19 @@ void BrokerConnection::lostUnlessRenewed(const Error& reason) {
                               reason.code() == ErrorCode::NetworkException;
     if (!state_.isReady() && (mayBeRefused || reason.code() == ErrorCode::TlsFailed)) socket = socket_;
   }
-  if (reloader == nullptr || socket == nullptr) return lost(reason);
+  if (reloader == nullptr || socket == nullptr) {
+    lost(reason);
+    return;
+  }
   reloader->awaitNewRead([self = shared_from_this(), reloader, socket, reason] {
     {
       MutexLock lock(self->mutex_);
       if (self->socket_ != socket) return;
     }
-    if (reloader->generation() == self->tlsGeneration_) return self->lost(reason);
+    if (reloader->generation() == self->tlsGeneration_) {
+      self->lost(reason);
+      return;
+    }
     self->lost(Error(ErrorCode::Cancelled, "connecting again with new certificates"), /*keepsWaiting=*/true);
   });
 }

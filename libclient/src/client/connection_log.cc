@@ -35,7 +35,10 @@ ConnectionLog::ConnectionLog(const Log& log, const ClientSettings& settings)
                        .memory = StallLog::kWarnAfter}) {}
 
 void ConnectionLog::unreachable(const std::string& address, const std::string& why, TimePoint now, bool isStillTrying) {
-  if (hasReachedBroker_) return connects_.fail(StallLog::Subject(address), {ErrorCode::None, why}, now);
+  if (hasReachedBroker_) {
+    connects_.fail(StallLog::Subject(address), {ErrorCode::None, why}, now);
+    return;
+  }
   if (!log_.enabled(LogLevel::Warn)) return;
   const std::string line =
       atStart_.pass(fmt::format("cannot reach {}{}: {}", address, isStillTrying ? " yet" : "", why), now);
@@ -50,11 +53,12 @@ void ConnectionLog::reached(NodeId node, const std::string& address, TimePoint n
 
 void ConnectionLog::waiting(const std::string& address, protocol::ApiKey api, TimePoint since, TimePoint now) {
   if (waitsForGroup(api)) {
-    return rebalances_.fail(StallLog::Subject(address),
-                            {ErrorCode::None,
-                             "the coordinator waits for another member, for up to max.poll.interval.ms if that member "
-                             "is busy, or session.timeout.ms if it is dead"},
-                            now, {.since = since});
+    rebalances_.fail(StallLog::Subject(address),
+                     {ErrorCode::None,
+                      "the coordinator waits for another member, for up to max.poll.interval.ms if that member "
+                      "is busy, or session.timeout.ms if it is dead"},
+                     now, {.since = since});
+    return;
   }
   const std::string subject = requestSubject(address, api);
   responses_.fail(StallLog::Subject(subject),

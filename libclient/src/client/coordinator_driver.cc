@@ -90,22 +90,32 @@ void CoordinatorDriver::send(const KeyPtr& held) {
 }
 
 void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response) {
-  if (!response) return onFailed(key, response.error());
+  if (!response) {
+    onFailed(key, response.error());
+    return;
+  }
   if (!response->coordinators.empty()) {
     const auto& one = response->coordinators.front();
-    if (one.errorCode != ErrorCode::None) return onFailed(key, Error(one.errorCode, one.errorMessage.value_or("")));
-    return onFound(key, {.id = one.nodeId, .host = one.host, .port = one.port});
+    if (one.errorCode != ErrorCode::None) {
+      onFailed(key, Error(one.errorCode, one.errorMessage.value_or("")));
+      return;
+    }
+    onFound(key, {.id = one.nodeId, .host = one.host, .port = one.port});
+    return;
   }
-  if (response->errorCode != ErrorCode::None)
-    return onFailed(key, Error(response->errorCode, response->errorMessage.value_or("")));
+  if (response->errorCode != ErrorCode::None) {
+    onFailed(key, Error(response->errorCode, response->errorMessage.value_or("")));
+    return;
+  }
   onFound(key, {.id = response->nodeId, .host = response->host, .port = response->port});
 }
 
 void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
   network_.learnCoordinator(node);
   if (!network_.node(node.id)) {  // an invalid address is ignored
-    return onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
-                               fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
+    onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
+                        fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
+    return;
   }
   std::vector<Waiter> waiters;
   {

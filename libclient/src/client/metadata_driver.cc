@@ -141,7 +141,10 @@ void MetadataDriver::run() {
 }
 
 void MetadataDriver::send(protocol::MetadataRequest request) {
-  if (settings_.toControllers) return sendDescribeCluster();
+  if (settings_.toControllers) {
+    sendDescribeCluster();
+    return;
+  }
   auto build = [this, request = std::move(request)](std::int16_t version) -> Result<protocol::MetadataRequest> {
     requestVersion_ = version;
     return request;
@@ -159,7 +162,10 @@ void MetadataDriver::sendDescribeCluster() {
   protocol::DescribeClusterRequest request;
   request.endpointType = kControllerEndpoints;
   auto done = [this](Result<protocol::DescribeClusterResponse> response) {
-    if (!response) return onResponse(fail(response.error()));
+    if (!response) {
+      onResponse(fail(response.error()));
+      return;
+    }
     protocol::MetadataResponse metadata;
     metadata.errorCode = response->errorCode;
     metadata.clusterId = response->clusterId;

@@ -36,8 +36,14 @@ Error handshakeError(const std::string& mechanism, const protocol::SaslHandshake
 void SaslClientAuthenticator::start() {
   auto onResponse = [self = shared_from_this()](const Result<protocol::SaslHandshakeResponse>& response) {
     const Options& options = self->options_;
-    if (!response) return options.done(fail(response.error()));
-    if (response->errorCode != ErrorCode::None) return options.done(fail(handshakeError(options.mechanism, *response)));
+    if (!response) {
+      options.done(fail(response.error()));
+      return;
+    }
+    if (response->errorCode != ErrorCode::None) {
+      options.done(fail(handshakeError(options.mechanism, *response)));
+      return;
+    }
     self->authenticate(options.client->firstMessage());
   };
   // After version 0, the messages would have no Kafka framing.
@@ -46,13 +52,20 @@ void SaslClientAuthenticator::start() {
 }
 
 void SaslClientAuthenticator::authenticate(const std::string& message) {
-  if (++rounds_ > kMaxRounds)
-    return options_.done(fail(ErrorCode::SaslAuthenticationFailed, "the broker does not complete the login"));
+  if (++rounds_ > kMaxRounds) {
+    options_.done(fail(ErrorCode::SaslAuthenticationFailed, "the broker does not complete the login"));
+    return;
+  }
   auto onResponse = [self = shared_from_this()](const Result<protocol::SaslAuthenticateResponse>& response) {
     const Options& options = self->options_;
-    if (!response) return options.done(fail(response.error()));
-    if (response->errorCode == ErrorCode::None)
-      return self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
+    if (!response) {
+      options.done(fail(response.error()));
+      return;
+    }
+    if (response->errorCode == ErrorCode::None) {
+      self->onChallenge(response->authBytes.text(), withinLimit(Millis(response->sessionLifetimeMs)));
+      return;
+    }
     std::string why = options.client->refusal();
     if (why.empty()) why = response->errorMessage.value_or(std::string(errorSentence(response->errorCode)));
     options.done(fail(loginErrorOf(response->errorCode),
@@ -65,10 +78,14 @@ void SaslClientAuthenticator::authenticate(const std::string& message) {
 void SaslClientAuthenticator::onChallenge(std::string_view challenge, Millis lifetime) {
   const auto next = options_.client->respond(challenge);
   if (!next) {
-    return options_.done(fail(next.error().code(), fmt::format("the client refused the broker's {} response: {}",
-                                                               options_.mechanism, next.error().context())));
+    options_.done(fail(next.error().code(), fmt::format("the client refused the broker's {} response: {}",
+                                                        options_.mechanism, next.error().context())));
+    return;
   }
-  if (*next) return authenticate(**next);
+  if (*next) {
+    authenticate(**next);
+    return;
+  }
   options_.done(std::max(lifetime, Millis(0)));
 }
 

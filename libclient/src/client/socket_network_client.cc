@@ -378,8 +378,14 @@ void SocketNetworkClient::submit(NodeId node, Channel channel, std::unique_ptr<C
   submission.waitsUntil = loop().now() + call->options().timeout;
   submission.call = std::move(call);
   submission.anyNode = node == kAnyNode;
-  if (submission.anyNode) return submitElsewhere(std::move(submission));
-  if (const auto connection = connectionTo(node, channel)) return connection->submit(std::move(submission));
+  if (submission.anyNode) {
+    submitElsewhere(std::move(submission));
+    return;
+  }
+  if (const auto connection = connectionTo(node, channel)) {
+    connection->submit(std::move(submission));
+    return;
+  }
   Error error = closedWith();
   if (!error) error = Error(ErrorCode::NetworkException, "node " + std::to_string(node) + " is not known");
   failOnLoop(loop(), std::move(submission.call), std::move(error));
@@ -393,7 +399,10 @@ void SocketNetworkClient::submitElsewhere(Submission submission) {
     if (!closed_) error = names_.failure();
   }
   if (!error) {
-    if (const auto connection = anyConnection()) return connection->submit(std::move(submission));
+    if (const auto connection = anyConnection()) {
+      connection->submit(std::move(submission));
+      return;
+    }
     error = closedWith();
     if (!error) error = Error(ErrorCode::NetworkException, "no broker is known");
   }

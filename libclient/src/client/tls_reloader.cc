@@ -26,7 +26,10 @@ void TlsReloader::awaitRead(std::function<void()> done) {
 }
 
 void TlsReloader::awaitNewRead(std::function<void()> done) {
-  if (hangs_) return done();
+  if (hangs_) {
+    done();
+    return;
+  }
   (isReading_ ? nextWaiters_ : waiters_).push_back(std::move(done));
   if (!isReading_) read();
 }

@@ -277,9 +277,14 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
   if (only) {
     auto known = parts_.metadata.snapshot()->partitionInfos(*only);
     const bool isWatched = !allTopics_ || interest_.contains(*only);  // Java keeps no other topic
-    if (!known.empty() && isWatched) return done(PartitionsByTopic{{*only, std::move(known)}});
-    if (client::isTooLong(*only))
-      return done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *only)));
+    if (!known.empty() && isWatched) {
+      done(PartitionsByTopic{{*only, std::move(known)}});
+      return;
+    }
+    if (client::isTooLong(*only)) {
+      done(klamm::fail(client::withTopic({ErrorCode::InvalidTopicException, "the name is too long"}, *only)));
+      return;
+    }
     request.topics.emplace().emplace_back().name = *only;
     request.allowAutoTopicCreation = settings_.client.allowAutoTopicCreation;
   }

@@ -88,8 +88,10 @@ void EngineLog::groupResponse(protocol::ApiKey api, client::NodeId node, const E
   if (api == ApiKey::DescribeGroups) return;
   const client::StallLog::Subject group(group_);
   const bool isJoin = api == ApiKey::JoinGroup || api == ApiKey::SyncGroup || state_ == "Joining";
-  if (error && error.code() != ErrorCode::RebalanceInProgress && error.code() != ErrorCode::MemberIdRequired)
-    return (isJoin ? joins_ : heartbeats_).fail(group, error, now, {.node = node});
+  if (error && error.code() != ErrorCode::RebalanceInProgress && error.code() != ErrorCode::MemberIdRequired) {
+    (isJoin ? joins_ : heartbeats_).fail(group, error, now, {.node = node});
+    return;
+  }
   heartbeats_.succeed(group, now);
   if (!error && (api == ApiKey::SyncGroup || api == ApiKey::ConsumerGroupHeartbeat)) joins_.succeed(group, now);
 }

@@ -134,7 +134,10 @@ const JsonTree* JsonTree::repeatedItem() const {
 }
 
 void JsonTree::print(std::string& out, bool sortKeys) const {
-  if (type == Type::String) return appendJsonText(out, text);
+  if (type == Type::String) {
+    appendJsonText(out, text);
+    return;
+  }
   out += text;
   if (type != Type::Array && type != Type::Object) return;
   out += type == Type::Array ? '[' : '{';
@@ -151,7 +154,10 @@ void JsonTree::print(std::string& out, bool sortKeys) const {
 }
 
 void appendJsonText(std::string& out, std::string_view text) {
-  if (isUtf8(text)) return appendQuoted(out, text, false);
+  if (isUtf8(text)) {
+    appendQuoted(out, text, false);
+    return;
+  }
   appendQuoted(out, readUtf8(text), false);
 }
 
@@ -184,7 +190,10 @@ bool isUnusualNan(double value) noexcept {
 void appendJsonReal(std::string& out, double value, bool isFloat) {
   const std::string text =
       isFloat && std::abs(value) != kTwiceRoundedFloat ? floatText(static_cast<float>(value)) : floatText(value);
-  if (!std::isfinite(value)) return appendJsonText(out, text);
+  if (!std::isfinite(value)) {
+    appendJsonText(out, text);
+    return;
+  }
   out += text;
 }
 

@@ -68,7 +68,10 @@ void SocketTransport::resolve(const std::weak_ptr<SocketConnection>& weak, const
                       loop_.cancel(timer);
                       const auto alive = weak.lock();
                       if (!alive) return;
-                      if (!found) return alive->failToConnect(found.error().code(), found.error().context());
+                      if (!found) {
+                        alive->failToConnect(found.error().code(), found.error().context());
+                        return;
+                      }
                       alive->startConnecting(*std::move(found), deadline);
                     });
 }

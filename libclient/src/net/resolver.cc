@@ -40,7 +40,10 @@ Resolver::~Resolver() {
 }
 
 void Resolver::resolve(const std::string& host, std::uint16_t port, Callback callback) {
-  if (auto numeric = numericAddress(host, port); !numeric.empty()) return callback(std::move(numeric));
+  if (auto numeric = numericAddress(host, port); !numeric.empty()) {
+    callback(std::move(numeric));
+    return;
+  }
   auto what = std::pair(host, port);
   if (const auto at = running_.find(what); at != running_.end()) {
     at->second->callbacks.push_back(std::move(callback));

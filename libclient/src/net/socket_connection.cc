@@ -110,7 +110,10 @@ void SocketConnection::tryNextAddress() {
 }
 
 void SocketConnection::failToConnect(ErrorCode code, const std::string& cause) {
-  if (options_.route && !options_.route->isDirect(target_)) return close(options_.route->failure(target_, code, cause));
+  if (options_.route && !options_.route->isDirect(target_)) {
+    close(options_.route->failure(target_, code, cause));
+    return;
+  }
   close(Error(code, code == ErrorCode::ResolveFailed ? cause : "connecting to " + cause));
 }
 
@@ -136,8 +139,14 @@ void SocketConnection::connectEnded() {
   int error = 0;
   socklen_t length = sizeof(error);
   if (::getsockopt(socket, SOL_SOCKET, SO_ERROR, &error, &length) != 0) error = errno;
-  if (error != 0) return abandonAttempt(systemMessage(error));
-  if (const Proxy* proxy = options_.route ? options_.route->proxy() : nullptr) return startTunnel(*proxy);
+  if (error != 0) {
+    abandonAttempt(systemMessage(error));
+    return;
+  }
+  if (const Proxy* proxy = options_.route ? options_.route->proxy() : nullptr) {
+    startTunnel(*proxy);
+    return;
+  }
   loop_.cancel(timer_);
   open();
 }
@@ -181,10 +190,19 @@ void SocketConnection::startHandshake() {
   {
     MutexLock lock(mutex_);
     auto stream = TlsStream::make(options_.tls, target_.host, peer);
-    if (!stream) return closeLocked(stream.error());
+    if (!stream) {
+      closeLocked(stream.error());
+      return;
+    }
     tls_ = *std::move(stream);
-    if (auto begun = client ? tls_->engine().handshake() : Status(); !begun) return closeLocked(begun.error());
-    if (auto written = flushLocked(); !written) return closeLocked(written.error());
+    if (auto begun = client ? tls_->engine().handshake() : Status(); !begun) {
+      closeLocked(begun.error());
+      return;
+    }
+    if (auto written = flushLocked(); !written) {
+      closeLocked(written.error());
+      return;
+    }
     waits = waitingToWrite_ = unsentLocked();
   }
   if (waits) startWriting();
@@ -235,7 +253,10 @@ void SocketConnection::releaseSocket() noexcept {
 
 void SocketConnection::onReadable() {
   const auto self = shared_from_this();  // a frame's handler may release the last reference
-  if (tunnel_) return continueTunnel();
+  if (tunnel_) {
+    continueTunnel();
+    return;
+  }
   try {
     readSome();
   } catch (const NoMemoryForFrame&) {
@@ -362,7 +383,10 @@ void SocketConnection::onEndOfStream() {
 void SocketConnection::deliverFrames() {
   while (!paused_ && isOpen()) {
     auto frame = reader_.next();
-    if (!frame) return close(frame.error());
+    if (!frame) {
+      close(frame.error());
+      return;
+    }
     if (!*frame) break;
     handler_->onFrame(*this, **std::move(frame));
   }
@@ -432,13 +456,22 @@ void SocketConnection::writeSome() {
     MutexLock lock(mutex_);
     if (phase_ == Phase::Closed) return;
     if (connected_) {
-      if (auto written = flushLocked(); !written) return closeLocked(written.error());
+      if (auto written = flushLocked(); !written) {
+        closeLocked(written.error());
+        return;
+      }
       drained = !unsentLocked();
       waitingToWrite_ = !drained;
-      if (sentLocked() && phase_ == Phase::Draining) return closeLocked(reason_);
+      if (sentLocked() && phase_ == Phase::Draining) {
+        closeLocked(reason_);
+        return;
+      }
     }
   }
-  if (!connected_) return tunnel_ ? continueTunnel() : connectEnded();
+  if (!connected_) {
+    tunnel_ ? continueTunnel() : connectEnded();
+    return;
+  }
   if (handshaking_ && drained) return;
   if (drained)
     handler_->onDrained(*this);
@@ -464,7 +497,10 @@ void SocketConnection::closeWhenSent(Error reason, TimePoint deadline) {
   {
     MutexLock lock(mutex_);
     if (phase_ == Phase::Draining || phase_ == Phase::Closed) return;
-    if (sentLocked()) return closeLocked(std::move(reason));
+    if (sentLocked()) {
+      closeLocked(std::move(reason));
+      return;
+    }
     kPhases.move(phase_, Phase::Draining);
     reason_ = std::move(reason);
   }

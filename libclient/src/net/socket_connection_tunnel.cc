@@ -38,7 +38,10 @@ Result<bool> exchangeWithProxy(ProxyHandshake& handshake, int socket) {
 
 void SocketConnection::startTunnel(const Proxy& proxy) {
   auto handshake = ProxyHandshake::start(proxy, options_.route->destination(target_));
-  if (!handshake) return abandonAttempt(handshake.error().context());
+  if (!handshake) {
+    abandonAttempt(handshake.error().context());
+    return;
+  }
   tunnel_ = std::make_unique<ProxyHandshake>(*std::move(handshake));
   continueTunnel();
 }
@@ -52,8 +55,14 @@ void SocketConnection::continueTunnel() {
   }
   while (!tunnel_->isDone()) {
     const Result<bool> progressed = exchangeWithProxy(*tunnel_, socket);
-    if (!progressed) return abandonAttempt(progressed.error().context());
-    if (!*progressed) return tunnel_->toSend().empty() ? watcher_->wantRead() : watcher_->wantWrite();
+    if (!progressed) {
+      abandonAttempt(progressed.error().context());
+      return;
+    }
+    if (!*progressed) {
+      tunnel_->toSend().empty() ? watcher_->wantRead() : watcher_->wantWrite();
+      return;
+    }
   }
   tunnel_.reset();
   loop_.cancel(timer_);

@@ -36,7 +36,10 @@ class SpareTimer {
   }
   void onTimer() {
     isScheduled_ = false;
-    if (loop_.now() < due_) return schedule();
+    if (loop_.now() < due_) {
+      schedule();
+      return;
+    }
     SpareContexts::freeAll();
     if (freeOthers_) freeOthers_();
   }

@@ -11,7 +11,8 @@ Wakeup::Wakeup(const Clock& clock) : clock_(clock) {}
 void Wakeup::signal() noexcept {
   if (Simulation* simulation = Simulation::current()) [[unlikely]] {
     isSignalled_ = true;
-    return simulation->wake(this);
+    simulation->wake(this);
+    return;
   }
   event_.signal();
 }

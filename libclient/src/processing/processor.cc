@@ -260,7 +260,10 @@ void Processor::release(const TopicPartitions& partitions, TimePoint deadline) {
     const TimePoint until = std::min(deadline, dispatcher_->stopDeadline());
     const auto [nextDue, isDrained] = dispatcher_->with(
         [&](Scheduler& scheduler) { return std::pair(scheduler.advance(now), scheduler.isDrained()); });
-    if (!consumer_->keepMembership(now)) return onPartitionsLost(assigned());
+    if (!consumer_->keepMembership(now)) {
+      onPartitionsLost(assigned());
+      return;
+    }
     if (isDrained || now >= until) break;
     followSession(now);
     wake_.waitUntil(std::min({until, nextDue, now + Millis(100)}));

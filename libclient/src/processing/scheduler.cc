@@ -232,7 +232,10 @@ PendingRecord* Scheduler::leaveLane(PendingRecord& pending) noexcept {
 
 /// Lets the first record of a lane run as soon as it is due.
 void Scheduler::release(PendingRecord& pending) {
-  if (pending.due <= now_ && !pending.assignment->isDraining) return makeReady(pending);
+  if (pending.due <= now_ && !pending.assignment->isDraining) {
+    makeReady(pending);
+    return;
+  }
   PendingRecord::kStates.move(pending.state, PendingRecord::State::Waiting);
   if (pending.assignment->isDraining) return;
   timers_.push_back(&pending);
@@ -305,7 +308,10 @@ void Scheduler::succeed(PendingRecord& pending) {
 }
 
 void Scheduler::putBack(PendingRecord& pending) {
-  if (pending.assignment->isAbandoned) return succeed(pending);  // only frees it
+  if (pending.assignment->isAbandoned) {
+    succeed(pending);  // only frees it
+    return;
+  }
   --counts_.running;
   --pending.attempts;
   deactivate(*pending.assignment);

@@ -13,7 +13,10 @@ void Alarm::ringAt(TimePoint when) {
   do {
     if (earliest <= wanted) return;
   } while (!earliest_.compare_exchange_weak(earliest, wanted, std::memory_order_acq_rel));
-  if (loop_.runsHere()) return arm();
+  if (loop_.runsHere()) {
+    arm();
+    return;
+  }
   try {
     post_.postBy(when);
   } catch (...) {  // the timer was not set, so later calls must not rely on it
@@ -24,7 +27,10 @@ void Alarm::ringAt(TimePoint when) {
 }
 
 void Alarm::ringOrArm() {
-  if (earliest_.load(std::memory_order_acquire) > loop_.now().time_since_epoch().count()) return arm();
+  if (earliest_.load(std::memory_order_acquire) > loop_.now().time_since_epoch().count()) {
+    arm();
+    return;
+  }
   loop_.cancel(timer_);
   ring();
 }

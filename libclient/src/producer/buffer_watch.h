@@ -37,7 +37,10 @@ class BufferWatch {
     const TimePoint now = loop_.now();
     const auto since = pool_.waitingSince();
     if (since) start();
-    if (!since || now - *since < kInterval / 2) return stalls_.succeed(subject, now);
+    if (!since || now - *since < kInterval / 2) {
+      stalls_.succeed(subject, now);
+      return;
+    }
     stalls_.fail(subject, {ErrorCode::None, "buffer.memory is full, because the brokers do not keep up"}, now,
                  {.since = since});
   }

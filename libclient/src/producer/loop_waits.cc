@@ -13,7 +13,10 @@ void LoopWaits::add(Wait wait) {
     recheck();
     waits_.splice(waits_.end(), added);
   };
-  if (loop_.runsHere()) return insert();
+  if (loop_.runsHere()) {
+    insert();
+    return;
+  }
   loop_.post(std::move(insert));
 }
 

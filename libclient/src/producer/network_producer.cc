@@ -107,7 +107,10 @@ void NetworkProducer::operator delete(NetworkProducer* backend, std::destroying_
     ::operator delete(backend);
   };
   // The I/O thread cannot join itself. If we are inside one of its callbacks, close the producer on a temporary thread.
-  if (!backend->client_->loop().runsHere()) return end();
+  if (!backend->client_->loop().runsHere()) {
+    end();
+    return;
+  }
   try {
     startThread(end).detach();
   } catch (const std::system_error& error) {
@@ -224,7 +227,10 @@ Error NetworkProducer::enqueue(const detail::BytesRecord& record, SendCallback& 
 void NetworkProducer::reportFailure(const detail::BytesRecord& record, SendCallback& callback, const Error& error) {
   const detail::CancellationGuard noCancel;
   if (error.code() != kDroppedRecord) ++unbatchedErrors_;
-  if (!callback) return sender_.reportUnobserved(record.topic, error);
+  if (!callback) {
+    sender_.reportUnobserved(record.topic, error);
+    return;
+  }
   const Topic* topic = accumulator_.topics().find(record.topic);
   callback({.topic = topic != nullptr ? std::string_view(topic->name) : record.topic,
             .partition = record.partition.value_or(-1)},
@@ -399,7 +405,10 @@ void NetworkProducer::deferDrive() noexcept {
 /// does not apply to a partition whose leader has moved.
 void NetworkProducer::wakeSender(const RecordAccumulator::Appended& appended) {
   if (appended.newBatch) touch(appended.queue->topic);
-  if (!appended.readyNow) return alarm_.ringAt(appended.queue->readyTime());
+  if (!appended.readyNow) {
+    alarm_.ringAt(appended.queue->readyTime());
+    return;
+  }
   if (sendsOnCaller_) {
     if (!appended.queue->awaitsResponse()) sender_.drive();
     return;

@@ -112,12 +112,27 @@ Error NetworkProducer::takeDenial(std::string_view topic) {
 void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
-  if (!topic) return then(topic.error());
-  if (*topic != nullptr && need.bytes > 0) return whenMemoryIsFree(**topic, need.bytes, deadline, then);
-  if (*topic != nullptr) return then({});
+  if (!topic) {
+    then(topic.error());
+    return;
+  }
+  if (*topic != nullptr && need.bytes > 0) {
+    whenMemoryIsFree(**topic, need.bytes, deadline, then);
+    return;
+  }
+  if (*topic != nullptr) {
+    then({});
+    return;
+  }
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
-    if (next) return whenSatisfied(need, deadline, then);
-    if (next.error().code() != ErrorCode::RequestTimedOut) return then(next.error());
+    if (next) {
+      whenSatisfied(need, deadline, then);
+      return;
+    }
+    if (next.error().code() != ErrorCode::RequestTimedOut) {
+      then(next.error());
+      return;
+    }
     then({ErrorCode::RequestTimedOut, describeMissingTopic(need.topic, need.partition, next.error())});
   });
 }
@@ -222,14 +237,22 @@ void NetworkProducer::lookUp(Topic& topic, const QueuedRecord& first) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const Result<Topic*> found =
       findTopic(topic.name, first.record.partition.value_or(-1), *snapshot, first.deadline - settings_.maxBlock);
-  if (!found) return failLookup(topic, found.error(), TimePoint::max());
-  if (*found != nullptr) return wakeQueued();
+  if (!found) {
+    failLookup(topic, found.error(), TimePoint::max());
+    return;
+  }
+  if (*found != nullptr) {
+    wakeQueued();
+    return;
+  }
   topic.awaitsMetadata = true;
   const auto done = [this, &topic, deadline = first.deadline](const Result<client::Snapshot>& next) {
     topic.awaitsMetadata = false;
     // Accepted records outlast a refused handshake or login, unless the cluster has never answered.
-    if (next || (client::isAuthenticationFailure(next.error()) && client_->metadata().version() != 0))
-      return wakeQueued();
+    if (next || (client::isAuthenticationFailure(next.error()) && client_->metadata().version() != 0)) {
+      wakeQueued();
+      return;
+    }
     failLookup(topic, next.error(), std::max(deadline, clock_.now()));
   };
   client_->metadata().await(snapshot->version, first.deadline, done);
@@ -320,7 +343,10 @@ void NetworkProducer::closeAfterRecords(TimePoint deadline) {
   sender_.sendLastRequests(deadline);
   if (!sender_.lastRequests().empty())
     return waits_.add({[this] { return sender_.lastRequests().empty(); }, deadline, finish});
-  if (transactions_ == nullptr || clock_.now() >= deadline) return finish(false);
+  if (transactions_ == nullptr || clock_.now() >= deadline) {
+    finish(false);
+    return;
+  }
   transactions_->beginClose();
   waits_.add({[this] { return !transactions_->inTransaction(); }, deadline, finish});
   sender_.drive();
@@ -356,7 +382,10 @@ Error NetworkProducer::transactAsync(TransactionCall call, DoneCallback callback
 
 void NetworkProducer::startTransactionCall(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets,
                                            const DoneCallback& done) {
-  if (const std::optional<Error> result = transactions_->beginCall(call, std::move(offsets))) return done(*result);
+  if (const std::optional<Error> result = transactions_->beginCall(call, std::move(offsets))) {
+    done(*result);
+    return;
+  }
   driveOrDefer();
   try {
     waits_.add({[this] { return transactions_->hasResult(); }, clock_.now() + settings_.maxBlock,

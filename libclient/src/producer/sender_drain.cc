@@ -361,7 +361,8 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
     ids_.succeed(subject, clock_.now());
     idAttempts_ = 0;
     idempotence_.setIdentity({result->producerId, result->producerEpoch});
-    return log_.info("producer id {} with epoch {}", result->producerId, result->producerEpoch);
+    log_.info("producer id {} with epoch {}", result->producerId, result->producerEpoch);
+    return;
   }
   if (client::isRetriableFailure(protocol::ApiKey::InitProducerId, code) || code == ErrorCode::MalformedResponse ||
       client::isAuthenticationFailure(idFailure_)) {
@@ -371,7 +372,10 @@ void Sender::onProducerId(const Result<protocol::InitProducerIdResponse>& result
   }
   const Error error = client::errorAbout(idFailure_, "cannot get a producer id");
   if (code != ErrorCode::Closed) log_.warn("{}", error.message());
-  if (!isUnauthorized(error)) return abort(error, actions);
+  if (!isUnauthorized(error)) {
+    abort(error, actions);
+    return;
+  }
   // As in Java, the permission may come later (KAFKA-13668).
   idRetryAt_ = clock_.now() + settings_.retryBackoff;
   accumulator_.takeInbox(active_);

@@ -220,7 +220,8 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
   if (reaction == client::Reaction::Accept) {
     if (error) log_.debug("{}-{}: the broker already has this batch", queue.topic.name, queue.partition);
     noteAccepted(*batch, error ? -1 : partitionResponse.baseOffset);
-    return succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
+    succeed(*batch, error ? -1 : partitionResponse.baseOffset, partitionResponse.logAppendTimeMs, actions);
+    return;
   }
   if (reaction == client::Reaction::RefreshMetadata)
     actions.metadataUpdate = "Produce returned " + std::string(errorName(code));
@@ -231,7 +232,10 @@ void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::Partit
                                                                       partitionResponse.logStartOffset)
                                               : client::isRetriableFailure(reaction);
   const bool hasRetries = batch->attempts - batch->markerWaits - batch->unsentAttempts < settings_.retries;
-  if (retriable && inTime && hasRetries && !fatal_) return retry(std::move(batch), error, actions);
+  if (retriable && inTime && hasRetries && !fatal_) {
+    retry(std::move(batch), error, actions);
+    return;
+  }
   std::vector<std::pair<std::int32_t, std::string>> recordErrors;
   for (const auto& record : partitionResponse.recordErrors)
     recordErrors.emplace_back(record.batchIndex, record.batchIndexErrorMessage.value_or("the record is not valid"));
@@ -342,7 +346,8 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
       (error.code() == ErrorCode::ConcurrentTransactions || error.code() == ErrorCode::OutOfOrderSequenceNumber)) {
     const ExponentialBackoff brief{kMarkerBackoff, settings_.retryBackoff};
     batch->retryAt = clock_.now() + brief.after(static_cast<std::uint32_t>(++batch->markerWaits), random_);
-    return requeue(std::move(batch));
+    requeue(std::move(batch));
+    return;
   }
   requeue(std::move(batch));
 }

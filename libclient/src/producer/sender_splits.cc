@@ -109,7 +109,8 @@ void Sender::learnLimit(Request& request, ErrorCode error) {
   const TimePoint now = clock_.now();
   if (error == ErrorCode::None) {
     const double share = std::chrono::duration<double>(now - request.sentAt) / settings_.requestTimeout;
-    return limit.onResponse(request.bytes(), share, now);
+    limit.onResponse(request.bytes(), share, now);
+    return;
   }
   if (!request.isWritten) return;  // no connection could be made, whatever the size
   std::int32_t losses = 0;

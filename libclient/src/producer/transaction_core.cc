@@ -166,13 +166,16 @@ bool TransactionCore::addPartition(TopicPartition partition) {
 }
 
 void TransactionCore::onRecordFailed(const Error& error, bool leavesGap) {
-  if ((error.fatal() && !client::isAuthenticationFailure(error)) || isUnauthorized(error))
-    return failPermanently(error);
+  if ((error.fatal() && !client::isAuthenticationFailure(error)) || isUnauthorized(error)) {
+    failPermanently(error);
+    return;
+  }
   if (leavesGap && !canBumpEpoch_) {
     const std::string releases = protocol::releasesWith(
         protocol::ApiKey::InitProducerId, protocol::versions::init_producer_id_request::kProducerEpoch.first);
-    return failPermanently({ErrorCode::UnsupportedVersion,
-                            "recovery from a failed batch needs " + releases + "; the failure was " + error.message()});
+    failPermanently({ErrorCode::UnsupportedVersion,
+                     "recovery from a failed batch needs " + releases + "; the failure was " + error.message()});
+    return;
   }
   transaction_.taintsEpoch |= leavesGap;
   // Once the commit request is sent, a failure does not affect the transaction. It comes from a send() that was still
@@ -308,7 +311,8 @@ void TransactionCore::onSuccess(const TransactionRequest& request, const Transac
       needsEpoch_ = false;
       if (state_ != State::Initializing) return;
       kTransactionStates.move(state_, State::Ready);
-      return finishCall({});
+      finishCall({});
+      return;
     case Kind::AddPartitions:
       transaction_.started = true;
       for (const TopicPartition& partition : request.partitions)
@@ -327,23 +331,36 @@ void TransactionCore::onSuccess(const TransactionRequest& request, const Transac
         identity_ = response.identity;
         pause_.onEnded(attempt_.startedAt, now);
       }
-      return endTransaction(now);
+      endTransaction(now);
+      return;
   }
 }
 
 void TransactionCore::onFailure(Kind kind, const Error& error) {
   const std::string subject = fmt::format("transactional.id '{}'", settings_.transactionalId.value_or(""));
   // The transaction may only have timed out. If the producer is really fenced, the abort reports it.
-  if (v2_ && kind == Kind::CommitOffsets && error.code() == ErrorCode::InvalidProducerEpoch) return requireAbort(error);
+  if (v2_ && kind == Kind::CommitOffsets && error.code() == ErrorCode::InvalidProducerEpoch) {
+    requireAbort(error);
+    return;
+  }
   // Coordinators report fencing with either code, depending on the request's version (KIP-588).
-  if (isOneOf(error, {ErrorCode::ProducerFenced, ErrorCode::InvalidProducerEpoch}))
-    return failPermanently(client::errorAbout(ErrorCode::ProducerFenced, subject));
-  if (isAbortable(kind, error, v2_)) return requireAbort(error);
+  if (isOneOf(error, {ErrorCode::ProducerFenced, ErrorCode::InvalidProducerEpoch})) {
+    failPermanently(client::errorAbout(ErrorCode::ProducerFenced, subject));
+    return;
+  }
+  if (isAbortable(kind, error, v2_)) {
+    requireAbort(error);
+    return;
+  }
   if (error.code() ==
-      ErrorCode::TransactionAbortable)  // reporting this code would make the application abort in a loop
-    return failPermanently(client::errorAbout(ErrorCode::InvalidTxnState, subject));
-  if (state_ != State::Initializing || !(isUnauthorized(error) || client::isAuthenticationFailure(error)))
-    return failPermanently(client::errorAbout(error, subject));
+      ErrorCode::TransactionAbortable) {  // reporting this code would make the application abort in a loop
+    failPermanently(client::errorAbout(ErrorCode::InvalidTxnState, subject));
+    return;
+  }
+  if (state_ != State::Initializing || !(isUnauthorized(error) || client::isAuthenticationFailure(error))) {
+    failPermanently(client::errorAbout(error, subject));
+    return;
+  }
   finishCall(client::errorAbout(error, subject));
   kTransactionStates.move(state_, State::Uninitialized);
 }

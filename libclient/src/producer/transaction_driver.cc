@@ -136,7 +136,10 @@ void TransactionDriver::send(const Request& request, std::uint64_t attempt) {
   // The callbacks hold `request`, which keeps the key alive.
   const std::string_view key = toGroup ? request->offsets->group.groupId : *settings_.transactionalId;
   const auto sendTo = [this, request, attempt, type, key](Result<client::NodeId> found) {
-    if (!found) return onResponse(attempt, {.error = found.error()});
+    if (!found) {
+      onResponse(attempt, {.error = found.error()});
+      return;
+    }
     const auto done = [this, request, attempt, type, key, node = *found](const TransactionResponse& response) {
       // Every coordinator API reports a move with the same codes. One that refuses connections cannot report it.
       if (client::reactionTo(protocol::ApiKey::OffsetCommit, response.error.code()) ==
@@ -147,7 +150,10 @@ void TransactionDriver::send(const Request& request, std::uint64_t attempt) {
     };
     sendTransactionRequest(network_, *found, settings_, *request, done);
   };
-  if (const auto node = coordinators_.known(type, key)) return sendTo(*node);
+  if (const auto node = coordinators_.known(type, key)) {
+    sendTo(*node);
+    return;
+  }
   // End the lookup before the call times out, so that the call's error can say why there is no coordinator.
   const Duration timeout =
       std::min(settings_.requestTimeout, std::max(settings_.maxBlock / 2, settings_.retryBackoffMax));

@@ -186,18 +186,24 @@ void sendTransactionRequest(client::NetworkClient& network, client::NodeId node,
       .network = network, .node = node, .settings = settings, .request = request, .done = std::move(done)};
   switch (request.kind) {
     case Kind::Features:
-      return call.readFeatures();
+      call.readFeatures();
+      return;
     case Kind::InitProducerId:
-      return call.initProducerId();
+      call.initProducerId();
+      return;
     case Kind::AddPartitions:
-      return call.addPartitions();
+      call.addPartitions();
+      return;
     case Kind::AddOffsets:
-      return call.addOffsets();
+      call.addOffsets();
+      return;
     case Kind::CommitOffsets:
-      return call.commitOffsets();
+      call.commitOffsets();
+      return;
     case Kind::Commit:
     case Kind::Abort:
-      return call.endTransaction();
+      call.endTransaction();
+      return;
   }
 }
 

@@ -81,7 +81,10 @@ class Decoder final : public Visitor {
   void nullableText(const Field& f, std::optional<std::string>& value) override {
     if (!carried(f)) return;
     const std::int64_t length = textLength(f);
-    if (length == kNull) return value.reset();
+    if (length == kNull) {
+      value.reset();
+      return;
+    }
     const BytesView view = taken(f, length);
     if (!failed_) assign(f, asText(view), value.emplace());
   }
@@ -91,13 +94,19 @@ class Decoder final : public Visitor {
   void nullableBytes(const Field& f, std::optional<Buffer>& value) override {
     if (!carried(f)) return;
     const std::int64_t length = lengthOf<std::int32_t>(f);
-    if (length == kNull) return value.reset();
+    if (length == kNull) {
+      value.reset();
+      return;
+    }
     value = slice(f, length);
   }
   void records(const Field& f, std::optional<BufferChain>& value) override {
     if (!carried(f)) return;
     const std::int64_t length = lengthOf<std::int32_t>(f);
-    if (length == kNull) return value.reset();
+    if (length == kNull) {
+      value.reset();
+      return;
+    }
     if (length > 0) charge(f, heapBytes(sizeof(Part)));
     value = BufferChain(slice(f, length));
   }
@@ -264,7 +273,8 @@ class Decoder final : public Visitor {
       const std::uint32_t tag = varint(kTags);
       if (!failed_ && tag <= previous) {
         at_ = start;
-        return fault(kTags, "tag " + std::to_string(tag) + " comes after tag " + std::to_string(previous));
+        fault(kTags, "tag " + std::to_string(tag) + " comes after tag " + std::to_string(previous));
+        return;
       }
       previous = tag;
       const std::uint32_t size = varint(kTags);
@@ -285,8 +295,9 @@ class Decoder final : public Visitor {
       const bool found = std::exchange(tags_, {}).found;
       if (failed_) return;
       if (found && at_ != after) {
-        return fault(
-            kTag, "tag " + std::to_string(tag) + " is " + std::to_string(after - at_) + " bytes longer than its value");
+        fault(kTag,
+              "tag " + std::to_string(tag) + " is " + std::to_string(after - at_) + " bytes longer than its value");
+        return;
       }
       end_ = end;
       at_ = after;

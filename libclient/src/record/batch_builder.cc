@@ -73,7 +73,10 @@ void BatchBuilder::use(BatchMemory memory) noexcept {
 }
 
 void BatchBuilder::extend(BatchMemory memory) {
-  if (count_ == 0) return use(std::move(memory));
+  if (count_ == 0) {
+    use(std::move(memory));
+    return;
+  }
   filled_.emplace_back(memory_.bytes, BytesView(memory_.bytes.get(), size_ - start_));
   memory_ = std::move(memory);
   start_ = size_;

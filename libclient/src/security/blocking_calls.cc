@@ -32,7 +32,10 @@ struct BlockingCalls::Shared {
 
 void BlockingCalls::run(Blocking blocking, Work work, Done done) {
   const auto shared = std::make_shared<Shared>();
-  if (blocking == Blocking::No) return done(runSafely(work, shared->cancelled));
+  if (blocking == Blocking::No) {
+    done(runSafely(work, shared->cancelled));
+    return;
+  }
   Running& running = running_.emplace_back(Running{shared, done});
   try {
     running.thread = startThread([this, &loop = loop_, shared, work = std::move(work)]() mutable {
@@ -48,7 +51,8 @@ void BlockingCalls::run(Blocking blocking, Work work, Done done) {
     });
   } catch (const std::system_error& error) {
     running_.pop_back();
-    return done(fail(ErrorCode::NetworkException, std::string("cannot start a thread: ") + error.what()));
+    done(fail(ErrorCode::NetworkException, std::string("cannot start a thread: ") + error.what()));
+    return;
   }
   if (blocking == Blocking::Abandoned) running.thread.detach();
 }

@@ -34,11 +34,20 @@ void LoginManager::begin(const void* connection, const std::string& host, Begun 
   if (isClosed_) return;
   const Key key(connection, host);
   waiters_[key].begun = std::move(begun);
-  if (hasValidCredential()) return serveWaiters();
+  if (hasValidCredential()) {
+    serveWaiters();
+    return;
+  }
   if (isRefreshing_) return;
-  if (failures_ == 0) return refresh();
+  if (failures_ == 0) {
+    refresh();
+    return;
+  }
   // The next attempt is scheduled. An expired credential is worth a try, because this machine's clock may be ahead.
-  if (lastFailure_) return finish(key, fail(lastFailure_));
+  if (lastFailure_) {
+    finish(key, fail(lastFailure_));
+    return;
+  }
   serveWaiters();
 }
 
@@ -68,9 +77,14 @@ void LoginManager::onObtained(const Result<std::shared_ptr<const Credential>>& o
   if (obtained) credential_ = *obtained;
   failures_ = isNewer && hasValidCredential() ? 0 : failures_ + 1;
   scheduleRefresh();
-  if (obtained) return serveWaiters();
-  if (hasValidCredential())
-    return log_.warn("cannot renew the {} credential, so the old one stays: {}", mechanism(), lastFailure_.context());
+  if (obtained) {
+    serveWaiters();
+    return;
+  }
+  if (hasValidCredential()) {
+    log_.warn("cannot renew the {} credential, so the old one stays: {}", mechanism(), lastFailure_.context());
+    return;
+  }
   std::vector<Key> failing;
   for (const auto& [key, waiter] : waiters_)
     if (!waiter.hasCredential) failing.push_back(key);

@@ -897,7 +897,10 @@ TEST_F(ClientCases, NoHandlerStartsAfterTheMachineHasSleptUntilAHeartbeatSucceed
     std::vector<TimePoint> starts;
     consumer.run({"t"}, [&](const ConsumerRecord<std::string, std::string>& record) {
       starts.push_back(world_.now());
-      if (record.offset == 1) return consumer.stop();
+      if (record.offset == 1) {
+        consumer.stop();
+        return;
+      }
       world_.wakeAfter(2min);
       cluster_->broker(1).link().cut();
       world_.in(4s, [&] { cluster_->broker(1).link().heal(); });

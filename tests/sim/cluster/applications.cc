@@ -153,7 +153,10 @@ void Applications::produce() {
 
 /// No fault lasts as long as delivery.timeout.ms, so every record must arrive.
 void Applications::onSent(std::int32_t partition, std::int64_t number, std::int64_t offset, const Error& error) {
-  if (error) return cluster_.reportViolation("a record is not delivered", "{}", error.message());
+  if (error) {
+    cluster_.reportViolation("a record is not delivered", "{}", error.message());
+    return;
+  }
   invariants_.history({kTopic, partition})
       .expectCommitted(offset, std::to_string(number), "an acknowledged record is not committed");
   if (offset != number)

@@ -137,7 +137,8 @@ void Cluster::start(std::int32_t id) {
   auto started = broker::Node::start(std::move(options));
   if (!started) {
     trace.reportViolation("a node does not start", started.error().context());
-    return end(host);
+    end(host);
+    return;
   }
   run.node = *std::move(started);
   run.context = &run.node->context();

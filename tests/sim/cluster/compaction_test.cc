@@ -22,7 +22,10 @@ class OfflineReplicaMissesTombstone : public Schedule, public testing::WithParam
   void put(std::string_view key, std::optional<BytesView> value, bool isTransactional = false) {
     record::BatchBuilder builder;
     (void)builder.append(cluster.scheduler.clock().wallMillis(), asBytes(key), value);
-    if (!isTransactional) return append({builder.close({}).value()});
+    if (!isTransactional) {
+      append({builder.close({}).value()});
+      return;
+    }
     const std::uint64_t guard = replica(1).log().producers().beginVerification(kProducer, {1});
     append(
         {builder.close({.producerId = kProducer, .producerEpoch = 0, .baseSequence = 0, .transactional = true}).value(),

@@ -108,7 +108,10 @@ bool Faults::hasRecovered() {
 // --- single faults ---------------------------------------------------------------------------------------------------
 
 void Faults::crash(std::int32_t id, bool losesPower) {
-  if (losesPower && mayFail(id, true)) return cluster_.kill(id, true);
+  if (losesPower && mayFail(id, true)) {
+    cluster_.kill(id, true);
+    return;
+  }
   if (mayFail(id, false)) cluster_.kill(id);
 }
 
@@ -147,7 +150,10 @@ void Faults::cutOff() {
   const std::int32_t id = anyNode();
   const bool keepsClients = cluster_.onceIn(2);
   cluster_.trace.logEvent("node {} is cut off{}", id, keepsClients ? ", but not from the clients" : "");
-  if (!keepsClients) return cluster_.network.isolate(id);
+  if (!keepsClients) {
+    cluster_.network.isolate(id);
+    return;
+  }
   for (std::int32_t other = 1; other <= cluster_.size(); ++other) {
     cluster_.network.cut(id, other);
     cluster_.network.cut(other, id);
@@ -296,7 +302,8 @@ void Faults::outrunReplica() {
     cluster_.trace.logEvent("node {} gets no records", id);
     cluster_.network.hold([id](const Message& one) { return bringsRecordsTo(id, one); });
     pause(5000);
-    return heal();
+    heal();
+    return;
   }
   if (replicas.size() != 3 || !takeDown(id)) return;
   std::vector<std::int32_t> others = replicas;
@@ -310,7 +317,10 @@ void Faults::outrunReplica() {
 
 /// Crashes or fences the leader. A fenced broker keeps its in-memory state and rejoins with its next heartbeat.
 void Faults::depose(std::int32_t leader) {
-  if (cluster_.onceIn(3)) return crash(leader, cluster_.onceIn(2));
+  if (cluster_.onceIn(3)) {
+    crash(leader, cluster_.onceIn(2));
+    return;
+  }
   cluster_.fence(leader);
 }
 

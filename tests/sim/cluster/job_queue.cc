@@ -75,8 +75,10 @@ void JobQueue::work(const std::string& name) {
 void JobQueue::onPolled(std::int32_t partition, std::int64_t offset) {
   Progress& progress = partitions_.at(partition);
   const auto index = static_cast<std::size_t>(offset);
-  if (progress.hasRun.at(index))
-    return cluster_.reportViolation("a job runs twice without a fault", "job {}:{}", partition, offset);
+  if (progress.hasRun.at(index)) {
+    cluster_.reportViolation("a job runs twice without a fault", "job {}:{}", partition, offset);
+    return;
+  }
   progress.hasRun[index] = true;
   --progress.remaining;
   progress.servedAt = cluster_.scheduler.now();

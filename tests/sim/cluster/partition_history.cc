@@ -108,9 +108,11 @@ std::int64_t PartitionHistory::match(Copy& copy) const {
 void PartitionHistory::commit(std::int32_t id, Copy& copy) {
   if (copy.records.empty()) return;
   while (match(copy) < copy.state.highWatermark) {
-    if (copy.matched != end())
-      return cluster_.reportViolation("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
-                                      copy.matched);
+    if (copy.matched != end()) {
+      cluster_.reportViolation("logs differ below the high watermark", "{} on node {}: offset {}", name_, id,
+                               copy.matched);
+      return;
+    }
     committed_.append(*sim::findRecord(copy.records, end()));
     leaderEpoch_ = std::max(leaderEpoch_, copy.state.leaderEpoch);
     ++cluster_.trace.report[sim::Count::CommittedRecords];

@@ -95,8 +95,10 @@ class ShareGroup::Member {
   void onResult(const Position& position, const Error& error) {
     cluster_.trace.logEvent("job {}: {} gets the result {}", valueAt(position), name_, errorName(error.code()));
     const auto found = pending_.find(position);
-    if (found == pending_.end())
-      return cluster_.reportViolation("a result has no acknowledgement", "job {}", valueAt(position));
+    if (found == pending_.end()) {
+      cluster_.reportViolation("a result has no acknowledgement", "job {}", valueAt(position));
+      return;
+    }
     if (!error && found->second.areAllAccepts) ledger_.onAcceptConfirmed(position);
     if (--found->second.count == 0) pending_.erase(found);
   }

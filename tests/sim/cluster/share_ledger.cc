@@ -114,7 +114,10 @@ std::int32_t ShareLedger::replay(const Record& record) {
 void ShareLedger::readState() {
   for (; replayed_ < state_.end(); ++replayed_) {
     const Record& record = state_.committed().at(replayed_);
-    if (record.isTombstone) return cluster_.trace.reportViolation("the state of a live share group is deleted");
+    if (record.isTombstone) {
+      cluster_.trace.reportViolation("the state of a live share group is deleted");
+      return;
+    }
     if (protocol::storedPrefix(asBytes(record.key)).value() == protocol::ShareSnapshotKey::kApiKey)
       snapshots_[replay<protocol::ShareSnapshotKey, protocol::ShareSnapshotValue>(record)] = replayed_;
     else

@@ -209,8 +209,10 @@ class Transactions::Reader {
     for (const TopicPartition& partition : {TopicPartition{kTopic, 0}, TopicPartition{kTopic, 1}, kOffsets}) {
       const PartitionHistory& history = owner_.invariants_.history(partition);
       while (history.hasOpenTransaction() || (partition != kOffsets && consumer_.position(partition) < history.end())) {
-        if (history.hasOpenTransaction() && cluster_.scheduler.now() > deadline)
-          return cluster_.reportViolation("a transaction hangs", "in {}", partition.toString());
+        if (history.hasOpenTransaction() && cluster_.scheduler.now() > deadline) {
+          cluster_.reportViolation("a transaction hangs", "in {}", partition.toString());
+          return;
+        }
         poll();
       }
     }
@@ -240,7 +242,10 @@ void Transactions::start() {
     return node.image->featureLevel(kTransactionVersion) == version && node.image->topic(kOffsets.topic) != nullptr &&
            node.image->topic(kTransactionLog.topic) != nullptr && invariants_.isSettled();
   };
-  if (!cluster_.await(isReady)) return cluster_.trace.reportViolation("the cluster is not ready for transactions");
+  if (!cluster_.await(isReady)) {
+    cluster_.trace.reportViolation("the cluster is not ready for transactions");
+    return;
+  }
   for (std::int32_t index = 0; index < kPartitions; ++index) {
     startThread([this, index] {
       Writer(*this, index).run();

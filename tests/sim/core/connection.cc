@@ -24,9 +24,14 @@ void LinkConnection::connect(TimePoint deadline) {
     if (!self->open_) self->refused(ErrorCode::RequestTimedOut, "no response in time");
   });
   link_.pass(scheduler_.now() + link_.delay() + link_.delay(), [self = self()] {
-    if (self->link_.refuses_) return self->refused(ErrorCode::NetworkException, "Connection refused");
-    if (const ErrorCode code = self->link_.handshakeError_; code != ErrorCode::None)
-      return self->refused(code, "the handshake failed");
+    if (self->link_.refuses_) {
+      self->refused(ErrorCode::NetworkException, "Connection refused");
+      return;
+    }
+    if (const ErrorCode code = self->link_.handshakeError_; code != ErrorCode::None) {
+      self->refused(code, "the handshake failed");
+      return;
+    }
     self->post([self] { self->opened(); });
   });
 }
@@ -113,8 +118,14 @@ void LinkConnection::transmit() {
 
 void LinkConnection::deliver(Buffer frame) {
   link_.pass(arrival(lastToServer_), [self = self(), bytes = std::move(frame)] {
-    if (self->isForgotten_) return self->reset("Connection reset by peer");  // another process listens there now
-    if (bytes.size() > self->link_.maxRequest_) return self->reset("Connection reset by peer");
+    if (self->isForgotten_) {
+      self->reset("Connection reset by peer");  // another process listens there now
+      return;
+    }
+    if (bytes.size() > self->link_.maxRequest_) {
+      self->reset("Connection reset by peer");
+      return;
+    }
     if (self->open_ && !self->isReset_)
       self->link_.server_.onFrame(self, bytes);  // even if the client has since closed
   });

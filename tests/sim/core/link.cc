@@ -49,7 +49,10 @@ void Link::refuse() {
 
 void Link::failHandshakes(ErrorCode code) {
   handshakeError_ = code;
-  if (code == ErrorCode::None) return logEvent("accepts handshakes again");
+  if (code == ErrorCode::None) {
+    logEvent("accepts handshakes again");
+    return;
+  }
   logEvent(fmt::format("fails handshakes with {}", errorName(code)));
   resetAll("Connection reset by peer");
 }

@@ -84,7 +84,10 @@ class Network::End final : public test::MemoryConnection {
   void read() {
     while (!inbox_.empty() && !isClosed() && !isPaused() && handler && !network_.isCut(other, node)) {
       const Frame frame = inbox_.front();
-      if (frame.bytes.empty()) return close(Error(ErrorCode::NetworkException, "the peer closed the connection"));
+      if (frame.bytes.empty()) {
+        close(Error(ErrorCode::NetworkException, "the peer closed the connection"));
+        return;
+      }
       if (network_.holds_ && network_.holds_({.from = other,
                                               .to = node,
                                               .api = frame.api,
@@ -172,11 +175,19 @@ Link& Network::addServer(const net::Endpoint& at, Server& server) {
 
 void Network::establish(const std::shared_ptr<End>& client, TimePoint deadline) {
   if (client->isClosed()) return;
-  if (scheduler_.now() >= deadline) return client->close(Error(ErrorCode::RequestTimedOut, "no connection in time"));
-  if (isCut(client->node, client->other) || isCut(client->other, client->node))
-    return client->at(scheduler_.now() + Millis(200), [this, client, deadline] { establish(client, deadline); });
+  if (scheduler_.now() >= deadline) {
+    client->close(Error(ErrorCode::RequestTimedOut, "no connection in time"));
+    return;
+  }
+  if (isCut(client->node, client->other) || isCut(client->other, client->node)) {
+    client->at(scheduler_.now() + Millis(200), [this, client, deadline] { establish(client, deadline); });
+    return;
+  }
   const auto port = ports_.find(client->remote().port);
-  if (port == ports_.end()) return client->close(Error(ErrorCode::NetworkException, "Connection refused"));
+  if (port == ports_.end()) {
+    client->close(Error(ErrorCode::NetworkException, "Connection refused"));
+    return;
+  }
   const auto server = std::make_shared<End>(*this, client->other, client->node, client->remote(), *port->second.loop,
                                             port->second.process);
   server->peer = client;
@@ -185,7 +196,10 @@ void Network::establish(const std::shared_ptr<End>& client, TimePoint deadline) 
   server->at(scheduler_.now(), [server, accept = port->second.accept] {
     if (server->isClosed()) return;
     server->handler = accept(server);
-    if (!server->handler) return server->close(Error(ErrorCode::Cancelled));
+    if (!server->handler) {
+      server->close(Error(ErrorCode::Cancelled));
+      return;
+    }
     server->handler->onOpen(*server);
     server->wake();
   });

@@ -59,7 +59,10 @@ class Scheduler {
     constexpr int kMaxEvents = 200'000;
     const TimePoint until = now() + time;
     for (int count = 1; nextEvent() <= until; ++count) {
-      if (count > kMaxEvents) return trace_.reportViolation("the nodes never rest");
+      if (count > kMaxEvents) {
+        trace_.reportViolation("the nodes never rest");
+        return;
+      }
       runNextEvent();
     }
     advanceTo(until);

@@ -30,20 +30,24 @@ void Clients::createTopic(Random& random) {
   topic.replicationFactor = 1;
   request.timeoutMs = 30'000;
   expected.requested.insert(name);
-  context_.broker.context().controller.createTopics(std::move(request), [this, name = std::string(name), partitions](
-                                                                            protocol::CreateTopicsResponse response) {
-    if (context_.isSilent()) return;
-    context_.expected.requested.erase(name);
-    const auto& result = response.topics.front();
-    if (result.errorCode != ErrorCode::None) {
-      context_.expected.uncertain.insert(name);
-      return context_.rejected("CreateTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
-    }
-    context_.expected.topics[name] = {
-        .id = result.topicId, .partitions = std::vector<ExpectedPartition>(static_cast<std::size_t>(partitions))};
-    context_.broker.makeSegmentsTiny(name);
-  });
-  if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));  // the next event may be a kill
+  context_.broker.context().controller.createTopics(
+      std::move(request), [this, name = std::string(name), partitions](protocol::CreateTopicsResponse response) {
+        if (context_.isSilent()) return;
+        context_.expected.requested.erase(name);
+        const auto& result = response.topics.front();
+        if (result.errorCode != ErrorCode::None) {
+          context_.expected.uncertain.insert(name);
+          context_.rejected("CreateTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
+          return;
+        }
+        context_.expected.topics[name] = {
+            .id = result.topicId, .partitions = std::vector<ExpectedPartition>(static_cast<std::size_t>(partitions))};
+        context_.broker.makeSegmentsTiny(name);
+      });
+  if (random.below(5) == 0) {
+    context_.broker.pass(Millis(random.below(10)));  // the next event may be a kill
+    return;
+  }
   const bool isComplete = context_.broker.await([&] { return !expected.requested.contains(name); }, kTimeout);
   if (!isComplete && !context_.isSilent())
     context_.trace.reportViolation("every request gets a response", "CreateTopics of " + name);
@@ -70,7 +74,10 @@ void Clients::deleteTopic(Random& random) {
         else
           context_.rejected("DeleteTopics of " + name, Error(result.errorCode, result.errorMessage.value_or("")));
       });
-  if (random.below(5) == 0) return context_.broker.pass(Millis(random.below(10)));
+  if (random.below(5) == 0) {
+    context_.broker.pass(Millis(random.below(10)));
+    return;
+  }
   const bool isComplete = context_.broker.await([&] { return *hasResponse; }, kTimeout);
   if (!isComplete && !context_.isSilent())
     context_.trace.reportViolation("every request gets a response", "DeleteTopics of " + name);
@@ -154,8 +161,10 @@ void Clients::retry(Random& random) {
   context_.trace.logEvent("the batch at offset {} of {} is sent again", offset, target.name().toString());
   const auto result = context_.broker.append(target.name(), batch.encode());
   if (context_.isSilent()) return;
-  if (result.error && context_.mayReject())
-    return context_.rejected("Produce to " + target.name().toString(), result.error);
+  if (result.error && context_.mayReject()) {
+    context_.rejected("Produce to " + target.name().toString(), result.error);
+    return;
+  }
   if (result.error || !result.duplicate || result.offset != offset) {
     context_.trace.reportViolation("a batch that is sent twice is stored once",
                                    fmt::format("that of offset {} in {} gets offset {}: {}", offset,
@@ -171,7 +180,10 @@ void Clients::deleteRecords(Random& random) {
       log.start() + static_cast<std::int64_t>(random.below(static_cast<std::uint64_t>(log.end() - log.start() + 1)));
   context_.trace.logEvent("records below {} of {} are deleted", offset, target.name().toString());
   const auto start = context_.broker.context().replicas.deleteRecords(target.name(), offset);
-  if (start && !context_.isSilent()) return log.deletedBefore(offset);
+  if (start && !context_.isSilent()) {
+    log.deletedBefore(offset);
+    return;
+  }
   log.markDeletionUncertain(offset);
   if (!start) context_.rejected("DeleteRecords in " + target.name().toString(), start.error());
 }
@@ -198,7 +210,10 @@ void Clients::commitOffset(Random& random) {
   context_.trace.logEvent("group {} commits offset {} of {}", group, offset, target.name().toString());
   const Uuid topicId = context_.expected.topics.at(target.topic).id;
   const ExpectedOffsets::Key key{group, topicId, target.index};
-  if (!hasOffsetsTopic()) return context_.rejected("__consumer_offsets", Error(ErrorCode::CoordinatorNotAvailable));
+  if (!hasOffsetsTopic()) {
+    context_.rejected("__consumer_offsets", Error(ErrorCode::CoordinatorNotAvailable));
+    return;
+  }
   protocol::OffsetCommitRequest request;
   request.groupId = group;
   auto& topic = request.topics.emplace_back();
@@ -248,8 +263,10 @@ void Clients::compareOffsets(const std::string& group) {
     context_.broker.pass(Millis(100));
   }
   if (context_.isSilent()) return;
-  if (!*response || (*response)->errorCode != ErrorCode::None)
-    return context_.rejected("OffsetFetch", Error(*response ? (*response)->errorCode : ErrorCode::RequestTimedOut));
+  if (!*response || (*response)->errorCode != ErrorCode::None) {
+    context_.rejected("OffsetFetch", Error(*response ? (*response)->errorCode : ErrorCode::RequestTimedOut));
+    return;
+  }
   for (const auto& topic : (*response)->topics) {
     for (const auto& partition : topic.partitions) {
       const ExpectedOffsets::Key key{group, context_.expected.topics.at(topic.name).id, partition.partitionIndex};
@@ -266,16 +283,24 @@ void Clients::compareLog(const Target& target, Random& random) {
   const std::string name = target.name().toString();
   const auto read = context_.broker.readAll(target.name());
   if (context_.isSilent()) return;
-  if (!read) return context_.rejected("reading " + name, read.error());
+  if (!read) {
+    context_.rejected("reading " + name, read.error());
+    return;
+  }
   ExpectedLog& log = target.partition->log;
-  if (const auto mismatch = log.compare(*read))
-    return context_.trace.reportViolation("what was acknowledged is there, and nothing else", name + " " + *mismatch);
+  if (const auto mismatch = log.compare(*read)) {
+    context_.trace.reportViolation("what was acknowledged is there, and nothing else", name + " " + *mismatch);
+    return;
+  }
   if (log.batches().empty()) return;
   const auto any = std::next(log.batches().begin(), static_cast<std::ptrdiff_t>(random.below(log.batches().size())));
   const std::int64_t timestamp = any->second.timestamp + static_cast<std::int64_t>(random.below(3)) - 1;
   const auto found = context_.broker.context().replicas.listOffset(target.name(), timestamp,
                                                                    broker::IsolationLevel::ReadUncommitted, {});
-  if (!found) return context_.rejected("ListOffsets of " + name, found.error());
+  if (!found) {
+    context_.rejected("ListOffsets of " + name, found.error());
+    return;
+  }
   if (found->offset != log.offsetFor(timestamp)) {
     context_.trace.reportViolation("records are found by their time",
                                    fmt::format("the first of {} that is not older than {} is at offset {}, not at {}",

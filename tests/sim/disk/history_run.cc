@@ -78,35 +78,50 @@ void Run::perform(const Event& event) {
   const std::unique_ptr<Random> random = seededRandom(event.seed);
   switch (event.act) {
     case Act::CreateTopic:
-      return clients_.createTopic(*random);
+      clients_.createTopic(*random);
+      return;
     case Act::DeleteTopic:
-      return clients_.deleteTopic(*random);
+      clients_.deleteTopic(*random);
+      return;
     case Act::Produce:
-      return clients_.produce(*random);
+      clients_.produce(*random);
+      return;
     case Act::Retry:
-      return clients_.retry(*random);
+      clients_.retry(*random);
+      return;
     case Act::DeleteRecords:
-      return clients_.deleteRecords(*random);
+      clients_.deleteRecords(*random);
+      return;
     case Act::CommitOffset:
-      return clients_.commitOffset(*random);
+      clients_.commitOffset(*random);
+      return;
     case Act::ReadAll:
-      return compareAll(*random);
+      compareAll(*random);
+      return;
     case Act::WriteTable:
-      return table_.write(*random);
+      table_.write(*random);
+      return;
     case Act::Wait:
-      return wait(*random);
+      wait(*random);
+      return;
     case Act::Stop:
-      return restart(End::Stop, *random);
+      restart(End::Stop, *random);
+      return;
     case Act::Kill:
-      return restart(End::Kill, *random);
+      restart(End::Kill, *random);
+      return;
     case Act::LosePower:
-      return restart(End::LosePower, *random);
+      restart(End::LosePower, *random);
+      return;
     case Act::KillDuringCall:
-      return endDuringCall(End::Kill, *random);
+      endDuringCall(End::Kill, *random);
+      return;
     case Act::LosePowerDuringCall:
-      return endDuringCall(End::LosePower, *random);
+      endDuringCall(End::LosePower, *random);
+      return;
     default:
-      return injectFault(event, *random);
+      injectFault(event, *random);
+      return;
   }
 }
 
@@ -133,13 +148,17 @@ void Run::injectFault(const Event& event, Random& random) {
   };
   switch (event.act) {
     case Act::FailRead:
-      return fail(test::DiskCall::Read, "reads");
+      fail(test::DiskCall::Read, "reads");
+      return;
     case Act::FailWrite:
-      return fail(test::DiskCall::Write, "writes");
+      fail(test::DiskCall::Write, "writes");
+      return;
     case Act::FailSync:
-      return fail(test::DiskCall::Sync, "syncs");
+      fail(test::DiskCall::Sync, "syncs");
+      return;
     case Act::FailName:
-      return fail(test::DiskCall::Name, "makes, renames or removes a file");
+      fail(test::DiskCall::Name, "makes, renames or removes a file");
+      return;
     case Act::SpoilSector:
       if (context_.disk.spoilSector(directory))
         context_.trace.logEvent("a sector in {} cannot be read any more", directory);
@@ -148,17 +167,21 @@ void Run::injectFault(const Event& event, Random& random) {
       const std::uint64_t left = random.below(2) == 0 ? random.below(3'000) : 0;
       context_.trace.logEvent("the disk has {} bytes left", left);
       context_.diskIsShort = true;
-      return context_.disk.fillUp(left);
+      context_.disk.fillUp(left);
+      return;
     }
     case Act::OpenTooMany:
       context_.trace.logEvent("too many files are open");
       context_.diskIsShort = true;
-      return context_.disk.refuseToOpen(true);
+      context_.disk.refuseToOpen(true);
+      return;
     case Act::WriteBack:
       context_.trace.logEvent("the system writes some changes to the disk");
-      return context_.disk.writeBack();
+      context_.disk.writeBack();
+      return;
     default:
-      return heal();
+      heal();
+      return;
   }
 }
 
@@ -295,8 +318,10 @@ void Run::start(Random& random) {
     break;
   }
   if (context_.isOver()) return;
-  if (const auto mismatch = context_.expected.compareTopics(*context_.broker.context().image))
-    return context_.trace.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
+  if (const auto mismatch = context_.expected.compareTopics(*context_.broker.context().image)) {
+    context_.trace.reportViolation("topics are kept, and deleted ones stay deleted", *mismatch);
+    return;
+  }
   for (const auto& topic : context_.broker.context().image->topics()) context_.broker.makeSegmentsTiny(topic->name);
   compareAll(random);
 }
@@ -314,9 +339,14 @@ void Run::startFailed(const Error& error, const std::vector<std::string>& before
   const bool hasFailed = context_.hasPermanentFailure() || context_.disk.transientFailures() > transientAtStart_;
   const bool hasMoved = before.front() != context_.broker.directories().front();
   context_.broker.setDirectories(before);
-  if (error.context().empty()) return context_.trace.reportViolation("a start that fails says why", error.message());
-  if (!hasFailed && !hasMoved)
-    return context_.trace.reportViolation("a start fails only while the disk does", error.message());
+  if (error.context().empty()) {
+    context_.trace.reportViolation("a start that fails says why", error.message());
+    return;
+  }
+  if (!hasFailed && !hasMoved) {
+    context_.trace.reportViolation("a start fails only while the disk does", error.message());
+    return;
+  }
   if (!hasFailed) return;  // the metadata log is now in another directory
   heal();
   if (!context_.disk.hasLostPages()) return;

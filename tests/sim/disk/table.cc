@@ -119,7 +119,10 @@ void Table::compare() {
     return;
   }
   const auto records = sim::readRecords(*log, log->logStartOffset());
-  if (!records) return context_.rejected("reading " + kTable.toString(), records.error());
+  if (!records) {
+    context_.rejected("reading " + kTable.toString(), records.error());
+    return;
+  }
   if (const auto violation = check(*records, *log))
     context_.trace.reportViolation(violation->invariant,
                                    fmt::format("offset {} of {}", violation->offset, log->name()));

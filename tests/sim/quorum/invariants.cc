@@ -60,7 +60,10 @@ void Invariants::votes(Replica& node, const VoteRequest& request) {
 
 void Invariants::voted(Replica& node, std::int32_t candidate, std::int32_t epoch) {
   const auto [ballot, isNew] = ballots_.emplace(std::pair(epoch, node.id()), candidate);
-  if (ballot->second != candidate) return trace_.reportViolation("two votes of one node in an epoch");
+  if (ballot->second != candidate) {
+    trace_.reportViolation("two votes of one node in an epoch");
+    return;
+  }
   if (!isNew) return;
   const ElectionState state = node.storedState();
   if (state.leaderEpoch != epoch || state.voted.id != candidate)
@@ -74,7 +77,10 @@ void Invariants::leaderChanged(Replica& node, const Leadership& now) {
   if (now.leaderId == -1) return;
   if (now.leaderId == node.id()) of(node).fetchedFrom.reset();  // it has appended its first record
   const auto [place, isNew] = leaders_.emplace(now.epoch, now.leaderId);
-  if (place->second != now.leaderId) return trace_.reportViolation("two leaders in one epoch");
+  if (place->second != now.leaderId) {
+    trace_.reportViolation("two leaders in one epoch");
+    return;
+  }
   if (isNew) ++trace_.report[sim::Count::Elections];
   if (now.leaderId == node.id() && now.epoch == leaders_.rbegin()->first) elected(node);
 }
@@ -173,12 +179,15 @@ void Invariants::recovered(const std::vector<Replica*>& nodes, const std::string
   for (const Replica* node : nodes) {
     if (node->isUp() && of(*node).applied == committedEnd_) continue;
     trace_.logEvent("node {} has {} of {} offsets", node->id(), of(*node).applied, committedEnd_);
-    return trace_.reportViolation("a node is behind after the faults");
+    trace_.reportViolation("a node is behind after the faults");
+    return;
   }
   for (const auto& [offset, value] : acknowledged_) {
     const auto found = committed_.find(offset);
-    if (found == committed_.end() || found->second.value != value)
-      return trace_.reportViolation("an acknowledged record is lost");
+    if (found == committed_.end() || found->second.value != value) {
+      trace_.reportViolation("an acknowledged record is lost");
+      return;
+    }
   }
   if (acknowledged_.empty() || committed_.rbegin()->second.value != last)
     trace_.reportViolation("a change is not committed after the faults");

@@ -121,8 +121,10 @@ class Quorum {
     options.network = self;
     options.listener = {.committed =
                             [this, self](std::int64_t end) {
-                              if (const Status read = invariants_.committed(*self->replica, end); !read)
-                                return failed(*self, read.error());
+                              if (const Status read = invariants_.committed(*self->replica, end); !read) {
+                                failed(*self, read.error());
+                                return;
+                              }
                               if (snapshotOnceIn_ != 0 && random_->below(snapshotOnceIn_) == 0)
                                 takeSnapshot(*self->replica, end);
                               step(*self);
@@ -155,7 +157,10 @@ class Quorum {
     if (replica.isUp()) return;
     invariants_.starts(replica);
     trace_.logEvent("node {} starts", replica.id());
-    if (replica.start()) return invariants_.started(replica);
+    if (replica.start()) {
+      invariants_.started(replica);
+      return;
+    }
     scheduler_.in(std::chrono::seconds(1), [this, i] { start(i); });
   }
   void kill(Node& node, bool losesPower) {
@@ -189,13 +194,16 @@ class Quorum {
     const std::int32_t id = node.replica->id();
     switch (faults_[random_->below(faults_.size())]) {
       case Fault::Kill:
-        return kill(node, false);
+        kill(node, false);
+        return;
       case Fault::KillInWrite:
         if (!node.replica->isUp()) return;
         node.isEnding = true;
-        return node.replica->disk().endProcessAfter(static_cast<int>(random_->below(12)));
+        node.replica->disk().endProcessAfter(static_cast<int>(random_->below(12)));
+        return;
       case Fault::LosePower:
-        return kill(node, true);
+        kill(node, true);
+        return;
       case Fault::LoseAllPower:
         if (random_->below(4) != 0) return;
         for (const auto& one : nodes_) kill(*one, true);
@@ -206,19 +214,24 @@ class Quorum {
       case Fault::Freeze: {
         const Millis time(random_->below(2) == 0 ? random_->below(5000) : random_->below(300));
         trace_.logEvent("node {} is frozen for {} ms", id, time.count());
-        return node.replica->freeze(time);
+        node.replica->freeze(time);
+        return;
       }
       case Fault::CutLink:  // one direction
-        return cut(id, any().replica->id());
+        cut(id, any().replica->id());
+        return;
       case Fault::CutNode:
-        return cut(id, 0);
+        cut(id, 0);
+        return;
       case Fault::FailDisk:
         if (random_->below(4) != 0 || !node.replica->isUp()) return;
         trace_.logEvent("the disk of node {} will fail", id);
-        return node.replica->disk().failCall(test::DiskCall::Sync, "/data", static_cast<int>(random_->below(5)));
+        node.replica->disk().failCall(test::DiskCall::Sync, "/data", static_cast<int>(random_->below(5)));
+        return;
       case Fault::SlowDisk:
         trace_.logEvent("the disk of node {} is slow", id);
-        return node.replica->slowDisk(Millis(random_->below(3000)));
+        node.replica->slowDisk(Millis(random_->below(3000)));
+        return;
       case Fault::SlowNetwork:
         slowUntil_ = scheduler_.now() + Millis(random_->below(3000));
         return;
@@ -291,7 +304,10 @@ class Quorum {
     if (isCut(call->from, to)) return;
     scheduler_.in(delay(), [this, call, request = std::make_shared<Request>(request)] {
       Node& node = *nodes_[static_cast<std::size_t>(call->to - 1)];
-      if (!node.replica->isUp()) return finishLater(call, QuorumNetwork::Silence{.isRefused = true});
+      if (!node.replica->isUp()) {
+        finishLater(call, QuorumNetwork::Silence{.isRefused = true});
+        return;
+      }
       scheduler_.in({}, [this, call, request] { serve(call, *request); }, node.replica->process());
     });
   }
@@ -356,7 +372,10 @@ class Quorum {
     const std::uint64_t before = lastValue_;
     append();
     scheduler_.pass(std::chrono::seconds(2));
-    if (lastValue_ == before) return trace_.reportViolation("nobody leads after the faults");
+    if (lastValue_ == before) {
+      trace_.reportViolation("nobody leads after the faults");
+      return;
+    }
     invariants_.recovered(replicas_, fmt::format("value {}", lastValue_));
   }
 

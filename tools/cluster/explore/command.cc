@@ -126,7 +126,10 @@ class ExploreCommand {
 
   /// On a terminal, the next line replaces one that does not stay.
   void show(const std::string& line, bool stays) const {
-    if (!rewritesLine_) return say(line);
+    if (!rewritesLine_) {
+      say(line);
+      return;
+    }
     Output(2).write("\r\x1b[K" + (stays ? line + "\n" : line.substr(0, terminalWidth() - 1)));
   }
 

@@ -180,7 +180,8 @@ class Incarnation {
       if (trial_.isCrashDue() || program_.limits.isCancelled()) return;
       if (systemClock().now() < deadline) continue;
       trial_.addEvent("the processes that the program has left behind are killed");
-      return trial_.note("The program left processes behind, which were killed.");
+      trial_.note("The program left processes behind, which were killed.");
+      return;
     }
   }
 

@@ -144,7 +144,10 @@ void removeAcls(Admin& admin, const ResourcePattern& pattern, const AclEntries& 
 }
 
 void runAclAction(Admin& admin, const Arguments& arguments) {
-  if (arguments.has("list")) return listAcls(admin, arguments);
+  if (arguments.has("list")) {
+    listAcls(admin, arguments);
+    return;
+  }
   for (const auto& [pattern, entries] : selectedAcls(arguments)) {
     if (arguments.has("add"))
       addAcls(admin, pattern, entries);

@@ -123,9 +123,10 @@ std::vector<ConfigResource> resourcesOf(Admin& admin, const ConfigEntity& entity
 }
 
 void describeEntities(Admin& admin, const ConfigEntity& entity, bool showsAll) {
-  if (!showsAll && entity.name && !entity.name->empty() && !entityExists(admin, *entity.type, *entity.name))
-    return print(
-        fmt::format("The {} '{}' doesn't exist and doesn't have dynamic config.\n", entity.noun(), *entity.name));
+  if (!showsAll && entity.name && !entity.name->empty() && !entityExists(admin, *entity.type, *entity.name)) {
+    print(fmt::format("The {} '{}' doesn't exist and doesn't have dynamic config.\n", entity.noun(), *entity.name));
+    return;
+  }
   const auto resources = resourcesOf(admin, entity);
   const auto described = admin.describeConfigs(resources, {.includeSynonyms = true});
   for (const ConfigResource& resource : resources) {

@@ -110,7 +110,10 @@ std::string RecordFormatter::decode(const Record& record, SerializationRole role
 
 /// Decodes first, so that a failure leaves no partial line.
 void RecordFormatter::print(const Record& record, Output& out) const {
-  if (decoder_ == nullptr) return printFields(record, out);
+  if (decoder_ == nullptr) {
+    printFields(record, out);
+    return;
+  }
   const std::string key = decodesKey_ ? decode(record, SerializationRole::Key) : "";
   const std::string value = decodesValue_ ? decode(record, SerializationRole::Value) : "";
   Record shown = record;

@@ -43,7 +43,8 @@ void printQuorum(Admin& admin, const Arguments& arguments) {
     std::optional<std::int64_t> now;
     const QuorumInfo quorum = admin.describeMetadataQuorum().get();
     if (arguments.has("human-readable")) now = systemClock().wallMillis();
-    return print(replicationText(quorum, now));
+    print(replicationText(quorum, now));
+    return;
   }
   const std::string clusterId = admin.describeCluster().get().clusterId;
   print(statusText(clusterId, admin.describeMetadataQuorum().get()));

@@ -105,7 +105,10 @@ void cancelPartitionMoves(Admin& admin, const TopicPartitions& partitions) {
   Targets targets;
   for (const auto& partition : keyList(admin.listPartitionReassignments(partitions).get()))
     targets[partition] = std::nullopt;
-  if (targets.empty()) return print("None of the specified partition reassignments are active.\n");
+  if (targets.empty()) {
+    print("None of the specified partition reassignments are active.\n");
+    return;
+  }
   if (const auto failures = submit(admin, targets); !failures.empty())
     throw ToolError(fmt::format("Error cancelling partition reassignment{} for:\n{}", pluralSuffix(failures),
                                 joinList(failures, "\n")));

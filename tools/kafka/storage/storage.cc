@@ -115,7 +115,10 @@ void format(const Arguments& arguments) {
       throw ToolError("Log directory " + directory.path +
                       " is already formatted. Use --ignore-formatted to ignore this directory and format the others.");
   }
-  if (empty.empty()) return print("All of the log directories are already formatted.\n");
+  if (empty.empty()) {
+    print("All of the log directories are already formatted.\n");
+    return;
+  }
 
   print(metadataText(metadata));
   const std::string_view release = protocol::findMetadataVersion(level)->name;

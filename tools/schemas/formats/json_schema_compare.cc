@@ -228,9 +228,14 @@ class JsonComparison : private SchemaFacts {
     spend(choice.items.size());
     for (const JsonTree& alternative : choice.items)
       if (typesOf(&alternative) & shape.types) candidates.push_back(&alternative);
-    if (candidates.size() == 1) return check(candidates[0], shape);
-    if (choice.key == "oneOf" && shape.fromAnyOf && shape.all("oneOf").empty())
-      return cannotJudge(R"(a change from "anyOf" to "oneOf")");
+    if (candidates.size() == 1) {
+      check(candidates[0], shape);
+      return;
+    }
+    if (choice.key == "oneOf" && shape.fromAnyOf && shape.all("oneOf").empty()) {
+      cannotJudge(R"(a change from "anyOf" to "oneOf")");
+      return;
+    }
     for (Node candidate : candidates)  // most alternatives are unchanged, and this finds them cheaply
       for (Node part : shape.parts)
         if (same(candidate, part)) return;
@@ -294,7 +299,10 @@ class JsonComparison : private SchemaFacts {
     for (Node other : written)
       if (spelling(*other) == spelling(*pattern)) return;
     if (shape.value && matches(pattern->text, shape.value->text)) return;
-    if (!written.empty()) return cannotJudge(R"(a change of "pattern")");
+    if (!written.empty()) {
+      cannotJudge(R"(a change of "pattern")");
+      return;
+    }
     report(fmt::format("only the reader requires the pattern {}", spelling(*pattern)));
   }
 
@@ -407,7 +415,10 @@ class JsonComparison : private SchemaFacts {
     spend(1 + maps.size());
     for (Node written : Shape{maps}.all(read.key))
       (written->type == JsonType::Array ? names : schemas).push_back(written);
-    if (read.type != JsonType::Array) return compare("/dependencies/" + read.key, &read, schemas);
+    if (read.type != JsonType::Array) {
+      compare("/dependencies/" + read.key, &read, schemas);
+      return;
+    }
     for (const JsonTree& name : read.items)
       if (names.empty() || !lists(names[0], name))
         report(fmt::format("only the reader requires property '{}' together with '{}'", name.text, read.key));

@@ -89,10 +89,12 @@ class ProtoComparison {
     for (const Field* read : fieldsOf(oneof)) {
       const Field* written = writer.FindFieldByNumber(read->number());
       if (!written) continue;
-      if (previous && (!written->containing_oneof() || written->containing_oneof() != previous->containing_oneof()))
-        return report(oneof.full_name(),
-                      fmt::format("the writer can set both '{}' and '{}', but the reader's oneof keeps only one",
-                                  previous->name(), written->name()));
+      if (previous && (!written->containing_oneof() || written->containing_oneof() != previous->containing_oneof())) {
+        report(oneof.full_name(),
+               fmt::format("the writer can set both '{}' and '{}', but the reader's oneof keeps only one",
+                           previous->name(), written->name()));
+        return;
+      }
       previous = written;
     }
   }

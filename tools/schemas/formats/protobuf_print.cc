@@ -254,8 +254,10 @@ class ProtoPrinter {
     const std::string end = fmt::format(" = {}{}", member.number(), bracketed(options));
     if (declaresType(&member)) ++scope.declared;
     // A forged descriptor can make a group of any message. That prints without a body, and so does not parse.
-    if (member.type() != Field::TYPE_GROUP || std::erase(scope.omitted, member.message_type()) == 0)
-      return line(fmt::format("{}{} {}{};", label, typeOf(member), member.name(), end));
+    if (member.type() != Field::TYPE_GROUP || std::erase(scope.omitted, member.message_type()) == 0) {
+      line(fmt::format("{}{} {}{};", label, typeOf(member), member.name(), end));
+      return;
+    }
     const pb::Descriptor& group = *member.message_type();
     open(fmt::format("{}group {}{}", label, group.name(), end));
     body(group, scope.protos[group.index()]);

@@ -264,7 +264,10 @@ class ProtoDecoder {
 
   /// A value of an unknown type stays in base64, so that the rest of the record is readable.
   void any(const pb::Descriptor& type, const WireValue& url, const WireValue& value) {
-    if (url.bytes.empty() && value.bytes.empty()) return put("{}");
+    if (url.bytes.empty() && value.bytes.empty()) {
+      put("{}");
+      return;
+    }
     put(R"({"@type":)" + scalarText(*type.field(0), url));
     const pb::Descriptor* inner = typeOfUrl(root_, url.bytes);
     if (!inner) {
@@ -302,8 +305,14 @@ class ProtoDecoder {
   }
 
   void content(const Field& field, WireValues values) {
-    if (field.is_map()) return map(*field.message_type(), values);
-    if (!field.is_repeated()) return single(field, values);
+    if (field.is_map()) {
+      map(*field.message_type(), values);
+      return;
+    }
+    if (!field.is_repeated()) {
+      single(field, values);
+      return;
+    }
     put("[");
     std::size_t index = 0;
     const auto item = [&](const WireValue& value) {
@@ -351,7 +360,10 @@ class ProtoDecoder {
   }
 
   void single(const Field& field, WireValues values) {
-    if (field.message_type()) return message(*field.message_type(), values);
+    if (field.message_type()) {
+      message(*field.message_type(), values);
+      return;
+    }
     put(scalarText(field, lastOf(values)));
   }
 

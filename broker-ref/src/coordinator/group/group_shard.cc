@@ -75,13 +75,18 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
 
 void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
                                         Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
-  if (!request.memberId.empty())
-    return step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+  if (!request.memberId.empty()) {
+    step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+    return;
+  }
   findConsumerGroup(request.groupId)->collectTombstones(step.records);
   step.records.emplace_back(newGroupRecord(request.groupId, now));
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
   step.then = [this, info, sent = std::move(request), shared](Step& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None) return next.reply(std::move(*shared), {.errorCode = error});
+    if (error != ErrorCode::None) {
+      next.reply(std::move(*shared), {.errorCode = error});
+      return;
+    }
     next = join(info, sent, std::move(*shared), later);
   };
 }
@@ -178,15 +183,22 @@ void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId
   if (const auto* offset = std::get_if<OffsetRecord>(&record)) {
     // If the offset's group is unknown, create it as an offsets-only group.
     if (offset->value) ensureGroup(offset->group.text());
-    if (offset->value && producerId >= 0) return pending_.add(*offset, producerId);
+    if (offset->value && producerId >= 0) {
+      pending_.add(*offset, producerId);
+      return;
+    }
     pending_.supersede(*offset);
     offsets_.apply(*offset);
     return;
   }
-  if (const auto* part = std::get_if<ConsumerRecord>(&record))
-    return replayPart<ConsumerGroup, GroupEpoch, MemberMetadata>(*part);
-  if (const auto* part = std::get_if<ShareRecord>(&record))
-    return replayPart<ShareGroup, ShareEpoch, ShareSubscription>(*part);
+  if (const auto* part = std::get_if<ConsumerRecord>(&record)) {
+    replayPart<ConsumerGroup, GroupEpoch, MemberMetadata>(*part);
+    return;
+  }
+  if (const auto* part = std::get_if<ShareRecord>(&record)) {
+    replayPart<ShareGroup, ShareEpoch, ShareSubscription>(*part);
+    return;
+  }
   const auto& stored = std::get<GroupRecord>(record);
   if (stored.value) {
     groupFor<ClassicGroup>(stored.group).apply(*stored.value);
@@ -202,7 +214,10 @@ void GroupShard::replayPart(const Record& record) {
   if (!record.isTombstone()) return groupFor<Type>(groupId).apply(record);
   Type* group = findGroup<Type>(groups_, groupId);
   if (group == nullptr) return;
-  if (record.template is<Epoch>()) return eraseGroup(groupId);
+  if (record.template is<Epoch>()) {
+    eraseGroup(groupId);
+    return;
+  }
   if (record.template is<Member>()) consumers_.cancelTimers(groupId, record.name);
   group->apply(record);
 }

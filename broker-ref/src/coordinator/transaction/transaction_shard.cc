@@ -244,7 +244,10 @@ Millis TransactionShard::timeLeft(const Transaction& transaction, Moment now) co
 }
 
 void TransactionShard::schedule(const std::string& id, const Transaction& transaction, Moment now) {
-  if (transaction.isPrepared()) return timers_.cancel(timerOf(id));
+  if (transaction.isPrepared()) {
+    timers_.cancel(timerOf(id));
+    return;
+  }
   // Kafka checks for timeouts periodically. Round the deadline up to the same interval, so that a slightly late
   // producer sees the same behaviour on both brokers.
   const Duration interval =

@@ -106,9 +106,13 @@ ReadySignal::~ReadySignal() {
 void ReadySignal::readyAt(TimePoint when) noexcept {
   if (Simulation* simulation = Simulation::current()) [[unlikely]] {
     simulatedAt_ = when;
-    return simulation->wake(this);
+    simulation->wake(this);
+    return;
   }
-  if (timer_) return timer_->set(when);
+  if (timer_) {
+    timer_->set(when);
+    return;
+  }
 #ifdef __linux__
   itimerspec timer = {};  // zero disarms it
   if (when != kNever) {

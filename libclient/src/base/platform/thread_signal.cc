@@ -39,14 +39,20 @@ ThreadSignal::ThreadSignal() {
 }
 
 void ThreadSignal::signal() noexcept {
-  if (event_) return event_->signal();
+  if (event_) {
+    event_->signal();
+    return;
+  }
   if (state_.exchange(kSignalled) == kSleeping) futex(&state_, kFutexWake, 1, nullptr);
 }
 
 bool ThreadSignal::consume() noexcept { return event_ ? event_->consume() : state_.exchange(kClear) == kSignalled; }
 
 void ThreadSignal::wait(std::chrono::nanoseconds timeout) noexcept {
-  if (event_) return event_->wait(timeout);
+  if (event_) {
+    event_->wait(timeout);
+    return;
+  }
   timeout = std::clamp<std::chrono::nanoseconds>(timeout, {}, std::chrono::hours(1));  // more could overflow
   const FutexTime time{static_cast<long>(timeout / std::chrono::seconds(1)),
                        static_cast<long>((timeout % std::chrono::seconds(1)).count())};

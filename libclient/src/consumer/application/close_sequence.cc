@@ -74,7 +74,8 @@ void CloseSequence::runStep() {
   switch (step_) {
     case Step::Commit:
       kStates.move(step_, Step::AwaitCommit);
-      return startFinalCommit();
+      startFinalCommit();
+      return;
     case Step::AwaitCommit:
       kStates.move(step_, Step::AwaitAllCommits);
       // As in Java, a failed auto commit is only logged, since the application did not request it.
@@ -83,15 +84,19 @@ void CloseSequence::runStep() {
       return;
     case Step::AwaitAllCommits:
       kStates.move(step_, Step::Notify);
-      return commits_.runCallbacks();
+      commits_.runCallbacks();
+      return;
     case Step::Notify:
       kStates.move(step_, Step::AwaitToken);
-      return reconciler_.notifyLeaving(abandonsRecords_, /*mayExtend=*/!blocks_);
+      reconciler_.notifyLeaving(abandonsRecords_, /*mayExtend=*/!blocks_);
+      return;
     case Step::AwaitToken:
-      return awaitToken();
+      awaitToken();
+      return;
     case Step::Leave:
       kStates.move(step_, Step::AwaitLeave);
-      return startLeave();
+      startLeave();
+      return;
     case Step::AwaitLeave:
       kStates.move(step_, Step::Stop);
       if (takeRequestError())

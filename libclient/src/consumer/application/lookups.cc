@@ -113,7 +113,10 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offse
     if (callback) callback(std::move(*offsets), error);
   };
   return shared_->callbacks.track(std::move(report), thread_->log(), [&](const DoneCallback& done) {
-    if (query.targets.empty()) return done({});
+    if (query.targets.empty()) {
+      done({});
+      return;
+    }
     auto onFound = [this, offsets, done](Result<typename Query::Found> found) {
       if (!found) return done(link_.withCause(found.error()));
       storeFound(std::move(*found), *offsets);

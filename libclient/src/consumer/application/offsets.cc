@@ -93,7 +93,10 @@ Error NetworkConsumer::commitWithRetries(std::optional<OffsetMap> offsets, Timeo
   if (Error error = checkTimeout(timeout)) return error;
   if (Error error = prepareCommit(offsets)) return error;
   return shared_->callbacks.track(std::move(callback), thread_->log(), [&](const DoneCallback& done) {
-    if (offsets->empty()) return done({});
+    if (offsets->empty()) {
+      done({});
+      return;
+    }
     commits_.start({.offsets = std::move(*offsets),
                     .untilDeadline = true,
                     .deadline = deadlineOf(timeout),

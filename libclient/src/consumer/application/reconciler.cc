@@ -114,7 +114,10 @@ void Reconciler::callApplication(Call call) {
 void Reconciler::revoke() {
   {
     const MutexLock lock(shared_.mutex);
-    if (shared_.lossIsUnreported()) return endEvent();  // the Lose event reports these partitions too
+    if (shared_.lossIsUnreported()) {
+      endEvent();  // the Lose event reports these partitions too
+      return;
+    }
   }
   const GroupEvent& event = current_.event;
   const bool lost = event.kind == GroupEvent::Kind::Lose;
@@ -129,7 +132,10 @@ void Reconciler::revoke() {
 void Reconciler::releaseRevoked() {
   const bool wasExtended = !std::exchange(extension_, {}).expired();
   const MutexLock lock(shared_.mutex);
-  if (wasExtended && shared_.lossIsUnreported()) return endEvent();  // the Lose event reports them
+  if (wasExtended && shared_.lossIsUnreported()) {
+    endEvent();  // the Lose event reports them
+    return;
+  }
   kStates.move(step_, Step::Assign);
   if (current_.event.revokesAll) assignee_.hasAssignment = false;
   shared_.subscriptions.dropRevoked();

@@ -152,8 +152,10 @@ void FetchedPartition::nextMessages() {
 }
 
 void FetchedPartition::nextBatch(DecompressionHelper* helper) {
-  if (record::startsWithMessage(batches_.rest())) [[unlikely]]
-    return nextMessages();
+  if (record::startsWithMessage(batches_.rest())) [[unlikely]] {
+    nextMessages();
+    return;
+  }
   auto batch = batches_.next();
   if (!batch || !*batch) {  // inspect() checked these batches, so any error comes after them
     drained_ = true;

@@ -140,7 +140,10 @@ void Fetcher::planCatchUp(PartitionState& state, const client::ClusterSnapshot& 
   if (!route) return;
   Broker& broker = brokers_[route->node];
   if (broker.inFlight || !shouldCatchUp(route->node, state, now)) return;
-  if (broker.retryAt > now) return atLatest(broker.retryAt);
+  if (broker.retryAt > now) {
+    atLatest(broker.retryAt);
+    return;
+  }
   state.catchUpOffset = state.nextFetch;
   want(broker, state, requestFor(broker, state, *route));
 }

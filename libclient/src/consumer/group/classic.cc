@@ -123,7 +123,10 @@ void ClassicMembership::loseGeneration(bool resetMemberId, const std::string& re
 }
 
 void ClassicMembership::failJoin(Error error, TimePoint now) {
-  if (error.code() == ErrorCode::FencedInstanceId) return fence(std::move(error));
+  if (error.code() == ErrorCode::FencedInstanceId) {
+    fence(std::move(error));
+    return;
+  }
   rejoinReason_ = "the rebalance failed with " + std::string(errorName(error.code()));
   transitionTo(State::Joining);
   backOff(now);
@@ -185,9 +188,10 @@ void ClassicMembership::onResponse(const PendingResponse::Ticket& ticket, Result
 
 void ClassicMembership::onJoin(Result<GroupResponse> response, TimePoint now) {
   if (!response) {
-    if (response.error().code() == ErrorCode::UnsupportedVersion)
-      return failJoin(client::errorAbout(response.error(), settings_.instanceId ? "group.instance.id" : "joining"),
-                      now);
+    if (response.error().code() == ErrorCode::UnsupportedVersion) {
+      failJoin(client::errorAbout(response.error(), settings_.instanceId ? "group.instance.id" : "joining"), now);
+      return;
+    }
     reportFailure(response.error());
     backOff(now);
     return;
@@ -214,8 +218,9 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
   switch (reaction) {
     case Reaction::LoseMember:
       if (memberId_.empty()) backOff(now);  // an identical request would fail again
-      return loseGeneration(/*resetMemberId=*/true,
-                            "encountered " + std::string(errorName(code)) + " from JOIN_GROUP response");
+      loseGeneration(/*resetMemberId=*/true,
+                     "encountered " + std::string(errorName(code)) + " from JOIN_GROUP response");
+      return;
     case Reaction::FindCoordinator:
       loseCoordinator();
       [[fallthrough]];
@@ -279,7 +284,10 @@ void ClassicMembership::tryToAssign(TimePoint now) {
   std::set<std::string> watched = groupTopics_;
   watched.insert(joinedTopics_.begin(), joinedTopics_.end());
   layout_ = AssignedLayout(*cluster, watched, settings_.rack.has_value());
-  if (skipsAssignment_) return transitionTo(State::Syncing);
+  if (skipsAssignment_) {
+    transitionTo(State::Syncing);
+    return;
+  }
   AssignorTask task{.assignor = chosen_.assignor,
                     .topics = {},
                     .members = std::exchange(members_, {}),
@@ -297,11 +305,15 @@ void ClassicMembership::assigned(std::uint64_t event, const std::optional<Member
   if (!assignments) {
     rejoinReason_ = "the assignor failed";
     backOff(now);
-    return transitionTo(State::Joining);
+    transitionTo(State::Joining);
+    return;
   }
   for (const auto& [member, share] : *assignments) {
     auto bytes = encodeAssignment(share);
-    if (!bytes) return failJoin(bytes.error(), now);
+    if (!bytes) {
+      failJoin(bytes.error(), now);
+      return;
+    }
     auto& entry = assignments_.emplace_back();
     entry.memberId = member;
     entry.assignment = std::move(*bytes);
@@ -393,11 +405,15 @@ void ClassicMembership::synced(const protocol::SyncGroupResponse& response, Time
   const auto isSubscribed = [this](const TopicPartition& one) { return subscribesTo(one.topic); };
   if (!std::all_of(share->partitions.begin(), share->partitions.end(), isSubscribed)) {
     if (++failedSyncs_ > kSyncsWithoutBackoff) backOff(now);
-    return refuse(*share);
+    refuse(*share);
+    return;
   }
   failedSyncs_ = 0;
   GroupEvent event = adopt(std::move(*share));
-  if (!event.revoked.empty()) return release(std::move(event), "need to revoke partitions and re-join");
+  if (!event.revoked.empty()) {
+    release(std::move(event), "need to revoke partitions and re-join");
+    return;
+  }
   emit(std::move(event));
   if (joinedTopics_ != topics_)
     rejoin("the subscription has changed");
@@ -472,7 +488,8 @@ void ClassicMembership::onDescribe(Result<GroupResponse> response, TimePoint now
   const Error error = !response ? response.error() : Error(group != nullptr ? group->errorCode : ErrorCode::None);
   if (error && (client::isRetriableFailure(ApiKey::DescribeGroups, error.code()) || isAuthenticationFailure(error))) {
     checkCoordinator(error);
-    return backOff(now);
+    backOff(now);
+    return;
   }
   checksOwners_ = false;
   if (group != nullptr && !error && hasPartitionWithoutOwner(*group, topics_, *cluster_))
@@ -512,7 +529,8 @@ void ClassicMembership::onHeartbeat(Result<GroupResponse> response, TimePoint no
       nextHeartbeat_ = now + settings_.retryBackoff;
       return;
     case Reaction::Fence:
-      return fence(client::errorAbout(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
+      fence(client::errorAbout(heartbeat->errorCode, "heartbeat in group '" + settings_.groupId + "'"));
+      return;
     default:
       backOff(now);
       nextHeartbeat_ = retryAt_;

@@ -57,7 +57,10 @@ void ConsumerMembership::subscribeTo(const std::set<std::string>& topics, const 
 
 void ConsumerMembership::allowJoin(JoinData, TimePoint now) {
   if (!failed_ || awaited_ != 0) return;
-  if (failed_.code() == ErrorCode::FencedInstanceId) return emitFailure(failed_);
+  if (failed_.code() == ErrorCode::FencedInstanceId) {
+    emitFailure(failed_);
+    return;
+  }
   failed_ = {};
   lastPolled_ = now;
   backOff(now);
@@ -89,10 +92,19 @@ void ConsumerMembership::onResponse(const PendingResponse::Ticket& ticket, Resul
                                     TimePoint now) {
   if (!response) checkCoordinator(response.error());
   if (!heartbeat_.end(ticket)) return;
-  if (!response) return refused(response.error(), now);
+  if (!response) {
+    refused(response.error(), now);
+    return;
+  }
   const auto& body = std::get<protocol::ConsumerGroupHeartbeatResponse>(*response);
-  if (body.errorCode != ErrorCode::None) return refused(Error(body.errorCode, body.errorMessage.value_or("")), now);
-  if (body.memberEpoch <= 0) return refused(Error(ErrorCode::FencedMemberEpoch), now);
+  if (body.errorCode != ErrorCode::None) {
+    refused(Error(body.errorCode, body.errorMessage.value_or("")), now);
+    return;
+  }
+  if (body.memberEpoch <= 0) {
+    refused(Error(ErrorCode::FencedMemberEpoch), now);
+    return;
+  }
   accept(body);
 }
 
@@ -118,22 +130,26 @@ void ConsumerMembership::refused(const Error& error, TimePoint now) {
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::ConsumerGroupHeartbeat, code);
   if (code == ErrorCode::UnsupportedVersion) {
     const std::string releases = protocol::releasesWith(protocol::ApiKey::ConsumerGroupHeartbeat, 1);
-    return failFatally(Error(code, "the cluster does not offer group.protocol=consumer, which needs " + releases +
-                                       " and group.version 1; use group.protocol=classic"));
+    failFatally(Error(code, "the cluster does not offer group.protocol=consumer, which needs " + releases +
+                                " and group.version 1; use group.protocol=classic"));
+    return;
   }
   // A group that was deleted or converted after it removed this member is not found. Joining it again may work.
   if (reaction == client::Reaction::LoseMember || (code == ErrorCode::GroupIdNotFound && epoch_ > 0)) {
     if (state_ == State::Joining) backOff(now);  // an identical request would fail again
     if (epoch_ > 0) noteRemoval(error.message());
-    return fence();
+    fence();
+    return;
   }
   if (code == ErrorCode::InvalidRegularExpression && sendsSubscription_) return;  // the pattern is already replaced
   if (code == ErrorCode::TopicAuthorizationFailed)
     emitFailure(described);  // as in Java, the member stays, because the application may change its topics
   else if (needsReport(error))
     reportFailure(error);
-  else if (!client::isRetriableFailure(reaction))
-    return failFatally(described);
+  else if (!client::isRetriableFailure(reaction)) {
+    failFatally(described);
+    return;
+  }
   if (reaction == client::Reaction::FindCoordinator) loseCoordinator();
   backOff(now);
 }

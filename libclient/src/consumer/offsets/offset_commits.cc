@@ -312,9 +312,15 @@ Error OffsetCommits::memberError(const Commit& commit) const {
 
 void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   Commit& commit = *open;
-  if (const Error error = memberError(commit)) return finish(commit, error);
+  if (const Error error = memberError(commit)) {
+    finish(commit, error);
+    return;
+  }
   auto request = commitRequest(commit);
-  if (request.topics.empty()) return finish(commit, storedError(commit));
+  if (request.topics.empty()) {
+    finish(commit, storedError(commit));
+    return;
+  }
   request.groupId = settings_.groupId;
   if (commit.committer != Committer::Outsider) {
     const ConsumerGroupMetadata member = hooks_.member();
@@ -365,13 +371,19 @@ void OffsetCommits::retry(const CommitPtr& commit) {
 void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation, const Error& error,
                                   Reaction reaction) {
   Commit& commit = *open;
-  if (commit.givesUpOnDeletedTopics && isUnknownTopic(error.code())) return finish(commit, error);
+  if (commit.givesUpOnDeletedTopics && isUnknownTopic(error.code())) {
+    finish(commit, error);
+    return;
+  }
   const bool mayRetry = commit.untilDeadline && !*commit.abandoned;
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;
   if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Outsider) {
     hooks_.refused(error.code(), generation);
-    if (mayRetry && hooks_.member().generationId >= 0) return retry(open);
+    if (mayRetry && hooks_.member().generationId >= 0) {
+      retry(open);
+      return;
+    }
     finish(commit, commit.untilDeadline ? Error(ErrorCode::CommitFailed, error.context()) : error);
   } else if (concernsMember) {
     const bool current = hooks_.member().generationId == generation;

@@ -126,7 +126,8 @@ void Positions::raise(PartitionState& state, Error error) {
 void Positions::startWithoutCommit(PartitionState& state) {
   if (shared_.subscriptions.requestInitialReset(state)) {
     log_.info("{}-{} has no committed offset, so auto.offset.reset applies", state.name->topic, state.name->partition);
-    return noteMetadata(state, *metadata_.snapshot());
+    noteMetadata(state, *metadata_.snapshot());
+    return;
   }
   raise(state, Error(ErrorCode::NoOffsetForPartition,
                      state.name->toString() + " has no committed offset, and auto.offset.reset is none")
@@ -284,8 +285,10 @@ void Positions::logReset(const PartitionState& state, std::int64_t offset) const
   const char* place = "the first record within the duration";
   if (state.resetTo.kind == ResetPolicy::Kind::Earliest) place = "the start of its log";
   if (state.resetTo.kind == ResetPolicy::Kind::Latest || offset == state.endAtReset) place = "the end of its log";
-  if (!state.isOutOfRange)
-    return log_.info("{}-{} starts at offset {}, {}", partition.topic, partition.partition, offset, place);
+  if (!state.isOutOfRange) {
+    log_.info("{}-{} starts at offset {}, {}", partition.topic, partition.partition, offset, place);
+    return;
+  }
   log_.warn(
       "resetting a position, so records may be missed: {}-{} no longer has offset {}, and continues at offset {}, {}; "
       "check auto.offset.reset, and the topic's retention.ms and retention.bytes",
@@ -348,7 +351,10 @@ void Positions::checkEpoch(PartitionState& state, const client::ClusterSnapshot&
   if (state.awaitedEpoch < 0) return;
   const TopicPartition& partition = *state.name;
   const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
-  if (known == nullptr) return metadata_.requestUpdate("a leader is not known");
+  if (known == nullptr) {
+    metadata_.requestUpdate("a leader is not known");
+    return;
+  }
   if (known->leaderEpoch < 0 || known->leaderEpoch >= state.awaitedEpoch) {
     state.awaitedEpoch = -1;
     if (state.phase == Phase::Fetching) noteMetadata(state, cluster);  // clusterChanged() may come after the fetch
@@ -374,7 +380,8 @@ void Positions::dropForeignEpoch(PartitionState& state, std::int32_t leaderEpoch
         "cannot check the position in {}, and continuing at offset {}: no broker knows leader epoch {}, so the topic "
         "was probably created again or mirrored",
         partition.toString(), offset, epoch);
-    return subscriptions.startAt(state, {offset, {}, leaderEpoch}, false);
+    subscriptions.startAt(state, {offset, {}, leaderEpoch}, false);
+    return;
   }
   state.isOutOfRange = true;
   subscriptions.requestReset(state, policy);

@@ -419,7 +419,10 @@ Error NetworkShareConsumer::startCommit(Timeout timeout, AcknowledgementResultsC
     if (callback) callback(commit->results);
   };
   return shared_.callbacks.track(std::move(finish), client_->log(), [&](DoneCallback done) {
-    if (unsent_.empty()) return done({});
+    if (unsent_.empty()) {
+      done({});
+      return;
+    }
     commit->done = std::move(done);
     submit(/*isPoll=*/false, commit);
   });

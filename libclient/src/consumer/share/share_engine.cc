@@ -52,7 +52,10 @@ ShareEngine::~ShareEngine() { client_.metadata().removeListener(metadataListener
 void ShareEngine::run() {
   if (shared_.failed) return;
   const TimePoint now = clock_.now();
-  if (isRunning_) return runAgainBy(now);  // a request has failed at once
+  if (isRunning_) {
+    runAgainBy(now);  // a request has failed at once
+    return;
+  }
   isRunning_ = true;
   wakeAt_ = TimePoint::max();
   step(now);
@@ -93,7 +96,10 @@ void ShareEngine::takeRequests() {
   if (!topics) return;
   client_.metadata().setTopics({topics->begin(), topics->end()});
   needsRouting_ = true;
-  if (topics->empty()) return membership_.leave();
+  if (topics->empty()) {
+    membership_.leave();
+    return;
+  }
   membership_.join(std::move(*topics));
 }
 
@@ -108,7 +114,10 @@ void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
   if (!sessionsAreClosed) return;
   if (membership_.isLeaving()) {
     if (coordinator_.node()) return;
-    if (now < leaveBy && !coordinator_.isLookupFailing()) return runAgainBy(now + GroupCoordinatorLink::kWatchInterval);
+    if (now < leaveBy && !coordinator_.isLookupFailing()) {
+      runAgainBy(now + GroupCoordinatorLink::kWatchInterval);
+      return;
+    }
     client_.log().info("{}: cannot leave without a coordinator; the session will expire", group_);
   }
   const MutexLock lock(shared_.mutex);
@@ -131,7 +140,10 @@ void ShareEngine::runMembership(TimePoint now) {
       awaitPoll();
     }
   }
-  if (const TimePoint due = membership_.dueAt(); due > now) return runAgainBy(due);
+  if (const TimePoint due = membership_.dueAt(); due > now) {
+    runAgainBy(due);
+    return;
+  }
   coordinator_.need(now);
   if (const auto node = coordinator_.node()) sendHeartbeat(*node, now);
 }

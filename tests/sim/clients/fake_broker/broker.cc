@@ -68,16 +68,20 @@ void Broker::readNext(const ChannelPtr& channel) {
   if (frozen_ || channel->isBusy || channel->waiting.empty()) return;
   if (const TimePoint now = cluster_.world().now(); channel->mutedUntil > now) {
     channel->isBusy = true;
-    return cluster_.world().at(channel->mutedUntil, [this, channel] {
+    cluster_.world().at(channel->mutedUntil, [this, channel] {
       channel->isBusy = false;
       readNext(channel);
     });
+    return;
   }
   const Buffer frame = std::move(channel->waiting.front());
   channel->waiting.pop_front();
   channel->end->markRead(frame);
   auto parsed = protocol::parseRequest(frame);
-  if (!parsed || parsed->api == nullptr) return channel->end->reset("a request that cannot be read");
+  if (!parsed || parsed->api == nullptr) {
+    channel->end->reset("a request that cannot be read");
+    return;
+  }
   channel->isBusy = true;
   channel->client = parsed->header.clientId.value_or("");
   ++requests_;
@@ -93,38 +97,53 @@ void Broker::dispatch(const RequestPtr& request) {
   cluster_.onRequest(*request);
   switch (request->api()) {
     case ApiKey::ApiVersions:
-      return onApiVersions(request);
+      onApiVersions(request);
+      return;
     case ApiKey::Metadata:
-      return onMetadata(request);
+      onMetadata(request);
+      return;
     case ApiKey::FindCoordinator:
-      return onFindCoordinator(request);
+      onFindCoordinator(request);
+      return;
     case ApiKey::InitProducerId:
-      return onInitProducerId(request);
+      onInitProducerId(request);
+      return;
     case ApiKey::Produce:
-      return onProduce(request);
+      onProduce(request);
+      return;
     case ApiKey::Fetch:
-      return onFetch(request);
+      onFetch(request);
+      return;
     case ApiKey::ListOffsets:
-      return onListOffsets(request);
+      onListOffsets(request);
+      return;
     case ApiKey::OffsetForLeaderEpoch:
-      return onLeaderEpoch(request);
+      onLeaderEpoch(request);
+      return;
     case ApiKey::DescribeProducers:
-      return onDescribeProducers(request);
+      onDescribeProducers(request);
+      return;
     case ApiKey::CreateTopics:
-      return onCreateTopics(request);
+      onCreateTopics(request);
+      return;
     case ApiKey::DeleteTopics:
-      return onDeleteTopics(request);
+      onDeleteTopics(request);
+      return;
     case ApiKey::CreatePartitions:
-      return onCreatePartitions(request);
+      onCreatePartitions(request);
+      return;
     case ApiKey::DescribeConfigs:
-      return onDescribeConfigs(request);
+      onDescribeConfigs(request);
+      return;
     case ApiKey::AddPartitionsToTxn:
     case ApiKey::AddOffsetsToTxn:
     case ApiKey::TxnOffsetCommit:
     case ApiKey::EndTxn:
-      return onTransactionRequest(request);
+      onTransactionRequest(request);
+      return;
     default:
-      return onGroupRequest(request);
+      onGroupRequest(request);
+      return;
   }
 }
 
@@ -133,13 +152,25 @@ void Broker::dispatch(const RequestPtr& request) {
 bool Broker::once(std::uint32_t in) { return in != 0 && cluster_.world().scenarioRandom().below(in) == 0; }
 
 void Broker::send(const ChannelPtr& channel, Result<BufferChain> frame) {
-  if (frozen_) return channel->responses.push_back(std::move(frame));
-  if (!frame) return channel->end->reset("cannot encode the response: " + frame.error().message());
+  if (frozen_) {
+    channel->responses.push_back(std::move(frame));
+    return;
+  }
+  if (!frame) {
+    channel->end->reset("cannot encode the response: " + frame.error().message());
+    return;
+  }
   // A client does not wait for a response with acks=0, so it would never notice the stalled connection.
   if (!frame->empty() && once(condition.silentOnceIn)) return;
-  if (once(condition.resetOnceIn)) return channel->end->reset("Connection reset by peer");
+  if (once(condition.resetOnceIn)) {
+    channel->end->reset("Connection reset by peer");
+    return;
+  }
   const Duration delay = once(condition.lateOnceIn) ? condition.lateBy : Duration::zero();
-  if (delay == Duration::zero()) return sendNow(channel, *frame);
+  if (delay == Duration::zero()) {
+    sendNow(channel, *frame);
+    return;
+  }
   cluster_.world().in(delay, [this, channel, parts = *std::move(frame)] { sendNow(channel, parts); });
 }
 

@@ -18,10 +18,16 @@ struct Broker::FetchWait {
 
 void Broker::onFetch(const RequestPtr& request) {
   auto body = request->body<protocol::FetchRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   if (once(condition.errorOnceIn)) sessions_.clear();  // simulates eviction by other clients
   const FetchSessions::Opened opened = sessions_.open(*body, cluster_.settings().hasSessions);
-  if (opened.error != ErrorCode::None) return respond(request, FetchResponse{.errorCode = opened.error});
+  if (opened.error != ErrorCode::None) {
+    respond(request, FetchResponse{.errorCode = opened.error});
+    return;
+  }
   cluster_.onFetch(*request, *opened.session);
   const TimePoint deadline = cluster_.world().now() + Millis(body->maxWaitMs);
   auto wait = std::make_shared<FetchWait>(

@@ -30,29 +30,35 @@ ErrorCode Broker::coordinates(ApiKey api) {
 void Broker::onGroupRequest(const RequestPtr& request) {
   switch (request->api()) {
     case ApiKey::JoinGroup:
-      return onMember<protocol::JoinGroupRequest>(request, [this, request](const auto& body, Group& group) {
+      onMember<protocol::JoinGroupRequest>(request, [this, request](const auto& body, Group& group) {
         group.join(body, request->client(),
                    [this, request](auto response) { this->respond(request, std::move(response)); });
       });
+      return;
     case ApiKey::SyncGroup:
-      return onMember<protocol::SyncGroupRequest>(request, [this, request](const auto& body, Group& group) {
+      onMember<protocol::SyncGroupRequest>(request, [this, request](const auto& body, Group& group) {
         group.sync(body, [this, request](auto response) { this->respond(request, std::move(response)); });
       });
+      return;
     case ApiKey::Heartbeat:
-      return onMember<protocol::HeartbeatRequest>(request, [this, request](const auto& body, Group& group) {
+      onMember<protocol::HeartbeatRequest>(request, [this, request](const auto& body, Group& group) {
         respond(request, failed<protocol::HeartbeatResponse>(group.heartbeat(body.memberId, body.generationId)));
       });
+      return;
     case ApiKey::LeaveGroup:
-      return onMember<protocol::LeaveGroupRequest>(request, [this, request](const auto& body, Group& group) {
+      onMember<protocol::LeaveGroupRequest>(request, [this, request](const auto& body, Group& group) {
         protocol::LeaveGroupResponse response;
         for (const auto& member : body.members)
           response.members.push_back({.memberId = member.memberId, .errorCode = group.leave(member.memberId)});
         respond(request, std::move(response));
       });
+      return;
     case ApiKey::OffsetCommit:
-      return onOffsetCommit(request);
+      onOffsetCommit(request);
+      return;
     case ApiKey::OffsetFetch:
-      return onOffsetFetch(request);
+      onOffsetFetch(request);
+      return;
     default:
       request->from()->reset("a request that this broker does not serve");
   }
@@ -70,7 +76,10 @@ void Broker::onMember(const RequestPtr& request, Serve serve) {
 
 void Broker::onOffsetCommit(const RequestPtr& request) {
   const auto body = request->body<protocol::OffsetCommitRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   Group& group = cluster_.groups().at(body->groupId);
   ErrorCode error = coordinates(request->api());
   if (error == ErrorCode::None) error = group.mayCommit(body->memberId, body->generationIdOrMemberEpoch);
@@ -105,7 +114,10 @@ void Broker::onOffsetCommit(const RequestPtr& request) {
 
 void Broker::onOffsetFetch(const RequestPtr& request) {
   const auto body = request->body<protocol::OffsetFetchRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   const bool byId = request->version() >= 10;
   const ErrorCode error = coordinates(request->api());
   protocol::OffsetFetchResponse response;

@@ -23,12 +23,15 @@ void Group::join(const protocol::JoinGroupRequest& request, const std::string& c
   if (request.memberId.empty()) {
     const std::string id = client + "-" + std::to_string(++lastMember_);
     members_.erase(id);
-    return reply({.errorCode = ErrorCode::MemberIdRequired, .memberId = id});
+    reply({.errorCode = ErrorCode::MemberIdRequired, .memberId = id});
+    return;
   }
   const bool isKnown = members_.contains(request.memberId);
   const bool wasIssuedHere = request.memberId.starts_with(client + "-");
-  if (!isKnown && (!wasIssuedHere || dropped_.contains(request.memberId)))
-    return reply({.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+  if (!isKnown && (!wasIssuedHere || dropped_.contains(request.memberId))) {
+    reply({.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+    return;
+  }
   if (members_.empty()) notBefore_ = world_.now() + kInitialDelay;
   Member& member = members_[request.memberId];
   const bool isSame = isKnown && member.protocols == request.protocols;
@@ -39,8 +42,10 @@ void Group::join(const protocol::JoinGroupRequest& request, const std::string& c
   member.joining = std::move(reply);
   if (!isKnown) watch(request.memberId);
   const bool mustRebalance = !isSame || (state_ == State::Stable && request.memberId == leader_);
-  if ((state_ == State::Stable || state_ == State::Completing) && !mustRebalance)
-    return respondToJoin(request.memberId, member);  // the member missed the earlier response
+  if ((state_ == State::Stable || state_ == State::Completing) && !mustRebalance) {
+    respondToJoin(request.memberId, member);  // the member missed the earlier response
+    return;
+  }
   if (state_ != State::Preparing) prepare(request.memberId + " joins");
   completeIfAllJoined();
 }
@@ -63,7 +68,10 @@ void Group::completeIfAllJoined() {
   const bool all =
       std::all_of(members_.begin(), members_.end(), [](const auto& one) { return one.second.joining != nullptr; });
   if (!all) return;
-  if (world_.now() >= notBefore_) return complete();
+  if (world_.now() >= notBefore_) {
+    complete();
+    return;
+  }
   world_.at(notBefore_, [this] { completeIfAllJoined(); });
 }
 
@@ -105,7 +113,10 @@ void Group::respondToJoin(const std::string& id, Member& member) {
 void Group::sync(const protocol::SyncGroupRequest& request, Reply<protocol::SyncGroupResponse> reply) {
   ErrorCode error = check(request.memberId, request.generationId);
   if (error == ErrorCode::None && state_ == State::Preparing) error = ErrorCode::RebalanceInProgress;
-  if (error != ErrorCode::None) return reply({.errorCode = error});
+  if (error != ErrorCode::None) {
+    reply({.errorCode = error});
+    return;
+  }
   Member& self = members_[request.memberId];
   self.lastHeartbeat = world_.now();
   self.syncing = std::move(reply);
@@ -162,7 +173,10 @@ void Group::watch(const std::string& id) {
   if (at == members_.end()) return;
   Member& member = at->second;
   if (member.joining != nullptr) member.lastHeartbeat = world_.now();
-  if (member.lastHeartbeat + member.sessionTimeout <= world_.now()) return remove(id, "is silent");
+  if (member.lastHeartbeat + member.sessionTimeout <= world_.now()) {
+    remove(id, "is silent");
+    return;
+  }
   world_.at(member.lastHeartbeat + member.sessionTimeout, [this, id = id] { watch(id); });
 }
 

@@ -46,7 +46,10 @@ Response::MetadataResponseTopic describe(const Image& image, const Topic& topic)
 
 void Broker::onMetadata(const RequestPtr& request) {
   const auto body = request->body<protocol::MetadataRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   Response response;
   response.clusterId = "simulated";
   response.controllerId = image_->controller;
@@ -73,7 +76,10 @@ void Broker::onMetadata(const RequestPtr& request) {
 
 void Broker::onFindCoordinator(const RequestPtr& request) {
   const auto body = request->body<protocol::FindCoordinatorRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   cluster_.onSeeksCoordinator(*request);
   protocol::FindCoordinatorResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());

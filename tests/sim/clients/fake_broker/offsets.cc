@@ -15,7 +15,10 @@ constexpr std::int32_t kDebuggingReplica = -2;
 
 void Broker::onListOffsets(const RequestPtr& request) {
   const auto body = request->body<protocol::ListOffsetsRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   const bool isDebugging = body->replicaId == kDebuggingReplica;
   protocol::ListOffsetsResponse response;
   for (const auto& topic : body->topics) {
@@ -43,13 +46,19 @@ void Broker::onListOffsets(const RequestPtr& request) {
 /// The producer asks about one partition at a time.
 void Broker::onDescribeProducers(const RequestPtr& request) {
   const auto body = request->body<protocol::DescribeProducersRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   const auto& topic = body->topics.at(0);
   const std::int32_t index = topic.partitionIndexes.at(0);
   const Led led = this->led(image_->topic(topic.name), index, -1, false);
   protocol::DescribeProducersResponse response;
   response.topics.push_back({.name = topic.name, .partitions = {{.partitionIndex = index, .errorCode = led.error}}});
-  if (led.error != ErrorCode::None) return respond(request, std::move(response));
+  if (led.error != ErrorCode::None) {
+    respond(request, std::move(response));
+    return;
+  }
   std::map<std::int64_t, record::BatchHeader> last;
   for (const PartitionLog::Batch& batch : led.partition->log->batches()) last[batch.header.producerId] = batch.header;
   for (const auto& [id, header] : last) {
@@ -61,7 +70,10 @@ void Broker::onDescribeProducers(const RequestPtr& request) {
 
 void Broker::onLeaderEpoch(const RequestPtr& request) {
   const auto body = request->body<protocol::OffsetForLeaderEpochRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   protocol::OffsetForLeaderEpochResponse response;
   for (const auto& topic : body->topics) {
     auto& out = response.topics.emplace_back();

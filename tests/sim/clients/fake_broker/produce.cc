@@ -29,7 +29,10 @@ struct Broker::Unreplicated {
 
 void Broker::onProduce(const RequestPtr& request) {
   const auto body = request->body<protocol::ProduceRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   auto production = std::make_shared<Production>(Production{request, body->acks});
   for (std::size_t topicAt = 0; topicAt < body->topicData.size(); ++topicAt) {
     const auto& topic = body->topicData[topicAt];
@@ -44,11 +47,16 @@ void Broker::onProduce(const RequestPtr& request) {
 
 void Broker::finish(Production& production) {
   if (--production.open != 0) return;
-  if (production.acks != 0) return respond(production.request, std::move(production.response));
+  if (production.acks != 0) {
+    respond(production.request, std::move(production.response));
+    return;
+  }
   for (const auto& topic : production.response.responses) {
     for (const auto& partition : topic.partitionResponses) {
-      if (partition.errorCode != ErrorCode::None)
-        return production.request->from()->reset("the broker rejects a batch of acks=0");
+      if (partition.errorCode != ErrorCode::None) {
+        production.request->from()->reset("the broker rejects a batch of acks=0");
+        return;
+      }
     }
   }
   production.request->finishWithoutResponse();
@@ -73,7 +81,8 @@ void Broker::produceTo(const std::shared_ptr<Production>& production, std::size_
   if (result.errorCode != ErrorCode::None) return;
   if (batch.size() > topic->maxMessageBytes) {  // Kafka checks this before it looks for a duplicate
     result.errorCode = ErrorCode::MessageTooLarge;
-    return led.partition->log->rejectAsTooLarge(batch.view());
+    led.partition->log->rejectAsTooLarge(batch.view());
+    return;
   }
   const bool deposed = isDeposed(topic->id, result.index);  // if so, this write will be lost
   const PartitionLog::Appended appended =

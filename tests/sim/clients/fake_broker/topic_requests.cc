@@ -10,7 +10,10 @@ namespace klamm::sim {
 
 void Broker::onCreateTopics(const RequestPtr& request) {
   const auto body = request->body<protocol::CreateTopicsRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   protocol::CreateTopicsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
   for (const auto& topic : body->topics) {
@@ -28,7 +31,10 @@ void Broker::onCreateTopics(const RequestPtr& request) {
 
 void Broker::onDeleteTopics(const RequestPtr& request) {
   const auto body = request->body<protocol::DeleteTopicsRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   protocol::DeleteTopicsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
   for (const auto& topic : body->topics) {
@@ -47,7 +53,10 @@ void Broker::onDeleteTopics(const RequestPtr& request) {
 /// The simulated topics have no settings.
 void Broker::onDescribeConfigs(const RequestPtr& request) {
   const auto body = request->body<protocol::DescribeConfigsRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   protocol::DescribeConfigsResponse response;
   for (const auto& resource : body->resources)
     response.results.push_back({.resourceType = resource.resourceType, .resourceName = resource.resourceName});
@@ -56,7 +65,10 @@ void Broker::onDescribeConfigs(const RequestPtr& request) {
 
 void Broker::onCreatePartitions(const RequestPtr& request) {
   const auto body = request->body<protocol::CreatePartitionsRequest>();
-  if (!body) return request->from()->reset(body.error().message());
+  if (!body) {
+    request->from()->reset(body.error().message());
+    return;
+  }
   protocol::CreatePartitionsResponse response;
   const ErrorCode injectedError = this->injectedError(request->api());
   for (const auto& topic : body->topics) {

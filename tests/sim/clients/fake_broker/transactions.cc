@@ -43,13 +43,17 @@ void Broker::onTransactionRequest(const RequestPtr& request) {
   };
   switch (request->api()) {
     case protocol::ApiKey::AddPartitionsToTxn:
-      return respondTo(request->body<protocol::AddPartitionsToTxnRequest>());
+      respondTo(request->body<protocol::AddPartitionsToTxnRequest>());
+      return;
     case protocol::ApiKey::TxnOffsetCommit:
-      return respondTo(request->body<protocol::TxnOffsetCommitRequest>());
+      respondTo(request->body<protocol::TxnOffsetCommitRequest>());
+      return;
     case protocol::ApiKey::AddOffsetsToTxn:
-      return respond(request, protocol::AddOffsetsToTxnResponse{.errorCode = error});
+      respond(request, protocol::AddOffsetsToTxnResponse{.errorCode = error});
+      return;
     default:
-      return respond(request, protocol::EndTxnResponse{.errorCode = error});
+      respond(request, protocol::EndTxnResponse{.errorCode = error});
+      return;
   }
 }
 

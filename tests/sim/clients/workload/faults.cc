@@ -58,7 +58,10 @@ void rejectRetry(Context& context, const Fault& fault) {
 FaultActions withLowerLimit(Context& context, const Fault& fault) {
   return {[&context, &fault] {
             context.wantsFlood = true;
-            if (fault.kind == FaultKind::RejectRetry) return rejectRetry(context, fault);
+            if (fault.kind == FaultKind::RejectRetry) {
+              rejectRetry(context, fault);
+              return;
+            }
             context.cluster.setMaxMessageBytes(Context::kTopic, fault.limit);
           },
           [&context] {

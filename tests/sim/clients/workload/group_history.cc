@@ -99,9 +99,11 @@ void GroupHistory::checkCommitted(const std::string& group) {
       if (commit.hasSucceeded) isExplained = false;
       if (commit.offset == offset) isExplained = true;
     }
-    if (!isExplained)
-      return context_.reportViolation("the latest successful commit is not what is stored",
-                                      fmt::format("offset {} of partition {}", offset, partition));
+    if (!isExplained) {
+      context_.reportViolation("the latest successful commit is not what is stored",
+                               fmt::format("offset {} of partition {}", offset, partition));
+      return;
+    }
   }
 }
 

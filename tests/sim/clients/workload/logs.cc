@@ -88,7 +88,8 @@ void checkLog(Context& context, std::size_t partition, const Records& log) {
     const char* invariant = violationOfNext(context.plan, log[offset], last);
     if (invariant == nullptr) continue;
     const std::string name = log[offset] == nullptr ? "a record" : log[offset]->name();
-    return context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
+    context.reportViolation(invariant, fmt::format("{} at offset {} of partition {}", name, offset, partition));
+    return;
   }
 }
 
@@ -126,13 +127,17 @@ bool mayBeLost(Context& context, const Sent& sent) {
 
 void checkAcknowledged(Context& context, const std::vector<Records>& logs) {
   for (const Sent& sent : context.history.sent) {
-    if (sent.results == 0) return context.reportViolation("a record has no result", sent.name());
+    if (sent.results == 0) {
+      context.reportViolation("a record has no result", sent.name());
+      return;
+    }
     if (sent.error) continue;
     const bool isThere = sent.offset >= 0 ? recordAt(logs, sent.partition, sent.offset) == &sent : sent.isInLog;
-    if (!isThere && !mayBeLost(context, sent))
-      return context.reportViolation(
-          "an acknowledged record is not in the log",
-          fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
+    if (!isThere && !mayBeLost(context, sent)) {
+      context.reportViolation("an acknowledged record is not in the log",
+                              fmt::format("{}, offset {} of partition {}", sent.name(), sent.offset, sent.partition));
+      return;
+    }
   }
 }
 
@@ -141,17 +146,20 @@ void checkNewTopic(Context& context, const std::vector<Records>& logs) {
   for (const Records& log : logs) mark(log, &Sent::isInLog);
   for (const Sent& sent : context.history.sent) {
     if (!sent.error && sent.at - World::kStart > context.healthyAt && !sent.isInLog &&
-        !context.plan.hidesDeadLeaderFrom(*sent.app))
-      return context.reportViolation("a record is not in the topic that was created again", sent.name());
+        !context.plan.hidesDeadLeaderFrom(*sent.app)) {
+      context.reportViolation("a record is not in the topic that was created again", sent.name());
+      return;
+    }
   }
 }
 
 void checkReturned(Context& context, const std::vector<Records>& logs) {
   for (const Returned& one : context.history.returned) {
-    if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent)
-      return context.reportViolation(
-          "a consumer returned what is not in the log",
-          fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
+    if (one.sent == nullptr || recordAt(logs, one.partition, one.offset) != one.sent) {
+      context.reportViolation("a consumer returned what is not in the log",
+                              fmt::format("{}: offset {} of partition {}", one.app->name, one.offset, one.partition));
+      return;
+    }
   }
 }
 
@@ -165,7 +173,10 @@ void checkLogs(Context& context) {
     for (const PartitionLog::Batch& batch : partition.log->batches()) addRecords(context.history, batch.bytes, log);
     for (const Buffer& batch : partition.log->lost()) addRecords(context.history, batch, lost);
   }
-  if (context.plan.has(FaultKind::Recreate)) return checkNewTopic(context, logs);  // the first logs are gone
+  if (context.plan.has(FaultKind::Recreate)) {
+    checkNewTopic(context, logs);  // the first logs are gone
+    return;
+  }
   mark(lost, &Sent::isLostWithLeader);
   for (std::size_t i = 0; i < logs.size(); ++i) checkLog(context, i, logs[i]);
   if (!context.isOver()) checkAcknowledged(context, logs);

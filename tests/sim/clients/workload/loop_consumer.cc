@@ -24,7 +24,10 @@ bool LoopConsumer::awaitPoll(Millis& timeout) {
 }
 
 void LoopConsumer::close(Millis timeout) {
-  if (!isOnLoop()) return consumer_.close(timeout);
+  if (!isOnLoop()) {
+    consumer_.close(timeout);
+    return;
+  }
   const auto isClosed = std::make_shared<bool>(false);
   consumer_.closeAsync([isClosed](const Error&) { *isClosed = true; }, {.timeout = timeout});
   while (!*isClosed && ready_->waitInSimulation(ReadySignal::kNever)) {

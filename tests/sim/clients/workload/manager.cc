@@ -45,12 +45,16 @@ bool Manager::succeeds(const std::string& call, T future) {
 void Manager::manageOne(Admin& admin, const std::string& topic) {
   const NewTopic wanted{.name = topic, .partitions = 2, .replicationFactor = 1};
   if (!succeeds("createTopics()", admin.createTopics({wanted}, {.timeout = kTimeout}).all)) return;
-  if (context_.cluster.image().topic(topic) == nullptr)
-    return context_.reportViolation("a created topic does not exist", topic);
+  if (context_.cluster.image().topic(topic) == nullptr) {
+    context_.reportViolation("a created topic does not exist", topic);
+    return;
+  }
   context_.world.sleep(context_.plan.brokersLearnWithin);
   if (succeeds("createPartitions()", admin.createPartitions({{topic, {.totalCount = 5}}}, {.timeout = kTimeout}).all) &&
-      context_.cluster.image().topic(topic)->partitions.size() != 5)
-    return context_.reportViolation("created partitions do not exist", topic);
+      context_.cluster.image().topic(topic)->partitions.size() != 5) {
+    context_.reportViolation("created partitions do not exist", topic);
+    return;
+  }
   context_.world.sleep(context_.plan.brokersLearnWithin);
   (void)succeeds("describeTopics()", admin.describeTopics({topic}, {.timeout = kTimeout}).all);
   (void)succeeds("listOffsets()", admin.listOffsets({{{topic, 0}, OffsetSpec::latest()}}, {.timeout = kTimeout}).all);

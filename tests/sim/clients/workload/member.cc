@@ -35,8 +35,14 @@ void Member::run() {
     notePause();
     context_.within(app_.time("request.timeout.ms"), app_.name, "close()",
                     [&] { loop.close(app_.time("request.timeout.ms")); });
-    if (!owned_.empty()) return context_.reportViolation("close() does not take the partitions away", app_.name);
-    if (pendingCommits_ != 0) return context_.reportViolation("a commit's callback does not run once", app_.name);
+    if (!owned_.empty()) {
+      context_.reportViolation("close() does not take the partitions away", app_.name);
+      return;
+    }
+    if (pendingCommits_ != 0) {
+      context_.reportViolation("a commit's callback does not run once", app_.name);
+      return;
+    }
   }
 }
 
@@ -69,9 +75,11 @@ void Member::live(Consumer& consumer, Wakeups& wakeups) {
       wasWoken_ = true;
     }
     const bool isLast = context_.activeWriters == 0;
-    if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() && behind() >= 0)
-      return context_.reportViolation("a group does not read a partition on a healthy cluster",
-                                      fmt::format("partition {}", behind()));
+    if (isLast && context_.world.sinceStart() > context_.writtenAt + context_.plan.groupRecovery() && behind() >= 0) {
+      context_.reportViolation("a group does not read a partition on a healthy cluster",
+                               fmt::format("partition {}", behind()));
+      return;
+    }
     if (isLast) continue;
     if (random_->below(20) == 0) context_.world.sleep(Millis(random_->below(300)));
     if (random_->below(100) == 0)
@@ -111,14 +119,21 @@ void Member::take(const ConsumerRecord<std::string, std::string>& record) {
   const auto where = [&] {
     return fmt::format("{}: offset {} of partition {}", app_.name, record.offset, record.partition);
   };
-  if (mustLose_) return context_.reportViolation("a member returns records though it was silent for too long", where());
-  if (!owned_.contains(record.partition))
-    return context_.reportViolation("a member returns records that are not its own", where());
+  if (mustLose_) {
+    context_.reportViolation("a member returns records though it was silent for too long", where());
+    return;
+  }
+  if (!owned_.contains(record.partition)) {
+    context_.reportViolation("a member returns records that are not its own", where());
+    return;
+  }
   const auto next = next_.find(record.partition);
   const bool isFirst = next == next_.end();
   if (context_.plan.has(FaultKind::Recreate)) next_[record.partition] = record.offset;  // offsets restart at 0
-  if (!isFirst && next->second != record.offset)
-    return context_.reportViolation("a member skips or repeats records", where());
+  if (!isFirst && next->second != record.offset) {
+    context_.reportViolation("a member skips or repeats records", where());
+    return;
+  }
   next_[record.partition] = record.offset + 1;
   group_.read(app_.name, record.partition, record.offset, isFirst);
   context_.history.returned.push_back({.app = &app_,
@@ -144,10 +159,19 @@ Member::Commit Member::beginCommit(Consumer& consumer) {
 
 void Member::commit(Consumer& consumer) {
   if (next_.empty()) return;
-  if (app_.seed % 2 == 0 && !isCalm()) return commitWithShortTimeout(consumer);
-  if (random_->below(2) == 0) return commitAsync(consumer);
+  if (app_.seed % 2 == 0 && !isCalm()) {
+    commitWithShortTimeout(consumer);
+    return;
+  }
+  if (random_->below(2) == 0) {
+    commitAsync(consumer);
+    return;
+  }
   const Millis timeout(1 + random_->below(2000));
-  if (loop_->isOnLoop()) return commitWithRetries(consumer, timeout);
+  if (loop_->isOnLoop()) {
+    commitWithRetries(consumer, timeout);
+    return;
+  }
   (void)commitSync(consumer, timeout);
 }
 
@@ -175,7 +199,10 @@ void Member::commitWithRetries(Consumer& consumer, Millis timeout) {
   Commit commit = beginCommit(consumer);
   auto done = [this, succeed = std::move(commit.succeed), hasTime = hasTimeToCommit(timeout)](const Error& error) {
     --pendingCommits_;
-    if (!error) return succeed();
+    if (!error) {
+      succeed();
+      return;
+    }
     context_.world.trace().logEvent("{}: commitWithRetries() fails: {}", app_.name, error.message());
     if (hasTime && error.code() == ErrorCode::RequestTimedOut)
       context_.reportViolation("a commit times out after the cluster has recovered", app_.name);

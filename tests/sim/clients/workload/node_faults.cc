@@ -86,8 +86,10 @@ void checkRefusedRecords(Context& context) {
   for (const Sent& sent : context.history.sent) {
     if (!sent.error) deliveredAt.try_emplace(sent.app, sent.resultAt);
     const auto first = deliveredAt.find(sent.app);
-    if (client::isAuthenticationFailure(sent.error) && first != deliveredAt.end() && first->second < sent.resultAt)
-      return context.reportViolation("a failed handshake drops an accepted record", sent.name());
+    if (client::isAuthenticationFailure(sent.error) && first != deliveredAt.end() && first->second < sent.resultAt) {
+      context.reportViolation("a failed handshake drops an accepted record", sent.name());
+      return;
+    }
   }
 }
 

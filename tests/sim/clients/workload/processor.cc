@@ -140,7 +140,10 @@ void Processor::handle(const Consumer::Record& record, Attempt& attempt) {
   history_.checkOrder(position);
   if (!lane.empty() && running_.contains(lane)) context_.reportViolation("a key runs twice at once", app_.name);
   if (std::ssize(running_) >= concurrency_) context_.reportViolation("too many handlers run", app_.name);
-  if (record.offset % 37 == 5) return attempt.reject("invalid");
+  if (record.offset % 37 == 5) {
+    attempt.reject("invalid");
+    return;
+  }
   const bool fails = record.offset % 23 == 7 || draw_.once(10);
   const Millis time = draw_.time(0, context_.activeWriters > 0 && draw_.once(20) ? 2000 : 5);
   const auto work = [=, this, entry = running_.insert(lane), stop = attempt.stopToken()] {
@@ -151,7 +154,10 @@ void Processor::handle(const Consumer::Record& record, Attempt& attempt) {
   if (draw_.once(5)) {
     context_.world.start("deferred", [work, fails, handle = attempt.defer()] {
       work();
-      if (fails) return handle.fail("down");
+      if (fails) {
+        handle.fail("down");
+        return;
+      }
       handle.succeed();
     });
     return;

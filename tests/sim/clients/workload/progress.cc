@@ -65,11 +65,14 @@ void checkProgress(Context& context) {
     const Totals& own = totals[sent.app];
     const Millis needs = recovery + sent.app->time("linger.ms") + transferTime(plan, own.bytes);
     // Without low bandwidth, SendingThread has a tighter limit.
-    if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs)
-      return context.reportViolation("a record waits though small batches would get through", sent.name());
-    if (sent.error && !sent.isInLog && !mayFail(sent, own))
-      return context.reportViolation("a record fails though it has time left",
-                                     sent.name() + ": " + sent.error.message());
+    if (plan.has(FaultKind::LowBandwidth) && sent.resultAt > std::max(sent.at, passableAt) + needs) {
+      context.reportViolation("a record waits though small batches would get through", sent.name());
+      return;
+    }
+    if (sent.error && !sent.isInLog && !mayFail(sent, own)) {
+      context.reportViolation("a record fails though it has time left", sent.name() + ": " + sent.error.message());
+      return;
+    }
   }
 }
 

@@ -22,7 +22,8 @@ void Reader::run() {
     } else if (!paused_.empty()) {
       pauseOrResume(consumer, *paused_.begin());
     } else if (context_.world.sinceStart() > std::max(context_.writtenAt, healthyAt_) + kDrain && behind() >= 0) {
-      return reportLag();
+      reportLag();
+      return;
     }
   }
   context_.within(app_.time("request.timeout.ms"), app_.name, "close()", [&] { loop.close(CloseOptions().timeout); });
@@ -78,7 +79,10 @@ void Reader::seekBack(Consumer& consumer, std::int32_t partition) {
 
 void Reader::pauseOrResume(Consumer& consumer, std::int32_t partition) {
   const TopicPartitions one = {{Context::kTopic, partition}};
-  if (paused_.insert(partition).second) return consumer.pause(one);
+  if (paused_.insert(partition).second) {
+    consumer.pause(one);
+    return;
+  }
   paused_.erase(partition);
   consumer.resume(one);
   // Its leader may have died during the pause.

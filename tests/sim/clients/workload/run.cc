@@ -29,13 +29,17 @@ void runApp(Context& context, GroupHistory& group, ProcessingHistory& processing
       if (--context.activeWriters == 0) context.writtenAt = context.world.sinceStart();
       return;
     case AppKind::Reader:
-      return Reader(context, app).run();
+      Reader(context, app).run();
+      return;
     case AppKind::Member:
-      return Member(context, app, group).run();
+      Member(context, app, group).run();
+      return;
     case AppKind::Manager:
-      return Manager(context, app).run();
+      Manager(context, app).run();
+      return;
     case AppKind::Processor:
-      return Processor(context, app, processing).run();
+      Processor(context, app, processing).run();
+      return;
   }
 }
 
@@ -110,9 +114,18 @@ struct Running {
 
 void checkEnd(Context& context, GroupHistory& group, World::End end) {
   if (context.isOver()) return;
-  if (end == World::End::Stuck) return context.reportViolation("threads wait for ever", context.world.whoWaits());
-  if (end == World::End::TooLate) return context.reportViolation("the run does not end", context.world.whoWaits());
-  if (end == World::End::TooBusy) return context.reportViolation("threads are in a livelock", context.world.whoWaits());
+  if (end == World::End::Stuck) {
+    context.reportViolation("threads wait for ever", context.world.whoWaits());
+    return;
+  }
+  if (end == World::End::TooLate) {
+    context.reportViolation("the run does not end", context.world.whoWaits());
+    return;
+  }
+  if (end == World::End::TooBusy) {
+    context.reportViolation("threads are in a livelock", context.world.whoWaits());
+    return;
+  }
   checkLogs(context);
   if (!context.isOver()) checkProgress(context);
   checkRefusedRecords(context);

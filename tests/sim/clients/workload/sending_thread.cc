@@ -113,7 +113,10 @@ void SendingThread::send(std::int32_t partition, const std::string& padding) {
     Error error;
     context_.within(maxBlock_, name_, "whenWritable()",
                     [&] { error = resultOf([&](DoneCallback done) { producer_.whenWritable(std::move(done)); }); });
-    if (error || context_.isOver()) return onRejected(sent, error, partition);
+    if (error || context_.isOver()) {
+      onRejected(sent, error, partition);
+      return;
+    }
     sent.at = context_.world.now();
   }
   if (sent.results == 0) budget_.hold(sent, /*mayLackRoom=*/mode == SendMode::WaitForRoom);
@@ -149,7 +152,10 @@ bool SendingThread::offer(SendMode mode, const SimProducer::Record& record, Sent
 
 void SendingThread::close() {
   context_.within(limitWithQueued(deliveryTimeout_), name_, "close()", [&] {
-    if (!avoidsBlocking()) return producer_.close();
+    if (!avoidsBlocking()) {
+      producer_.close();
+      return;
+    }
     throwIfError(resultOf([&](DoneCallback done) { producer_.closeAsync(std::move(done)); }));
   });
 }
@@ -161,7 +167,10 @@ Millis SendingThread::limitWithQueued(Millis limit) const {
 void SendingThread::flush(Millis limit) {
   const int last = count_;
   context_.within(limitWithQueued(limit), name_, "flush()", [&] {
-    if (!avoidsBlocking()) return producer_.flush();
+    if (!avoidsBlocking()) {
+      producer_.flush();
+      return;
+    }
     throwIfError(resultOf([&](DoneCallback done) { producer_.flushAsync(std::move(done)); }));
   });
   if (!open_.empty() && *open_.begin() <= last)
@@ -178,7 +187,10 @@ void SendingThread::onRejected(Sent& sent, const Error& error, std::int32_t part
 
 void SendingThread::onResult(Sent& sent, const RecordMetadata& where, const Error& error) {
   const Memory::Safe safe;  // it may run inside send()
-  if (++sent.results > 1) return context_.reportViolation("a record has two results", sent.name());
+  if (++sent.results > 1) {
+    context_.reportViolation("a record has two results", sent.name());
+    return;
+  }
   budget_.release(sent);
   open_.erase(sent.number);
   sent.resultAt = context_.world.now();

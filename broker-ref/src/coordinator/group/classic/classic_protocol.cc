@@ -95,7 +95,10 @@ void ClassicProtocol::checkInvariants(const ClassicGroup& group) const {
 // --- joining ---------------------------------------------------------------------------------------------------------
 
 void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step) {
-  if (group.canRebalance()) return prepareRebalance(group, reason, now, step);
+  if (group.canRebalance()) {
+    prepareRebalance(group, reason, now, step);
+    return;
+  }
   completeJoinIfAllJoined(group, now, step);
 }
 
@@ -108,10 +111,14 @@ void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view rea
     const Millis round = config_.initialRebalanceDelay;
     group.initialWait() = InitialWait{.round = round, .left = std::max(group.rebalanceTimeout() - round, Millis(0))};
     timers_.schedule(joinTimer(group), now.at + round);
-    return group.transitionTo(GroupState::PreparingRebalance, now);
+    group.transitionTo(GroupState::PreparingRebalance, now);
+    return;
   }
   group.transitionTo(GroupState::PreparingRebalance, now);
-  if (group.hasAllMembersJoined()) return completeJoin(group, now, step);
+  if (group.hasAllMembersJoined()) {
+    completeJoin(group, now, step);
+    return;
+  }
   timers_.schedule(joinTimer(group), now.at + group.rebalanceTimeout());
 }
 
@@ -123,7 +130,10 @@ void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, S
 
 void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, Step& step) {
   InitialWait& wait = *group.initialWait();
-  if (!wait.memberAdded || wait.left.count() == 0) return completeJoin(group, now, step);
+  if (!wait.memberAdded || wait.left.count() == 0) {
+    completeJoin(group, now, step);
+    return;
+  }
   const Millis next = std::min(config_.initialRebalanceDelay, wait.left);
   wait = {.round = next, .left = std::max(wait.left - wait.round, Millis(0))};
   timers_.schedule(joinTimer(group), now.at + next);
@@ -147,7 +157,10 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, Step& step) 
   group.beginGeneration(now);
   log_.info("group {}: generation {}, {} members, {}", shown(group.groupId()), group.generation(),
             group.members().size(), groupStateName(group.state()));
-  if (group.isIn(GroupState::Empty)) return storeEmptyGeneration(group, step);
+  if (group.isIn(GroupState::Empty)) {
+    storeEmptyGeneration(group, step);
+    return;
+  }
   respondToJoins(group, now, step);
 }
 
@@ -174,19 +187,21 @@ void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, Step& step
 void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
                            Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step) {
   if (const ErrorCode error = validateSync(group, request); error != ErrorCode::None) {
-    return step.reply(std::move(respond), syncError(error));
+    step.reply(std::move(respond), syncError(error));
+    return;
   }
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) {
     const bool preparing = group.isIn(GroupState::PreparingRebalance);
-    return step.reply(std::move(respond),
-                      syncError(preparing ? ErrorCode::RebalanceInProgress : ErrorCode::UnknownMemberId));
+    step.reply(std::move(respond), syncError(preparing ? ErrorCode::RebalanceInProgress : ErrorCode::UnknownMemberId));
+    return;
   }
   ClassicMember& member = group.member(request.memberId);
   group.pendingSync().erase(request.memberId);
   if (group.pendingSync().empty()) timers_.cancel(syncTimer(group));
   if (group.isIn(GroupState::Stable)) {
     scheduleSession(group, request.memberId, member.terms().sessionTimeout, now);
-    return step.reply(std::move(respond), syncedResponse(group, member.assignment));
+    step.reply(std::move(respond), syncedResponse(group, member.assignment));
+    return;
   }
   // If the request was resent on another connection, fail the earlier one.
   step.reply(std::move(member.awaitingSync), syncError(ErrorCode::RebalanceInProgress));
@@ -315,8 +330,10 @@ void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memb
 
 void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
                                          Step& step) {
-  if (wasMember && (group.isIn(GroupState::Stable) || group.isIn(GroupState::CompletingRebalance)))
-    return prepareRebalance(group, reason, now, step);
+  if (wasMember && (group.isIn(GroupState::Stable) || group.isIn(GroupState::CompletingRebalance))) {
+    prepareRebalance(group, reason, now, step);
+    return;
+  }
   completeJoinIfAllJoined(group, now, step);
 }
 
@@ -331,12 +348,15 @@ void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, Step& s
 void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, Step& step) {
   switch (timer.kind) {
     case TimerKey::Kind::Session:
-      return expireSession(group, timer.memberId, now, step);
+      expireSession(group, timer.memberId, now, step);
+      return;
     case TimerKey::Kind::Join:
       if (!group.isIn(GroupState::PreparingRebalance)) return;
-      return group.initialWait() ? continueInitialWait(group, now, step) : completeJoin(group, now, step);
+      group.initialWait() ? continueInitialWait(group, now, step) : completeJoin(group, now, step);
+      return;
     case TimerKey::Kind::Sync:
-      return expirePendingSync(group, now, step);
+      expirePendingSync(group, now, step);
+      return;
     case TimerKey::Kind::Store:
       // Retry only if the group is still Empty. A group that has moved on writes a newer record anyway.
       if (group.isIn(GroupState::Empty)) storeEmptyGeneration(group, step);

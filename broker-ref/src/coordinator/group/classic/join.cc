@@ -72,16 +72,26 @@ void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protoco
 
 void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
-    return call.reject(ErrorCode::InconsistentGroupProtocol, "");
+    call.reject(ErrorCode::InconsistentGroupProtocol, "");
+    return;
   }
   const std::string memberId = ClassicGroup::newMemberId(call.info.clientId, call.request.groupInstanceId, random_);
   if (call.request.groupInstanceId) {
-    if (group.staticMemberId(*call.request.groupInstanceId) != nullptr)
-      return replaceStaticMember(group, memberId, call);
-    return addMember(group, memberId, call);
+    if (group.staticMemberId(*call.request.groupInstanceId) != nullptr) {
+      replaceStaticMember(group, memberId, call);
+      return;
+    }
+    addMember(group, memberId, call);
+    return;
   }
-  if (call.info.version < kKnownIdRequired) return addMember(group, memberId, call);
-  if (group.pendingJoin().size() >= config_.maxPendingMembers) return call.reject(ErrorCode::GroupMaxSizeReached, "");
+  if (call.info.version < kKnownIdRequired) {
+    addMember(group, memberId, call);
+    return;
+  }
+  if (group.pendingJoin().size() >= config_.maxPendingMembers) {
+    call.reject(ErrorCode::GroupMaxSizeReached, "");
+    return;
+  }
   group.addPendingJoin(memberId);
   scheduleSession(group, memberId, call.terms.sessionTimeout, call.now);
   call.reject(ErrorCode::MemberIdRequired, memberId);
@@ -90,33 +100,49 @@ void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
 void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
   const std::string memberId = call.request.memberId;
   if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
-    return call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
+    call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
+    return;
   }
   if (group.pendingJoin().contains(memberId)) {
     // Only dynamic members get a pending member id (KIP-394), so a static member must not join with one.
-    if (call.request.groupInstanceId) return call.reject(ErrorCode::UnknownServerError, "");
-    return addMember(group, memberId, call);
+    if (call.request.groupInstanceId) {
+      call.reject(ErrorCode::UnknownServerError, "");
+      return;
+    }
+    addMember(group, memberId, call);
+    return;
   }
   if (const ErrorCode error = group.validateMember(memberId, call.request.groupInstanceId); error != ErrorCode::None) {
-    return call.reject(error, memberId);
+    call.reject(error, memberId);
+    return;
   }
   ClassicMember& member = group.member(memberId);
   const bool sameProtocols = member.terms().protocols == call.terms.protocols;
   switch (group.state()) {
     case GroupState::PreparingRebalance:
-      return updateMember(group, member, call);
+      updateMember(group, member, call);
+      return;
     case GroupState::CompletingRebalance:
       // If the metadata is unchanged, the member probably missed the first response, so send it again.
-      if (sameProtocols) return respondWithCurrentGeneration(group, member, call);
-      return updateMember(group, member, call);
+      if (sameProtocols) {
+        respondWithCurrentGeneration(group, member, call);
+        return;
+      }
+      updateMember(group, member, call);
+      return;
     case GroupState::Stable:
       // A JoinGroup from the leader always starts a rebalance. The leader may have seen a change, such as new
       // partitions, that does not affect its subscription.
-      if (group.isLeader(memberId) || !sameProtocols) return updateMember(group, member, call);
-      return respondWithCurrentGeneration(group, member, call);
+      if (group.isLeader(memberId) || !sameProtocols) {
+        updateMember(group, member, call);
+        return;
+      }
+      respondWithCurrentGeneration(group, member, call);
+      return;
     case GroupState::Empty:
     case GroupState::Dead:
-      return call.reject(ErrorCode::UnknownMemberId, memberId);
+      call.reject(ErrorCode::UnknownMemberId, memberId);
+      return;
   }
 }
 
@@ -165,13 +191,17 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   scheduleSession(group, newMemberId, member.terms().sessionTimeout, call.now);
 
   if (group.isIn(GroupState::Stable) && group.protocolName() == group.selectProtocol()) {
-    return storeStaticMember(group, oldMemberId, std::move(oldTerms), oldLeader, call, newMemberId);
+    storeStaticMember(group, oldMemberId, std::move(oldTerms), oldLeader, call, newMemberId);
+    return;
   }
   (void)group.exchangeJoin(member, std::move(call.respond));
   const std::string reason =
       joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + shown(oldMemberId));
   // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
-  if (group.canRebalance()) return prepareRebalance(group, reason, call.now, call.step);
+  if (group.canRebalance()) {
+    prepareRebalance(group, reason, call.now, call.step);
+    return;
+  }
   completeJoinIfAllJoined(group, call.now, call.step);
 }
 

@@ -73,7 +73,8 @@ void ConsumerGroup::set(const std::string& memberId, const std::optional<MemberM
   count(*changed, -1);
   if (metadata) {
     changed->metadata = *metadata;
-    return count(*changed, 1);
+    count(*changed, 1);
+    return;
   }
   count(changed->current, -1);
   members_.erase(memberId);

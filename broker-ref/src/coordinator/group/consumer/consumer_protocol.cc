@@ -145,15 +145,24 @@ const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
 void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step) {
   const std::string& groupId = call->request.groupId;
   const std::int32_t epoch = call->request.memberEpoch;
-  if (const ConsumerGroup* group = find(groupId))
-    return epoch < 0 ? serveLeave(*group, *call, now, step) : serve(*group, call, now, step);
+  if (const ConsumerGroup* group = find(groupId)) {
+    epoch < 0 ? serveLeave(*group, *call, now, step) : serve(*group, call, now, step);
+    return;
+  }
   const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
   if (epoch != 0 || findGroup<ShareGroup>(groups_, groupId) != nullptr) {
     const std::string_view reason = groups_.contains(groupId) ? "is not a consumer group" : "not found";
-    return call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), step);
+    call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), step);
+    return;
   }
-  if (classic != nullptr) return upgrade(*classic, call, now, step);
-  if (groups_.size() >= config_.maxGroups) return call->reject(ErrorCode::CoordinatorNotAvailable, step);
+  if (classic != nullptr) {
+    upgrade(*classic, call, now, step);
+    return;
+  }
+  if (groups_.size() >= config_.maxGroups) {
+    call->reject(ErrorCode::CoordinatorNotAvailable, step);
+    return;
+  }
   serve(ConsumerGroup(groupId), call, now, step);
 }
 
@@ -200,14 +209,20 @@ void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<C
   ConsumerGroupHeartbeatRequest& request = call->request;
   if (request.memberId.empty()) request.memberId = Uuid::random(random_).toString();
   const auto admitted = admit(group, *call);
-  if (!admitted) return call->reject(admitted.error(), step);
+  if (!admitted) {
+    call->reject(admitted.error(), step);
+    return;
+  }
   const ConsumerMember* before = *admitted;
   const auto update = std::make_shared<Update>(Update{.groupId = request.groupId, .memberId = request.memberId});
   if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
   update->report.subscriptionChanged =
       store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), step);
   update->done = [this, call](const Update& updated, Step& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None) return call->reject(error, next);
+    if (error != ErrorCode::None) {
+      call->reject(error, next);
+      return;
+    }
     finish(*call, updated.assignmentChanged, later, next);
   };
   afterReplay(&ConsumerProtocol::assign, update, now, step);
@@ -284,7 +299,10 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
 
 void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step) {
   step.andThen(now, [this, stage, update](Step& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None || stage == nullptr) return update->done(*update, next, error, later);
+    if (error != ErrorCode::None || stage == nullptr) {
+      update->done(*update, next, error, later);
+      return;
+    }
     (this->*stage)(*find(update->groupId), update, later, next);
   });
 }
@@ -293,7 +311,10 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
                               Step& step) {
   keepSession(group, *group.member(update->memberId), now);
   updateEpoch(group, {}, nullptr, false, step);
-  if (!step.records.empty()) return afterReplay(&ConsumerProtocol::assign, update, now, step);
+  if (!step.records.empty()) {
+    afterReplay(&ConsumerProtocol::assign, update, now, step);
+    return;
+  }
 
   if (group.target().epoch < group.epoch().epoch &&
       isAssignmentDue(group, config_.assignmentInterval.of(*image_, group.groupId(), "consumer.assignment.interval.ms"),
@@ -326,7 +347,10 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
                                Step& step) {
   const ConsumerMember& member = *group.member(update->memberId);
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
-  if (!next) return afterReplay(nullptr, update, now, step);
+  if (!next) {
+    afterReplay(nullptr, update, now, step);
+    return;
+  }
   update->assignmentChanged = next->assigned != member.current.assigned;
   step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
   step.then = [this, &group, &member, update](Step& following, ErrorCode error, Moment later) {
@@ -339,11 +363,17 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
 
 void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, Step& step) {
   const auto sender = group.identify(call.request.memberId, call.request.instanceId);
-  if (!sender) return call.reject(sender.error(), step);
+  if (!sender) {
+    call.reject(sender.error(), step);
+    return;
+  }
   const ConsumerMember& member = **sender;
   step.reply(std::move(call.respond),
              ConsumerGroupHeartbeatResponse{.memberId = member.id, .memberEpoch = call.request.memberEpoch});
-  if (call.request.memberEpoch == kLeaveEpoch) return remove(group, {&member}, "it left", now, step);
+  if (call.request.memberEpoch == kLeaveEpoch) {
+    remove(group, {&member}, "it left", now, step);
+    return;
+  }
   // The member keeps its partitions until its session ends. Its successor has owned them from the start.
   CurrentAssignment kept = member.current;
   kept.epoch = kStaticLeaveEpoch;
@@ -359,7 +389,10 @@ void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members
                               Step& step) {
   for (const ConsumerMember* member : members)
     log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
-  if (!canDowngrade(group, members)) return erase(group, members, step);
+  if (!canDowngrade(group, members)) {
+    erase(group, members, step);
+    return;
+  }
   downgrade(group, members, true, nullptr, now, step);
   // The classic group's record may exceed a batch. The others then stay in the consumer group.
   step.ifRejected = [this, &group, members](Step& next, Moment) { erase(group, members, next); };
@@ -384,7 +417,10 @@ void ConsumerProtocol::keepSession(const ConsumerGroup& group, const ConsumerMem
 void ConsumerProtocol::watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
   if (member.isClassic()) return;  // it is asked to rejoin instead
   const TimerKey key{Kind::Rebalance, group.groupId(), member.id};
-  if (member.current.revoking.empty()) return timers_.cancel(key);
+  if (member.current.revoking.empty()) {
+    timers_.cancel(key);
+    return;
+  }
   timers_.schedule(key, now.at + member.metadata.rebalanceTimeout);
 }
 

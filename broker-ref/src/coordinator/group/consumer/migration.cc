@@ -194,10 +194,16 @@ Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerH
 void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
                                Step& step) {
   auto records = checkUpgrade(group, *call).and_then([&] { return upgradeRecords(group, *image_); });
-  if (!records) return call->reject(records.error(), step);
+  if (!records) {
+    call->reject(records.error(), step);
+    return;
+  }
   step.records = *std::move(records);
   step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None) return call->reject(error, next);
+    if (error != ErrorCode::None) {
+      call->reject(error, next);
+      return;
+    }
     const ConsumerGroup& converted = *find(call->request.groupId);
     log_.info("group {} is now a consumer group", shown(converted.groupId()));
     next.replies = std::exchange(retired_.replies, {});
@@ -272,20 +278,30 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
                             const protocol::JoinGroupRequest& request, Respond<protocol::JoinGroupResponse> respond,
                             Moment now, Step& step) {
   const auto admitted = admit(group, request);
-  if (!admitted) return step.reply(std::move(respond), {.errorCode = admitted.error().code()});
+  if (!admitted) {
+    step.reply(std::move(respond), {.errorCode = admitted.error().code()});
+    return;
+  }
   const ConsumerMember* before = *admitted;
   const std::string memberId = request.memberId.empty() ? Uuid::random(random_).toString() : request.memberId;
-  if (request.memberId.empty() && !request.groupInstanceId && info.version >= kKnownIdRequired)
-    return step.reply(std::move(respond), {.errorCode = ErrorCode::MemberIdRequired, .memberId = memberId});
+  if (request.memberId.empty() && !request.groupInstanceId && info.version >= kKnownIdRequired) {
+    step.reply(std::move(respond), {.errorCode = ErrorCode::MemberIdRequired, .memberId = memberId});
+    return;
+  }
   const auto subscription = decodeEmbedded<ConsumerProtocolSubscription>(request.protocols.front().metadata);
-  if (!subscription) return step.reply(std::move(respond), {.errorCode = ErrorCode::InconsistentGroupProtocol});
+  if (!subscription) {
+    step.reply(std::move(respond), {.errorCode = ErrorCode::InconsistentGroupProtocol});
+    return;
+  }
 
   MemberMetadata metadata = before != nullptr ? before->metadata : MemberMetadata();
   if (request.groupInstanceId) metadata.instanceId = request.groupInstanceId;
   metadata.clientId = info.clientId;
   metadata.clientHost = info.clientHost;
-  if (const Status room = checkSubscription(group, before, subscription->topics); !room)
-    return step.reply(std::move(respond), {.errorCode = room.error().code()});
+  if (const Status room = checkSubscription(group, before, subscription->topics); !room) {
+    step.reply(std::move(respond), {.errorCode = room.error().code()});
+    return;
+  }
   setTerms(metadata, termsOf(request), *subscription);
   const bool downgrades = request.groupInstanceId && before != nullptr && !before->isClassic() &&
                           config_.allowsDowngrade && group.classicMemberCount() + 1 == group.members().size() &&
@@ -298,7 +314,10 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
   update->done = [this, shared, name = request.protocols.front().name](const Update& updated, Step& next,
                                                                        ErrorCode error, Moment later) {
-    if (error != ErrorCode::None) return next.reply(std::move(*shared), {.errorCode = error});
+    if (error != ErrorCode::None) {
+      next.reply(std::move(*shared), {.errorCode = error});
+      return;
+    }
     next.reply(std::move(*shared), finishJoin(updated, name, later));
   };
   afterReplay(downgrades ? &ConsumerProtocol::downgradeAfterJoin : &ConsumerProtocol::assign, update, now, step);
@@ -351,7 +370,10 @@ protocol::SyncGroupResponse ConsumerProtocol::sync(const ConsumerGroup& group,
 void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
                                  Respond<protocol::HeartbeatResponse> respond, Moment now, Step& step) {
   const auto sender = classicSender(group, request);
-  if (!sender) return step.reply(std::move(respond), {.errorCode = sender.error().code()});
+  if (!sender) {
+    step.reply(std::move(respond), {.errorCode = sender.error().code()});
+    return;
+  }
   keepSession(group, **sender, now);
   const auto update =
       std::make_shared<Update>(Update{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});

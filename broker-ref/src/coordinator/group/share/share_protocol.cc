@@ -27,9 +27,13 @@ Result<const ShareGroup*> ShareProtocol::find(const std::string& groupId, bool m
 void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
   if (const Status admitted = admit(*call, step); !admitted) {
     const Error& error = admitted.error();
-    return step.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
+    step.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
+    return;
   }
-  if (call->request.memberEpoch != kLeaveEpoch) return converge(call, now, step);
+  if (call->request.memberEpoch != kLeaveEpoch) {
+    converge(call, now, step);
+    return;
+  }
   step.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
 }
 
@@ -80,13 +84,19 @@ Result<ShareSubscription> ShareProtocol::subscriptionAfter(const ShareHeartbeat&
 
 void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
   step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
-    if (error != ErrorCode::None) return next.reply(std::move(call->respond), {.errorCode = error});
+    if (error != ErrorCode::None) {
+      next.reply(std::move(call->respond), {.errorCode = error});
+      return;
+    }
     const ShareGroup& group = **find(call->request.groupId);
     keepSession(group, call->request.memberId, later);
     if (group.metadataHash(*image_) != group.epoch().metadataHash) raiseEpoch(group, next);
     if (next.records.empty()) assign(group, later, next);
     if (next.records.empty()) advance(group, *call, next);
-    if (!next.records.empty()) return converge(call, later, next);
+    if (!next.records.empty()) {
+      converge(call, later, next);
+      return;
+    }
     auto response = responseTo(*call, group);
     next.reply(std::move(call->respond), std::move(response));
   });
