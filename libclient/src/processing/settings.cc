@@ -12,7 +12,7 @@
 #include "client/checked_config.h"
 #include "client/config_table.h"
 #include "client/foreign_keys.h"
-#include "consumer/settings.h"
+#include "consumer/state/settings.h"
 #include "processing/error_headers.h"
 #include "producer/settings.h"
 

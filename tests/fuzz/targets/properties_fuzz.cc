@@ -6,7 +6,7 @@
 #include "base/properties.h"
 #include "client/client_config.h"
 #include "config/file_check.h"
-#include "consumer/settings.h"
+#include "consumer/state/settings.h"
 #include "fuzz/targets/fuzz.h"
 #include "producer/settings.h"
 

@@ -13,7 +13,7 @@
 #include "base/time_limit.h"
 #include "client/client_config.h"
 #include "client/config_table.h"
-#include "consumer/settings.h"
+#include "consumer/state/settings.h"
 #include "net/tls/settings.h"
 #include "producer/settings.h"
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "consumer/assignors/range.h"
-#include "consumer/group/classic.h"
+#include "consumer/group/classic_membership.h"
 #include "consumer/group/consumer_protocol.h"
 
 namespace klamm::consumer::classic_fixture {

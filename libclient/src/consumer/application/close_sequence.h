@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "base/state_table.h"
-#include "consumer/application/first_exception.h"
 #include "consumer/application/reconciler.h"
+#include "consumer/common/first_exception.h"
 
 namespace klamm::consumer {
 

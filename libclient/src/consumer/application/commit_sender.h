@@ -4,8 +4,8 @@
 #include <memory>
 #include <utility>
 
-#include "consumer/application/assignee.h"
-#include "consumer/application/engine_link.h"
+#include "consumer/application/applied_membership.h"
+#include "consumer/application/driver_link.h"
 
 namespace klamm::consumer {
 

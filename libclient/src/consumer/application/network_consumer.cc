@@ -9,8 +9,8 @@
 
 #include "base/time_limit.h"
 #include "client/config_table.h"
-#include "consumer/application/first_exception.h"
 #include "consumer/application/guard.h"
+#include "consumer/common/first_exception.h"
 
 namespace klamm::consumer {
 namespace {

@@ -15,16 +15,16 @@
 
 #include "base/clock.h"
 #include "base/process.h"
-#include "consumer/application/assignee.h"
+#include "consumer/application/applied_membership.h"
 #include "consumer/application/auto_committer.h"
 #include "consumer/application/close_sequence.h"
 #include "consumer/application/commit_sender.h"
-#include "consumer/application/engine_link.h"
+#include "consumer/application/driver_link.h"
 #include "consumer/application/reconciler.h"
-#include "consumer/application/unfinished_records.h"
+#include "consumer/common/unfinished_records.h"
 #include "consumer/fetch/decompression_helper.h"
-#include "consumer/settings.h"
-#include "consumer/shared.h"
+#include "consumer/state/consumer_shared.h"
+#include "consumer/state/settings.h"
 
 namespace klamm::consumer {
 

@@ -10,9 +10,9 @@
 
 #include "base/check.h"
 #include "base/time_limit.h"
-#include "consumer/application/at_end.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
+#include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
 namespace {

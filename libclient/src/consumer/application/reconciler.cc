@@ -5,7 +5,7 @@
 
 #include "base/check.h"
 #include "base/process.h"
-#include "consumer/application/at_end.h"
+#include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
 

@@ -4,7 +4,7 @@
 
 #include "base/backoff.h"
 #include "client/reaction.h"
-#include "consumer/needs_report.h"
+#include "consumer/common/needs_report.h"
 
 namespace klamm::consumer {
 

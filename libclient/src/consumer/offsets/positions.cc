@@ -5,7 +5,7 @@
 
 #include "client/cause.h"
 #include "client/reaction.h"
-#include "consumer/needs_report.h"
+#include "consumer/common/needs_report.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"
 

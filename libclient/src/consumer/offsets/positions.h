@@ -15,7 +15,7 @@
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"
 #include "consumer/offsets/topic_checks.h"
-#include "consumer/shared.h"
+#include "consumer/state/consumer_shared.h"
 #include "protocol/23_offset_for_leader_epoch.h"
 
 namespace klamm::consumer {

@@ -6,7 +6,7 @@
 #include "base/check.h"
 #include "client/cause.h"
 #include "client/reaction.h"
-#include "consumer/needs_report.h"
+#include "consumer/common/needs_report.h"
 #include "record/batch.h"
 #include "record/message_set.h"
 

@@ -14,7 +14,7 @@
 #include "client/metadata.h"
 #include "client/network_client.h"
 #include "client/stall_log.h"
-#include "consumer/shared.h"
+#include "consumer/state/consumer_shared.h"
 #include "protocol/01_fetch.h"
 
 namespace klamm::consumer {

@@ -14,8 +14,8 @@
 #include "client/cause.h"
 #include "client/checked_config.h"
 #include "client/config_table.h"
-#include "consumer/application/at_end.h"
-#include "consumer/application/first_exception.h"
+#include "consumer/common/first_exception.h"
+#include "consumer/common/scope_exit.h"
 
 namespace klamm::consumer {
 namespace {

@@ -15,9 +15,9 @@
 #include <vector>
 
 #include "base/process.h"
-#include "consumer/application/unfinished_records.h"
+#include "consumer/common/unfinished_records.h"
 #include "consumer/share/held_records.h"
-#include "consumer/share/share_engine.h"
+#include "consumer/share/share_consumer_driver.h"
 
 namespace klamm::consumer {
 

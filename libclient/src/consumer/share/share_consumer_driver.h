@@ -13,7 +13,7 @@
 #include "client/client.h"
 #include "client/stall_log.h"
 #include "consumer/group/coordinator.h"
-#include "consumer/share/share_exchange.h"
+#include "consumer/share/share_consumer_shared.h"
 #include "consumer/share/share_membership.h"
 #include "consumer/share/share_session.h"
 #include "net/loop.h"

@@ -16,15 +16,15 @@
 #include "client/coordinator_finder.h"
 #include "client/metadata.h"
 #include "client/network_client.h"
-#include "consumer/engine_log.h"
+#include "consumer/driver/driver_log.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/group/membership.h"
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"
 #include "consumer/offsets/positions.h"
-#include "consumer/settings.h"
-#include "consumer/shared.h"
+#include "consumer/state/consumer_shared.h"
+#include "consumer/state/settings.h"
 
 namespace klamm::consumer {
 

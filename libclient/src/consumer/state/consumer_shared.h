@@ -13,10 +13,10 @@
 
 #include "base/mutex.h"
 #include "base/result.h"
-#include "consumer/consumer_metrics.h"
+#include "consumer/common/consumer_metrics.h"
+#include "consumer/common/shared_signals.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/membership.h"
-#include "consumer/shared_signals.h"
 #include "consumer/subscription/subscription_state.h"
 
 namespace klamm::consumer {

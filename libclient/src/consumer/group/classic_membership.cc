@@ -1,4 +1,4 @@
-#include "consumer/group/classic.h"
+#include "consumer/group/classic_membership.h"
 
 #include <algorithm>
 #include <iterator>
@@ -6,8 +6,8 @@
 
 #include "client/cause.h"
 #include "client/reaction.h"
+#include "consumer/common/needs_report.h"
 #include "consumer/group/consumer_protocol.h"
-#include "consumer/needs_report.h"
 
 namespace klamm::consumer {
 

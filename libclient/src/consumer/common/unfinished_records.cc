@@ -1,4 +1,4 @@
-#include "consumer/application/unfinished_records.h"
+#include "consumer/common/unfinished_records.h"
 
 #include <algorithm>
 #include <cstdint>

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/clock.h"
-#include "consumer/engine.h"
-#include "consumer/shared.h"
+#include "consumer/driver/consumer_driver.h"
+#include "consumer/state/consumer_shared.h"
 #include "net/loop.h"
 
 namespace klamm::consumer {

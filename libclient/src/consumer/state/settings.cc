@@ -1,4 +1,4 @@
-#include "consumer/settings.h"
+#include "consumer/state/settings.h"
 
 #include <strings.h>
 

@@ -1,4 +1,4 @@
-#include "consumer/engine_log.h"
+#include "consumer/driver/driver_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

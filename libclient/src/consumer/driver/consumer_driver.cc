@@ -1,14 +1,14 @@
-#include "consumer/engine.h"
+#include "consumer/driver/consumer_driver.h"
 
 #include <algorithm>
 #include <utility>
 
 #include "base/simulation.h"
 #include "client/cause.h"
+#include "consumer/common/needs_report.h"
 #include "consumer/fetch/fetch_call.h"
-#include "consumer/group/classic.h"
+#include "consumer/group/classic_membership.h"
 #include "consumer/group/consumer_membership.h"
-#include "consumer/needs_report.h"
 #include "protocol/03_metadata.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"

@@ -1,4 +1,4 @@
-#include "consumer/application/engine_link.h"
+#include "consumer/application/driver_link.h"
 
 #include <new>
 #include <string>

@@ -1,4 +1,4 @@
-#include "consumer/consumer_metrics.h"
+#include "consumer/common/consumer_metrics.h"
 
 #include <chrono>
 #include <utility>

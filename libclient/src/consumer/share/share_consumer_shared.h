@@ -11,10 +11,10 @@
 #include <utility>
 #include <vector>
 
-#include "consumer/consumer_metrics.h"
+#include "consumer/common/consumer_metrics.h"
+#include "consumer/common/shared_signals.h"
 #include "consumer/share/acknowledgements.h"
 #include "consumer/share/acquired_partition.h"
-#include "consumer/shared_signals.h"
 
 namespace klamm::consumer {
 

@@ -1,4 +1,4 @@
-#include "consumer/shared.h"
+#include "consumer/state/consumer_shared.h"
 
 #include <klamm/exceptions.h>
 

@@ -3,7 +3,7 @@
 #include <type_traits>
 #include <utility>
 
-#include "consumer/engine.h"
+#include "consumer/driver/consumer_driver.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::consumer {

@@ -1,4 +1,4 @@
-#include "consumer/share/share_engine.h"
+#include "consumer/share/share_consumer_driver.h"
 
 #include <iterator>
 #include <set>
@@ -7,7 +7,7 @@
 
 #include "base/check.h"
 #include "client/cause.h"
-#include "consumer/needs_report.h"
+#include "consumer/common/needs_report.h"
 
 namespace klamm::consumer {
 namespace {

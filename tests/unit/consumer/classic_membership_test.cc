@@ -522,7 +522,8 @@ TEST_F(ClassicMembershipTest, LateNewsOfTheCurrentRebalanceStartsNoOther) {
 }
 
 TEST(MembershipStates, MatchTheChart) {
-  EXPECT_TRUE(klamm::test::chartMatches(ClassicMembership::kStates, "libclient/src/consumer/group/classic.h"));
+  EXPECT_TRUE(
+      klamm::test::chartMatches(ClassicMembership::kStates, "libclient/src/consumer/group/classic_membership.h"));
 }
 
 TEST_F(ClassicMembershipTest, AHeartbeatOfAnEarlierMembershipFencesNobody) {
