@@ -1,5 +1,5 @@
 #pragma once
-// A whole consumer on one thread: the real backend and engine over a mock network with a small scripted broker.
+// A whole consumer on one thread: the real backend and driver over a mock network with a small scripted broker.
 
 #include <gtest/gtest.h>
 
@@ -284,8 +284,8 @@ struct FakeBroker {
     return false;
   }
   bool fetches(test::MockNetworkClient& network) {
-    while (auto call = network.find<protocol::FetchRequest>()) parked_.push_back(std::move(call));
-    for (auto at = parked_.begin(); at != parked_.end(); ++at) {
+    while (auto call = network.find<protocol::FetchRequest>()) pendingJoinsAndSyncs_.push_back(std::move(call));
+    for (auto at = pendingJoinsAndSyncs_.begin(); at != pendingJoinsAndSyncs_.end(); ++at) {
       protocol::FetchResponse response;
       bool any = at->request.sessionEpoch < 0 || fetchError != ErrorCode::None || std::exchange(expired_, false);
       for (const auto& topic : at->request.topics) {
@@ -307,14 +307,14 @@ struct FakeBroker {
       }
       if (!any) continue;
       auto call = std::move(*at);
-      parked_.erase(at);
+      pendingJoinsAndSyncs_.erase(at);
       fetchError = ErrorCode::None;
       call.respond(response);
       return true;
     }
     return false;
   }
-  std::vector<test::MockNetworkClient::Taken<protocol::FetchRequest>> parked_;
+  std::vector<test::MockNetworkClient::Taken<protocol::FetchRequest>> pendingJoinsAndSyncs_;
   bool expired_ = false;
 };
 
@@ -328,7 +328,7 @@ struct ConsumerFixture {
     if (!group) settings.autoCommit = false;
     auto owned = std::make_unique<ConsumerShared>(settings.reset, clock);
     auto thread = std::make_unique<Thread>(*this, *owned);
-    engine_ = &thread->engine();
+    driver_ = &thread->driver();
     shared = owned.get();
     backend = std::make_unique<NetworkConsumer>(settings, std::move(owned), std::move(thread));
   }
@@ -340,13 +340,13 @@ struct ConsumerFixture {
   }
 
   /// Runs tasks at once, and lets the broker answer. Threading: the test's thread.
-  struct Thread final : EngineThread {
+  struct Thread final : DriverThread {
     Thread(ConsumerFixture& fixture, ConsumerShared& shared)
         : fixture(fixture),
-          engine_(fixture.settings, shared,
-                  EngineParts{fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random,
-                              fixture.engineLog, [&fixture](TimePoint when) { fixture.wakeAt = when; }}) {}
-    Engine& engine() override { return engine_; }
+          driver_(fixture.settings, shared,
+                  DriverContext{fixture.network, fixture.metadata, fixture.coordinators, fixture.clock, *fixture.random,
+                                fixture.driverLog, [&fixture](TimePoint when) { fixture.wakeAt = when; }}) {}
+    ConsumerDriver& driver() override { return driver_; }
     client::Metadata& metadata() override { return fixture.metadata; }
     const Clock& clock() const override { return fixture.clock; }
     const Log& log() const override { return fixture.log; }
@@ -362,7 +362,7 @@ struct ConsumerFixture {
     }
     void stop() override { stopped = true; }
     ConsumerFixture& fixture;
-    Engine engine_;
+    ConsumerDriver driver_;
     bool stopped = false;
   };
 
@@ -378,10 +378,10 @@ struct ConsumerFixture {
     run();
   }
   void run() {
-    engine().run();
+    driver().run();
     broker.pump(network);
   }
-  Engine& engine() { return *engine_; }
+  ConsumerDriver& driver() { return *driver_; }
   /// Simulates the expiry of fetch.max.wait.ms.
   void expireFetches() { broker.expireFetches(network); }
   /// Polls once without waiting and returns the records' offsets.
@@ -421,14 +421,14 @@ struct ConsumerFixture {
   FakeCoordinators coordinators;
   FakeBroker broker;
   Log log;
-  std::string warnings;  ///< those of the engine
-  Log engineLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
+  std::string warnings;  ///< those of the driver
+  Log driverLog{[this](LogLevel, std::string_view line) { warnings.append(line).append("\n"); }, LogLevel::Warn};
   bool isBusy = false;  ///< if true, the I/O thread's tasks wait until catchUp()
   std::vector<net::Task> waiting;
-  TimePoint wakeAt = TimePoint::max();  ///< the engine's timer
+  TimePoint wakeAt = TimePoint::max();  ///< the driver's timer
   ConsumerSettings settings;
   ConsumerShared* shared = nullptr;
-  Engine* engine_ = nullptr;
+  ConsumerDriver* driver_ = nullptr;
   std::unique_ptr<NetworkConsumer> backend;
 };
 

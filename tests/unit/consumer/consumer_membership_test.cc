@@ -27,8 +27,8 @@ std::optional<ById> ownedIn(const Heartbeat& heartbeat) {
 }
 
 /// A consumer whose heartbeats the test answers. Topic t has kFirstId.
-struct ModernMember : ConsumerFixture {
-  explicit ModernMember(std::optional<std::string> instanceId = {})
+struct ConsumerProtocolMember : ConsumerFixture {
+  explicit ConsumerProtocolMember(std::optional<std::string> instanceId = {})
       : ConsumerFixture(settingsWith(std::move(instanceId))) {
     createTopic("t", kFirstId);
   }
@@ -93,7 +93,7 @@ struct ModernMember : ConsumerFixture {
 
 TEST(InheritedAssignment, LacksTheTopicsOutsideThePattern) {
   for (const bool onBroker : {false, true}) {
-    ModernMember member("instance");
+    ConsumerProtocolMember member("instance");
     member.createTopic("old", kSecondId);
     ASSERT_FALSE(onBroker ? member.backend->subscribeOnBroker({"t.*"}, member.listener)
                           : member.backend->subscribePattern("t.*", member.listener));
@@ -114,7 +114,7 @@ void expectAllFields(const Heartbeat& heartbeat) {
 }
 
 TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
   EXPECT_TRUE(member.isQuiet());
   (void)member.poll();
@@ -137,7 +137,7 @@ TEST(ConsumerMembership, JoinsInsidePollAndThenSendsOnlyWhatChanges) {
 }
 
 TEST(ConsumerMembership, LostHeartbeatResponse) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   member.advance(500ms);
   member.next().fail(ErrorCode::NetworkException);
@@ -150,7 +150,7 @@ TEST(ConsumerMembership, LostHeartbeatResponse) {
 }
 
 TEST(ConsumerMembership, SlowRevocation) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   (void)member.answerLater(1, ById{{kFirstId, {0}}});
   member.listener->inRevoked = [&] {
@@ -165,7 +165,7 @@ TEST(ConsumerMembership, SlowRevocation) {
 }
 
 TEST(ConsumerMembership, ClaimsAPartitionThatItsListenerIsStillTaking) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
   (void)member.answerLater(2, ById{{kFirstId, {0, 1}}});
@@ -177,7 +177,7 @@ TEST(ConsumerMembership, ClaimsAPartitionThatItsListenerIsStillTaking) {
 
 TEST(ConsumerMembership, RejoinAfterFence) {
   for (const ErrorCode code : {ErrorCode::FencedMemberEpoch, ErrorCode::UnknownMemberId, ErrorCode::GroupIdNotFound}) {
-    ModernMember member;
+    ConsumerProtocolMember member;
     member.join();
     member.broker.append(kT0, 1);
     const std::string id = member.answerLater(0, {}, code).memberId;
@@ -198,7 +198,7 @@ TEST(ConsumerMembership, RejoinAfterFence) {
 }
 
 TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.broker.holdsGroup = true;
   ASSERT_FALSE(member.backend->subscribe({"t"}, member.listener));
   (void)member.poll();
@@ -217,7 +217,7 @@ TEST(ConsumerMembership, LeaveBeforeFirstResponse) {
 }
 
 TEST(ConsumerMembership, NamesNoMemberForATransactionAfterItUnsubscribes) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   ASSERT_FALSE(member.backend->unsubscribe());
   ConsumerGroupMetadata former;
@@ -227,7 +227,7 @@ TEST(ConsumerMembership, NamesNoMemberForATransactionAfterItUnsubscribes) {
 }
 
 TEST(ConsumerMembership, GoesOnAfterItsListenerThrows) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   (void)member.answerLater(1, ById{{kFirstId, {0}}});
   member.listener->inRevoked = [] { throw std::runtime_error("listener"); };
@@ -239,13 +239,13 @@ TEST(ConsumerMembership, GoesOnAfterItsListenerThrows) {
 }
 
 TEST(ConsumerMembership, CommitWithOlderEpoch) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   const auto commit = [&](Error& result) {
     member.broker.commitErrors = {ErrorCode::StaleMemberEpoch};
-    member.engine().commit({.offsets = {{kT0, {.offset = 5}}, {{"t", 1}, {.offset = 5}}},
+    member.driver().commit({.offsets = {{kT0, {.offset = 5}}, {{"t", 1}, {.offset = 5}}},
                             .untilDeadline = true,
-                            .committer = OffsetCommits::Committer::Owner,
+                            .committer = OffsetCommits::Committer::AssignedMember,
                             .deadline = member.clock.now() + 1min,
                             .done = [&result](const Error& why) { result = why; }});
   };
@@ -268,7 +268,7 @@ TEST(ConsumerMembership, CommitWithOlderEpoch) {
 }
 
 TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   (void)member.answerLater(2, ById{{kFirstId, {0, 1, 2}}});
   member.broker.silent = true;
@@ -285,7 +285,7 @@ TEST(ConsumerMembership, LooksUpOffsetsWithItsEpoch) {
 }
 
 TEST(ConsumerMembership, UnknownTopicId) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   ASSERT_FALSE(member.backend->subscribe({"t", "u"}, member.listener));
   (void)member.poll();
@@ -308,7 +308,7 @@ TEST(ConsumerMembership, UnknownTopicId) {
 }
 
 TEST(ConsumerMembership, ReleasesAPartitionThatItNeverResolved) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   (void)member.answerLater(2, ById{{kFirstId, {0, 1}}, {kSecondId, {3}}});
   (void)member.answer(2, ById{{kFirstId, {0, 1}}});
@@ -317,14 +317,14 @@ TEST(ConsumerMembership, ReleasesAPartitionThatItNeverResolved) {
 }
 
 TEST(ConsumerMembership, StaticRestart) {
-  ModernMember second("instance");
+  ConsumerProtocolMember second("instance");
   ASSERT_FALSE(second.backend->subscribe({"t"}, {}));
   (void)second.poll();
   EXPECT_EQ(second.answer(0, {}, ErrorCode::UnreleasedInstanceId).instanceId, "instance");
   EXPECT_EQ(second.pollError().code(), ErrorCode::UnreleasedInstanceId);
   EXPECT_EQ(second.answerLater(1, ById()).memberEpoch, 0) << "the first process may have stopped by now";
 
-  ModernMember first("instance");
+  ConsumerProtocolMember first("instance");
   first.join();
   (void)first.answerLater(0, {}, ErrorCode::FencedInstanceId);
   for (int polls = 0; polls < 3; ++polls) {
@@ -336,7 +336,7 @@ TEST(ConsumerMembership, StaticRestart) {
 }
 
 TEST(ConsumerMembership, LeavesWhenNoPollComesInTime) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   member.join();
   member.advance(5min);
   EXPECT_EQ(member.broker.leavingEpochs, std::vector{-1});
@@ -347,7 +347,7 @@ TEST(ConsumerMembership, LeavesWhenNoPollComesInTime) {
 }
 
 TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   ASSERT_FALSE(member.backend->subscribeOnBroker({"t["}, member.listener));
   (void)member.poll();
   (void)member.answer(0, {}, ErrorCode::InvalidRegularExpression);
@@ -364,11 +364,11 @@ TEST(ConsumerMembership, ABrokerPatternUsesIdsSoThatItCreatesNoTopic) {
 }
 
 TEST(ConsumerMembership, DoesNotRejoinWhenItsPatternMatchesMoreWhileItCloses) {
-  ModernMember member;
+  ConsumerProtocolMember member;
   ASSERT_FALSE(member.backend->subscribePattern("t.*", {}));
   (void)member.poll();
   (void)member.answer(1, ById());
-  member.engine().close(GroupMembershipOperation::Default, [] {});
+  member.driver().close(GroupMembershipOperation::Default, [] {});
   member.createTopic("t2", kSecondId);
   EXPECT_TRUE(member.isQuiet());
 }
@@ -383,7 +383,7 @@ TEST(CloseOptions, DecideWhetherTheMemberLeavesInBothProtocols) {
   for (const Case& one : {Case{false, Default, {-1}}, Case{false, LeaveGroup, {-1}}, Case{false, RemainInGroup, {}},
                           Case{true, Default, {-2}}, Case{true, LeaveGroup, {-1}}, Case{true, RemainInGroup, {-2}}}) {
     const auto instanceId = one.isStatic ? std::optional<std::string>("instance") : std::nullopt;
-    ModernMember member(instanceId);
+    ConsumerProtocolMember member(instanceId);
     member.join();
     EXPECT_FALSE(member.backend->close(CloseOptions{.groupMembershipOperation = one.operation}));
     EXPECT_EQ(member.broker.leavingEpochs, one.epochs);

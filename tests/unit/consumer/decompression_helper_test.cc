@@ -25,7 +25,7 @@ struct Backlog {
     }
   }
   [[nodiscard]] std::unique_ptr<FetchedPartition> fetch(std::int64_t offset = 0) const {
-    return FetchedPartition::arrive(
+    return FetchedPartition::fromRecords(
         {.partition = std::make_shared<const TopicPartition>(kT0), .fetchOffset = offset, .checkCrcs = false},
         Buffer::unowned(bytes));
   }
@@ -158,7 +158,7 @@ TEST(PollOfACompressedBacklog, UsesTheIoThreadUnlessItsMemoryIsRationed) {
       fixture.broker.logs[kT0].push_back((*reader.next())->bytes());
     fixture.broker.ends[kT0] = 10;
     ASSERT_FALSE(fixture.backend->assign({kT0}));
-    if (isRationed) fixture.backend->grantRoom(1'000'000);
+    if (isRationed) fixture.backend->setFetchLimit(1'000'000);
     fixture.prefetch();
     fixture.isBusy = true;
     EXPECT_EQ(fixture.poll().size(), 1U);

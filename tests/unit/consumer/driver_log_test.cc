@@ -16,14 +16,14 @@ class EngineLogTest : public ::testing::Test {
   EngineLogTest() {
     EXPECT_TRUE(subscriptions_.assignByUser({{"t", 0}}));
     subscriptions_.startAt(state(), {7}, false);
-    subscriptions_.demand(Demand::Records);
+    subscriptions_.permit(FetchPermission::Records);
   }
   PartitionState& state() { return *subscriptions_.partitions().edit(TopicPartition{"t", 0}); }
   static TimePoint at(int seconds) { return TimePoint(std::chrono::seconds(1000 + seconds)); }
 
   SubscriptionState subscriptions_{ResetPolicy()};
   std::vector<std::string> lines_;
-  EngineLog log_{Log([this](LogLevel, std::string_view line) { lines_.emplace_back(line); }, LogLevel::Warn), "g"};
+  DriverLog log_{Log([this](LogLevel, std::string_view line) { lines_.emplace_back(line); }, LogLevel::Warn), "g"};
 };
 
 TEST_F(EngineLogTest, NamesATransactionThatStaysOpenButNotASeriesOfShortOnes) {

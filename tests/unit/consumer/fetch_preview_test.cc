@@ -37,11 +37,11 @@ FetchResponse responseWith(std::vector<FetchResponse::PartitionData> partitions)
 std::size_t knownAfter(const Buffer& frame, std::int16_t version = kWithIds, Progress expected = Progress::Known) {
   FetchPreview steady(version);
   for (std::size_t size = 0; size <= frame.size(); ++size) {
-    const Progress progress = steady.look(frame.view().first(size));
-    EXPECT_EQ(FetchPreview(version).look(frame.view().first(size)), progress) << size << " bytes";
+    const Progress progress = steady.scan(frame.view().first(size));
+    EXPECT_EQ(FetchPreview(version).scan(frame.view().first(size)), progress) << size << " bytes";
     if (progress == Progress::NotYet) continue;
     EXPECT_EQ(progress, expected);
-    EXPECT_EQ(steady.look(frame), progress) << "the result should not change";
+    EXPECT_EQ(steady.scan(frame), progress) << "the result should not change";
     return size;
   }
   return frame.size() + 1;
@@ -49,7 +49,7 @@ std::size_t knownAfter(const Buffer& frame, std::int16_t version = kWithIds, Pro
 
 std::vector<std::int64_t> nextOf(const Buffer& frame, std::int16_t version = kWithIds) {
   FetchPreview preview(version);
-  EXPECT_EQ(preview.look(frame), Progress::Known);
+  EXPECT_EQ(preview.scan(frame), Progress::Known);
   std::vector<std::int64_t> next;
   for (const auto& partition : preview.partitions()) next.push_back(partition.next);
   return next;
@@ -64,7 +64,7 @@ TEST(FetchPreview, KnowsNextOffsetOnceLastBatchHeaderArrives) {
         frame.size() - 3 - last.size();  // the frame ends with partition, topic and response tags
     EXPECT_EQ(knownAfter(frame, version), header + 27) << "should read only as far as the offsets in the last header";
     FetchPreview preview(version);
-    ASSERT_EQ(preview.look(frame), Progress::Known);
+    ASSERT_EQ(preview.scan(frame), Progress::Known);
     EXPECT_EQ(preview.sessionId(), 77);
     ASSERT_EQ(preview.partitions().size(), 1U);
     const FetchPreview::Partition& partition = preview.partitions().front();
@@ -99,7 +99,7 @@ TEST(FetchPreview, DoesNotWaitForTruncatedBatchHeaderAfterLargeBatch) {
   EXPECT_EQ(knownAfter(much), much.size() - 3 - 1500 + 27) << "the header shows that the batch is truncated";
   EXPECT_EQ(nextOf(much), std::vector<std::int64_t>{2});
   const Buffer header = frameOf(responseWith({data(0, {large.slice(0, 4000)})}));
-  EXPECT_EQ(FetchPreview(kWithIds).look(header), Progress::Nothing) << "no batch is complete";
+  EXPECT_EQ(FetchPreview(kWithIds).scan(header), Progress::Nothing) << "no batch is complete";
 }
 
 TEST(FetchPreview, UnderestimatesNextOffsetWhenSmallBatchFollowsLargeOne) {
@@ -111,13 +111,13 @@ TEST(FetchPreview, UnderestimatesNextOffsetWhenSmallBatchFollowsLargeOne) {
 TEST(FetchPreview, IgnoresThrottledFailedAndOtherUnusualResponses) {
   const Buffer batch = makeBatch({.baseOffset = 0, .count = 2});
   const auto plain = [&] { return responseWith({data(0, {batch}), data(1, {batch})}); };
-  ASSERT_EQ(FetchPreview(kWithIds).look(frameOf(plain())), Progress::Known);
+  ASSERT_EQ(FetchPreview(kWithIds).scan(frameOf(plain())), Progress::Known);
   const auto previewOf = [&](const std::function<void(FetchResponse&)>& change) {
     FetchResponse response = plain();
     change(response);
     const Buffer frame = frameOf(response);
     EXPECT_LE(knownAfter(frame, kWithIds, Progress::Nothing), frame.size());
-    return FetchPreview(kWithIds).look(frame);
+    return FetchPreview(kWithIds).scan(frame);
   };
   EXPECT_EQ(previewOf([](FetchResponse& r) { r.throttleTimeMs = 1; }), Progress::Nothing);
   EXPECT_EQ(previewOf([](FetchResponse& r) { r.errorCode = ErrorCode::FetchSessionIdNotFound; }), Progress::Nothing);
@@ -135,7 +135,7 @@ TEST(FetchPreview, IgnoresThrottledFailedAndOtherUnusualResponses) {
               r.responses[0].partitions[1].abortedTransactions->emplace_back();
             }),
             Progress::Nothing);
-  EXPECT_EQ(FetchPreview(11).look(frameOf(plain(), 11)), Progress::Nothing) << "should not preview an old version";
+  EXPECT_EQ(FetchPreview(11).scan(frameOf(plain(), 11)), Progress::Nothing) << "should not preview an old version";
 }
 
 TEST(FetchPreview, IgnoresBatchesWithAnInvalidHeader) {
@@ -143,7 +143,7 @@ TEST(FetchPreview, IgnoresBatchesWithAnInvalidHeader) {
   const auto previewOf = [&](std::size_t at, int value) {
     std::vector<std::byte> bytes(sound.view().begin(), sound.view().end());
     bytes[at] = static_cast<std::byte>(value);
-    return FetchPreview(kWithIds).look(frameOf(responseWith({data(0, {sound, Buffer::adopt(std::move(bytes))})})));
+    return FetchPreview(kWithIds).scan(frameOf(responseWith({data(0, {sound, Buffer::adopt(std::move(bytes))})})));
   };
   EXPECT_EQ(previewOf(0, 0xFF), Progress::Nothing) << "should reject a negative offset";
   EXPECT_EQ(previewOf(0, 0x7F), Progress::Known) << "an offset gap is valid";

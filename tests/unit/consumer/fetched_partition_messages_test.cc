@@ -21,7 +21,8 @@ class OldFormats : public ::testing::Test {
   /// Returns "offset key=value" for each record, and then any error.
   std::string read(const Buffer& bytes, std::int64_t from = 0, bool checkCrcs = true) {
     const auto partition = std::make_shared<const TopicPartition>(TopicPartition{"t", 0});
-    fetched = FetchedPartition::arrive({.partition = partition, .fetchOffset = from, .checkCrcs = checkCrcs}, bytes);
+    fetched =
+        FetchedPartition::fromRecords({.partition = partition, .fetchOffset = from, .checkCrcs = checkCrcs}, bytes);
     std::string text;
     times.clear();
     while (!fetched->drained()) {

@@ -32,7 +32,7 @@ std::vector<std::int64_t> offsetsOf(FetchedPartition& fetched, std::size_t limit
 }
 
 TEST(FetchedPartition, ExposesEveryRecordField) {
-  auto fetched = FetchedPartition::arrive(source(), makeBatch({.baseOffset = 7, .count = 2}));
+  auto fetched = FetchedPartition::fromRecords(source(), makeBatch({.baseOffset = 7, .count = 2}));
   detail::FetchedRecords out;
   ASSERT_TRUE(fetched->take(10, out));
   const Records records(std::move(out), {});
@@ -56,13 +56,13 @@ TEST(FetchedPartition, ExposesEveryRecordField) {
 }
 
 TEST(FetchedPartition, IsDrainedWhenTheLastRecordMeetsTheLimit) {
-  auto fetched = FetchedPartition::arrive(source(), makeBatch({.count = 3}));
+  auto fetched = FetchedPartition::fromRecords(source(), makeBatch({.count = 3}));
   EXPECT_EQ(offsetsOf(*fetched, 3).size(), 3U);
   EXPECT_TRUE(fetched->drained());
 }
 
 TEST(FetchedPartition, SkipsRecordsBeforeTheFetchOffset) {
-  auto fetched = FetchedPartition::arrive(
+  auto fetched = FetchedPartition::fromRecords(
       source(5), joined({makeBatch({.baseOffset = 0, .count = 3}), makeBatch({.baseOffset = 3, .count = 5})}));
   EXPECT_EQ(fetched->nextFetch(), 8);
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{5, 6, 7}));
@@ -72,7 +72,7 @@ TEST(FetchedPartition, SkipsRecordsBeforeTheFetchOffset) {
 }
 
 TEST(FetchedPartition, TakesAtMostTheLimitAndContinuesInTheMiddleOfABatch) {
-  auto fetched = FetchedPartition::arrive(
+  auto fetched = FetchedPartition::fromRecords(
       source(), joined({makeBatch({.baseOffset = 0, .count = 4}), makeBatch({.baseOffset = 4, .count = 4})}));
   EXPECT_EQ(offsetsOf(*fetched, 3), (std::vector<std::int64_t>{0, 1, 2}));
   EXPECT_EQ(fetched->position(), 3);
@@ -83,15 +83,15 @@ TEST(FetchedPartition, TakesAtMostTheLimitAndContinuesInTheMiddleOfABatch) {
 
 TEST(FetchedPartition, ReadsEveryCodec) {
   for (int codec = 0; codec <= 4; ++codec) {
-    auto fetched = FetchedPartition::arrive(
+    auto fetched = FetchedPartition::fromRecords(
         source(1), makeBatch({.count = 4, .codec = static_cast<compress::CompressionType>(codec), .valueSize = 5000}));
     EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{1, 2, 3})) << codec;
   }
 }
 
 TEST(FetchedPartition, SkipsControlBatchesButAdvancesPosition) {
-  auto fetched =
-      FetchedPartition::arrive(source(), joined({makeBatch({.count = 2, .transactionOf = 9}), makeMarker(2, 9, true)}));
+  auto fetched = FetchedPartition::fromRecords(
+      source(), joined({makeBatch({.count = 2, .transactionOf = 9}), makeMarker(2, 9, true)}));
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{0, 1}));
   EXPECT_TRUE(fetched->drained());
   EXPECT_EQ(fetched->position(), 3);
@@ -102,7 +102,7 @@ TEST(FetchedPartition, HidesAbortedTransactionsOnlyUnderReadCommitted) {
                              makeBatch({.baseOffset = 2, .count = 2, .transactionOf = 8}), makeMarker(4, 9, false),
                              makeBatch({.baseOffset = 5, .count = 1, .transactionOf = 9}), makeMarker(6, 9, true),
                              makeMarker(7, 8, true)});
-  auto uncommitted = FetchedPartition::arrive(source(), log);
+  auto uncommitted = FetchedPartition::fromRecords(source(), log);
   EXPECT_EQ(offsetsOf(*uncommitted), (std::vector<std::int64_t>{0, 1, 2, 3, 5}));
   FetchedSource committed = source();
   committed.readCommitted = true;
@@ -110,7 +110,7 @@ TEST(FetchedPartition, HidesAbortedTransactionsOnlyUnderReadCommitted) {
   aborted.producerId = 9;
   aborted.firstOffset = 0;
   committed.aborted.push_back(aborted);
-  auto fetched = FetchedPartition::arrive(std::move(committed), log);
+  auto fetched = FetchedPartition::fromRecords(std::move(committed), log);
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{2, 3, 5}));
   EXPECT_EQ(fetched->position(), 8);
 }
@@ -125,8 +125,8 @@ TEST(FetchedPartition, SkipsCompactionGaps) {
   storeBigEndian<std::int32_t>(bytes.data() + 23, 4);  // lastOffsetDelta
   FetchedSource unchecked = source();
   unchecked.checkCrcs = false;
-  auto fetched = FetchedPartition::arrive(std::move(unchecked),
-                                          joined({Buffer::adopt(bytes), makeBatch({.baseOffset = 9, .count = 1})}));
+  auto fetched = FetchedPartition::fromRecords(
+      std::move(unchecked), joined({Buffer::adopt(bytes), makeBatch({.baseOffset = 9, .count = 1})}));
   EXPECT_EQ(fetched->nextFetch(), 10);
   EXPECT_EQ(offsetsOf(*fetched, 1), (std::vector<std::int64_t>{0}));
   EXPECT_EQ(fetched->position(), 5);
@@ -135,17 +135,17 @@ TEST(FetchedPartition, SkipsCompactionGaps) {
 
 TEST(FetchedPartition, IgnoresTruncatedLastBatch) {
   const Buffer second = makeBatch({.baseOffset = 2, .count = 50});
-  auto fetched = FetchedPartition::arrive(
+  auto fetched = FetchedPartition::fromRecords(
       source(), joined({makeBatch({.baseOffset = 0, .count = 2}), second.slice(0, second.size() - 1)}));
-  EXPECT_TRUE(fetched->sound());
+  EXPECT_TRUE(fetched->isIntact());
   EXPECT_EQ(fetched->nextFetch(), 2);
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{0, 1}));
 }
 
 TEST(FetchedPartition, FailsIfFirstBatchIsTruncated) {
   const Buffer batch = makeBatch({.count = 50});
-  auto fetched = FetchedPartition::arrive(source(), batch.slice(0, batch.size() - 1));
-  EXPECT_FALSE(fetched->sound());
+  auto fetched = FetchedPartition::fromRecords(source(), batch.slice(0, batch.size() - 1));
+  EXPECT_FALSE(fetched->isIntact());
   detail::FetchedRecords out;
   const Status status = fetched->take(10, out);
   ASSERT_FALSE(status);
@@ -157,8 +157,8 @@ TEST(FetchedPartition, ReturnsValidBatchesThenReportsCorruptOne) {
   std::vector<std::byte> bytes(bad.view().begin(), bad.view().end());
   bytes.back() ^= std::byte{1};
   auto fetched =
-      FetchedPartition::arrive(source(), joined({makeBatch({.baseOffset = 0, .count = 2}), Buffer::adopt(bytes)}));
-  EXPECT_FALSE(fetched->sound());
+      FetchedPartition::fromRecords(source(), joined({makeBatch({.baseOffset = 0, .count = 2}), Buffer::adopt(bytes)}));
+  EXPECT_FALSE(fetched->isIntact());
   EXPECT_EQ(offsetsOf(*fetched), (std::vector<std::int64_t>{0, 1}));
   for (int again = 0; again < 2; ++again) {
     detail::FetchedRecords out;
@@ -194,8 +194,8 @@ TEST(FetchedPartition, NeverReadsOutOfBoundsOnMalformedRecords) {
     if (random->below(8) == 0) changed.resize(random->below(changed.size()));
     FetchedSource unchecked = source();
     unchecked.checkCrcs = false;
-    auto fetched =
-        FetchedPartition::arrive(std::move(unchecked), batchOf(changed, static_cast<std::int32_t>(random->below(40))));
+    auto fetched = FetchedPartition::fromRecords(std::move(unchecked),
+                                                 batchOf(changed, static_cast<std::int32_t>(random->below(40))));
     std::size_t bytes = 0;
     for (int calls = 0; calls < 50 && !fetched->drained(); ++calls) {
       detail::FetchedRecords out;
@@ -226,15 +226,15 @@ TEST(FetchedPartition, RejectsInvalidOffsets) {
     storeBigEndian(bytes.data() + at, value);
     FetchedSource unchecked = source();
     unchecked.checkCrcs = false;
-    auto fetched = FetchedPartition::arrive(std::move(unchecked), Buffer::adopt(bytes));
-    EXPECT_FALSE(fetched->sound()) << at;
+    auto fetched = FetchedPartition::fromRecords(std::move(unchecked), Buffer::adopt(bytes));
+    EXPECT_FALSE(fetched->isIntact()) << at;
     EXPECT_EQ(fetched->nextFetch(), 0);
   }
 }
 
 TEST(FetchedPartition, ABatchWithoutAnEpochInheritsNone) {
   auto fetched =
-      FetchedPartition::arrive(source(), joined({makeBatch({}), makeBatch({.baseOffset = 1, .leaderEpoch = -1})}));
+      FetchedPartition::fromRecords(source(), joined({makeBatch({}), makeBatch({.baseOffset = 1, .leaderEpoch = -1})}));
   offsetsOf(*fetched);
   EXPECT_EQ(fetched->epoch(), std::nullopt);
 }

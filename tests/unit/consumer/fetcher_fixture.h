@@ -42,7 +42,7 @@ class FetcherTest : public ::testing::Test {
     return *fetcher_;
   }
   std::vector<Fetcher::Request> plan() {
-    subscriptions_.demand(Demand::Records);
+    subscriptions_.permit(FetchPermission::Records);
     return fetcher().plan(subscriptions_, cluster_, now_);
   }
   static protocol::FetchResponse::PartitionData data(std::int32_t partition, Buffer records = {},
@@ -63,13 +63,13 @@ class FetcherTest : public ::testing::Test {
     return response;
   }
   bool respond(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
-    return fetcher().apply(fetcher().digest(node, responseOf(std::move(partitions)), now_), subscriptions_, buffer_,
-                           now_);
+    return fetcher().apply(fetcher().validateResponse(node, responseOf(std::move(partitions)), now_), subscriptions_,
+                           buffer_, now_);
   }
   /// Delivers only the headers of this response.
   bool begin(client::NodeId node, std::vector<protocol::FetchResponse::PartitionData> partitions) {
     FetchPreview preview(kFetchVersion);
-    EXPECT_EQ(preview.look(frameOf(responseOf(std::move(partitions)))), FetchPreview::Progress::Known);
+    EXPECT_EQ(preview.scan(frameOf(responseOf(std::move(partitions)))), FetchPreview::Progress::Known);
     return fetcher().begun(node, preview);
   }
   static Buffer batch(std::int64_t offset, int count = 2) {

@@ -45,13 +45,13 @@ TEST_F(IdlePartitions, PausedPartitionIsIdleToo) {
 
 TEST_F(IdlePartitions, NewSessionListsThem) {
   (void)plan();
-  (void)fetcher().digest(1, klamm::fail(ErrorCode::NetworkException), now_);
+  (void)fetcher().validateResponse(1, klamm::fail(ErrorCode::NetworkException), now_);
   now_ += settings_.retryBackoff;
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.size(), 2U);
 }
 
 TEST_F(IdlePartitions, FollowTheMetadataAndTheRoom) {
-  subscriptions_.grantRoom(500);
+  subscriptions_.setFetchLimit(500);
   EXPECT_EQ(plan().at(0).body.topics.at(0).partitions.at(1).partitionMaxBytes, 500);
   auto topic = std::make_shared<client::TopicMetadata>(*cluster_.topics["t"]);
   topic->partitions[2].leader = 3;
@@ -79,8 +79,8 @@ TEST_F(IdlePartitions, FullLookFindsAChangeWithoutAMark) {
   const_cast<PartitionState*>(subscriptions_.partitions().find({"t", 2}))->nextFetch = 7;
   ASSERT_TRUE(plan().at(0).body.topics.empty());
   respond(1, {});
-  EXPECT_EQ(fetcher().nextFullLook(), now_ + Fetcher::kFullLookInterval);
-  now_ = fetcher().nextFullLook();
+  EXPECT_EQ(fetcher().nextFullScan(), now_ + Fetcher::kFullScanInterval);
+  now_ = fetcher().nextFullScan();
   const auto partitions = plan().at(0).body.topics.at(0).partitions;
   ASSERT_EQ(partitions.size(), 1U);
   EXPECT_EQ(partitions[0].fetchOffset, 7);
@@ -99,8 +99,8 @@ TEST(IdleConsumer, TimerFindsAChangeWithoutAMarkWhileNoFetchIsInFlight) {
   }
   fixture.run();
   ASSERT_TRUE(fixture.poll().empty());
-  ASSERT_EQ(fixture.wakeAt, fixture.clock.now() + Fetcher::kFullLookInterval);
-  fixture.advance(std::chrono::duration_cast<Millis>(Fetcher::kFullLookInterval));
+  ASSERT_EQ(fixture.wakeAt, fixture.clock.now() + Fetcher::kFullScanInterval);
+  fixture.advance(std::chrono::duration_cast<Millis>(Fetcher::kFullScanInterval));
   EXPECT_EQ(fixture.poll().size(), 2U);
 }
 

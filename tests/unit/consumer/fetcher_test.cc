@@ -12,11 +12,11 @@ using namespace std::chrono_literals;
 
 TEST_F(FetcherTest, FetchesWholeBatchesWithinTheGrantedRoom) {
   assign({{"t", 0}});
-  subscriptions_.grantRoom(0);
+  subscriptions_.setFetchLimit(0);
   EXPECT_TRUE(plan().empty());
   const auto size = static_cast<std::int32_t>(batch(0).size());
   const auto nextLimit = [&](std::int32_t room) {
-    subscriptions_.grantRoom(room);
+    subscriptions_.setFetchLimit(room);
     const std::int32_t limit = plan().at(0).body.topics.at(0).partitions.at(0).partitionMaxBytes;
     respond(1, {data(0, batch(state(0).nextFetch))});
     drainOne();
@@ -182,8 +182,8 @@ TEST_F(FetcherTest, BacksOffIfThePreferredReplicaRedirectsToItself) {
 TEST_F(FetcherTest, BacksOffAfterNetworkError) {
   assign({{"t", 0}});
   (void)plan();
-  EXPECT_FALSE(fetcher().apply(fetcher().digest(1, klamm::fail(ErrorCode::NetworkException), now_), subscriptions_,
-                               buffer_, now_));
+  EXPECT_FALSE(fetcher().apply(fetcher().validateResponse(1, klamm::fail(ErrorCode::NetworkException), now_),
+                               subscriptions_, buffer_, now_));
   EXPECT_TRUE(plan().empty());
   now_ += 100ms;
   const auto again = plan();
@@ -245,7 +245,7 @@ TEST_F(FetcherTest, ForwardsLeaderHintsFromResponse) {
   auto& endpoint = response.nodeEndpoints.emplace_back();
   endpoint.nodeId = 2;
   endpoint.host = "two";
-  const Fetcher::Digest result = fetcher().digest(1, std::move(response), now_);
+  const Fetcher::ValidatedResponse result = fetcher().validateResponse(1, std::move(response), now_);
   ASSERT_EQ(result.hints.size(), 1U);
   EXPECT_EQ(result.hints[0].topic, "t");
   EXPECT_EQ(result.hints[0].leaderEpoch, 9);
@@ -467,8 +467,8 @@ TEST_F(FetcherTest, LostConnectionFailsBothFetchesAndStartsNewSession) {
   ASSERT_EQ(plan().size(), 1U);
   for (int i = 0; i < 2; ++i) {
     EXPECT_TRUE(plan().empty());
-    EXPECT_FALSE(fetcher().apply(fetcher().digest(1, klamm::fail(ErrorCode::NetworkException), now_), subscriptions_,
-                                 buffer_, now_));
+    EXPECT_FALSE(fetcher().apply(fetcher().validateResponse(1, klamm::fail(ErrorCode::NetworkException), now_),
+                                 subscriptions_, buffer_, now_));
   }
   now_ += 100ms;
   const auto again = plan();
@@ -485,7 +485,7 @@ TEST_F(FetcherTest, RetriesFetchAheadAfterSessionError) {
   respond(1, {data(0, batch(2))});
   protocol::FetchResponse refusal;
   refusal.errorCode = ErrorCode::InvalidFetchSessionEpoch;
-  (void)fetcher().apply(fetcher().digest(1, refusal, now_), subscriptions_, buffer_, now_);
+  (void)fetcher().apply(fetcher().validateResponse(1, refusal, now_), subscriptions_, buffer_, now_);
   const auto again = plan();
   ASSERT_EQ(again.size(), 1U);
   EXPECT_EQ(again[0].body.sessionEpoch, 0);

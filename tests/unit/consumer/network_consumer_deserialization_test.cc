@@ -12,7 +12,7 @@ using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 
 /// Rejects the value `bad`. Values are offsets as text. Threading: the test's thread.
-struct Picky final : Deserializer<int> {
+struct RejectingDeserializer final : Deserializer<int> {
   int deserialize(const DeserializationContext& context, BytesView bytes) override {
     EXPECT_EQ(context.topic, "t");
     EXPECT_EQ(context.role, SerializationRole::Value);
@@ -52,7 +52,7 @@ struct Deserialization : ::testing::Test {
     return all;
   }
 
-  std::shared_ptr<Picky> picky = std::make_shared<Picky>();
+  std::shared_ptr<RejectingDeserializer> picky = std::make_shared<RejectingDeserializer>();
   ConsumerFixture fixture{earliest(), false};
   Consumer<std::string, int> consumer;
 };

@@ -86,8 +86,8 @@ TEST(Laziness, AFailedLookupIsRepeatedOnlyByTheNextPoll) {
 }
 
 /// A consumer that has read three records of a topic, and has two more in its buffer.
-struct Recreation : ConsumerFixture {
-  explicit Recreation(ResetPolicy::Kind reset, bool subscribes = false)
+struct RecreatedTopicFixture : ConsumerFixture {
+  explicit RecreatedTopicFixture(ResetPolicy::Kind reset, bool subscribes = false)
       : ConsumerFixture({.reset = {reset, {}}, .autoCommit = false}) {
     metadata.topicId_ = Uuid{1, 1};
     metadata.setTopic("t", 1);
@@ -114,7 +114,7 @@ struct Recreation : ConsumerFixture {
 };
 
 TEST(RecreatedTopic, IsReadFromItsStartAndGetsNoCommitOfTheOldPosition) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.recreate();
   EXPECT_FALSE(fixture.backend->commitSync({}, {}));
   EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
@@ -125,7 +125,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAndGetsNoCommitOfTheOldPosition) {
 }
 
 TEST(RecreatedTopic, ACommitNamesTheTopicThatWasRead) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;
   ASSERT_FALSE(fixture.backend->commitAsync({}, {}));
   auto commit = fixture.network.find<protocol::OffsetCommitRequest>();
@@ -136,7 +136,7 @@ TEST(RecreatedTopic, ACommitNamesTheTopicThatWasRead) {
 }
 
 TEST(RecreatedTopic, FailsEveryPollUntilASeekIfThereIsNoResetPolicy) {
-  Recreation fixture(ResetPolicy::Kind::None);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::None);
   fixture.recreate();
   for (int polls = 0; polls < 3; ++polls) EXPECT_EQ(fixture.pollError().code(), ErrorCode::OffsetOutOfRange);
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
@@ -144,14 +144,14 @@ TEST(RecreatedTopic, FailsEveryPollUntilASeekIfThereIsNoResetPolicy) {
 }
 
 TEST(RecreatedTopic, KeepsASeekThatWasMadeBeforeTheMetadataArrived) {
-  Recreation fixture(ResetPolicy::Kind::Earliest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest);
   ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
   fixture.recreate();
   EXPECT_EQ(fixture.poll(), (Offsets{2, 3}));
 }
 
 TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   const auto logs = std::exchange(fixture.broker.logs, {});
   fixture.changeId({9, 9});
   EXPECT_EQ(positionOf(fixture, kT0), 0);
@@ -161,7 +161,7 @@ TEST(RecreatedTopic, AnOldIdFromALaggingBrokerDoesNotMoveThePosition) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
-  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
   fixture.broker.committed.clear();
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   for (int polls = 0; polls < 3; ++polls) EXPECT_TRUE(fixture.poll().empty());
@@ -170,7 +170,7 @@ TEST(RecreatedTopic, IsReadFromItsStartIfTheMetadataArrivesAfterARebalance) {
 }
 
 TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
-  Recreation fixture(ResetPolicy::Kind::Earliest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest, true);
   fixture.isBusy = true;
   ASSERT_FALSE(fixture.backend->subscribe({"t"}, {}));
   EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
@@ -178,7 +178,7 @@ TEST(ConsumerPositions, RepeatingASubscriptionDoesNotHoldUpAPoll) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
-  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
@@ -190,7 +190,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterARebalance) {
 }
 
 TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
-  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
   EXPECT_TRUE(fixture.poll().empty());
@@ -203,7 +203,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAlthoughOurCommitHasSurvived) {
 }
 
 TEST(RecreatedTopic, IsNotMistakenForTheOldOneIfItsBatchesHaveTheSameOffsets) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.broker.logs[kT0].back() = makeBatch({.baseOffset = 3, .count = 2, .valueSize = 11});
   fixture.changeId();
   EXPECT_EQ(fixture.poll(), (Offsets{0, 1, 2, 3, 4}));
@@ -212,7 +212,7 @@ TEST(RecreatedTopic, IsNotMistakenForTheOldOneIfItsBatchesHaveTheSameOffsets) {
 
 TEST(RecreatedTopic, ASeekBackToAPolledRecordDoesNotCarryItsOffsetOver) {
   for (const bool seeksFirst : {true, false}) {
-    Recreation fixture(ResetPolicy::Kind::Latest);
+    RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
     if (!seeksFirst) fixture.recreate();
     ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2, .leaderEpoch = 5}));
     if (seeksFirst) fixture.recreate();
@@ -223,7 +223,7 @@ TEST(RecreatedTopic, ASeekBackToAPolledRecordDoesNotCarryItsOffsetOver) {
 }
 
 TEST(RecreatedTopic, GetsNoLateCommitOfAnOldOffset) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.recreate();
   EXPECT_EQ(positionOf(fixture, kT0), 0);
   EXPECT_FALSE(fixture.backend->commitSync(OffsetMap{{kT0, {3, {}, ""}}}, {}));
@@ -232,7 +232,7 @@ TEST(RecreatedTopic, GetsNoLateCommitOfAnOldOffset) {
 
 TEST(NewTopicId, KeepsThePositionIfTheLastBatchIsStillThere) {
   for (const bool subscribes : {false, true}) {
-    Recreation fixture(ResetPolicy::Kind::None, subscribes);
+    RecreatedTopicFixture fixture(ResetPolicy::Kind::None, subscribes);
     fixture.changeId();
     EXPECT_EQ(fixture.poll(), (Offsets{3, 4}));
     EXPECT_NE(fixture.warnings.find("keeping the position in t-0"), std::string::npos) << fixture.warnings;
@@ -240,7 +240,7 @@ TEST(NewTopicId, KeepsThePositionIfTheLastBatchIsStillThere) {
 }
 
 TEST(NewTopicId, KeepsThePositionAcrossARebalance) {
-  Recreation fixture(ResetPolicy::Kind::Latest, true);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest, true);
   ASSERT_FALSE(fixture.backend->commitSync({}, {}));
   ASSERT_FALSE(fixture.backend->enforceRebalance({}));
   fixture.broker.silent = true;
@@ -252,7 +252,7 @@ TEST(NewTopicId, KeepsThePositionAcrossARebalance) {
 }
 
 TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;
   fixture.changeId();
   Error once;
@@ -278,7 +278,7 @@ TEST(NewTopicId, NothingIsCommittedOrReturnedUntilTheCheckIsAnswered) {
 
 TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
   for (const bool seeksFirst : {true, false}) {
-    Recreation fixture(ResetPolicy::Kind::Latest);
+    RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
     ASSERT_FALSE(fixture.backend->holdForTransactions(true));
     if (!seeksFirst) fixture.recreate();
     ASSERT_FALSE(fixture.backend->seek(kT0, {.offset = 2}));
@@ -289,7 +289,7 @@ TEST(RecreatedTopic, IsReadFromItsStartAfterALoopHasRewound) {
 
 TEST(NewTopicId, AbortsOnlyTheTransactionThatWasOpenWhenItArrived) {
   for (const bool isDecided : {false, true}) {
-    Recreation fixture(ResetPolicy::Kind::Latest);
+    RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
     ASSERT_FALSE(fixture.backend->holdForTransactions(true));
     ConsumerGroupMetadata member;
     EXPECT_FALSE(fixture.backend->groupMetadata(member));
@@ -302,7 +302,7 @@ TEST(NewTopicId, AbortsOnlyTheTransactionThatWasOpenWhenItArrived) {
 }
 
 TEST(NewTopicId, StartsAgainIfRetentionHasRemovedTheLastBatch) {
-  Recreation fixture(ResetPolicy::Kind::Latest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Latest);
   fixture.broker.silent = true;
   fixture.changeId();
   protocol::FetchResponse response;
@@ -326,7 +326,7 @@ TEST(NewTopicId, StartsAgainIfNoBatchWasRead) {
 }
 
 TEST(NewTopicId, InAnotherClusterKeepsThePositionAndValidatesItLikeJava) {
-  Recreation fixture(ResetPolicy::Kind::Earliest);
+  RecreatedTopicFixture fixture(ResetPolicy::Kind::Earliest);
   fixture.metadata.clusterId_ = "two";
   fixture.broker.silent = true;
   fixture.recreate();

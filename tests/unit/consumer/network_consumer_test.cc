@@ -644,7 +644,7 @@ TEST(NetworkConsumer, AnOffsetLookupRefreshesItsTopicAndOmitsAMissingOffset) {
 TEST(NetworkConsumer, ListingTopicsOmitsNoneThatHasAnError) {
   ConsumerFixture fixture;
   Result<PartitionsByTopic> topics;
-  fixture.engine().describeTopics({}, TimePoint::max(), [&](auto result) { topics = result; });
+  fixture.driver().describeTopics({}, TimePoint::max(), [&](auto result) { topics = result; });
   fixture.network.take<protocol::MetadataRequest>().respond(
       {.topics = {{.errorCode = ErrorCode::LeaderNotAvailable, .name = "t"}}});
   EXPECT_TRUE(!topics && topics.error().retriable());

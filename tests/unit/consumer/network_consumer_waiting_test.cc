@@ -99,12 +99,12 @@ TEST(NetworkConsumer, ADeadlineEndsItsCallButDoesNotShortenTheRequestTimeout) {
   const TimePoint deadline = fixture.clock.now() + 5ms;
   std::vector<ErrorCode> results;
   const auto note = [&](const auto& result) { results.push_back(result ? ErrorCode::None : result.error().code()); };
-  fixture.engine().commit(
+  fixture.driver().commit(
       {.offsets = {{kT0, {1, {}, ""}}}, .untilDeadline = true, .deadline = deadline, .done = [&](const Error& error) {
          results.push_back(error.code());
        }});
-  fixture.engine().lookUpCommitted({{kT0}, deadline, note});
-  fixture.engine().listOffsets({{kT0, -1}}, deadline, note);
+  fixture.driver().lookUpCommitted({{kT0}, deadline, note});
+  fixture.driver().listOffsets({{kT0, -1}}, deadline, note);
   ASSERT_EQ(fixture.network.pending().size(), 3U);
   for (const auto& one : fixture.network.pending())
     EXPECT_EQ(one.call->options().timeout, fixture.settings.group.requestTimeout);

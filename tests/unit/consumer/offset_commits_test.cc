@@ -49,9 +49,9 @@ TEST(CommitOrder, RetriedCommitBlocksLaterCommits) {
   int done = 0;
   const auto count = [&](const Error& error) { done += error ? 100 : 1; };
   const TimePoint deadline = fixture.clock.now() + 1min;
-  fixture.engine().commit({.offsets = at(1), .untilDeadline = true, .deadline = deadline, .done = count});
-  fixture.engine().commit({.offsets = at(2), .deadline = deadline, .done = count});
-  fixture.engine().commit({.offsets = at(3), .untilDeadline = true, .deadline = deadline, .done = count});
+  fixture.driver().commit({.offsets = at(1), .untilDeadline = true, .deadline = deadline, .done = count});
+  fixture.driver().commit({.offsets = at(2), .deadline = deadline, .done = count});
+  fixture.driver().commit({.offsets = at(3), .untilDeadline = true, .deadline = deadline, .done = count});
   EXPECT_EQ(fixture.network.pending().size(), 1U);
   fixture.network.disconnect(1, client::Channel::Coordinator, ErrorCode::NetworkException);
   fixture.advance(100ms);
@@ -74,9 +74,9 @@ TEST(CommitOrder, NoCommitCrossesARebalance) {
   EXPECT_FALSE(fixture.backend->commitSync(at(2), {}));
   fixture.broker.commitErrors = {ErrorCode::CoordinatorLoadInProgress};
   Error error;
-  fixture.engine().commit({.offsets = at(3),
+  fixture.driver().commit({.offsets = at(3),
                            .untilDeadline = true,
-                           .committer = OffsetCommits::Committer::Owner,
+                           .committer = OffsetCommits::Committer::AssignedMember,
                            .deadline = fixture.clock.now() + 1min,
                            .done = [&](const Error& why) { error = why; }});
   fixture.run();
@@ -110,9 +110,9 @@ TEST(CommitOrder, CommittedOffsetLookupWaitsForEarlierCommits) {
   const TimePoint deadline = fixture.clock.now() + 1min;
   std::int64_t found = -1;
   for (const std::int64_t offset : {1, 2})
-    fixture.engine().commit(
+    fixture.driver().commit(
         {.offsets = at(offset), .untilDeadline = true, .deadline = deadline, .done = [](const Error&) {}});
-  fixture.engine().lookUpCommitted(
+  fixture.driver().lookUpCommitted(
       {.partitions = {kT0}, .deadline = deadline, .done = [&](const Result<OffsetMap>& offsets) {
          found = offsets->at(kT0).offset;
        }});
@@ -235,7 +235,7 @@ TEST(WithoutCoordinator, CloseWaitsOnlyBrieflyToLeave) {
   for (const bool isFailing : {false, true}) {
     MemberWithoutCoordinator fixture;
     bool isClosed = false;
-    fixture.engine().close(GroupMembershipOperation::Default, [&] { isClosed = true; });
+    fixture.driver().close(GroupMembershipOperation::Default, [&] { isClosed = true; });
     EXPECT_FALSE(isClosed);
     fixture.coordinators.isFailing_ = isFailing;
     fixture.advance(isFailing ? 50ms : 2000ms);
@@ -259,7 +259,7 @@ TEST(Close, LogsFailedFinalAutoCommit) {
 
 TEST(CommitOrder, ALookupsBackoffDelaysNoCommit) {
   ConsumerFixture fixture(byHand());
-  fixture.engine().lookUpCommitted({{kT1}, fixture.clock.now() + 1min, [](auto) {}});
+  fixture.driver().lookUpCommitted({{kT1}, fixture.clock.now() + 1min, [](auto) {}});
   fixture.network.take<protocol::OffsetFetchRequest>().respond({.errorCode = ErrorCode::UnstableOffsetCommit});
   ASSERT_FALSE(fixture.backend->commitAsync(at(1), {}));
   EXPECT_EQ(fixture.broker.commits.size(), 1U);

@@ -286,7 +286,7 @@ TEST(OwnAssignor, AMistakeFailsTheRebalanceAndTheNextPollJoinsAgain) {
   }
 }
 
-TEST(AssignedLayout, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown) {
+TEST(AssignmentMetadata, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown) {
   const auto clusterWith = [](std::vector<client::NodeId> replicas, client::NodeId down = -1) {
     client::ClusterSnapshot cluster;
     for (const auto& [id, rack] : {std::pair(1, "a"), std::pair(2, "b"), std::pair(3, "b")})
@@ -295,12 +295,12 @@ TEST(AssignedLayout, ChangesWithTheRacksOfAPartitionButNotWhenABrokerIsDown) {
         client::TopicMetadata{.name = "t", .partitions = {{.replicas = std::move(replicas)}}});
     return cluster;
   };
-  const AssignedLayout layout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/true);
+  const AssignmentMetadata layout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/true);
   EXPECT_FALSE(layout.differsFrom(clusterWith({3, 1})));
   EXPECT_FALSE(layout.differsFrom(clusterWith({1, 2}, /*down=*/2)));
-  EXPECT_FALSE(AssignedLayout(clusterWith({1, 2}, /*down=*/2), {"t"}, true).differsFrom(clusterWith({1, 2})));
+  EXPECT_FALSE(AssignmentMetadata(clusterWith({1, 2}, /*down=*/2), {"t"}, true).differsFrom(clusterWith({1, 2})));
   EXPECT_TRUE(layout.differsFrom(clusterWith({2, 3})));
-  EXPECT_FALSE(AssignedLayout(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/false).differsFrom(clusterWith({2, 3})));
+  EXPECT_FALSE(AssignmentMetadata(clusterWith({1, 2}), {"t"}, /*watchesRacks=*/false).differsFrom(clusterWith({2, 3})));
 }
 
 TEST(AssignorSettings, NamesBuiltInAndOwnAssignors) {

@@ -6,7 +6,7 @@
 namespace klamm::consumer {
 
 /// Threading: value type.
-struct Assignee {
+struct AppliedMembership {
   bool hasAssignment = false;  ///< the application has partitions from the group, or an empty list
   /// The member id and generation of the last assignment. They are kept after an eviction, because the broker does not
   /// fence transactional commits that have no member id and generation.

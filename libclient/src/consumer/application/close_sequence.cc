@@ -38,7 +38,7 @@ void CloseSequence::runToEnd() {
 void CloseSequence::run(TimePoint until) {
   KLAMM_CHECK(needsPoll());
   isRunning_ = true;
-  const AtEnd ran([this] { isRunning_ = false; });
+  const ScopeExit ran([this] { isRunning_ = false; });
   while (step_ != Step::Stop) {
     std::uint64_t seen = 0;
     TimePoint due;
@@ -49,7 +49,7 @@ void CloseSequence::run(TimePoint until) {
     }
     const TimePoint now = link_.now();
     if (now >= due) {
-      thrown_.keep([this] { runStep(); });
+      thrown_.run([this] { runStep(); });
     } else if (now < until) {
       static_cast<void>(link_.waitForChange(seen, std::min(due, until)));
     } else {
@@ -63,7 +63,8 @@ TimePoint CloseSequence::dueAt(const ConsumerShared& shared) const {
   if (shared.failed) return kNow;
   const bool isRequesting = request_ && !request_->result;
   if (step_ == Step::AwaitCommit && isRequesting) return requestDeadline() + kResultGracePeriod;
-  if (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.commitsDone.empty()) return deadline_;
+  if (step_ == Step::AwaitToken && !blocks_ && reconciler_.isExtended() && shared.completedCommits.empty())
+    return deadline_;
   const bool waits = ((step_ == Step::AwaitAllCommits || step_ == Step::Leave) && shared.commitsInFlight > 0) ||
                      (step_ == Step::AwaitLeave && isRequesting);
   return waits ? requestDeadline() : kNow;
@@ -134,9 +135,9 @@ void CloseSequence::awaitToken() {
 void CloseSequence::startLeave() {
   KLAMM_CHECK(!request_);
   restartRequestTimeout();
-  auto left = std::make_shared<Awaited<void>>();
-  link_.call([operation = operation_, done = link_.completing(left)](Engine& engine) {
-    engine.close(operation, [done] { done({}); });
+  auto left = std::make_shared<AwaitedResult<void>>();
+  link_.call([operation = operation_, done = link_.completionOf(left)](ConsumerDriver& driver) {
+    driver.close(operation, [done] { done({}); });
   });
   request_ = std::move(left);
 }
@@ -150,14 +151,14 @@ Error CloseSequence::takeRequestError() {
 }
 
 void CloseSequence::stop() {
-  Engine& engine = link_.stop();
+  ConsumerDriver& driver = link_.stop();
   kStates.move(step_, Step::Closed);
   const Error reason = shared_.failed ? shared_.failure : Error(ErrorCode::Closed);
-  thrown_.keep([&] { engine.failUnsentCommits(reason); });
+  thrown_.run([&] { driver.failUnsentCommits(reason); });
   shared_.callbacks.failAll(reason);
-  thrown_.keep([&] { commits_.runCallbacks(); });
+  thrown_.run([&] { commits_.runCallbacks(); });
   commits_.reportClose();
-  for (const DoneCallback& callback : std::exchange(callbacks_, {})) thrown_.keep([&] { callback({}); });
+  for (const DoneCallback& callback : std::exchange(callbacks_, {})) thrown_.run([&] { callback({}); });
   thrown_.rethrow();
 }
 

@@ -56,7 +56,7 @@ class CloseSequence {
       },
   };
 
-  CloseSequence(const ConsumerSettings& settings, ConsumerShared& shared, EngineLink& link, CommitSender& commits,
+  CloseSequence(const ConsumerSettings& settings, ConsumerShared& shared, DriverLink& link, CommitSender& commits,
                 Reconciler& reconciler)
       : settings_(settings), shared_(shared), link_(link), commits_(commits), reconciler_(reconciler) {}
 
@@ -93,7 +93,7 @@ class CloseSequence {
 
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
-  EngineLink& link_;
+  DriverLink& link_;
   CommitSender& commits_;
   Reconciler& reconciler_;
   const int exceptionsAtStart_ = std::uncaught_exceptions();
@@ -103,9 +103,9 @@ class CloseSequence {
   TimePoint deadline_ = kNever;
   TimePoint requestsEndAt_ = kNever;
   bool abandonsRecords_ = false;
-  bool blocks_ = false;                     ///< close() has been called
-  bool isRunning_ = false;                  ///< run() is on the stack, and may have called the application
-  std::shared_ptr<Awaited<void>> request_;  ///< the final commit, and then the departure from the group
+  bool blocks_ = false;                           ///< close() has been called
+  bool isRunning_ = false;                        ///< run() is on the stack, and may have called the application
+  std::shared_ptr<AwaitedResult<void>> request_;  ///< the final commit, and then the departure from the group
   std::vector<DoneCallback> callbacks_;
   FirstException thrown_;
 };

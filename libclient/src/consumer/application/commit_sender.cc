@@ -37,12 +37,12 @@ bool shouldWarn(const Error& error) {
 }  // namespace
 
 void CommitSender::observe(OffsetCommits::Commit& commit) {
-  CommitDone report{
+  CompletedCommit report{
       [this](const OffsetMap& offsets, const Error&) { observer_->onCommit(offsets); }, commit.offsets, {}};
   commit.done = [shared = &shared_, report = std::move(report), done = std::move(commit.done)](const Error& error) {
     if (!error) {
       const MutexLock lock(shared->mutex);
-      shared->commitsDone.push_back(report);
+      shared->completedCommits.push_back(report);
       shared->notify();
     }
     done(error);
@@ -54,7 +54,8 @@ void CommitSender::start(OffsetCommits::Commit commit) {
   {
     const MutexLock lock(shared_.mutex);
     if (shared_.subscriptions.isByGroup())
-      commit.committer = assignee_.hasAssignment ? OffsetCommits::Committer::Owner : OffsetCommits::Committer::Joiner;
+      commit.committer = membership_.hasAssignment ? OffsetCommits::Committer::AssignedMember
+                                                   : OffsetCommits::Committer::JoiningMember;
     for (const auto& [partition, offset] : commit.offsets) {
       const PartitionState* state = shared_.subscriptions.partitions().find(partition);
       if (state != nullptr && !state->readFrom.isZero())
@@ -63,13 +64,13 @@ void CommitSender::start(OffsetCommits::Commit commit) {
   }
   commit.done = [done = std::move(commit.done),
                  underWay = std::make_shared<CommitInFlight>(shared_)](const Error& error) { done(error); };
-  link_.call([commit = std::move(commit)](Engine& engine) mutable { engine.commit(std::move(commit)); });
+  link_.call([commit = std::move(commit)](ConsumerDriver& driver) mutable { driver.commit(std::move(commit)); });
 }
 
-std::shared_ptr<Awaited<void>> CommitSender::startAwaited(OffsetCommits::Commit commit) {
-  auto awaited = std::make_shared<Awaited<void>>();
+std::shared_ptr<AwaitedResult<void>> CommitSender::startAwaited(OffsetCommits::Commit commit) {
+  auto awaited = std::make_shared<AwaitedResult<void>>();
   commit.untilDeadline = true;
-  commit.done = [done = link_.completing(awaited)](const Error& error) {
+  commit.done = [done = link_.completionOf(awaited)](const Error& error) {
     done(error ? Result<void>(klamm::fail(error)) : Result<void>());
   };
   start(std::move(commit));
@@ -102,12 +103,12 @@ Error CommitSender::awaitAll(TimePoint deadline) {
 
 void CommitSender::runCallbacks() {
   for (;;) {
-    CommitDone done;
+    CompletedCommit done;
     {
       const MutexLock lock(shared_.mutex);
-      if (shared_.commitsDone.empty()) return;
-      done = std::move(shared_.commitsDone.front());
-      shared_.commitsDone.pop_front();
+      if (shared_.completedCommits.empty()) return;
+      done = std::move(shared_.completedCommits.front());
+      shared_.completedCommits.pop_front();
     }
     if (done.callback)
       done.callback(done.offsets, done.error);

@@ -1,5 +1,5 @@
 #pragma once
-// Passes commits to the engine, and their results to the application.
+// Passes commits to the driver, and their results to the application.
 
 #include <memory>
 #include <utility>
@@ -12,13 +12,14 @@ namespace klamm::consumer {
 /// Threading: the application's thread, without ConsumerShared::mutex.
 class CommitSender {
  public:
-  CommitSender(const ConsumerSettings& settings, ConsumerShared& shared, EngineLink& link, const Assignee& assignee)
-      : settings_(settings), shared_(shared), link_(link), assignee_(assignee) {}
+  CommitSender(const ConsumerSettings& settings, ConsumerShared& shared, DriverLink& link,
+               const AppliedMembership& membership)
+      : settings_(settings), shared_(shared), link_(link), membership_(membership) {}
 
   void setObserver(std::shared_ptr<detail::ConsumerObserver> observer) noexcept { observer_ = std::move(observer); }
   void start(OffsetCommits::Commit commit);
   /// Starts a commit that is retried until its deadline.
-  [[nodiscard]] std::shared_ptr<Awaited<void>> startAwaited(OffsetCommits::Commit commit);
+  [[nodiscard]] std::shared_ptr<AwaitedResult<void>> startAwaited(OffsetCommits::Commit commit);
   /// Starts a commit whose failure is only logged.
   void startAutomatic(OffsetMap offsets, TimePoint now);
   /// Waits until no commit is under way. wakeup() interrupts it.
@@ -36,8 +37,8 @@ class CommitSender {
 
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
-  EngineLink& link_;
-  const Assignee& assignee_;
+  DriverLink& link_;
+  const AppliedMembership& membership_;
   std::shared_ptr<detail::ConsumerObserver> observer_;
 };
 

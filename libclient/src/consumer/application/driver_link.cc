@@ -7,23 +7,23 @@
 
 namespace klamm::consumer {
 
-Error EngineLink::takeWakeup() {
+Error DriverLink::takeWakeup() {
   if (!shared_.wakeupRequested.load(std::memory_order_relaxed) ||
       !shared_.wakeupRequested.exchange(false, std::memory_order_acq_rel))
     return {};
   return ignoresWakeups_ ? Error() : Error(ErrorCode::Wakeup);
 }
 
-Error EngineLink::withCause(Error error) {
+Error DriverLink::withCause(Error error) {
   if (error.code() != ErrorCode::RequestTimedOut) return error;
-  const Error failure = thread_.engine().lastConnectionFailure();
+  const Error failure = thread_.driver().lastConnectionFailure();
   if (!failure) return error;
   const std::string cause = client::causeOf(failure);
   if (error.context().find(cause) != std::string::npos) return error;
   return Error(error.code(), client::causeOf(error) + "; last failure: " + cause);
 }
 
-Error EngineLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
+Error DriverLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
   for (;;) {
     if (Error error = takeWakeup()) return error;
     {
@@ -42,41 +42,41 @@ Error EngineLink::waitForChange(std::uint64_t& seen, TimePoint deadline) {
   }
 }
 
-void EngineLink::postRun() noexcept {
+void DriverLink::postRun() noexcept {
   isRunDue_ = true;
   try {
-    call([](Engine& engine) { engine.run(); });
+    call([](ConsumerDriver& driver) { driver.run(); });
     isRunDue_ = false;
   } catch (const std::bad_alloc&) {
   }
 }
 
-void EngineLink::continueFetching() {
+void DriverLink::continueFetching() {
   bool held = false;
   {
     const MutexLock lock(shared_.mutex);
     held = std::exchange(shared_.fetcherHeld, false);
   }
   try {
-    if (held) call([](Engine& engine) { engine.continueFetching(); });
+    if (held) call([](ConsumerDriver& driver) { driver.continueFetching(); });
   } catch (const std::bad_alloc&) {
     isRunDue_ = true;
   }
 }
 
-void EngineLink::demand(Demand level) {
+void DriverLink::permit(FetchPermission level) {
   bool changed = false;
   {
     const MutexLock lock(shared_.mutex);
-    changed = shared_.subscriptions.demand(level);
+    changed = shared_.subscriptions.permit(level);
   }
   if (changed || isRunDue_) postRun();
 }
 
-Engine& EngineLink::stop() {
+ConsumerDriver& DriverLink::stop() {
   thread_.stop();
   isStopped_ = true;
-  return thread_.engine();
+  return thread_.driver();
 }
 
 }  // namespace klamm::consumer

@@ -1,5 +1,5 @@
 #pragma once
-// Hands work from the application's thread to the engine, and waits for its result.
+// Hands work from the application's thread to the driver, and waits for its result.
 
 #include <cstdint>
 #include <functional>
@@ -17,28 +17,28 @@ namespace klamm::consumer {
 inline constexpr TimePoint kNow = ReadySignal::kNow;
 inline constexpr TimePoint kNever = ReadySignal::kNever;
 
-/// Extra time to wait after a deadline, so that the engine's more specific timeout error can arrive.
+/// Extra time to wait after a deadline, so that the driver's more specific timeout error can arrive.
 inline constexpr Millis kResultGracePeriod{100};
 
-/// The thread that the engine runs on.
+/// The thread that the driver runs on.
 /// Threading: post() from the application's thread; stop() once.
-class EngineThread {
+class DriverThread {
  public:
-  virtual ~EngineThread() = default;
-  [[nodiscard]] virtual Engine& engine() = 0;
+  virtual ~DriverThread() = default;
+  [[nodiscard]] virtual ConsumerDriver& driver() = 0;
   [[nodiscard]] virtual client::Metadata& metadata() = 0;
   [[nodiscard]] virtual const Clock& clock() const = 0;
   [[nodiscard]] virtual const Log& log() const = 0;
-  /// Runs a task on the engine's thread. Returns false if it has stopped.
+  /// Runs a task on the driver's thread. Returns false if it has stopped.
   virtual bool post(net::Task task) = 0;
   /// Cancels requests and stops the thread. Returns within milliseconds.
   virtual void stop() = 0;
 };
 
 /// Threading: the application's thread, without ConsumerShared::mutex. Any thread may call withCause().
-class EngineLink {
+class DriverLink {
  public:
-  EngineLink(ConsumerShared& shared, EngineThread& thread) : shared_(shared), thread_(thread) {}
+  DriverLink(ConsumerShared& shared, DriverThread& thread) : shared_(shared), thread_(thread) {}
 
   [[nodiscard]] TimePoint now() const { return thread_.clock().now(); }
   /// Returns when to stop waiting for a result that is due by `deadline`. A call with no time left does not wait.
@@ -47,17 +47,17 @@ class EngineLink {
   }
   [[nodiscard]] const Log& log() const { return thread_.log(); }
 
-  /// Runs `task(engine)` on the I/O thread, without waiting.
+  /// Runs `task(driver)` on the I/O thread, without waiting.
   template <class Task>
   void call(Task task);
-  /// Runs `task(engine, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
+  /// Runs `task(driver, done)` on the I/O thread, and waits until it calls `done` with a Result<T>.
   template <class T, class Task>
   [[nodiscard]] Result<T> call(TimePoint deadline, Task task);
   /// Returns a function that stores the result and wakes the application's thread.
   template <class T>
-  [[nodiscard]] std::function<void(Result<T>)> completing(std::shared_ptr<Awaited<T>> awaited);
+  [[nodiscard]] std::function<void(Result<T>)> completionOf(std::shared_ptr<AwaitedResult<T>> awaited);
   template <class T>
-  [[nodiscard]] Result<T> await(Awaited<T>& awaited, TimePoint deadline);
+  [[nodiscard]] Result<T> await(AwaitedResult<T>& awaited, TimePoint deadline);
   /// Waits for a change after `seen`, or until the deadline. Returns Wakeup if interrupted.
   [[nodiscard]] Error waitForChange(std::uint64_t& seen, TimePoint deadline);
   [[nodiscard]] Error takeWakeup();
@@ -68,42 +68,42 @@ class EngineLink {
   /// Adds the last connection failure to a timeout; returns other errors unchanged.
   [[nodiscard]] Error withCause(Error error);
 
-  /// Schedules the engine. If memory runs out, the next demand() retries.
+  /// Schedules the driver. If memory runs out, the next permit() retries.
   void postRun() noexcept;
-  /// Returns true if scheduling the engine ran out of memory.
+  /// Returns true if scheduling the driver ran out of memory.
   [[nodiscard]] bool isRunDue() const noexcept { return isRunDue_; }
-  /// Schedules the engine if the fetcher is waiting for the buffer to drain.
+  /// Schedules the driver if the fetcher is waiting for the buffer to drain.
   void continueFetching();
-  /// Lets the engine look up positions and, for Demand::Records, fetch.
-  void demand(Demand level);
+  /// Lets the driver look up positions and, for FetchPermission::Records, fetch.
+  void permit(FetchPermission level);
 
-  /// Stops the I/O thread, and returns the engine for the last calls on this thread.
-  Engine& stop();
+  /// Stops the I/O thread, and returns the driver for the last calls on this thread.
+  ConsumerDriver& stop();
   [[nodiscard]] bool isStopped() const noexcept { return isStopped_; }
 
  private:
   ConsumerShared& shared_;
-  EngineThread& thread_;
+  DriverThread& thread_;
   bool ignoresWakeups_ = false;
   bool isRunDue_ = false;
   bool isStopped_ = false;
 };
 
 template <class Task>
-void EngineLink::call(Task task) {
+void DriverLink::call(Task task) {
   // The loop's tasks have room for only a few captures.
-  thread_.post([engine = &thread_.engine(), held = std::make_unique<Task>(std::move(task))] { (*held)(*engine); });
+  thread_.post([driver = &thread_.driver(), held = std::make_unique<Task>(std::move(task))] { (*held)(*driver); });
 }
 
 template <class T, class Task>
-Result<T> EngineLink::call(TimePoint deadline, Task task) {
-  const auto awaited = std::make_shared<Awaited<T>>();
-  call([task = std::move(task), done = completing(awaited)](Engine& engine) mutable { task(engine, done); });
+Result<T> DriverLink::call(TimePoint deadline, Task task) {
+  const auto awaited = std::make_shared<AwaitedResult<T>>();
+  call([task = std::move(task), done = completionOf(awaited)](ConsumerDriver& driver) mutable { task(driver, done); });
   return await(*awaited, deadline);
 }
 
 template <class T>
-std::function<void(Result<T>)> EngineLink::completing(std::shared_ptr<Awaited<T>> awaited) {
+std::function<void(Result<T>)> DriverLink::completionOf(std::shared_ptr<AwaitedResult<T>> awaited) {
   return [shared = &shared_, awaited = std::move(awaited)](Result<T> result) {
     const MutexLock lock(shared->mutex);
     awaited->result = std::move(result);
@@ -112,7 +112,7 @@ std::function<void(Result<T>)> EngineLink::completing(std::shared_ptr<Awaited<T>
 }
 
 template <class T>
-Result<T> EngineLink::await(Awaited<T>& awaited, TimePoint deadline) {
+Result<T> DriverLink::await(AwaitedResult<T>& awaited, TimePoint deadline) {
   // A pending wakeup interrupts this call even if its result arrives at once.
   if (Error error = takeWakeup()) return klamm::fail(std::move(error));
   for (;;) {

@@ -16,8 +16,8 @@ struct CommittedQuery {
   TopicPartitions targets = {};
   Error refusal = {};  ///< set if the call is invalid
 
-  void start(Engine& engine, TimePoint deadline, std::function<void(Result<Found>)> done) const {
-    engine.lookUpCommitted({targets, deadline, std::move(done)});
+  void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
+    driver.lookUpCommitted({targets, deadline, std::move(done)});
   }
 };
 
@@ -27,8 +27,8 @@ struct LogQuery {
   OffsetTargets targets = {};
   Error refusal = {};
 
-  void start(Engine& engine, TimePoint deadline, OffsetQueries::Done done) const {
-    engine.listOffsets(targets, deadline, std::move(done));
+  void start(ConsumerDriver& driver, TimePoint deadline, OffsetQueries::Done done) const {
+    driver.listOffsets(targets, deadline, std::move(done));
   }
 };
 
@@ -38,8 +38,8 @@ struct TopicQuery {
   std::vector<std::string> targets = {};
   Error refusal = {};
 
-  void start(Engine& engine, TimePoint deadline, std::function<void(Result<Found>)> done) const {
-    engine.describeTopics(targets.front(), deadline, std::move(done));
+  void start(ConsumerDriver& driver, TimePoint deadline, std::function<void(Result<Found>)> done) const {
+    driver.describeTopics(targets.front(), deadline, std::move(done));
   }
 };
 
@@ -91,8 +91,8 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, std::map<TopicPartit
   Result<typename Query::Found> found;
   if (!query.targets.empty()) {
     found = link_.call<typename Query::Found>(link_.withGrace(deadline),
-                                              [query = std::move(query), deadline](Engine& engine, auto done) {
-                                                query.start(engine, deadline, std::move(done));
+                                              [query = std::move(query), deadline](ConsumerDriver& driver, auto done) {
+                                                query.start(driver, deadline, std::move(done));
                                               });
   }
   if (!found) return found.error();
@@ -122,19 +122,19 @@ Error NetworkConsumer::lookUp(Query query, Timeout timeout, LookupCallback<Offse
       storeFound(std::move(*found), *offsets);
       done({});
     };
-    link_.call([query = std::move(query), deadline = deadlineOf(timeout), onFound](Engine& engine) {
-      query.start(engine, deadline, onFound);
+    link_.call([query = std::move(query), deadline = deadlineOf(timeout), onFound](ConsumerDriver& driver) {
+      query.start(driver, deadline, onFound);
     });
   });
 }
 
 Error NetworkConsumer::committed(const TopicPartitions& partitions, Timeout timeout, OffsetMap& out) {
-  return lookUp(CommittedQuery{partitions, needGroup()}, timeout, out);
+  return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, out);
 }
 
 Error NetworkConsumer::committedAsync(const TopicPartitions& partitions, Timeout timeout,
                                       LookupCallback<OffsetAndMetadata> callback) {
-  return lookUp(CommittedQuery{partitions, needGroup()}, timeout, callback);
+  return lookUp(CommittedQuery{partitions, checkHasGroup()}, timeout, callback);
 }
 
 Error NetworkConsumer::beginningOffsets(const TopicPartitions& partitions, Timeout timeout,

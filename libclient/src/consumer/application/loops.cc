@@ -67,11 +67,11 @@ std::map<TopicPartition, std::int64_t> NetworkConsumer::fetchedBytes() const {
   return bytes;
 }
 
-void NetworkConsumer::grantRoom(std::int32_t partitionBytes) {
+void NetworkConsumer::setFetchLimit(std::int32_t partitionBytes) {
   helper_.disable();  // the room does not cover its memory
   {
     const MutexLock lock(shared_->mutex);
-    if (!shared_->subscriptions.grantRoom(partitionBytes)) return;
+    if (!shared_->subscriptions.setFetchLimit(partitionBytes)) return;
   }
   link_.postRun();
 }

@@ -13,26 +13,26 @@
 namespace klamm::consumer {
 namespace {
 
-/// The client's I/O thread runs the engine. Threading: see EngineThread.
-class ClientThread final : public EngineThread {
+/// The client's I/O thread runs the driver. Threading: see DriverThread.
+class ClientThread final : public DriverThread {
  public:
   ClientThread(std::unique_ptr<client::Client> client, const ConsumerSettings& settings, ConsumerShared& shared)
       : client_(std::move(client)),
         settings_(settings),
-        engine_(settings_, shared,
-                EngineParts{.network = client_->network(),
-                            .metadata = client_->metadata(),
-                            .coordinators = client_->coordinators(),
-                            .clock = client_->loop().clock(),
-                            .random = systemRandom(),
-                            .log = client_->log(),
-                            .wakeAt = [this](TimePoint when) { wakeAt(when); },
-                            .onRecords = [this] { spareTimer_.restart(); }}) {
+        driver_(settings_, shared,
+                DriverContext{.network = client_->network(),
+                              .metadata = client_->metadata(),
+                              .coordinators = client_->coordinators(),
+                              .clock = client_->loop().clock(),
+                              .random = systemRandom(),
+                              .log = client_->log(),
+                              .wakeAt = [this](TimePoint when) { wakeAt(when); },
+                              .onRecords = [this] { spareTimer_.restart(); }}) {
     client_->onFailure([&shared](const Error& error) { shared.fail(error); });
   }
   ~ClientThread() override { stop(); }
 
-  Engine& engine() override { return engine_; }
+  ConsumerDriver& driver() override { return driver_; }
   client::Metadata& metadata() override { return client_->metadata(); }
   const Clock& clock() const override { return client_->loop().clock(); }
   const Log& log() const override { return client_->log(); }
@@ -47,7 +47,7 @@ class ClientThread final : public EngineThread {
     if (when == TimePoint::max()) return;
     timer_ = client_->loop().schedule(when, [this] {
       timer_ = 0;
-      engine_.run();
+      driver_.run();
     });
   }
 
@@ -56,7 +56,7 @@ class ClientThread final : public EngineThread {
   net::TimerId timer_ = 0;
   TimePoint wakeAt_ = TimePoint::max();
   net::SpareTimer spareTimer_{client_->loop()};
-  Engine engine_;  // destroyed before the client, after its thread has stopped
+  ConsumerDriver driver_;  // destroyed before the client, after its thread has stopped
 };
 
 }  // namespace

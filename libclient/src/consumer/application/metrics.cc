@@ -83,7 +83,7 @@ Error NetworkConsumer::metrics(Metrics& out) {
   general.add("last-poll-seconds-ago",
               secondsSince(polledAt == TimePoint() ? std::nullopt : std::optional(polledAt), now));
   general.add("time-between-poll-max", counted.pollGap.summary(now).max);
-  general.addConnections(thread_->engine().networkStats());
+  general.addConnections(thread_->driver().networkStats());
   return {};
 }
 

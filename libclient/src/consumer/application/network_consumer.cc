@@ -24,7 +24,7 @@ Error checkTransactionInput(ConsumerShared& shared) {
   const MutexLock lock(shared.mutex);
   if (!shared.holdsForTransactions) return {};
   for (const PartitionState* state : shared.subscriptions.partitions().marked()) {
-    if (state->demand != Demand::Records && !state->readFrom.isZero() && state->readFrom != state->topicId)
+    if (state->permission != FetchPermission::Records && !state->readFrom.isZero() && state->readFrom != state->topicId)
       return Error(ErrorCode::CommitFailed, "the topic of " + state->name->toString() + " has a new id");
   }
   return {};
@@ -33,15 +33,15 @@ Error checkTransactionInput(ConsumerShared& shared) {
 }  // namespace
 
 NetworkConsumer::NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
-                                 std::unique_ptr<EngineThread> thread)
+                                 std::unique_ptr<DriverThread> thread)
     : settings_(std::move(settings)),
       shared_(std::move(shared)),
       thread_(std::move(thread)),
       clock_(thread_->clock()),
       link_(*shared_, *thread_),
-      commits_(settings_, *shared_, link_, assignee_),
+      commits_(settings_, *shared_, link_, membership_),
       autoCommit_(settings_, *shared_, commits_),
-      reconciler_(settings_, shared_, link_, commits_, autoCommit_, assignee_),
+      reconciler_(settings_, shared_, link_, commits_, autoCommit_, membership_),
       closing_(settings_, *shared_, link_, commits_, reconciler_) {}
 
 void NetworkConsumer::operator delete(NetworkConsumer* backend, std::destroying_delete_t) {
@@ -79,7 +79,7 @@ void NetworkConsumer::wakeup() noexcept {
 
 // ---- subscription ---------------------------------------------------------------------------------------------------
 
-Error NetworkConsumer::needGroup() const {
+Error NetworkConsumer::checkHasGroup() const {
   if (settings_.hasGroup) return {};
   return Error(ErrorCode::InvalidGroupId,
                "to use the group management or offset commit APIs, you must provide a valid group.id in the consumer "
@@ -89,7 +89,7 @@ Error NetworkConsumer::needGroup() const {
 Error NetworkConsumer::checkSubscribable() const {
   if (settings_.group.protocol == GroupProtocol::Classic && settings_.assignors.empty())
     return Error(ErrorCode::IllegalState, "cannot subscribe, because partition.assignment.strategy is empty");
-  return needGroup();
+  return checkHasGroup();
 }
 
 Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_ptr<RebalanceListener> listener) {
@@ -107,7 +107,7 @@ Error NetworkConsumer::subscribe(std::vector<std::string> topics, std::shared_pt
     auto& subscriptions = shared_->subscriptions;
     if (subscriptions.type() != SubscriptionType::Topics || subscriptions.topics() != wanted) {
       if (auto status = subscriptions.subscribe(std::move(wanted)); !status) return status.error();
-      reconciler_.requestJoin(DueJoin::NewSubscription);
+      reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
   reconciler_.setListener(std::move(listener));
@@ -123,7 +123,7 @@ Error NetworkConsumer::subscribePattern(std::string regex, std::shared_ptr<Rebal
     const MutexLock lock(shared_->mutex);
     if (!shared_->subscriptions.isSubscribedTo(regex)) {
       if (auto status = shared_->subscriptions.subscribePattern(regex); !status) return status.error();
-      reconciler_.requestJoin(DueJoin::NewSubscription);
+      reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
   reconciler_.setListener(std::move(listener));
@@ -137,7 +137,7 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
     return Error(ErrorCode::IllegalState,
                  "a SubscriptionPattern requires group.protocol=consumer; in a classic group, use subscribePattern()");
   }
-  if (Error error = needGroup()) return error;
+  if (Error error = checkHasGroup()) return error;
   if (pattern.pattern.empty())
     return Error(ErrorCode::IllegalArgument, "topic pattern to subscribe to cannot be empty");
   {
@@ -145,7 +145,7 @@ Error NetworkConsumer::subscribeOnBroker(SubscriptionPattern pattern, std::share
     if (shared_->subscriptions.brokerPattern() != pattern.pattern) {
       if (auto status = shared_->subscriptions.subscribeOnBroker(std::move(pattern.pattern)); !status)
         return status.error();
-      reconciler_.requestJoin(DueJoin::NewSubscription);
+      reconciler_.requestJoin(JoinReason::NewSubscription);
     }
   }
   reconciler_.setListener(std::move(listener));
@@ -158,10 +158,10 @@ Error NetworkConsumer::unsubscribe() {
   if (draining_) return Error(ErrorCode::IllegalState, "a deserializer must not call unsubscribe()");
   FirstException thrown;
   // The listener can still commit.
-  thrown.keep([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
+  thrown.run([&] { reconciler_.notifyLeaving(closing_.abandonsRecords(), /*mayExtend=*/false); });
   unfinished_.forget();  // their positions are dropped, so nothing can commit them
   if (!closing_.isClosed()) {
-    silenceCheck_.reset();
+    pollIntervalCheck_.reset();
     reconciler_.leave("the consumer unsubscribed from all topics");
   }
   thrown.rethrow();
@@ -182,7 +182,7 @@ Error NetworkConsumer::assign(TopicPartitions partitions) {
     const MutexLock lock(shared_->mutex);
     if (auto status = shared_->subscriptions.assignByUser(partitions); !status) return status.error();
   }
-  assignee_ = {};
+  membership_ = {};
   if (!autoCommit_.isStarted()) autoCommit_.start(clock_.now());
   return {};
 }
@@ -207,14 +207,14 @@ Error NetworkConsumer::subscription(std::vector<std::string>& out) {
 Error NetworkConsumer::groupMetadata(ConsumerGroupMetadata& out) {
   const Guard guard(*this);
   if (guard.error()) return guard.error();
-  if (Error error = needGroup()) return error;
+  if (Error error = checkHasGroup()) return error;
   if (Error error = depth_ == 1 ? checkTransactionInput(*shared_) : Error()) return error;  // not in a listener
-  if (settings_.group.protocol == GroupProtocol::Consumer && assignee_.hasAssignment) {
+  if (settings_.group.protocol == GroupProtocol::Consumer && membership_.hasAssignment) {
     // The epoch may rise between polls, but only after the application has given up what it had to.
     const MutexLock lock(shared_->mutex);
-    assignee_.member.generationId = std::max(assignee_.member.generationId, shared_->groupMetadata.generationId);
+    membership_.member.generationId = std::max(membership_.member.generationId, shared_->groupMetadata.generationId);
   }
-  out = assignee_.member;
+  out = membership_.member;
   out.groupId = settings_.group.groupId;
   out.groupInstanceId = settings_.group.instanceId;
   return {};
@@ -229,8 +229,8 @@ Error NetworkConsumer::enforceRebalance(std::string reason) {
   }
   if (!settings_.hasGroup)
     return Error(ErrorCode::IllegalState, "tried to force a rebalance but consumer does not have a group");
-  link_.call([reason = std::move(reason)](Engine& engine) { engine.rebalance(reason); });
-  reconciler_.requestJoin(DueJoin::Rejoin);
+  link_.call([reason = std::move(reason)](ConsumerDriver& driver) { driver.rebalance(reason); });
+  reconciler_.requestJoin(JoinReason::Rejoin);
   return {};
 }
 

@@ -31,11 +31,11 @@ namespace klamm::consumer {
 /// Implements ConsumerBackend. Validates the calls and takes records from the buffer. Its parts keep the other state.
 ///
 /// Threading: one thread at a time, enforced by Guard; any thread may call wakeup() and metrics(). ConsumerShared holds
-/// the state shared with the engine. Its mutex is never held during a listener, callback or wait.
+/// the state shared with the driver. Its mutex is never held during a listener, callback or wait.
 class NetworkConsumer final : public detail::ConsumerBackend {
  public:
   NetworkConsumer(ConsumerSettings settings, std::shared_ptr<ConsumerShared> shared,
-                  std::unique_ptr<EngineThread> thread);
+                  std::unique_ptr<DriverThread> thread);
   ~NetworkConsumer() override;
   /// Does nothing in a forked child, because the resources belong to the parent.
   static void operator delete(NetworkConsumer* backend, std::destroying_delete_t);
@@ -108,8 +108,8 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] BootTime sessionRenewedAt() const;
   /// Returns the memory of each partition's buffered records.
   [[nodiscard]] std::map<TopicPartition, std::int64_t> fetchedBytes() const;
-  /// See SubscriptionState::grantRoom().
-  void grantRoom(std::int32_t partitionBytes);
+  /// See SubscriptionState::setFetchLimit().
+  void setFetchLimit(std::int32_t partitionBytes);
   /// Frees a partition's buffered records, which will be fetched again. Unlike a seek, it remembers the topic's id.
   void discardFetched(const TopicPartition& partition);
   /// Overrides auto.offset.reset for one topic.
@@ -128,7 +128,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
     bool runsEvents = false;    ///< there are callbacks, errors or group events to deliver, or requests to start
     bool commits = false;       ///< an automatic commit may start
     bool readsRecords = false;  ///< no rebalance holds them back
-    TimePoint due = kNever;     ///< the time of the next work other than records, unless the engine reports a change
+    TimePoint due = kNever;     ///< the time of the next work other than records, unless the driver reports a change
   };
   /// The first entry of the buffer that poll() would read or free.
   struct NextFetched {
@@ -154,7 +154,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   [[nodiscard]] Error runEvents(TimePoint now);
   /// After a long gap between polls, waits for the membership to check max.poll.interval.ms. Subtracts the wait from
   /// `timeout`, and fails with RequestTimedOut if that is too short. The next call then continues the wait.
-  [[nodiscard]] Error checkSilence(TimePoint now, Millis& timeout);
+  [[nodiscard]] Error checkPollInterval(TimePoint now, Millis& timeout);
   /// Returns the longest time that may pass between two polls while the consumer is idle.
   [[nodiscard]] Duration idlePollInterval() const noexcept;
   /// Moves buffered records to `out`. If it throws std::bad_alloc, the positions are unchanged.
@@ -166,7 +166,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   void putBackDropped() noexcept;
   [[nodiscard]] NextFetched nextFetched(FetchBuffer::iterator from) const KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] FetchedPartition* pickFetched(bool& freed) KLAMM_REQUIRES(shared_->mutex);
-  [[nodiscard]] bool settle(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
+  [[nodiscard]] bool advancePosition(FetchedPartition& fetched, bool& freed) KLAMM_REQUIRES(shared_->mutex);
   [[nodiscard]] Error damage(const FetchedPartition& fetched, Error error);
 
   /// Sets the descriptor for event loops to the time of the next work.
@@ -175,7 +175,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   /// Describes one topic or all of them, and retries until the timeout.
   [[nodiscard]] Error describeTopics(const std::optional<std::string>& only, Timeout timeout, PartitionsByTopic& out);
   [[nodiscard]] TimePoint deadlineOf(Timeout timeout) const;
-  [[nodiscard]] Error needGroup() const;
+  [[nodiscard]] Error checkHasGroup() const;
   [[nodiscard]] Error checkSubscribable() const;
   /// Validates a commit. If `offsets` is absent, sets it to the positions of all partitions.
   [[nodiscard]] Error prepareCommit(std::optional<OffsetMap>& offsets);
@@ -193,11 +193,11 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   const HomeProcess home_;
   std::shared_ptr<ReadySignal> ready_;      ///< null until readyDescriptor()
   std::shared_ptr<ConsumerShared> shared_;  ///< a RevocationToken holds it weakly
-  std::unique_ptr<EngineThread> thread_;
+  std::unique_ptr<DriverThread> thread_;
   const Clock& clock_;
 
-  EngineLink link_;
-  Assignee assignee_;
+  DriverLink link_;
+  AppliedMembership membership_;
   CommitSender commits_;
   AutoCommitter autoCommit_;
   Reconciler reconciler_;
@@ -212,7 +212,7 @@ class NetworkConsumer final : public detail::ConsumerBackend {
   bool skipsRearm_ = false;     ///< for the current call; see PollOptions::onlyTakes
   bool hasOnlyTaken_ = false;   ///< in the last poll(), so only the binding knows if those records are finished
   TimePoint readyBy_ = kNever;  ///< see PollOptions::readyWithin
-  std::shared_ptr<Awaited<void>> silenceCheck_;  ///< see checkSilence()
+  std::shared_ptr<AwaitedResult<void>> pollIntervalCheck_;  ///< see checkPollInterval()
   bool resetsToEarliest_ = false;
 };
 

@@ -31,7 +31,7 @@ Error NetworkConsumer::commitNow(OffsetMap offsets, TimePoint deadline) {
 }
 
 Error NetworkConsumer::prepareCommit(std::optional<OffsetMap>& offsets) {
-  if (Error error = needGroup()) return error;
+  if (Error error = checkHasGroup()) return error;
   if (closing_.abandonsRecords()) {
     return Error(ErrorCode::CommitFailed,
                  "offsets were not committed, because the consumer is closing with records that may be unprocessed");
@@ -73,11 +73,11 @@ Error NetworkConsumer::commitAsync(std::optional<OffsetMap> offsets, CommitCallb
   // Callbacks that commit again must not nest.
   if (Error error = depth_ == 1 ? runCommitCallbacks() : Error()) return error;
   if (Error error = prepareCommit(offsets)) return error;
-  auto due = std::make_shared<CommitDone>(CommitDone{std::move(callback), *offsets, {}});
+  auto due = std::make_shared<CompletedCommit>(CompletedCommit{std::move(callback), *offsets, {}});
   auto done = [shared = shared_.get(), due](const Error& error) {
     const MutexLock lock(shared->mutex);
     due->error = error;
-    shared->commitsDone.push_back(std::move(*due));
+    shared->completedCommits.push_back(std::move(*due));
     shared->notify();
   };
   if (offsets->empty())
@@ -169,7 +169,7 @@ Error NetworkConsumer::position(const TopicPartition& partition, Timeout timeout
       }
       if (Error error = shared_->takeError()) return error;
     }
-    link_.demand(Demand::Position);
+    link_.permit(FetchPermission::Position);
     if (clock_.now() >= deadline) {
       const std::string cause = client::whyMissing(*thread_->metadata().snapshot(), partition);
       return link_.withCause({ErrorCode::RequestTimedOut, "no position for " + partition.toString() + " yet" +
@@ -236,7 +236,7 @@ Error NetworkConsumer::currentLag(const TopicPartition& partition, std::optional
   }
   // The end offset is unknown, and a fetch session may never report it because it omits unchanged partitions. Look it
   // up so that a later call can return the lag.
-  link_.call([requested](Engine& engine) { engine.learnEnd(requested); });
+  link_.call([requested](ConsumerDriver& driver) { driver.lookUpEnd(requested); });
   return {};
 }
 
@@ -257,14 +257,15 @@ Error NetworkConsumer::describeTopics(const std::optional<std::string>& only, Ti
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = deadlineOf(timeout);
   const TimePoint end = link_.withGrace(deadline);
-  if (only && end == deadline) {  // there is no time to ask the engine
+  if (only && end == deadline) {  // there is no time to ask the driver
     out = {{*only, thread_->metadata().snapshot()->partitionInfos(*only)}};
     if (!out.at(*only).empty()) return {};
   }
   const ExponentialBackoff backoff{settings_.group.retryBackoff, settings_.group.retryBackoffMax};
   for (std::int64_t attempts = 1;; ++attempts) {
-    auto found = link_.call<PartitionsByTopic>(
-        end, [only, deadline](Engine& engine, auto done) { engine.describeTopics(only, deadline, std::move(done)); });
+    auto found = link_.call<PartitionsByTopic>(end, [only, deadline](ConsumerDriver& driver, auto done) {
+      driver.describeTopics(only, deadline, std::move(done));
+    });
     if (found) {
       out = std::move(*found);
       return {};

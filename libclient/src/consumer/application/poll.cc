@@ -18,13 +18,13 @@ namespace klamm::consumer {
 namespace {
 
 /// Leaves a wakeup pending, because poll() may still return the records before the interrupted one.
-class PollCall final : public detail::Interruptible {
+class PollInterruption final : public detail::Interruptible {
  public:
-  PollCall(const EngineLink& link, const std::stop_token& stop) noexcept : link_(link), stop_(stop) {}
+  PollInterruption(const DriverLink& link, const std::stop_token& stop) noexcept : link_(link), stop_(stop) {}
   bool isInterrupted() const noexcept override { return link_.hasWakeup() || stop_.stop_requested(); }
 
  private:
-  const EngineLink& link_;
+  const DriverLink& link_;
   const std::stop_token& stop_;
 };
 
@@ -35,26 +35,26 @@ void NetworkConsumer::notePoll(TimePoint now) noexcept {
   if (at > shared_->lastPoll.load(std::memory_order_relaxed)) shared_->lastPoll.store(at, std::memory_order_relaxed);
 }
 
-Error NetworkConsumer::checkSilence(TimePoint now, Millis& timeout) {
+Error NetworkConsumer::checkPollInterval(TimePoint now, Millis& timeout) {
   const TimePoint last = lastPoll();
-  if (!silenceCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
-  if (!silenceCheck_) {
-    auto check = std::make_shared<Awaited<void>>();
-    link_.call([done = link_.completing(check)](Engine& engine) {
-      engine.run();
+  if (!pollIntervalCheck_ && (now < last || now - last < settings_.group.maxPollInterval)) return {};
+  if (!pollIntervalCheck_) {
+    auto check = std::make_shared<AwaitedResult<void>>();
+    link_.call([done = link_.completionOf(check)](ConsumerDriver& driver) {
+      driver.run();
       done({});
     });
-    silenceCheck_ = std::move(check);
+    pollIntervalCheck_ = std::move(check);
   }
   const Millis wait = timeout == Millis(0) ? timeout : std::max(timeout, kResultGracePeriod);
-  const Result<void> judged = link_.await(*silenceCheck_, after(clock_.now(), wait));
+  const Result<void> judged = link_.await(*pollIntervalCheck_, after(clock_.now(), wait));
   timeout -= std::min(timeout, std::chrono::duration_cast<Millis>(clock_.now() - now));
   if (!judged) {
     const MutexLock lock(shared_->mutex);
     // The membership's timer has usually noticed the gap already.
     if (judged.error().code() != ErrorCode::RequestTimedOut || !shared_->lossIsUnreported()) return judged.error();
   }
-  silenceCheck_.reset();
+  pollIntervalCheck_.reset();
   return {};
 }
 
@@ -64,30 +64,30 @@ Duration NetworkConsumer::idlePollInterval() const noexcept {
 
 NetworkConsumer::PollWork NetworkConsumer::nextWork(TimePoint now) const {
   PollWork work{.now = now, .isPollable = shared_->subscriptions.type() != SubscriptionType::None};
-  const auto wantBy = [&work](TimePoint when) { work.due = std::min(work.due, when); };
+  const auto runAgainBy = [&work](TimePoint when) { work.due = std::min(work.due, when); };
   if (closing_.isClosed() || shared_->failed) {
-    wantBy(kNow);
+    runAgainBy(kNow);
     return work;
   }
-  if (silenceCheck_ && !closing_.needsPoll()) {
-    if (silenceCheck_->result) wantBy(kNow);
+  if (pollIntervalCheck_ && !closing_.needsPoll()) {
+    if (pollIntervalCheck_->result) runAgainBy(kNow);
     return work;
   }
-  wantBy(lastPoll() + idlePollInterval());
+  runAgainBy(lastPoll() + idlePollInterval());
   if (closing_.needsPoll()) {
-    wantBy(closing_.dueAt(*shared_));
+    runAgainBy(closing_.dueAt(*shared_));
     return work;
   }
   work.readsRecords = !reconciler_.holdsRecords() && !shared_->holdsForRejoin();
-  const bool raisesDemand = work.readsRecords && shared_->subscriptions.awaitsPoll();
-  const bool hasResults = !shared_->commitsDone.empty() || !shared_->errors.empty();
-  const TimePoint eventsDue = raisesDemand || hasResults ? kNow : reconciler_.dueAt(*shared_);
+  const bool grantsPermission = work.readsRecords && shared_->subscriptions.awaitsPoll();
+  const bool hasResults = !shared_->completedCommits.empty() || !shared_->errors.empty();
+  const TimePoint eventsDue = grantsPermission || hasResults ? kNow : reconciler_.dueAt(*shared_);
   work.runsEvents = eventsDue <= now || link_.isRunDue();
-  wantBy(eventsDue);
-  if (link_.isRunDue()) wantBy(now + settings_.group.retryBackoff);
+  runAgainBy(eventsDue);
+  if (link_.isRunDue()) runAgainBy(now + settings_.group.retryBackoff);
   if (work.readsRecords && reconciler_.isIdle()) {
     work.commits = autoCommit_.mayCommit(*shared_, now);
-    wantBy(autoCommit_.dueAt(*shared_));
+    runAgainBy(autoCommit_.dueAt(*shared_));
   }
   if (!work.isPollable) work.due = wasPollable_ ? kNow : kNever;
   return work;
@@ -129,8 +129,9 @@ Error NetworkConsumer::poll(Millis timeout, detail::FetchedRecords& out, const d
     return {};
   }
   if (options.stop.stop_requested()) return {};
-  if (assignee_.hasAssignment || silenceCheck_) {  // the partitions may be lost
-    if (Error error = checkSilence(begun, timeout)) return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
+  if (membership_.hasAssignment || pollIntervalCheck_) {  // the partitions may be lost
+    if (Error error = checkPollInterval(begun, timeout))
+      return error.code() == ErrorCode::RequestTimedOut ? Error() : error;
   }
   std::uint64_t changes = 0;
   PollWork work = beginPass(begun, changes);
@@ -156,7 +157,8 @@ Error NetworkConsumer::awaitProgress(TimePoint now, TimePoint deadline, std::uin
     return shared_->subscriptions.takeNewHold();
   };
   // A listener's own poll() may have begun a silence check, which the next poll() continues.
-  while (now < deadline && !closing_.endsPoll() && !silenceCheck_ && !options.stop.stop_requested() && !hasNewHold()) {
+  while (now < deadline && !closing_.endsPoll() && !pollIntervalCheck_ && !options.stop.stop_requested() &&
+         !hasNewHold()) {
     if (Error error = link_.waitForChange(changes, std::min(deadline, remainingWork(now).due))) return error;
     detail::cancellationPoint();  // a cancelled thread would take records and never process them
     now = clock_.now();
@@ -191,7 +193,7 @@ Error NetworkConsumer::runEvents(TimePoint now) {
     if (link_.isRunDue()) link_.postRun();
     return {};
   }
-  link_.demand(Demand::Records);  // only now, because the listener may have set the positions
+  link_.permit(FetchPermission::Records);  // only now, because the listener may have set the positions
   return takeError();
 }
 
@@ -216,7 +218,7 @@ FetchedPartition* NetworkConsumer::pickFetched(bool& freed) {
   return next.at == fetched.end() ? nullptr : next.at->get();
 }
 
-bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
+bool NetworkConsumer::advancePosition(FetchedPartition& fetched, bool& freed) {
   PartitionState* state =
       shared_->subscriptions.partitions().edit(fetched.source().partition, fetched.source().incarnation);
   if (state == nullptr) return false;
@@ -233,14 +235,14 @@ bool NetworkConsumer::settle(FetchedPartition& fetched, bool& freed) {
 
 Error NetworkConsumer::drain(detail::FetchedRecords& out, const detail::PollOptions& options) {
   draining_ = true;
-  const PollCall call(link_, options.stop);
+  const PollInterruption call(link_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
   std::optional<detail::CancellationGuard> noCancel;
   if (decoder != nullptr) {
     decoder->caller = &call;
     noCancel.emplace();
   }
-  const AtEnd drained([this, decoder] {
+  const ScopeExit drained([this, decoder] {
     draining_ = false;
     if (decoder != nullptr) decoder->caller = nullptr;
   });
@@ -313,7 +315,7 @@ Error NetworkConsumer::takeFetched(detail::FetchedRecords& out, const detail::Po
       const std::uint64_t more = taken.bytesTaken() - bytes;
       fetched = nullptr;
       const bool hasMore = !taken.drained();
-      current = settle(taken, freed);
+      current = advancePosition(taken, freed);
       isCut = current && hasMore && status;
       if (current) {
         shared_->metrics.bytes += more;

@@ -13,7 +13,7 @@ TimePoint Reconciler::dueAt(const ConsumerShared& shared) const {
   if (isInApplication_) return kNever;
   if (shared.memberAwaitsPoll || (pendingJoin_ && pendingJoin_->result)) return kNow;
   if (!isIdle()) return stepDueAt(shared);
-  return dueJoin_ != DueJoin::None || !shared.groupEvents.empty() ? kNow : kNever;
+  return dueJoin_ != JoinReason::None || !shared.groupEvents.empty() ? kNow : kNever;
 }
 
 TimePoint Reconciler::stepDueAt(const ConsumerShared& shared) const {
@@ -24,7 +24,7 @@ TimePoint Reconciler::stepDueAt(const ConsumerShared& shared) const {
 
 void Reconciler::takeJoinRequest() {
   const MutexLock lock(shared_.mutex);
-  if (std::exchange(shared_.memberAwaitsPoll, false)) requestJoin(DueJoin::Rejoin);
+  if (std::exchange(shared_.memberAwaitsPoll, false)) requestJoin(JoinReason::Rejoin);
 }
 
 bool Reconciler::advance(TimePoint now) {
@@ -34,7 +34,7 @@ bool Reconciler::advance(TimePoint now) {
     lead();
   else if (!isIdle())
     return reconcile(now);
-  else if (dueJoin_ != DueJoin::None)
+  else if (dueJoin_ != JoinReason::None)
     startJoin();
   else
     return false;
@@ -102,7 +102,7 @@ template <class Call>
 void Reconciler::callApplication(Call call) {
   KLAMM_CHECK(!isInApplication_);
   isInApplication_ = true;
-  const AtEnd called([this] { isInApplication_ = false; });
+  const ScopeExit called([this] { isInApplication_ = false; });
   try {
     call();
   } catch (...) {
@@ -137,7 +137,7 @@ void Reconciler::releaseRevoked() {
     return;
   }
   kStates.move(step_, Step::Assign);
-  if (current_.event.revokesAll) assignee_.hasAssignment = false;
+  if (current_.event.revokesAll) membership_.hasAssignment = false;
   shared_.subscriptions.dropRevoked();
   if (!current_.event.revokesAll) return;
   KLAMM_CHECK(shared_.subscriptions.assignedCount() == 0);
@@ -152,13 +152,13 @@ void Reconciler::adopt() {
     const bool applies = assignment && !shared_.lossIsUnreported();
     if (applies) {
       KLAMM_CHECK(shared_.subscriptions.isByGroup());
-      assignee_.member = assignment->member;
+      membership_.member = assignment->member;
       shared_.subscriptions.assignByGroup(assignment->share.partitions);
     }
     kStates.move(step_, Step::Acknowledge);
     if (!applies) return;
   }
-  assignee_.hasAssignment = true;
+  membership_.hasAssignment = true;
   autoCommit_.start(link_.now());
   if (assignment->assignor)
     callApplication([&] { assignment->assignor->onAssignment(assignment->share, assignment->member); });
@@ -170,8 +170,8 @@ void Reconciler::acknowledge() {
   const bool isClosed = link_.isStopped();  // by the listener
   KLAMM_CHECK(step_ == Step::Acknowledge || isClosed);
   const bool rejoins = current_.event.rejoins && !isClosed;
-  if (!isClosed) link_.call([event = current_.event](Engine& engine) { engine.acknowledge(event); });
-  if (rejoins) requestJoin(DueJoin::Rejoin);
+  if (!isClosed) link_.call([event = current_.event](ConsumerDriver& driver) { driver.acknowledge(event); });
+  if (rejoins) requestJoin(JoinReason::Rejoin);
   const std::exception_ptr thrown = current_.thrown;
   endEvent();
   if (!thrown) return;
@@ -187,7 +187,7 @@ void Reconciler::lead() {
   if (isIdle() || link_.isStopped()) return;
   std::optional<MemberAssignments> assignments;
   if (result && *result) assignments = std::move(**result);
-  link_.call([id, assignments = std::move(assignments)](Engine& engine) { engine.assigned(id, assignments); });
+  link_.call([id, assignments = std::move(assignments)](ConsumerDriver& driver) { driver.assigned(id, assignments); });
   const std::exception_ptr thrown = current_.thrown;
   endEvent();
   if (thrown) std::rethrow_exception(thrown);
@@ -197,8 +197,8 @@ void Reconciler::lead() {
 }
 
 void Reconciler::startJoin() {
-  KLAMM_CHECK(isIdle() && dueJoin_ != DueJoin::None);
-  auto pending = std::make_shared<Awaited<void>>();
+  KLAMM_CHECK(isIdle() && dueJoin_ != JoinReason::None);
+  auto pending = std::make_shared<AwaitedResult<void>>();
   JoinData data;
   {
     const MutexLock lock(shared_.mutex);
@@ -206,17 +206,17 @@ void Reconciler::startJoin() {
     const auto isOldPattern = [](const RaisedError& one) {
       return one.error.code() == ErrorCode::InvalidRegularExpression;
     };
-    if (dueJoin_ == DueJoin::NewSubscription) std::erase_if(shared_.errors, isOldPattern);
+    if (dueJoin_ == JoinReason::NewSubscription) std::erase_if(shared_.errors, isOldPattern);
   }
   const std::vector<std::string> topics(data.topics.begin(), data.topics.end());
   for (const auto& assignor : settings_.assignors) data.userData.push_back(assignor->subscriptionUserData(topics));
-  link_.demand(Demand::None);  // for the metadata of new topics
-  link_.call([subscribed = dueJoin_ == DueJoin::NewSubscription, data = std::move(data),
-              done = link_.completing(pending)](Engine& engine) mutable {
-    engine.join(subscribed, std::move(data));
+  link_.permit(FetchPermission::None);  // for the metadata of new topics
+  link_.call([subscribed = dueJoin_ == JoinReason::NewSubscription, data = std::move(data),
+              done = link_.completionOf(pending)](ConsumerDriver& driver) mutable {
+    driver.join(subscribed, std::move(data));
     done({});
   });
-  dueJoin_ = DueJoin::None;
+  dueJoin_ = JoinReason::None;
   pendingJoin_ = std::move(pending);
 }
 
@@ -224,7 +224,7 @@ void Reconciler::notifyRevoked(const TopicPartitions& partitions, bool lost, boo
   const auto listener = listener_;  // copied, because it may unsubscribe
   if (!listener || revocation_ != Revocation::None) return;
   revocation_ = mayExtend && !lost ? Revocation::Extensible : Revocation::Final;
-  const AtEnd notified([this] { revocation_ = Revocation::None; });
+  const ScopeExit notified([this] { revocation_ = Revocation::None; });
   if (lost)
     listener->onPartitionsLost(partitions);
   else
@@ -274,15 +274,15 @@ void Reconciler::leave(const std::string& reason) {
     shared_.groupEvents.clear();
     shared_.errors.clear();
   }
-  assignee_.hasAssignment = false;
+  membership_.hasAssignment = false;
   // As in Java, a classic member keeps its identity.
-  if (settings_.group.protocol == GroupProtocol::Consumer) assignee_.member = {};
+  if (settings_.group.protocol == GroupProtocol::Consumer) membership_.member = {};
   endEvent();
   extension_.reset();
-  dueJoin_ = DueJoin::None;
+  dueJoin_ = JoinReason::None;
   listener_.reset();
   autoCommit_.stop();
-  link_.call([reason, departures](Engine& engine) { engine.leave(reason, departures); });
+  link_.call([reason, departures](ConsumerDriver& driver) { driver.leave(reason, departures); });
 }
 
 }  // namespace klamm::consumer

@@ -13,8 +13,8 @@
 
 namespace klamm::consumer {
 
-/// Why Engine::join has to be called. A later value includes the earlier ones.
-enum class DueJoin : std::uint8_t { None, Rejoin, NewSubscription };
+/// Why ConsumerDriver::join has to be called. A later value includes the earlier ones.
+enum class JoinReason : std::uint8_t { None, Rejoin, NewSubscription };
 
 /// Applies the group's events one at a time, calls the listener and starts joins. An event takes these steps:
 ///
@@ -24,7 +24,7 @@ enum class DueJoin : std::uint8_t { None, Rejoin, NewSubscription };
 ///     Commit    -> Revoke        tells the listener
 ///     Revoke    -> Release       waits for the listener's RevocationTokens, and drops the partitions
 ///     Release   -> Assign        takes the new partitions, and tells the listener
-///     Assign    -> Acknowledge   tells the engine
+///     Assign    -> Acknowledge   tells the driver
 ///     Lead, Acknowledge                     -> Idle   the event is done
 ///     Stop, Commit, Revoke, Release, Assign -> Idle   the application left, or a Lose event replaces this one
 ///
@@ -48,29 +48,29 @@ class Reconciler {
       },
   };
 
-  Reconciler(const ConsumerSettings& settings, const std::shared_ptr<ConsumerShared>& shared, EngineLink& link,
-             CommitSender& commits, AutoCommitter& autoCommit, Assignee& assignee)
+  Reconciler(const ConsumerSettings& settings, const std::shared_ptr<ConsumerShared>& shared, DriverLink& link,
+             CommitSender& commits, AutoCommitter& autoCommit, AppliedMembership& membership)
       : settings_(settings),
         shared_(*shared),
         weakShared_(shared),
         link_(link),
         commits_(commits),
         autoCommit_(autoCommit),
-        assignee_(assignee) {}
+        membership_(membership) {}
 
   void setListener(std::shared_ptr<RebalanceListener> listener) noexcept { listener_ = std::move(listener); }
-  /// Makes the current or the next poll() call Engine::join.
-  void requestJoin(DueJoin why) noexcept { dueJoin_ = std::max(dueJoin_, why); }
+  /// Makes the current or the next poll() call ConsumerDriver::join.
+  void requestJoin(JoinReason why) noexcept { dueJoin_ = std::max(dueJoin_, why); }
   /// Calls requestJoin() if the membership waits for a poll.
   void takeJoinRequest();
 
-  /// Returns when takeJoinRequest() or advance() has work, unless the engine reports a change earlier.
+  /// Returns when takeJoinRequest() or advance() has work, unless the driver reports a change earlier.
   [[nodiscard]] TimePoint dueAt(const ConsumerShared& shared) const KLAMM_REQUIRES(shared.mutex);
   /// Applies one event or starts one join. Returns false if there is neither, or if the event has to wait.
   /// Throws the first exception of a listener or assignor, once the event is done.
   [[nodiscard]] bool advance(TimePoint now);
   [[nodiscard]] bool isIdle() const noexcept { return step_ == Step::Idle; }
-  /// Returns true if all partitions are being revoked, or may be by a join that the engine has not seen yet. In any
+  /// Returns true if all partitions are being revoked, or may be by a join that the driver has not seen yet. In any
   /// other rebalance, the partitions that stay keep delivering.
   [[nodiscard]] bool holdsRecords() const noexcept {
     return !isInApplication_ && (pendingJoin_ || current_.event.revokesAll);
@@ -86,11 +86,11 @@ class Reconciler {
 
  private:
   /// The event that is being applied. It is empty in Step::Idle.
-  struct Current {
+  struct CurrentEvent {
     GroupEvent event = {};
-    TimePoint giveUpAt = {};                     ///< when to stop waiting for the commit or a RevocationToken
-    std::shared_ptr<Awaited<void>> commit = {};  ///< the automatic commit of the revoked partitions
-    std::exception_ptr thrown = {};              ///< the first exception of a listener or assignor
+    TimePoint giveUpAt = {};                           ///< when to stop waiting for the commit or a RevocationToken
+    std::shared_ptr<AwaitedResult<void>> commit = {};  ///< the automatic commit of the revoked partitions
+    std::exception_ptr thrown = {};                    ///< the first exception of a listener or assignor
   };
   /// The kind of onPartitionsRevoked() or onPartitionsLost() that is running.
   enum class Revocation : std::uint8_t { None, Final, Extensible };
@@ -117,19 +117,19 @@ class Reconciler {
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
   const std::weak_ptr<ConsumerShared> weakShared_;  ///< for RevocationTokens, which may outlive the consumer
-  EngineLink& link_;
+  DriverLink& link_;
   CommitSender& commits_;
   AutoCommitter& autoCommit_;
-  Assignee& assignee_;
+  AppliedMembership& membership_;
 
   std::shared_ptr<RebalanceListener> listener_;
   Step step_ = Step::Idle;
-  Current current_;
+  CurrentEvent current_;
   bool isInApplication_ = false;  ///< a listener or assignor is running, so a nested poll() must not start another
   Revocation revocation_ = Revocation::None;
   std::weak_ptr<const void> extension_;
-  DueJoin dueJoin_ = DueJoin::None;
-  std::shared_ptr<Awaited<void>> pendingJoin_;  ///< set until the engine has seen the last startJoin()
+  JoinReason dueJoin_ = JoinReason::None;
+  std::shared_ptr<AwaitedResult<void>> pendingJoin_;  ///< set until the driver has seen the last startJoin()
 };
 
 }  // namespace klamm::consumer

@@ -11,7 +11,7 @@ class FirstException {
  public:
   /// Runs a step, and saves its exception if it is the first.
   template <class Step>
-  void keep(Step step) {
+  void run(Step step) {
     try {
       step();
     } catch (...) {

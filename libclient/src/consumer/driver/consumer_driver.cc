@@ -64,9 +64,9 @@ Positions::Settings positionSettings(const ConsumerSettings& settings) {
           .retryBackoff = settings.group.retryBackoff};
 }
 
-std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared, EngineParts& parts,
-                                           GroupCoordinatorLink& coordinator, Membership* membership,
-                                           std::function<void()> changed) {
+std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, ConsumerShared& shared,
+                                           DriverContext& parts, GroupCoordinatorLink& coordinator,
+                                           Membership* membership, std::function<void()> changed) {
   if (!settings.hasGroup) return nullptr;
   OffsetCommits::Hooks hooks;
   hooks.member = [membership] { return membership->metadata(); };
@@ -75,12 +75,12 @@ std::unique_ptr<OffsetCommits> makeCommits(const ConsumerSettings& settings, Con
   hooks.refused = [membership, &clock = parts.clock](ErrorCode code, std::int32_t generation) {
     membership->commitRefused(code, generation, clock.now());
   };
-  hooks.fate = [&shared, &metadata = parts.metadata](const TopicPartition& partition, std::int64_t offset,
-                                                     Uuid& readFrom) {
+  hooks.validity = [&shared, &metadata = parts.metadata](const TopicPartition& partition, std::int64_t offset,
+                                                         Uuid& readFrom) {
     const client::Snapshot cluster = metadata.snapshot();
     const client::TopicMetadata* topic = cluster->topic(partition.topic);
     const MutexLock lock(shared.mutex);
-    return shared.subscriptions.fateOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
+    return shared.subscriptions.validityOf(partition, offset, readFrom, topic == nullptr ? Uuid() : topic->id);
   };
   hooks.responded = [&shared, &clock = parts.clock](TimePoint sentAt) {
     const TimePoint now = clock.now();
@@ -106,54 +106,56 @@ std::unique_ptr<Membership> makeMembership(const ConsumerSettings& settings, Ran
 
 }  // namespace
 
-Engine::Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineParts parts)
+ConsumerDriver::ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext parts)
     : settings_(settings),
       shared_(shared),
-      parts_(std::move(parts)),
-      coordinator_(parts_.coordinators, settings.group.groupId, settings.group.requestTimeout,
+      context_(std::move(parts)),
+      coordinator_(context_.coordinators, settings.group.groupId, settings.group.requestTimeout,
                    [this](const Status& status) { coordinatorChanged(status); }),
-      membership_(makeMembership(settings, parts_.random)),
-      commits_(makeCommits(settings, shared, parts_, coordinator_, membership_.get(), [this] { run(); })),
-      queries_(querySettings(settings), parts_.network, parts_.metadata, parts_.clock, parts_.log, [this] { run(); }),
-      positions_(positionSettings(settings), shared, parts_.network, parts_.metadata, coordinator_, queries_,
-                 commits_.get(), parts_.clock, parts_.log, [this] { run(); }),
+      membership_(makeMembership(settings, context_.random)),
+      commits_(makeCommits(settings, shared, context_, coordinator_, membership_.get(), [this] { run(); })),
+      queries_(querySettings(settings), context_.network, context_.metadata, context_.clock, context_.log,
+               [this] { run(); }),
+      positions_(positionSettings(settings), shared, context_.network, context_.metadata, coordinator_, queries_,
+                 commits_.get(), context_.clock, context_.log, [this] { run(); }),
       fetcher_{settings.fetch},
       catchUpFetcher_{settings.fetch, &fetcher_} {
   listenToMetadata();
 }
 
-void Engine::listenToMetadata() {
-  metadataListener_ = parts_.metadata.addListener(
+void ConsumerDriver::listenToMetadata() {
+  metadataListener_ = context_.metadata.addListener(
       lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(cluster); }));
 }
 
-Engine::~Engine() { parts_.metadata.removeListener(metadataListener_); }
+ConsumerDriver::~ConsumerDriver() { context_.metadata.removeListener(metadataListener_); }
 
-void Engine::run() { runRounds(&Engine::step); }
+void ConsumerDriver::run() { runRounds(&ConsumerDriver::step); }
 
-void Engine::runRounds(void (Engine::*first)(TimePoint)) {
-  again_ = running_;
+void ConsumerDriver::runRounds(void (ConsumerDriver::*first)(TimePoint)) {
+  needsAnotherRound_ = running_;
   if (std::exchange(running_, true)) return;
-  (this->*first)(parts_.clock.now());
-  for (int round = 1; round < kMaxRounds && std::exchange(again_, false); ++round) step(parts_.clock.now());
-  if (again_) wakeAt_ = parts_.clock.now();
+  (this->*first)(context_.clock.now());
+  for (int round = 1; round < kMaxRounds && std::exchange(needsAnotherRound_, false); ++round)
+    step(context_.clock.now());
+  if (needsAnotherRound_) wakeAt_ = context_.clock.now();
   running_ = false;
-  if (parts_.wakeAt) parts_.wakeAt(wakeAt_);
+  if (context_.wakeAt) context_.wakeAt(wakeAt_);
 }
 
-void Engine::step(TimePoint now) {
+void ConsumerDriver::step(TimePoint now) {
   wakeAt_ = TimePoint::max();
   if (!closing_) updateTopicsOfInterest();
   if (settings_.hasGroup) runMembership(now);
-  if (commits_) wantBy(commits_->run(now));
-  wantBy(queries_.run(now));
-  if (!closing_) wantBy(positions_.run(now));
+  if (commits_) runAgainBy(commits_->run(now));
+  runAgainBy(queries_.run(now));
+  if (!closing_) runAgainBy(positions_.run(now));
   runFetcher(now);
 }
 
 // ---- subscription and metadata --------------------------------------------------------------------------------------
 
-void Engine::takeSubscription(TimePoint now) {
+void ConsumerDriver::takeSubscription(TimePoint now) {
   std::optional<std::set<std::string>> topics;
   bool pattern = false;
   std::string brokerPattern;
@@ -167,10 +169,10 @@ void Engine::takeSubscription(TimePoint now) {
   if (topics) membership_->subscribe(*topics, now);
   if (!brokerPattern.empty()) membership_->subscribeOnBroker(brokerPattern, now);
   patternResolved_ = false;  // a new pattern that matches nothing is a change too
-  if (pattern && allTopics_) matchPattern(*parts_.metadata.snapshot(), now);
+  if (pattern && allTopics_) matchPattern(*context_.metadata.snapshot(), now);
 }
 
-void Engine::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now) {
+void ConsumerDriver::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now) {
   if (!cluster.hasAllTopics) return;  // the member would join with some of its topics, and then again with all
   std::vector<std::string> all;
   for (const auto& [name, topic] : cluster.topics) {
@@ -189,9 +191,9 @@ void Engine::matchPattern(const client::ClusterSnapshot& cluster, TimePoint now)
   membership_->subscribe(topics, now);
 }
 
-void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
+void ConsumerDriver::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   const MutexLock lock(shared_.mutex);
-  log_.checkLeaders(shared_.subscriptions.partitions(), cluster, parts_.clock.now());
+  log_.checkLeaders(shared_.subscriptions.partitions(), cluster, context_.clock.now());
   const auto check = [&](const std::string& name) KLAMM_NO_THREAD_SAFETY_ANALYSIS {
     const client::TopicMetadata* topic = cluster.topic(name);
     if (topic != nullptr && client::refusesTopic(topic->error)) shared_.raise(client::topicError(topic->error, name));
@@ -203,8 +205,8 @@ void Engine::raiseTopicErrors(const client::ClusterSnapshot& cluster) {
   }
 }
 
-void Engine::clusterChanged(const client::Snapshot& cluster) {
-  const TimePoint now = parts_.clock.now();
+void ConsumerDriver::clusterChanged(const client::Snapshot& cluster) {
+  const TimePoint now = context_.clock.now();
   if (followsPattern()) matchPattern(*cluster, now);
   raiseTopicErrors(*cluster);
   if (settings_.hasGroup) membership_->clusterChanged(cluster, now);
@@ -213,7 +215,7 @@ void Engine::clusterChanged(const client::Snapshot& cluster) {
   run();
 }
 
-void Engine::updateTopicsOfInterest() {
+void ConsumerDriver::updateTopicsOfInterest() {
   std::set<std::string> topics = membership_->groupTopics();
   queries_.addTopics(topics);
   bool all = false;
@@ -232,50 +234,50 @@ void Engine::updateTopicsOfInterest() {
     all = subscriptions.type() == SubscriptionType::Pattern && (!isNew || allTopics_);
   }
   if (all != allTopics_) {
-    parts_.metadata.setAllTopics(all);
-    if (all) parts_.metadata.requestUpdate("subscribed to a pattern");
+    context_.metadata.setAllTopics(all);
+    if (all) context_.metadata.requestUpdate("subscribed to a pattern");
     allTopics_ = all;
   }
   if (topics != interest_) {
-    parts_.metadata.setTopics({topics.begin(), topics.end()});
+    context_.metadata.setTopics({topics.begin(), topics.end()});
     if (!std::exchange(watchesMetadata_, true)) watchMetadata();
     interest_ = std::move(topics);
   }
   updateTopicIds(byId ? membership_->topicIds() : std::vector<Uuid>());
 }
 
-void Engine::updateTopicIds(std::vector<Uuid> ids) {
+void ConsumerDriver::updateTopicIds(std::vector<Uuid> ids) {
   if (ids == topicIds_) return;
-  parts_.metadata.setTopicIds(ids);
+  context_.metadata.setTopicIds(ids);
   topicIds_ = std::move(ids);
 }
 
 /// Watches for permanent errors, such as a failed TLS handshake, so that poll() reports them even with no other waiter.
-void Engine::watchMetadata() {
-  parts_.metadata.await(parts_.metadata.version(), TimePoint::max(),
-                        lifetime_.guard([this](Result<client::Snapshot> update) {
-                          if (!update) {
-                            const Error& error = update.error();
-                            if (!error.fatal() || error.code() == ErrorCode::Closed) {
-                              watchesMetadata_ = false;
-                              return;
+void ConsumerDriver::watchMetadata() {
+  context_.metadata.await(context_.metadata.version(), TimePoint::max(),
+                          lifetime_.guard([this](Result<client::Snapshot> update) {
+                            if (!update) {
+                              const Error& error = update.error();
+                              if (!error.fatal() || error.code() == ErrorCode::Closed) {
+                                watchesMetadata_ = false;
+                                return;
+                              }
+                              {
+                                const MutexLock lock(shared_.mutex);
+                                shared_.raise(error);
+                              }
+                              queries_.fail(error);
+                              run();
                             }
-                            {
-                              const MutexLock lock(shared_.mutex);
-                              shared_.raise(error);
-                            }
-                            queries_.fail(error);
-                            run();
-                          }
-                          watchMetadata();
-                        }));
+                            watchMetadata();
+                          }));
 }
 
-void Engine::describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done) {
+void ConsumerDriver::describeTopics(const std::optional<std::string>& only, TimePoint deadline, TopicsDone done) {
   protocol::MetadataRequest request;
   request.topics = std::nullopt;
   if (only) {
-    auto known = parts_.metadata.snapshot()->partitionInfos(*only);
+    auto known = context_.metadata.snapshot()->partitionInfos(*only);
     const bool isWatched = !allTopics_ || interest_.contains(*only);  // Java keeps no other topic
     if (!known.empty() && isWatched) {
       done(PartitionsByTopic{{*only, std::move(known)}});
@@ -293,7 +295,7 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
   options.deadline = deadline;
   // libc++ aligns a std::function too strictly for an InlineFunction.
   auto callback = std::make_unique<decltype(done)>(std::move(done));
-  parts_.network.send<protocol::MetadataRequest>(
+  context_.network.send<protocol::MetadataRequest>(
       client::kAnyNode, client::Channel::General, std::move(request), options,
       [callback = std::move(callback)](Result<protocol::MetadataResponse> response) {
         (*callback)(response ? partitionsIn(*response) : klamm::fail(response.error()));
@@ -302,12 +304,12 @@ void Engine::describeTopics(const std::optional<std::string>& only, TimePoint de
 
 // ---- offsets and records --------------------------------------------------------------------------------------------
 
-void Engine::commit(OffsetCommits::Commit commit) {
+void ConsumerDriver::commit(OffsetCommits::Commit commit) {
   if (commits_) commits_->commit(std::move(commit));
   run();
 }
 
-void Engine::lookUpCommitted(OffsetCommits::Lookup lookup) {
+void ConsumerDriver::lookUpCommitted(OffsetCommits::Lookup lookup) {
   lookup.done = [this, done = std::move(lookup.done)](Result<OffsetMap> offsets) {
     if (offsets) positions_.noteEpochs(*offsets);
     done(std::move(offsets));
@@ -316,7 +318,8 @@ void Engine::lookUpCommitted(OffsetCommits::Lookup lookup) {
   run();
 }
 
-void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done, TimePoint notBefore) {
+void ConsumerDriver::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done,
+                                 TimePoint notBefore) {
   auto onFound = [this, before = knownEnds(targets), done = std::move(done)](Result<FoundOffsets> found) {
     if (found) storeEnds(before, *found);
     done(std::move(found));
@@ -325,7 +328,7 @@ void Engine::listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQuerie
   run();
 }
 
-std::map<TopicPartition, std::int64_t> Engine::knownEnds(const OffsetTargets& targets) const {
+std::map<TopicPartition, std::int64_t> ConsumerDriver::knownEnds(const OffsetTargets& targets) const {
   std::map<TopicPartition, std::int64_t> ends;
   const MutexLock lock(shared_.mutex);
   for (const auto& [partition, timestamp] : targets) {
@@ -336,7 +339,7 @@ std::map<TopicPartition, std::int64_t> Engine::knownEnds(const OffsetTargets& ta
   return ends;
 }
 
-void Engine::storeEnds(const std::map<TopicPartition, std::int64_t>& before, const FoundOffsets& found) {
+void ConsumerDriver::storeEnds(const std::map<TopicPartition, std::int64_t>& before, const FoundOffsets& found) {
   const MutexLock lock(shared_.mutex);
   for (const auto& [partition, oldEnd] : before) {
     PartitionState* state = shared_.subscriptions.partitions().edit(partition);
@@ -344,16 +347,16 @@ void Engine::storeEnds(const std::map<TopicPartition, std::int64_t>& before, con
     std::int64_t& end = settings_.fetch.readCommitted ? state->lastStableOffset : state->highWatermark;
     const std::int64_t offset = found.at(partition).offset;
     end = end == oldEnd ? offset : std::max(end, offset);  // a fetch may have overtaken the lookup
-    state->endLookedUpAt = parts_.clock.now();
+    state->endLookedUpAt = context_.clock.now();
   }
 }
 
-void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
+void ConsumerDriver::lookUpEnd(const std::shared_ptr<const TopicPartition>& partition) {
   const auto onFound = [this, partition](const Result<FoundOffsets>&) {
     const MutexLock lock(shared_.mutex);
     if (PartitionState* state = shared_.subscriptions.partitions().edit(*partition)) state->endLookUp.end();
   };
-  TimePoint start = parts_.clock.now();
+  TimePoint start = context_.clock.now();
   {  // a position can stay past the last stable offset, and each currentLag() then asks again
     const MutexLock lock(shared_.mutex);
     if (const PartitionState* state = shared_.subscriptions.partitions().find(*partition))
@@ -362,56 +365,56 @@ void Engine::learnEnd(const std::shared_ptr<const TopicPartition>& partition) {
   listOffsets({{*partition, protocol::kLatestTimestamp}}, start + settings_.group.requestTimeout, onFound, start);
 }
 
-void Engine::runFetcher(TimePoint now) {
+void ConsumerDriver::runFetcher(TimePoint now) {
   if (closing_) return;
   std::vector<Fetcher::Request> requests;
   std::vector<Fetcher::Request> catchUps;
   {
-    const client::Snapshot cluster = parts_.metadata.snapshot();
+    const client::Snapshot cluster = context_.metadata.snapshot();
     const MutexLock lock(shared_.mutex);
     requests = fetcher_.plan(shared_.subscriptions, *cluster, now);
     if (fetcher_.leavesOutPartitions()) catchUps = catchUpFetcher_.plan(shared_.subscriptions, *cluster, now);
     if (settings_.fetch.readCommitted) log_.checkTransactions(shared_.subscriptions.partitions(), now);
     shared_.fetcherHeld = fetcher_.held() || fetcher_.leavesOutPartitions();
   }
-  if (fetcher_.metadataMissing()) parts_.metadata.requestUpdate("the broker for a partition is unknown");
-  wantBy(fetcher_.retryAt());
+  if (fetcher_.metadataMissing()) context_.metadata.requestUpdate("the broker for a partition is unknown");
+  runAgainBy(fetcher_.retryAt());
   // In a simulation, this timer would hide a missing wake-up.
-  if (Simulation::current() == nullptr) wantBy(fetcher_.nextFullLook());
-  if (fetcher_.leavesOutPartitions()) wantBy(catchUpFetcher_.retryAt());
+  if (Simulation::current() == nullptr) runAgainBy(fetcher_.nextFullScan());
+  if (fetcher_.leavesOutPartitions()) runAgainBy(catchUpFetcher_.retryAt());
   for (Fetcher::Request& request : requests) sendFetch(fetcher_, std::move(request));
   for (Fetcher::Request& request : catchUps) sendFetch(catchUpFetcher_, std::move(request));
 }
 
-void Engine::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
+void ConsumerDriver::sendFetch(Fetcher& fetcher, Fetcher::Request request) {
   client::CallOptions options;
   options.timeout = settings_.group.requestTimeout + settings_.fetch.maxWait;
   options.mayBeHeld = true;  // the timeout of a Fetch that is sent ahead restarts when this response is complete
   if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
   const bool catchesUp = &fetcher == &catchUpFetcher_;
-  FetchCall::Started started;
-  FetchCall::Seen seen;
+  FetchCall::StartCallback started;
+  FetchCall::PreviewCallback seen;
   if (!catchesUp) {
-    started = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, parts_.clock.now()); });
-    seen = lifetime_.guard([this, node = request.node](const FetchPreview& preview) { fetchBegun(node, preview); });
+    started = lifetime_.guard([this, node = request.node] { fetcher_.firstBytesArrived(node, context_.clock.now()); });
+    seen = lifetime_.guard([this, node = request.node](const FetchPreview& preview) { onFetchPreview(node, preview); });
   }
-  auto call = std::make_unique<FetchCall>(
-      std::move(request.body), options, std::move(started), std::move(seen),
-      lifetime_.guard(
-          [this, &fetcher, node = request.node, sentAt = parts_.clock.now()](Result<protocol::FetchResponse> response) {
-            fetched(fetcher, node, sentAt, std::move(response));
-          }));
-  parts_.network.submit(request.node, catchesUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
+  auto call =
+      std::make_unique<FetchCall>(std::move(request.body), options, std::move(started), std::move(seen),
+                                  lifetime_.guard([this, &fetcher, node = request.node, sentAt = context_.clock.now()](
+                                                      Result<protocol::FetchResponse> response) {
+                                    onFetchResponse(fetcher, node, sentAt, std::move(response));
+                                  }));
+  context_.network.submit(request.node, catchesUp ? client::Channel::General : client::Channel::Fetch, std::move(call));
 }
 
-void Engine::fetchBegun(client::NodeId node, const FetchPreview& preview) {
-  if (!closing_ && fetcher_.begun(node, preview)) continueFetching();
+void ConsumerDriver::onFetchPreview(client::NodeId node, const FetchPreview& preview) {
+  if (!closing_ && fetcher_.onPreview(node, preview)) continueFetching();
 }
 
-void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
-                     Result<protocol::FetchResponse> response) {
+void ConsumerDriver::onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
+                                     Result<protocol::FetchResponse> response) {
   if (closing_) return;  // its session is gone
-  const TimePoint now = parts_.clock.now();
+  const TimePoint now = context_.clock.now();
   const bool lost = !response;
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
   if (const Error error = lost ? response.error() : Error(response->errorCode)) {
@@ -420,9 +423,10 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
     if (&fetcher == &fetcher_) log_.fetchFailed(shared_.subscriptions.partitions(), node, error, now);
     if (lost && needsReport(error)) shared_.raise(error);
   }
-  Fetcher::Digest digest = fetcher.digest(node, std::move(response), now);  // verifies checksums outside the lock
+  Fetcher::ValidatedResponse digest =
+      fetcher.validateResponse(node, std::move(response), now);  // verifies checksums outside the lock
   digest.sentAt = sentAt;
-  log_.fetched(digest, node, now);
+  log_.onFetchResponse(digest, node, now);
   const std::vector<client::LeaderHint> hints = std::move(digest.hints);
   const std::vector<Node> nodes = std::move(digest.nodes);
   bool refresh = false;
@@ -438,19 +442,19 @@ void Engine::fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
     hadUnread_ = !shared_.fetched.empty();
   }
   if (awaited) shared_.wake.signal();
-  if (isActive && parts_.onRecords) parts_.onRecords();
-  if (!hints.empty()) parts_.metadata.applyHints(hints, nodes);
-  if (refresh || lost) parts_.metadata.requestUpdate(lost ? "a fetch got no response" : "a fetch was refused");
+  if (isActive && context_.onRecords) context_.onRecords();
+  if (!hints.empty()) context_.metadata.applyHints(hints, nodes);
+  if (refresh || lost) context_.metadata.requestUpdate(lost ? "a fetch got no response" : "a fetch was refused");
   continueFetching();
 }
 
 // ---- end ------------------------------------------------------------------------------------------------------------
 
-void Engine::close(GroupMembershipOperation operation, std::function<void()> done) {
+void ConsumerDriver::close(GroupMembershipOperation operation, std::function<void()> done) {
   KLAMM_CHECK(!closed_);
   closing_ = true;
   abandonRebalance();
-  leaveBy_ = parts_.clock.now() + kLeaveLookupTimeAtClose;
+  leaveBy_ = context_.clock.now() + kLeaveLookupTimeAtClose;
   membership_->leave("the consumer is being closed", operation);
   ++pendingAtClose_;  // keeps done() from running before everything is sent
   closed_ = std::move(done);
@@ -459,23 +463,23 @@ void Engine::close(GroupMembershipOperation operation, std::function<void()> don
   requestFinished();
 }
 
-void Engine::closeSessions() {
+void ConsumerDriver::closeSessions() {
   for (Fetcher::Request& request : fetcher_.closeSessions()) {
-    const client::ConnectionStatus status = parts_.network.status(request.node, client::Channel::Fetch);
+    const client::ConnectionStatus status = context_.network.status(request.node, client::Channel::Fetch);
     if (!status.ready) continue;
     // The broker may hold a Fetch for fetch.max.wait.ms, and the requests after it on that connection too.
     const client::Channel channel = status.inFlight > 0 ? client::Channel::General : client::Channel::Fetch;
     client::CallOptions options{.timeout = settings_.group.requestTimeout,
-                                .deadline = parts_.clock.now() + kSessionCloseTime};
+                                .deadline = context_.clock.now() + kSessionCloseTime};
     if (!request.topicIds) options.maxVersion = protocol::versions::fetch_request::topics::kTopic.last;
     ++pendingAtClose_;
-    parts_.network.send<protocol::FetchRequest>(
+    context_.network.send<protocol::FetchRequest>(
         request.node, channel, std::move(request.body), options,
         lifetime_.guard([this](Result<protocol::FetchResponse>) { requestFinished(); }));
   }
 }
 
-void Engine::finishClose() {
+void ConsumerDriver::finishClose() {
   if (pendingAtClose_ == 0 && closed_) std::exchange(closed_, nullptr)();
 }
 

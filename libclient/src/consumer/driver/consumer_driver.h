@@ -30,8 +30,8 @@ namespace klamm::consumer {
 
 using PartitionsByTopic = std::map<std::string, std::vector<PartitionInfo>>;
 
-/// The engine's dependencies.
-struct EngineParts {
+/// The driver's dependencies.
+struct DriverContext {
   client::NetworkClient& network;
   client::Metadata& metadata;
   client::CoordinatorFinder& coordinators;
@@ -54,27 +54,27 @@ struct EngineParts {
 ///     Metadata --snapshots--------------------------+                        |
 ///     timer ----------------------------------------+                        +--> ConsumerShared: records, events
 ///
-/// Threading: the I/O thread, except for the constructor and destructor. The loop must not run the engine's tasks
+/// Threading: the I/O thread, except for the constructor and destructor. The loop must not run the driver's tasks
 /// during construction or destruction.
-class Engine {
+class ConsumerDriver {
  public:
-  Engine(const ConsumerSettings& settings, ConsumerShared& shared, EngineParts parts);
-  ~Engine();
-  Engine(const Engine&) = delete;
-  Engine& operator=(const Engine&) = delete;
+  ConsumerDriver(const ConsumerSettings& settings, ConsumerShared& shared, DriverContext parts);
+  ~ConsumerDriver();
+  ConsumerDriver(const ConsumerDriver&) = delete;
+  ConsumerDriver& operator=(const ConsumerDriver&) = delete;
 
   /// Performs all work that is due.
   void run();
   /// Sends the Fetch requests that are due. Unlike run(), it takes no time for idle topics.
-  void continueFetching() { runRounds(&Engine::runFetcher); }
+  void continueFetching() { runRounds(&ConsumerDriver::runFetcher); }
   /// Returns why the last attempt to reach a broker failed, or no error once a connection succeeds. Any thread may call
   /// it.
   [[nodiscard]] Error lastConnectionFailure() const {
-    const client::ConnectionStatus any = parts_.network.status(client::kAnyNode, client::Channel::General);
+    const client::ConnectionStatus any = context_.network.status(client::kAnyNode, client::Channel::General);
     return any.lastFailure ? any.lastFailure : any.unreachedBroker;
   }
   /// Any thread may call it.
-  [[nodiscard]] client::NetworkStats networkStats() const { return parts_.network.stats(); }
+  [[nodiscard]] client::NetworkStats networkStats() const { return context_.network.stats(); }
 
   // Tasks posted by the application.
 
@@ -93,7 +93,7 @@ class Engine {
   /// Also stores the end offsets of assigned partitions, for currentLag().
   void listOffsets(OffsetTargets targets, TimePoint deadline, OffsetQueries::Done done, TimePoint notBefore = {});
   /// Looks up an assigned partition's end offset, for currentLag(). Holds `partition` until the lookup finishes.
-  void learnEnd(const std::shared_ptr<const TopicPartition>& partition);
+  void lookUpEnd(const std::shared_ptr<const TopicPartition>& partition);
   /// Asks once for one topic, or for all. An unknown topic is left out. As in Java, a topic that the metadata already
   /// has needs no request, and a request does not change the metadata.
   using TopicsDone = std::function<void(Result<PartitionsByTopic>)>;
@@ -115,7 +115,7 @@ class Engine {
   }
   void takeSubscription(TimePoint now);
   /// Runs `first`, and then full rounds for as long as a part asks for another.
-  void runRounds(void (Engine::*first)(TimePoint));
+  void runRounds(void (ConsumerDriver::*first)(TimePoint));
   void step(TimePoint now);
   void runMembership(TimePoint now);
   /// Sends the pending leave, or looks up the coordinator for it.
@@ -130,15 +130,16 @@ class Engine {
   void sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node);
   void runFetcher(TimePoint now);
   void sendFetch(Fetcher& fetcher, Fetcher::Request request);
-  void fetchBegun(client::NodeId node, const FetchPreview& preview);
-  void fetched(Fetcher& fetcher, client::NodeId node, TimePoint sentAt, Result<protocol::FetchResponse> response);
+  void onFetchPreview(client::NodeId node, const FetchPreview& preview);
+  void onFetchResponse(Fetcher& fetcher, client::NodeId node, TimePoint sentAt,
+                       Result<protocol::FetchResponse> response);
   void coordinatorChanged(const Status& status);
   void clusterChanged(const client::Snapshot& cluster);
   void matchPattern(const client::ClusterSnapshot& cluster, TimePoint now);
   void raiseTopicErrors(const client::ClusterSnapshot& cluster);
   void updateTopicsOfInterest();
   void updateTopicIds(std::vector<Uuid> ids);
-  void wantBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
+  void runAgainBy(TimePoint when) { wakeAt_ = std::min(wakeAt_, when); }
   void requestFinished() {
     KLAMM_CHECK(pendingAtClose_ > 0);
     --pendingAtClose_;
@@ -152,8 +153,8 @@ class Engine {
 
   const ConsumerSettings& settings_;
   ConsumerShared& shared_;
-  EngineParts parts_;
-  EngineLog log_{parts_.log, settings_.group.groupId};
+  DriverContext context_;
+  DriverLog log_{context_.log, settings_.group.groupId};
   Lifetime lifetime_;
   GroupCoordinatorLink coordinator_;
   std::unique_ptr<Membership> membership_;
@@ -175,11 +176,11 @@ class Engine {
   BootTime sessionRenewedAt_ = BootTime::min();
   std::optional<LeaveRequest> leave_;  ///< it waits for the coordinator, and counts in pendingAtClose_
   TimePoint leaveBy_ = TimePoint::max();
-  std::size_t parked_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
+  std::size_t pendingJoinsAndSyncs_ = 0;  ///< number of pending JoinGroup and SyncGroup requests
 
   TimePoint wakeAt_ = TimePoint::max();
   bool running_ = false;
-  bool again_ = false;
+  bool needsAnotherRound_ = false;
   bool closing_ = false;
   std::size_t pendingAtClose_ = 0;
   std::function<void()> closed_;

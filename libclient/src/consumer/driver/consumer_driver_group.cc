@@ -1,4 +1,4 @@
-// The part of the engine that drives the group membership.
+// The part of the driver that drives the group membership.
 
 #include <type_traits>
 #include <utility>
@@ -75,7 +75,7 @@ Error groupError(const Response& response) {
 
 }  // namespace
 
-void Engine::runMembership(TimePoint now) {
+void ConsumerDriver::runMembership(TimePoint now) {
   const auto node = coordinator_.node();
   if (node && !coordinatorWasKnown_) membership_->coordinatorFound(now);
   if (!node && coordinatorWasKnown_) membership_->coordinatorLost();
@@ -85,8 +85,8 @@ void Engine::runMembership(TimePoint now) {
   log_.polled(*membership_, actions);
   report(std::move(actions.events));
   if (actions.forgetCoordinator && node) {
-    coordinator_.wrong(*node);
-    again_ = true;
+    coordinator_.markUnknown(*node);
+    needsAnotherRound_ = true;
   }
   if (actions.leave && !std::exchange(leave_, std::move(actions.leave))) ++pendingAtClose_;
   if (leave_) runLeave(now);
@@ -94,16 +94,16 @@ void Engine::runMembership(TimePoint now) {
   if (node) {
     for (GroupRequest& request : actions.requests) send(std::move(request), *node);
   }
-  if (actions.needsCoordinator) coordinator_.need(now);
+  if (actions.needsCoordinator) coordinator_.lookUpIfUnknown(now);
   if (actions.needsMetadata) {
     updateTopicsOfInterest();
-    parts_.metadata.requestUpdate("an assigned topic is unknown");
+    context_.metadata.requestUpdate("an assigned topic is unknown");
   }
-  wantBy(actions.wakeAt);
+  runAgainBy(actions.wakeAt);
 }
 
-void Engine::runLeave(TimePoint now) {
-  coordinator_.need(now);
+void ConsumerDriver::runLeave(TimePoint now) {
+  coordinator_.lookUpIfUnknown(now);
   if (!leave_) return;  // the lookup has failed at once
   if (const auto node = coordinator_.node()) {
     std::visit([&](auto&& request) { sendLeave(std::move(request), *node); }, *std::exchange(leave_, std::nullopt));
@@ -111,18 +111,18 @@ void Engine::runLeave(TimePoint now) {
   } else if (closing_ && (now >= leaveBy_ || coordinator_.isLookupFailing())) {
     dropLeave();
   } else if (closing_) {
-    wantBy(now + GroupCoordinatorLink::kWatchInterval);
+    runAgainBy(now + GroupCoordinatorLink::kWatchInterval);
   }
 }
 
-void Engine::dropLeave() {
+void ConsumerDriver::dropLeave() {
   if (!std::exchange(leave_, std::nullopt)) return;
-  parts_.log.info("group '{}': cannot leave without a coordinator; the session will expire", settings_.group.groupId);
+  context_.log.info("group '{}': cannot leave without a coordinator; the session will expire", settings_.group.groupId);
   requestFinished();
 }
 
 /// Hands events to the next poll().
-void Engine::report(std::vector<GroupEvent> events) {
+void ConsumerDriver::report(std::vector<GroupEvent> events) {
   std::vector<std::string> lines;
   {
     const MutexLock lock(shared_.mutex);
@@ -137,38 +137,39 @@ void Engine::report(std::vector<GroupEvent> events) {
         shared_.raise(event.error);
         continue;
       }
-      std::string line = parts_.log.enabled(LogLevel::Info) ? describe(event, shared_.subscriptions) : "";
+      std::string line = context_.log.enabled(LogLevel::Info) ? describe(event, shared_.subscriptions) : "";
       if (!line.empty()) lines.push_back(std::move(line));
       if (settings_.group.protocol == GroupProtocol::Consumer)
-        measureReconciliation(shared_.metrics, event, parts_.clock.now());
+        measureReconciliation(shared_.metrics, event, context_.clock.now());
       if (event.kind == GroupEvent::Kind::Lose) shared_.groupEvents.clear();
       shared_.groupEvents.push_back(std::move(event));
     }
     if (!events.empty()) shared_.notify();
   }
-  for (const std::string& line : lines) parts_.log.info("group '{}': {}", settings_.group.groupId, line);
+  for (const std::string& line : lines) context_.log.info("group '{}': {}", settings_.group.groupId, line);
 }
 
 template <class Request>
-void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout, client::NodeId node) {
+void ConsumerDriver::sendGroupRequest(Request request, PendingResponse::Ticket ticket, Duration timeout,
+                                      client::NodeId node) {
   client::CallOptions options;
   options.timeout = timeout;
-  constexpr bool parks =
+  constexpr bool isJoinOrSync =
       std::is_same_v<Request, protocol::JoinGroupRequest> || std::is_same_v<Request, protocol::SyncGroupRequest>;
   if constexpr (std::is_same_v<Request, protocol::ConsumerGroupHeartbeatRequest>)
     options.minVersion = kFirstStableHeartbeat;
-  options.mayBeHeld = parks;
-  if (parks) ++parked_;
-  const BootTime sentAt = parts_.clock.bootTime();
-  measureGroupRequest<Request>(shared_, parts_.clock.now());
-  parts_.network.send<Request>(
+  options.mayBeHeld = isJoinOrSync;
+  if (isJoinOrSync) ++pendingJoinsAndSyncs_;
+  const BootTime sentAt = context_.clock.bootTime();
+  measureGroupRequest<Request>(shared_, context_.clock.now());
+  context_.network.send<Request>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this, ticket = std::move(ticket), sentAt, node](Result<typename Request::Response> response) {
-        KLAMM_CHECK(!parks || parked_ > 0);
-        if (parks) --parked_;
+        KLAMM_CHECK(!isJoinOrSync || pendingJoinsAndSyncs_ > 0);
+        if (isJoinOrSync) --pendingJoinsAndSyncs_;
         if (response && renewsSession(*response)) sessionRenewedAt_ = std::max(sessionRenewedAt_, sentAt);
-        const TimePoint now = parts_.clock.now();
-        if constexpr (parks) measureRebalance(shared_, response, now);
+        const TimePoint now = context_.clock.now();
+        if constexpr (isJoinOrSync) measureRebalance(shared_, response, now);
         log_.groupResponse(Request::kApiKey, node, response ? groupError(*response) : response.error(), now);
         if (response)
           membership_->onResponse(ticket, GroupResponse(std::move(*response)), now);
@@ -178,7 +179,7 @@ void Engine::sendGroupRequest(Request request, PendingResponse::Ticket ticket, D
       }));
 }
 
-void Engine::send(GroupRequest request, client::NodeId node) {
+void ConsumerDriver::send(GroupRequest request, client::NodeId node) {
   std::visit(
       [&](auto&& body) {
         sendGroupRequest(std::forward<decltype(body)>(body), std::move(request.ticket), request.timeout, node);
@@ -186,12 +187,12 @@ void Engine::send(GroupRequest request, client::NodeId node) {
       std::move(request.body));
 }
 
-void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node) {
+void ConsumerDriver::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node) {
   client::CallOptions options;
   options.timeout = settings_.group.requestTimeout;
   // A pending JoinGroup blocks its connection until the whole group has joined, so use another one.
-  const client::Channel channel = parked_ > 0 ? client::Channel::General : client::Channel::Coordinator;
-  parts_.network.sendBuilt<protocol::LeaveGroupRequest>(
+  const client::Channel channel = pendingJoinsAndSyncs_ > 0 ? client::Channel::General : client::Channel::Coordinator;
+  context_.network.sendBuilt<protocol::LeaveGroupRequest>(
       node, channel,
       [held = std::make_shared<protocol::LeaveGroupRequest>(std::move(request))](
           std::int16_t version) -> Result<protocol::LeaveGroupRequest> {
@@ -206,20 +207,20 @@ void Engine::sendLeave(protocol::LeaveGroupRequest request, client::NodeId node)
   ++pendingAtClose_;
 }
 
-void Engine::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, client::NodeId node) {
+void ConsumerDriver::sendLeave(protocol::ConsumerGroupHeartbeatRequest request, client::NodeId node) {
   client::CallOptions options;
   options.timeout = settings_.group.requestTimeout;
   options.minVersion = kFirstStableHeartbeat;
-  parts_.network.send<protocol::ConsumerGroupHeartbeatRequest>(
+  context_.network.send<protocol::ConsumerGroupHeartbeatRequest>(
       node, client::Channel::Coordinator, std::move(request), options,
       lifetime_.guard([this](Result<protocol::ConsumerGroupHeartbeatResponse>) { requestFinished(); }));
   ++pendingAtClose_;
 }
 
-void Engine::coordinatorChanged(const Status& status) {
-  const TimePoint now = parts_.clock.now();
+void ConsumerDriver::coordinatorChanged(const Status& status) {
+  const TimePoint now = context_.clock.now();
   if (!status) {
-    parts_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
+    context_.log.info("group '{}': {}", settings_.group.groupId, status.error().message());
     membership_->coordinatorFailed(status.error(), now);
     dropLeave();
     if (!status.error().retriable() && commits_) commits_->fail(status.error());
@@ -227,42 +228,42 @@ void Engine::coordinatorChanged(const Status& status) {
   run();
 }
 
-void Engine::join(bool subscribed, JoinData data) {
-  const TimePoint now = parts_.clock.now();
+void ConsumerDriver::join(bool subscribed, JoinData data) {
+  const TimePoint now = context_.clock.now();
   if (subscribed) takeSubscription(now);
-  if (followsPattern()) parts_.metadata.requestUpdate("joining with a pattern");
+  if (followsPattern()) context_.metadata.requestUpdate("joining with a pattern");
   membership_->allowJoin(std::move(data), now);
   run();
 }
 
-void Engine::acknowledge(const GroupEvent& event) {
+void ConsumerDriver::acknowledge(const GroupEvent& event) {
   if (settings_.group.protocol == GroupProtocol::Consumer && event.kind == GroupEvent::Kind::Reconcile) {
     const MutexLock lock(shared_.mutex);
-    shared_.metrics.onRebalanceDone(parts_.clock.now());
+    shared_.metrics.onRebalanceDone(context_.clock.now());
   }
   log_.revoked(event.revoked);
   commits_->release(event.revokesAll ? nullptr : &event.revoked);
-  membership_->acknowledge(event.id, parts_.clock.now());
+  membership_->acknowledge(event.id, context_.clock.now());
   if (!event.rejoins) run();  // otherwise join() follows, with any new subscription
 }
 
-void Engine::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments) {
-  membership_->assigned(event, assignments, parts_.clock.now());
+void ConsumerDriver::assigned(std::uint64_t event, const std::optional<MemberAssignments>& assignments) {
+  membership_->assigned(event, assignments, context_.clock.now());
   run();
 }
 
-void Engine::rebalance(const std::string& reason) {
+void ConsumerDriver::rebalance(const std::string& reason) {
   membership_->rebalance(reason);
   run();
 }
 
 /// A member that leaves of its own accord has neither completed nor failed its rebalance.
-void Engine::abandonRebalance() {
+void ConsumerDriver::abandonRebalance() {
   const MutexLock lock(shared_.mutex);
   shared_.metrics.rebalanceBegunAt.reset();
 }
 
-void Engine::leave(const std::string& reason, std::uint64_t departures) {
+void ConsumerDriver::leave(const std::string& reason, std::uint64_t departures) {
   departures_ = departures;
   abandonRebalance();
   if (commits_) commits_->release(nullptr);

@@ -12,7 +12,7 @@ constexpr Duration kTransactionWarnAfter = std::chrono::minutes(1);
 
 }  // namespace
 
-EngineLog::EngineLog(const Log& log, const std::string& groupId)
+DriverLog::DriverLog(const Log& log, const std::string& groupId)
     : log_(log),
       group_("group '" + groupId + "'"),
       fetches_(log, {.activity = "fetch"}),
@@ -24,14 +24,14 @@ EngineLog::EngineLog(const Log& log, const std::string& groupId)
                         .advice = "the coordinator removes a member after session.timeout.ms, or after the broker's "
                                   "group.consumer.session.timeout.ms with group.protocol=consumer"}) {}
 
-void EngineLog::fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error,
+void DriverLog::fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error,
                             TimePoint now) {
   for (const auto& [name, state] : partitions) {
     if (state.sessionNode == node) fetches_.fail(name, error, now, {.node = node});
   }
 }
 
-void EngineLog::fetched(const Fetcher::Digest& digest, client::NodeId node, TimePoint now) {
+void DriverLog::onFetchResponse(const Fetcher::ValidatedResponse& digest, client::NodeId node, TimePoint now) {
   for (const Fetcher::PartitionResult& one : digest.partitions) {
     if (one.error == ErrorCode::None)
       fetches_.succeed(*one.name, now);
@@ -40,7 +40,7 @@ void EngineLog::fetched(const Fetcher::Digest& digest, client::NodeId node, Time
   }
 }
 
-void EngineLog::checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster,
+void DriverLog::checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster,
                              TimePoint now) {
   for (const auto& [name, state] : partitions) {
     const client::TopicMetadata* topic = cluster.topic(name.topic);
@@ -53,7 +53,7 @@ void EngineLog::checkLeaders(const AssignedPartitions& partitions, const client:
   }
 }
 
-void EngineLog::checkTransactions(const AssignedPartitions& partitions, TimePoint now) {
+void DriverLog::checkTransactions(const AssignedPartitions& partitions, TimePoint now) {
   if (now < nextTransactionCheck_) return;
   nextTransactionCheck_ = now + kTransactionCheckInterval;
   const Error cause(ErrorCode::None, "isolation.level=read_committed waits for an open transaction");
@@ -66,14 +66,14 @@ void EngineLog::checkTransactions(const AssignedPartitions& partitions, TimePoin
   }
 }
 
-void EngineLog::revoked(const TopicPartitions& partitions) {
+void DriverLog::revoked(const TopicPartitions& partitions) {
   for (const TopicPartition& partition : partitions) {
     fetches_.forget(partition);
     transactions_.forget(partition);
   }
 }
 
-void EngineLog::polled(const Membership& membership, const GroupActions& actions) {
+void DriverLog::polled(const Membership& membership, const GroupActions& actions) {
   if (!actions.loss.empty()) log_.warn("lost the membership of {}: {}", group_, actions.loss);
   if (const std::string_view before = std::exchange(state_, membership.stateName()); before != state_)
     log_.debug("{}: {} -> {}", group_, before, state_);
@@ -83,7 +83,7 @@ void EngineLog::polled(const Membership& membership, const GroupActions& actions
   }
 }
 
-void EngineLog::groupResponse(protocol::ApiKey api, client::NodeId node, const Error& error, TimePoint now) {
+void DriverLog::groupResponse(protocol::ApiKey api, client::NodeId node, const Error& error, TimePoint now) {
   using protocol::ApiKey;
   if (api == ApiKey::DescribeGroups) return;
   const client::StallLog::Subject group(group_);

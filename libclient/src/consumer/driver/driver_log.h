@@ -16,13 +16,13 @@ namespace klamm::consumer {
 
 /// Turns what the fetcher and the membership return into log lines.
 /// Threading: the I/O thread. The caller holds the lock that guards the partitions.
-class EngineLog {
+class DriverLog {
  public:
-  EngineLog(const Log& log, const std::string& groupId);
+  DriverLog(const Log& log, const std::string& groupId);
 
   /// Reports a Fetch that has failed as a whole.
   void fetchFailed(const AssignedPartitions& partitions, client::NodeId node, const Error& error, TimePoint now);
-  void fetched(const Fetcher::Digest& digest, client::NodeId node, TimePoint now);
+  void onFetchResponse(const Fetcher::ValidatedResponse& digest, client::NodeId node, TimePoint now);
   /// Reports the partitions that have no leader, or do not exist in their topic.
   void checkLeaders(const AssignedPartitions& partitions, const client::ClusterSnapshot& cluster, TimePoint now);
   /// Reports the partitions in which an open transaction holds back a read_committed consumer. Cheap to call often.

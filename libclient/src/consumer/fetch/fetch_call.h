@@ -16,33 +16,33 @@ namespace klamm::consumer {
 /// Threading: see Call. All callbacks run on the I/O thread.
 class FetchCall final : public client::TypedCall<protocol::FetchRequest> {
  public:
-  using Started = std::function<void()>;
-  using Seen = std::function<void(const FetchPreview&)>;
+  using StartCallback = std::function<void()>;
+  using PreviewCallback = std::function<void(const FetchPreview&)>;
 
-  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, Started started, Seen seen,
-            client::ResponseCallback<protocol::FetchRequest> callback)
+  FetchCall(protocol::FetchRequest request, const client::CallOptions& options, StartCallback started,
+            PreviewCallback seen, client::ResponseCallback<protocol::FetchRequest> callback)
       : TypedCall(options, std::move(callback)),
         request_(std::move(request)),
-        started_(std::move(started)),
-        seen_(std::move(seen)) {}
+        onStart_(std::move(started)),
+        onPreview_(std::move(seen)) {}
 
   [[nodiscard]] Result<const protocol::FetchRequest*> request(std::int16_t) override { return &request_; }
   void begun(BytesView front, std::int16_t version) override {
-    if (!seen_) return;
+    if (!onPreview_) return;
     if (!preview_) {
       preview_.emplace(version);
-      started_();
+      onStart_();
     }
-    const FetchPreview::Progress progress = preview_->look(front);
+    const FetchPreview::Progress progress = preview_->scan(front);
     if (progress == FetchPreview::Progress::NotYet) return;
-    const Seen seen = std::exchange(seen_, nullptr);
+    const PreviewCallback seen = std::exchange(onPreview_, nullptr);
     if (progress == FetchPreview::Progress::Known) seen(*preview_);
   }
 
  private:
   protocol::FetchRequest request_;
-  Started started_;
-  Seen seen_;
+  StartCallback onStart_;
+  PreviewCallback onPreview_;
   std::optional<FetchPreview> preview_;
 };
 

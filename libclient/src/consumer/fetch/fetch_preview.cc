@@ -23,7 +23,7 @@ constexpr std::int64_t kHighestOffset =
 
 }  // namespace
 
-FetchPreview::Progress FetchPreview::look(BytesView front) {
+FetchPreview::Progress FetchPreview::scan(BytesView front) {
   while (progress_ == Progress::NotYet && at_ <= front.size()) {
     ByteReader reader(front.subspan(at_));
     if (!read(reader)) break;

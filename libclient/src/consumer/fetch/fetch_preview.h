@@ -41,7 +41,7 @@ class FetchPreview {
       : version_(version), progress_(version < kFirstVersion ? Progress::Nothing : Progress::NotYet) {}
 
   /// Scans `front`, the frame received so far, without its length. Each call must pass a longer prefix.
-  Progress look(BytesView front);
+  Progress scan(BytesView front);
   [[nodiscard]] std::int32_t sessionId() const noexcept { return sessionId_; }
   /// Returns the partitions in response order.
   [[nodiscard]] const std::vector<Partition>& partitions() const noexcept { return partitions_; }

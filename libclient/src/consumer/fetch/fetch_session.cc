@@ -132,11 +132,13 @@ bool FetchSession::knowsAll(const protocol::FetchResponse& response) const {
   return true;
 }
 
-void FetchSession::countUp() noexcept { epoch_ = epoch_ == std::numeric_limits<std::int32_t>::max() ? 1 : epoch_ + 1; }
+void FetchSession::advanceEpoch() noexcept {
+  epoch_ = epoch_ == std::numeric_limits<std::int32_t>::max() ? 1 : epoch_ + 1;
+}
 
-bool FetchSession::begun(std::int32_t sessionId) noexcept {
+bool FetchSession::onPreview(std::int32_t sessionId) noexcept {
   if (full_ || epoch_ == 0 || sessionId != id_) return false;
-  countUp();
+  advanceEpoch();
   return true;
 }
 
@@ -167,7 +169,7 @@ bool FetchSession::onResponse(const protocol::FetchResponse& response) {
     id_ = response.sessionId;
     epoch_ = 1;
   } else {
-    countUp();
+    advanceEpoch();
   }
   return true;
 }

@@ -35,7 +35,7 @@ struct RequestedPartition {
   FetchTarget target = {};
   std::uint64_t incarnation = 0;
   bool fromReplica = false;
-  bool onPromise = false;  ///< the offset was predicted from a partial response
+  bool isPredicted = false;  ///< the offset was predicted from a partial response
   friend bool operator==(const RequestedPartition&, const RequestedPartition&) = default;
 };
 
@@ -71,7 +71,7 @@ class FetchSession {
   [[nodiscard]] bool onResponse(const protocol::FetchResponse& response);
   /// Advances the epoch when a response starts to arrive, so the next request can be sent. Do not also call
   /// onResponse() for that response. Returns false if there is no such session.
-  [[nodiscard]] bool begun(std::int32_t sessionId) noexcept;
+  [[nodiscard]] bool onPreview(std::int32_t sessionId) noexcept;
   /// Returns true if the last request listed every partition, as a session's first request does.
   [[nodiscard]] bool isFull() const noexcept { return full_; }
   /// Records that the response was lost.
@@ -106,7 +106,7 @@ class FetchSession {
   /// Records that the request has the wanted state. May erase the entry.
   void noteSent(Entry& entry);
   bool knowsAll(const protocol::FetchResponse& response) const;
-  void countUp() noexcept;
+  void advanceEpoch() noexcept;
   void noteLastRead(const protocol::FetchResponse& response);
 
   std::int32_t id_ = 0;

@@ -19,13 +19,13 @@ FetchedPartition::~FetchedPartition() {
   if (window_) window_->abandon();  // after a seek, the I/O thread has a Fetch to send
 }
 
-std::unique_ptr<FetchedPartition> FetchedPartition::arrive(FetchedSource source, Buffer records) {
+std::unique_ptr<FetchedPartition> FetchedPartition::fromRecords(FetchedSource source, Buffer records) {
   std::unique_ptr<FetchedPartition> fetched(new FetchedPartition(std::move(source)));
   fetched->inspect(records);
   return fetched;
 }
 
-std::unique_ptr<FetchedPartition> FetchedPartition::broken(FetchedSource source, Error error) {
+std::unique_ptr<FetchedPartition> FetchedPartition::fromError(FetchedSource source, Error error) {
   std::unique_ptr<FetchedPartition> fetched(new FetchedPartition(std::move(source)));
   fetched->error_ = std::move(error);
   fetched->isBrokerError_ = true;
@@ -64,7 +64,7 @@ void FetchedPartition::inspect(const Buffer& records) {
     lastBatchBytes_ = (*batch)->sizeInBytes();
     sound += lastBatchBytes_;
     nextFetch_ = std::max(nextFetch_, header.nextOffset());
-    lastBatch_ = BatchMark{header.lastOffset(), header.crc};
+    lastBatch_ = BatchFingerprint{header.lastOffset(), header.crc};
   }
   if (sound == 0 && !error_ && !records.empty()) {
     error_ = Error(ErrorCode::MessageTooLarge, "the first batch at this offset does not fit in the fetch response");
@@ -80,7 +80,7 @@ bool FetchedPartition::inspectMessage(BytesView bytes) {
   if (!message) return false;
   lastBatchBytes_ = message->sizeInBytes;
   nextFetch_ = std::max(nextFetch_, message->offset + 1);
-  lastBatch_ = BatchMark{message->offset, message->crc};
+  lastBatch_ = BatchFingerprint{message->offset, message->crc};
   return true;
 }
 
@@ -97,7 +97,7 @@ Status FetchedPartition::damage() const {
                                          "; seek past it to continue");
 }
 
-bool FetchedPartition::hides(const record::RecordBatchView& batch) {
+bool FetchedPartition::shouldSkip(const record::RecordBatchView& batch) {
   const record::BatchHeader& header = batch.header();
   if (source_.readCommitted && header.hasProducerId()) {
     for (; nextAborted_ < source_.aborted.size() && source_.aborted[nextAborted_].firstOffset <= header.lastOffset();
@@ -163,7 +163,7 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
     return;
   }
   header_ = (*batch)->header();
-  if (header_.lastOffset() < position_ || hides(**batch)) {
+  if (header_.lastOffset() < position_ || shouldSkip(**batch)) {
     closeBatch();
     return;
   }
@@ -179,7 +179,8 @@ void FetchedPartition::nextBatch(DecompressionHelper* helper) {
 
 detail::RecordRun FetchedPartition::describe(const record::RecordReader::Run& passed, detail::FetchedRecords& out) {
   const auto& bytes = records_.bytes().owner();
-  if (!memory_ || memory_->bytes != bytes) memory_ = std::make_shared<const Memory>(Memory{bytes, source_.partition});
+  if (!memory_ || memory_->bytes != bytes)
+    memory_ = std::make_shared<const RecordMemory>(RecordMemory{bytes, source_.partition});
   if (out.owners.empty() || out.owners.back() != memory_) out.owners.push_back(memory_);
   detail::RecordRun run = runOf(header_, passed);
   run.owner = static_cast<std::uint32_t>(out.owners.size() - 1);

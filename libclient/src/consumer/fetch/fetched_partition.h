@@ -47,18 +47,18 @@ inline constexpr std::size_t kMaxDecompressedBatch = std::size_t{256} * 1024 * 1
           .timestampType = header.magic == 0 ? TimestampType::NoTimestampType : type};
 }
 
-/// Takes records out of fetched batches. arrive() walks the batch headers (and checksums), take() the records.
+/// Takes records out of fetched batches. fromRecords() walks the batch headers (and checksums), take() the records.
 ///
 ///     fetchOffset --> | batch | batch | control | batch (aborted) | batch | cut off |
 ///                        ^ take() is here                                  ^ nextFetch()
 ///
-/// Threading: arrive() on the I/O thread; then handed over to the application's thread as a whole.
+/// Threading: fromRecords() on the I/O thread; then handed over to the application's thread as a whole.
 class FetchedPartition {
  public:
   /// Never fails. take() reports any damage when it reaches it.
-  [[nodiscard]] static std::unique_ptr<FetchedPartition> arrive(FetchedSource source, Buffer records);
+  [[nodiscard]] static std::unique_ptr<FetchedPartition> fromRecords(FetchedSource source, Buffer records);
   /// Creates an entry with no records that reports `error` to the application at this offset.
-  [[nodiscard]] static std::unique_ptr<FetchedPartition> broken(FetchedSource source, Error error);
+  [[nodiscard]] static std::unique_ptr<FetchedPartition> fromError(FetchedSource source, Error error);
   ~FetchedPartition();
 
   [[nodiscard]] const FetchedSource& source() const noexcept { return source_; }
@@ -70,9 +70,9 @@ class FetchedPartition {
   /// Returns the offset after the last complete, valid batch. The next Fetch starts there.
   [[nodiscard]] std::int64_t nextFetch() const noexcept { return nextFetch_; }
   /// Returns the last complete, valid batch, if there is one.
-  [[nodiscard]] const std::optional<BatchMark>& lastBatch() const noexcept { return lastBatch_; }
+  [[nodiscard]] const std::optional<BatchFingerprint>& lastBatch() const noexcept { return lastBatch_; }
   /// Returns false if fetching must stop until the application has handled arrivalError().
-  [[nodiscard]] bool sound() const noexcept { return !error_; }
+  [[nodiscard]] bool isIntact() const noexcept { return !error_; }
   [[nodiscard]] const Error& arrivalError() const noexcept { return error_; }
   /// Returns true if it holds only an error code from the response.
   [[nodiscard]] bool isBrokerError() const noexcept { return isBrokerError_; }
@@ -103,7 +103,7 @@ class FetchedPartition {
   void nextBatch(DecompressionHelper* helper);
   [[nodiscard]] Result<record::RecordReader> recordsOf(const record::RecordBatchView& batch,
                                                        DecompressionHelper* helper);
-  [[nodiscard]] bool hides(const record::RecordBatchView& batch);
+  [[nodiscard]] bool shouldSkip(const record::RecordBatchView& batch);
   void closeBatch();
   /// Adds one run of the open batch to `out`. Returns false if the decoder rejected the record after it.
   [[nodiscard]] bool takeRun(std::size_t limit, detail::FetchedRecords& out, detail::RecordDecoder* decoder);
@@ -114,7 +114,7 @@ class FetchedPartition {
   std::size_t sizeInBytes_ = 0;
   std::size_t lastBatchBytes_ = 0;
   std::int64_t nextFetch_ = 0;
-  std::optional<BatchMark> lastBatch_;
+  std::optional<BatchFingerprint> lastBatch_;
   Error error_;  ///< found after the last valid batch
   bool isBrokerError_ = false;
   record::BatchReader batches_{Buffer{}};
@@ -126,11 +126,11 @@ class FetchedPartition {
   record::BatchHeader header_;
   record::RecordReader records_;
   /// What the application's records point into.
-  struct Memory {
+  struct RecordMemory {
     std::shared_ptr<const void> bytes;
     std::shared_ptr<const TopicPartition> partition;
   };
-  std::shared_ptr<const Memory> memory_;
+  std::shared_ptr<const RecordMemory> memory_;
 
   std::int64_t position_ = 0;
   std::optional<std::int32_t> epoch_;

@@ -11,14 +11,14 @@
 
 namespace klamm::consumer {
 
-Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requested,
-                                                  protocol::FetchResponse::PartitionData& data, bool copies) const {
+Fetcher::PartitionResult Fetcher::validatePartition(const RequestedPartition& requested,
+                                                    protocol::FetchResponse::PartitionData& data, bool copies) const {
   PartitionResult result;
   result.name = requested.name;
   result.incarnation = requested.incarnation;
   result.fetchOffset = requested.target.offset;
   result.fromReplica = requested.fromReplica;
-  result.onPromise = requested.onPromise;
+  result.isPredicted = requested.isPredicted;
   result.error = data.errorCode;
   result.highWatermark = data.highWatermark;
   result.lastStableOffset = data.lastStableOffset;
@@ -34,7 +34,7 @@ Fetcher::PartitionResult Fetcher::digestPartition(const RequestedPartition& requ
                        .aborted = {}};
   if (data.abortedTransactions) source.aborted = std::move(*data.abortedTransactions);
   if (copies) records = Buffer::copyOf(records.view());
-  result.records = FetchedPartition::arrive(std::move(source), std::move(records));
+  result.records = FetchedPartition::fromRecords(std::move(source), std::move(records));
   return result;
 }
 
@@ -42,22 +42,22 @@ void Fetcher::firstBytesArrived(client::NodeId node, TimePoint now) {
   if (auto& request = brokers_[node].inFlight) request->firstBytesAt = now;
 }
 
-bool Fetcher::begun(client::NodeId node, const FetchPreview& preview) {
+bool Fetcher::onPreview(client::NodeId node, const FetchPreview& preview) {
   Broker& broker = brokers_[node];
   if (!broker.inFlight || broker.arriving) return false;
   std::vector<RequestedPartition> order;
-  std::map<const TopicPartition*, Promise> promises;
+  std::map<const TopicPartition*, Prediction> predictions;
   for (const FetchPreview::Partition& one : preview.partitions()) {
     const RequestedPartition* requested = broker.session.find(one.topic, one.topicId, one.index);
     if (requested == nullptr) return false;
     if (one.next >= 0 && one.next <= requested->target.offset) return false;  // no progress; leave it to apply()
-    promises[requested->name.get()] = {requested->incarnation, requested->target.offset, one.next};
+    predictions[requested->name.get()] = {requested->incarnation, requested->target.offset, one.next};
     order.push_back(*requested);
   }
-  if (!broker.session.begun(preview.sessionId())) return false;
+  if (!broker.session.onPreview(preview.sessionId())) return false;
   broker.arriving.swap(broker.inFlight);
   broker.arriving->begun = std::move(order);
-  broker.arriving->promises = std::move(promises);
+  broker.arriving->predictions = std::move(predictions);
   return true;
 }
 
@@ -69,8 +69,9 @@ FetchTiming Fetcher::measure(Broker& broker, const InFlight& request, TimePoint 
           .roundTrip = broker.roundTrip.add(firstBytesAt - request.sentAt)};
 }
 
-Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now) {
-  Digest result;
+Fetcher::ValidatedResponse Fetcher::validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
+                                                     TimePoint now) {
+  ValidatedResponse result;
   Broker& broker = brokers_[node];
   const bool begun = broker.arriving.has_value();
   std::optional<InFlight> requested = std::exchange(begun ? broker.arriving : broker.inFlight, std::nullopt);
@@ -93,7 +94,7 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
     return result;
   }
   // Records that wait for room must not keep the other partitions' part of the response in memory.
-  const bool copies = room_ && requested->partitionCount > 1;
+  const bool copies = fetchLimit_ && requested->partitionCount > 1;
   std::size_t place = 0;
   for (auto& topic : response->responses) {
     if (result.partitions.empty()) result.partitions.reserve(topic.partitions.size());
@@ -114,7 +115,7 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
                                 .topicId = topic.topicId});
       }
       if (data.records) result.bytes += data.records->size();
-      result.partitions.push_back(digestPartition(*of, data, copies));
+      result.partitions.push_back(validatePartition(*of, data, copies));
     }
   }
   result.firstReads = std::move(requested->firstReads);
@@ -129,15 +130,15 @@ Fetcher::Digest Fetcher::digest(client::NodeId node, Result<protocol::FetchRespo
 
 /// Returns false for a stale response. If the predicted offset was too low, the response overlaps buffered records and
 /// the overlap is skipped. That is unsafe with aborted transactions, whose markers may be in the overlap.
-bool Fetcher::fits(PartitionResult& result, const PartitionState& state) {
+bool Fetcher::alignWithBuffered(PartitionResult& result, const PartitionState& state) {
   if (result.fetchOffset == state.nextFetch) return true;
-  if (!result.onPromise || result.fetchOffset > state.nextFetch || !result.records) return false;
+  if (!result.isPredicted || result.fetchOffset > state.nextFetch || !result.records) return false;
   if (result.records->nextFetch() <= state.nextFetch || !result.records->source().aborted.empty()) return false;
   result.records->beginAt(state.nextFetch);
   return true;
 }
 
-void Fetcher::applyLoss(const Digest& result, AssignedPartitions& partitions) {
+void Fetcher::applyLoss(const ValidatedResponse& result, AssignedPartitions& partitions) {
   for (const auto& [name, state] : partitions) {
     // Fall back from an unresponsive follower to the leader.
     if (state.preferredReplica == result.lostNode) partitions.mark(state).preferredReplica = -1;
@@ -146,7 +147,7 @@ void Fetcher::applyLoss(const Digest& result, AssignedPartitions& partitions) {
   }
 }
 
-bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
+bool Fetcher::apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now) {
   AssignedPartitions& partitions = subscriptions.partitions();
   bool refresh = result.wantsNewMetadata;
   if (result.lostNode >= 0) applyLoss(result, partitions);
@@ -157,7 +158,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
   Samples samples;
   for (PartitionResult& one : result.partitions) {
     PartitionState* state = partitions.edit(one.name, one.incarnation);
-    if (state == nullptr || !fits(one, *state)) continue;  // the position has jumped
+    if (state == nullptr || !alignWithBuffered(one, *state)) continue;  // the position has jumped
     if (one.error != ErrorCode::None) {
       refresh = applyError(one, *state, buffer, now) || refresh;
       continue;
@@ -188,7 +189,7 @@ bool Fetcher::apply(Digest result, SubscriptionState& subscriptions, FetchBuffer
 }
 
 void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
-  if (result.records->nextFetch() == state.nextFetch && result.records->sound()) {
+  if (result.records->nextFetch() == state.nextFetch && result.records->isIntact()) {
     state.retryAt = now + settings_.retryBackoff;  // all batches precede the fetch offset; avoid a busy loop
     return;
   }
@@ -197,7 +198,7 @@ void Fetcher::applyRecords(PartitionResult& result, PartitionState& state, Fetch
   if (result.records->lastBatch()) state.log.lastBatch = result.records->lastBatch();
   state.bufferedBytes += result.records->sizeInBytes();
   state.batchBytes = static_cast<std::int32_t>(result.records->lastBatchBytes());
-  state.blocked = !result.records->sound();
+  state.blocked = !result.records->isIntact();
   buffer.push_back(std::move(result.records));
 }
 
@@ -205,7 +206,7 @@ bool Fetcher::isBehind(const PartitionState& state) const noexcept {
   return state.nextFetch < state.end(settings_.readCommitted);
 }
 
-/// Unmarked partitions take no part in the budget; see isAtRest().
+/// Unmarked partitions take no part in the budget; see mayBeIdle().
 void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const {
   for (const auto& [state, sample] : samples) state->adaptedAt = now;
   std::size_t sharers = 0;
@@ -222,7 +223,7 @@ void Fetcher::adaptLimits(const Samples& samples, AssignedPartitions& partitions
   for (PartitionState* state : partitions.marked()) state->grownLimit = std::min(state->grownLimit, share);
 }
 
-void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
+void Fetcher::queueError(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const {
   FetchedSource source{.partition = result.name,
                        .incarnation = result.incarnation,
                        .fetchOffset = result.fetchOffset,
@@ -235,7 +236,7 @@ void Fetcher::queueBroken(const PartitionResult& result, PartitionState& state, 
   if (result.error == ErrorCode::OffsetOutOfRange)
     error = error.withDetails({.positions = {{*result.name, result.fetchOffset}}});
   buffer.push_back(
-      FetchedPartition::broken(std::move(source), client::withTopic(std::move(error), result.name->topic)));
+      FetchedPartition::fromError(std::move(source), client::withTopic(std::move(error), result.name->topic)));
 }
 
 bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const {
@@ -247,10 +248,10 @@ bool Fetcher::applyError(PartitionResult& result, PartitionState& state, FetchBu
         state.retryAt = {};
         return false;
       }
-      queueBroken(result, state, buffer);
+      queueError(result, state, buffer);
       return false;
     case client::Reaction::Fail:
-      queueBroken(result, state, buffer);
+      queueError(result, state, buffer);
       return false;
     case client::Reaction::Retry:
       return false;

@@ -42,11 +42,12 @@ struct FetchSettings {
   Duration metadataMaxAge = std::chrono::minutes(5);  ///< metadata.max.age.ms: how long a preferred replica stays valid
 };
 
-/// Plans Fetch requests, with at most one unanswered request per broker. Handles responses in two steps: digest() scans
-/// the bytes without touching shared state, and apply() advances the partitions.
+/// Plans Fetch requests, with at most one unanswered request per broker. Handles responses in two steps:
+/// validateResponse() scans the bytes without touching shared state, and apply() advances the partitions.
 ///
 /// The next request is sent as soon as a response's batch headers are known, while its records are still buffered. With
-/// begun(), that can be before the response is complete. The broker, I/O thread and application then work in parallel.
+/// onPreview(), that can be before the response is complete. The broker, I/O thread and application then work in
+/// parallel.
 ///
 /// A partition's limit is max.partition.fetch.bytes, unless FetchGrowth has raised it. Fetching from a broker pauses
 /// while any of its partitions has more than its limit buffered. Fetching only the others would start a long poll
@@ -56,8 +57,8 @@ struct FetchSettings {
 ///     buffered, one partition:   [response 1: being read][response 2] | hold      until response 1 is drained
 ///     begun, nothing buffered:   [response 3: arriving] <-- [request 4]
 ///
-/// Request 4 uses the end offset that begun() predicted (the "promise"). Response 4 is dropped if it starts past the
-/// valid part of response 3, or if the position has jumped in the meantime.
+/// Request 4 uses the end offset that onPreview() predicted (the "promise"). Response 4 is dropped if it starts past
+/// the valid part of response 3, or if the position has jumped in the meantime.
 ///
 /// A broker may hold a request for fetch.max.wait.ms, and a partition that was resumed or repositioned meanwhile is not
 /// part of it. A second Fetcher catches up on such partitions. Its requests use another connection, have no session and
@@ -90,8 +91,8 @@ class Fetcher {
   /// Returns when the next backoff expires.
   [[nodiscard]] TimePoint retryAt() const noexcept { return retryAt_; }
   /// Returns when plan() will visit all partitions again, so that a change without a mark cannot stall a partition.
-  [[nodiscard]] TimePoint nextFullLook() const noexcept { return room_ == 0 ? TimePoint::max() : nextFullLook_; }
-  static constexpr Duration kFullLookInterval = std::chrono::seconds(10);
+  [[nodiscard]] TimePoint nextFullScan() const noexcept { return fetchLimit_ == 0 ? TimePoint::max() : nextFullScan_; }
+  static constexpr Duration kFullScanInterval = std::chrono::seconds(10);
 
   /// The requested partitions whose position is not tied to a topic id yet, with their incarnations.
   using FirstReads = std::map<TopicPartition, std::uint64_t>;
@@ -100,7 +101,7 @@ class Fetcher {
     std::uint64_t incarnation = 0;
     std::int64_t fetchOffset = 0;
     bool fromReplica = false;
-    bool onPromise = false;
+    bool isPredicted = false;
     ErrorCode error = ErrorCode::None;
     std::int64_t highWatermark = -1;
     std::int64_t lastStableOffset = -1;
@@ -108,7 +109,7 @@ class Fetcher {
     std::int32_t preferredReplica = -1;
     std::unique_ptr<FetchedPartition> records = {};
   };
-  struct Digest {
+  struct ValidatedResponse {
     std::vector<PartitionResult> partitions = {};
     std::vector<client::LeaderHint> hints = {};
     std::vector<Node> nodes = {};  ///< addresses that came with the hints
@@ -123,16 +124,18 @@ class Fetcher {
   /// Notes that the first bytes of a response have arrived. Optional for a response that arrives in one piece.
   void firstBytesArrived(client::NodeId node, TimePoint now);
   /// Handles the start of a response. Returns true if the next request to `node` need not wait for the rest.
-  [[nodiscard]] bool begun(client::NodeId node, const FetchPreview& preview);
-  [[nodiscard]] Digest digest(client::NodeId node, Result<protocol::FetchResponse> response, TimePoint now);
+  [[nodiscard]] bool onPreview(client::NodeId node, const FetchPreview& preview);
+  [[nodiscard]] ValidatedResponse validateResponse(client::NodeId node, Result<protocol::FetchResponse> response,
+                                                   TimePoint now);
   /// Applies a digested response. Returns true if the metadata needs a refresh.
-  [[nodiscard]] bool apply(Digest result, SubscriptionState& subscriptions, FetchBuffer& buffer, TimePoint now);
+  [[nodiscard]] bool apply(ValidatedResponse result, SubscriptionState& subscriptions, FetchBuffer& buffer,
+                           TimePoint now);
 
   /// Returns the requests that close the fetch sessions at shutdown.
   [[nodiscard]] std::vector<Request> closeSessions();
 
  private:
-  struct Promise {
+  struct Prediction {
     std::uint64_t incarnation = 0;
     std::int64_t from = 0;   ///< the requested offset
     std::int64_t next = -1;  ///< the predicted end offset
@@ -145,7 +148,7 @@ class Fetcher {
     FirstReads firstReads = {};
     /// The partitions in response order, once the response has begun. The session may have others by its end.
     std::vector<RequestedPartition> begun = {};
-    std::map<const TopicPartition*, Promise> promises = {};  ///< by the names in `begun`
+    std::map<const TopicPartition*, Prediction> predictions = {};  ///< by the names in `begun`
   };
   struct Broker {
     FetchSession session = {};
@@ -166,11 +169,11 @@ class Fetcher {
     bool isReplicaOffline = false;
   };
   /// Everything outside a partition's own state that its request depends on.
-  struct Surroundings {
+  struct FetchInputs {
     std::uint64_t clusterVersion = 0;
     std::uint64_t assignmentVersion = 0;
     std::optional<std::int32_t> room = {};
-    friend bool operator==(const Surroundings&, const Surroundings&) = default;
+    friend bool operator==(const FetchInputs&, const FetchInputs&) = default;
   };
   using Samples = std::vector<std::pair<PartitionState*, FetchGrowth::Sample>>;
 
@@ -192,32 +195,32 @@ class Fetcher {
   [[nodiscard]] RequestedPartition requestFor(const Broker& broker, const PartitionState& state,
                                               const Route& route) const;
   /// Returns true if the partition takes no part in FetchGrowth's budget, and has no other work pending.
-  [[nodiscard]] bool isAtRest(const PartitionState& state) const noexcept;
+  [[nodiscard]] bool mayBeIdle(const PartitionState& state) const noexcept;
   [[nodiscard]] bool shouldCatchUp(client::NodeId node, const PartitionState& state, TimePoint now);
   [[nodiscard]] std::vector<Request> startRequests(std::size_t buffered, TimePoint now);
   [[nodiscard]] Request makeRequest(client::NodeId node, FetchSession& session) const;
-  [[nodiscard]] static std::int64_t promised(const Broker& broker, const PartitionState& state);
+  [[nodiscard]] static std::int64_t predictedOffset(const Broker& broker, const PartitionState& state);
   [[nodiscard]] std::int32_t limitOf(const PartitionState& state) const noexcept;
   [[nodiscard]] static FetchTiming measure(Broker& broker, const InFlight& request, TimePoint now);
   [[nodiscard]] bool isBehind(const PartitionState& state) const noexcept;
-  static void applyLoss(const Digest& result, AssignedPartitions& partitions);
+  static void applyLoss(const ValidatedResponse& result, AssignedPartitions& partitions);
   void adaptLimits(const Samples& samples, AssignedPartitions& partitions, TimePoint now) const;
   void applyRecords(PartitionResult& result, PartitionState& state, FetchBuffer& buffer, TimePoint now) const;
-  [[nodiscard]] static bool fits(PartitionResult& result, const PartitionState& state);
-  [[nodiscard]] PartitionResult digestPartition(const RequestedPartition& requested,
-                                                protocol::FetchResponse::PartitionData& data, bool copies) const;
+  [[nodiscard]] static bool alignWithBuffered(PartitionResult& result, const PartitionState& state);
+  [[nodiscard]] PartitionResult validatePartition(const RequestedPartition& requested,
+                                                  protocol::FetchResponse::PartitionData& data, bool copies) const;
   [[nodiscard]] bool applyError(PartitionResult& result, PartitionState& state, FetchBuffer& buffer,
                                 TimePoint now) const;
-  void queueBroken(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
-  void atLatest(TimePoint when) { retryAt_ = std::min(retryAt_, when); }
+  void queueError(const PartitionResult& result, PartitionState& state, FetchBuffer& buffer) const;
+  void retryBy(TimePoint when) { retryAt_ = std::min(retryAt_, when); }
 
   FetchSettings settings_;
   const Fetcher* main_;
   std::map<client::NodeId, Broker> brokers_;
-  std::optional<Surroundings> surroundings_;    ///< at the last full look
+  std::optional<FetchInputs> inputs_;           ///< at the last full scan
   TimePoint replicaExpiry_ = TimePoint::max();  ///< no idle partition's preferred replica expires earlier
-  TimePoint nextFullLook_ = TimePoint::max();
-  std::optional<std::int32_t> room_;  ///< SubscriptionState::room() at the last plan()
+  TimePoint nextFullScan_ = TimePoint::max();
+  std::optional<std::int32_t> fetchLimit_;  ///< SubscriptionState::fetchLimit() at the last plan()
   bool held_ = false;
   bool metadataMissing_ = false;
   bool leavesOutPartitions_ = false;

@@ -25,10 +25,10 @@ bool isOnline(const client::ClusterSnapshot& cluster, const client::PartitionMet
 
 std::int32_t Fetcher::limitOf(const PartitionState& state) const noexcept {
   const std::int32_t limit = std::max(state.grownLimit, settings_.partitionMaxBytes);
-  if (!room_) return limit;
+  if (!fetchLimit_) return limit;
   // The broker cuts off the batch at the limit, and sends it again in the next response. So ask for whole batches.
   const std::int64_t batch = std::max(state.batchBytes, 1);
-  const std::int64_t batches = std::max<std::int64_t>(std::min(*room_, limit) / batch, 1);
+  const std::int64_t batches = std::max<std::int64_t>(std::min(*fetchLimit_, limit) / batch, 1);
   return static_cast<std::int32_t>(std::min<std::int64_t>(batches * batch + batch / 8, limit));
 }
 
@@ -49,7 +49,7 @@ std::optional<Fetcher::Route> Fetcher::usableRoute(PartitionState& state, const 
                                                    TimePoint now) {
   if (!state.fetchable()) return std::nullopt;
   if (state.retryAt > now) {
-    atLatest(state.retryAt);
+    retryBy(state.retryAt);
     return std::nullopt;
   }
   const Route route = routeOf(state, cluster, now);
@@ -68,30 +68,30 @@ std::optional<Fetcher::Route> Fetcher::usableRoute(PartitionState& state, const 
     metadataMissing_ = true;
     state.preferredReplica = -1;
     state.retryAt = now + settings_.retryBackoff;
-    atLatest(state.retryAt);
+    retryBy(state.retryAt);
     return std::nullopt;
   }
   return route;
 }
 
 /// Returns the offset after the buffered records, or after the response that is arriving.
-std::int64_t Fetcher::promised(const Broker& broker, const PartitionState& state) {
+std::int64_t Fetcher::predictedOffset(const Broker& broker, const PartitionState& state) {
   if (!broker.arriving) return state.nextFetch;
-  const auto found = broker.arriving->promises.find(state.name.get());
-  if (found == broker.arriving->promises.end()) return state.nextFetch;
-  const Promise& promise = found->second;
+  const auto found = broker.arriving->predictions.find(state.name.get());
+  if (found == broker.arriving->predictions.end()) return state.nextFetch;
+  const Prediction& promise = found->second;
   const bool applies = promise.incarnation == state.incarnation && promise.from <= state.nextFetch;
   return applies ? std::max(promise.next, state.nextFetch) : state.nextFetch;
 }
 
 RequestedPartition Fetcher::requestFor(const Broker& broker, const PartitionState& state, const Route& route) const {
-  const std::int64_t offset = promised(broker, state);
+  const std::int64_t offset = predictedOffset(broker, state);
   const std::int32_t epoch = state.position.leaderEpoch >= 0 ? state.position.leaderEpoch : route.leaderEpoch;
   return {.name = state.name,
           .target = {.topicId = route.topicId, .offset = offset, .maxBytes = limitOf(state), .leaderEpoch = epoch},
           .incarnation = state.incarnation,
           .fromReplica = route.fromReplica,
-          .onPromise = offset != state.nextFetch};
+          .isPredicted = offset != state.nextFetch};
 }
 
 bool Fetcher::want(Broker& broker, const PartitionState& state, RequestedPartition requested) {
@@ -99,26 +99,27 @@ bool Fetcher::want(Broker& broker, const PartitionState& state, RequestedPartiti
   KLAMM_CHECK(state.position.offset <= state.nextFetch);
   if (state.readFrom != state.topicId && !broker.inFlight) broker.firstReads[*state.name] = state.incarnation;
   // Keep at most two responses per partition in memory, whether or not we fetch ahead.
-  const auto allowed = static_cast<std::size_t>(requested.onPromise ? 0 : requested.target.maxBytes);
+  const auto allowed = static_cast<std::size_t>(requested.isPredicted ? 0 : requested.target.maxBytes);
   if (state.bufferedBytes > allowed) broker.held = true;
   return broker.session.want(std::move(requested));
 }
 
-bool Fetcher::isAtRest(const PartitionState& state) const noexcept {
-  return state.isSettled() && state.grownLimit <= settings_.partitionMaxBytes && (state.paused || !isBehind(state));
+bool Fetcher::mayBeIdle(const PartitionState& state) const noexcept {
+  return state.hasNoPendingWork() && state.grownLimit <= settings_.partitionMaxBytes &&
+         (state.paused || !isBehind(state));
 }
 
 bool Fetcher::planPartition(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
   const std::optional<Route> route = usableRoute(state, cluster, now);
   const client::NodeId before = std::exchange(state.sessionNode, route ? route->node : -1);
   if (before >= 0 && before != state.sessionNode) brokers_[before].session.drop(*state.name);
-  if (!route) return !state.fetchable() && isAtRest(state);
+  if (!route) return !state.fetchable() && mayBeIdle(state);
   Broker& broker = brokers_[route->node];
   RequestedPartition requested = requestFor(broker, state, *route);
-  const bool onPromise = requested.onPromise;
+  const bool isPredicted = requested.isPredicted;
   const bool wasSent = want(broker, state, std::move(requested));
   if (broker.inFlight && !wasSent) leavesOutPartitions_ = true;
-  const bool isIdle = wasSent && !onPromise && state.readFrom == state.topicId && isAtRest(state);
+  const bool isIdle = wasSent && !isPredicted && state.readFrom == state.topicId && mayBeIdle(state);
   if (isIdle && route->fromReplica) replicaExpiry_ = std::min(replicaExpiry_, state.preferredUntil);
   return isIdle;
 }
@@ -131,7 +132,7 @@ bool Fetcher::shouldCatchUp(client::NodeId node, const PartitionState& state, Ti
   const RequestedPartition* sent = found->second.session.find(state.name->topic, {}, state.name->partition);
   if (sent != nullptr && sent->incarnation == state.incarnation) return false;
   const TimePoint due = found->second.inFlight->sentAt + kCatchUpDelay;
-  if (due > now) atLatest(due);
+  if (due > now) retryBy(due);
   return due <= now;
 }
 
@@ -141,7 +142,7 @@ void Fetcher::planCatchUp(PartitionState& state, const client::ClusterSnapshot& 
   Broker& broker = brokers_[route->node];
   if (broker.inFlight || !shouldCatchUp(route->node, state, now)) return;
   if (broker.retryAt > now) {
-    atLatest(broker.retryAt);
+    retryBy(broker.retryAt);
     return;
   }
   state.catchUpOffset = state.nextFetch;
@@ -156,7 +157,7 @@ void Fetcher::checkIdlePartitions(const AssignedPartitions& partitions, const cl
   for (const auto& [name, state] : partitions) {
     if (state.sessionNode >= 0) ++inSessions;
     if (state.isMarked) continue;
-    KLAMM_CHECK(isAtRest(state));
+    KLAMM_CHECK(mayBeIdle(state));
     KLAMM_CHECK(state.fetchable() == (state.sessionNode >= 0));
     if (!state.fetchable()) continue;
     const Route route = routeOf(state, cluster, now);
@@ -179,29 +180,30 @@ void Fetcher::markAffected(SubscriptionState& subscriptions, const client::Clust
     for (const RequestedPartition& one : broker.arriving->begun) partitions.edit(one.name, one.incarnation);
   }
   // An idle partition has no grown limit, so more room than partitionMaxBytes makes no difference to it.
-  const Surroundings current{cluster.version, partitions.version(),
-                             room_ ? std::optional(std::min(*room_, settings_.partitionMaxBytes)) : std::nullopt};
-  const bool isUpToDate = surroundings_ == current && now < replicaExpiry_;
-  // This precedes the periodic full look, which would repair a missing mark.
+  const FetchInputs current{
+      cluster.version, partitions.version(),
+      fetchLimit_ ? std::optional(std::min(*fetchLimit_, settings_.partitionMaxBytes)) : std::nullopt};
+  const bool isUpToDate = inputs_ == current && now < replicaExpiry_;
+  // This precedes the periodic full scan, which would repair a missing mark.
   if (isUpToDate && Simulation::current() != nullptr) checkIdlePartitions(partitions, cluster, now);
-  if (isUpToDate && now < nextFullLook_) return;
+  if (isUpToDate && now < nextFullScan_) return;
   subscriptions.markAll();
   for (auto& [node, broker] : brokers_) broker.session.dropAll();
-  surroundings_ = current;
+  inputs_ = current;
   replicaExpiry_ = TimePoint::max();
-  nextFullLook_ = partitions.size() == 0 ? TimePoint::max() : now + kFullLookInterval;
+  nextFullScan_ = partitions.size() == 0 ? TimePoint::max() : now + kFullScanInterval;
 }
 
 // ---- requests -------------------------------------------------------------------------------------------------------
 
 std::vector<Fetcher::Request> Fetcher::plan(SubscriptionState& subscriptions, const client::ClusterSnapshot& cluster,
                                             TimePoint now) {
-  room_ = subscriptions.room();
+  fetchLimit_ = subscriptions.fetchLimit();
   held_ = false;
   metadataMissing_ = false;
   leavesOutPartitions_ = false;
   retryAt_ = TimePoint::max();
-  if (room_ == 0) return {};
+  if (fetchLimit_ == 0) return {};
   AssignedPartitions& partitions = subscriptions.partitions();
   std::size_t buffered = 0;
   if (main_ == nullptr) {
@@ -227,7 +229,7 @@ std::vector<Fetcher::Request> Fetcher::startRequests(std::size_t buffered, TimeP
     FirstReads firstReads = std::exchange(broker.firstReads, {});
     if (broker.inFlight || broker.session.wantedCount() == 0) continue;
     if (broker.retryAt > now) {
-      atLatest(broker.retryAt);
+      retryBy(broker.retryAt);
     } else if (held || full) {
       held_ = true;
     } else {

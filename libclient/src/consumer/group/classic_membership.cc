@@ -31,7 +31,7 @@ ClassicMembership::ClassicMembership(GroupSettings settings, std::vector<std::sh
     : Membership(std::move(settings), random) {
   for (auto& assignor : assignors) {
     isCooperative_ = isCooperative_ && assignor->supportsCooperative();
-    offers_.push_back({std::string(assignor->name()), assignor});
+    assignors_.push_back({std::string(assignor->name()), assignor});
   }
 }
 
@@ -148,7 +148,7 @@ void ClassicMembership::clusterChanged(const client::Snapshot& cluster, TimePoin
   cluster_ = cluster;
   if (state_ == State::Assigning)
     tryToAssign(now);
-  else if (leads_ && state_ == State::Stable && layout_.differsFrom(*cluster_))
+  else if (leads_ && state_ == State::Stable && assignmentMetadata_.differsFrom(*cluster_))
     rejoin("cached metadata has changed");
 }
 
@@ -233,9 +233,9 @@ void ClassicMembership::joinFailed(const protocol::JoinGroupResponse& response, 
 }
 
 void ClassicMembership::joined(protocol::JoinGroupResponse& response, TimePoint now) {
-  const auto chosen =
-      std::find_if(offers_.begin(), offers_.end(), [&](const Offer& one) { return one.name == response.protocolName; });
-  if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == offers_.end()) {
+  const auto chosen = std::find_if(assignors_.begin(), assignors_.end(),
+                                   [&](const NamedAssignor& one) { return one.name == response.protocolName; });
+  if ((response.protocolType && *response.protocolType != kProtocolType) || chosen == assignors_.end()) {
     failJoin(Error(ErrorCode::InconsistentGroupProtocol,
                    "group '" + settings_.groupId + "' chose the protocol '" + response.protocolName.value_or("") + "'"),
              now);
@@ -283,7 +283,7 @@ void ClassicMembership::tryToAssign(TimePoint now) {
   if (!allKnown && now < metadataDeadline_) return;
   std::set<std::string> watched = groupTopics_;
   watched.insert(joinedTopics_.begin(), joinedTopics_.end());
-  layout_ = AssignedLayout(*cluster, watched, settings_.rack.has_value());
+  assignmentMetadata_ = AssignmentMetadata(*cluster, watched, settings_.rack.has_value());
   if (skipsAssignment_) {
     transitionTo(State::Syncing);
     return;
@@ -335,8 +335,8 @@ void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
   subscription.generationId = generation_;
   subscription.rackId = settings_.rack;
   subscription.ownedPartitions.assign(owned_.begin(), owned_.end());
-  userData_.resize(offers_.size());
-  for (std::size_t i = 0; i < offers_.size(); ++i) {
+  userData_.resize(assignors_.size());
+  for (std::size_t i = 0; i < assignors_.size(); ++i) {
     subscription.userData = userData_[i];
     auto bytes = encodeSubscription(subscription);
     if (!bytes) {
@@ -344,7 +344,7 @@ void ClassicMembership::sendJoin(GroupActions& actions, TimePoint now) {
       return;
     }
     auto& entry = join.protocols.emplace_back();
-    entry.name = offers_[i].name;
+    entry.name = assignors_[i].name;
     entry.metadata = std::move(*bytes);
   }
   joinedTopics_ = topics_;
@@ -563,11 +563,11 @@ void ClassicMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
 }
 
 void ClassicMembership::checkPollInterval(GroupActions& actions, TimePoint now) {
-  if (state_ == State::Out || state_ == State::Silent || !isSilent(actions, now)) return;
+  if (state_ == State::Out || state_ == State::Silent || !isPollOverdue(actions, now)) return;
   // A static member does not leave, since it may return before its session expires. Both static and dynamic members
   // stop sending heartbeats.
   if (!settings_.instanceId && !memberId_.empty()) sendLeaveGroup("consumer poll timeout has expired.");
-  if (!memberId_.empty()) noteSilence();
+  if (!memberId_.empty()) notePollTimeout();
   transitionTo(State::Silent);
   forgetGeneration();
   if (!settings_.instanceId) memberId_.clear();

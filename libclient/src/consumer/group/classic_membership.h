@@ -128,17 +128,17 @@ class ClassicMembership final : public Membership {
   void sendLeaveGroup(const std::string& reason);
 
   /// An assignor with its name. Only the application's thread may call the assignor once the consumer runs.
-  struct Offer {
+  struct NamedAssignor {
     std::string name = {};
     std::shared_ptr<PartitionAssignor> assignor = {};
   };
-  std::vector<Offer> offers_;
+  std::vector<NamedAssignor> assignors_;
   bool isCooperative_ = true;  ///< all assignors are, whichever one the group selects
 
   State state_ = State::Out;
   std::string memberId_;
   std::int32_t generation_ = -1;
-  Offer chosen_;
+  NamedAssignor chosen_;
   std::set<std::string> joinedTopics_;  ///< the subscription for the current generation
   std::set<TopicPartition> owned_;      ///< what the application has once it has applied all events
   std::vector<Bytes> userData_;
@@ -152,7 +152,7 @@ class ClassicMembership final : public Membership {
   bool skipsAssignment_ = false;
   MemberSubscriptions members_;
   std::set<std::string> groupTopics_;
-  AssignedLayout layout_;
+  AssignmentMetadata assignmentMetadata_;
   TimePoint metadataDeadline_ = TimePoint::max();
   std::vector<protocol::SyncGroupRequest::SyncGroupRequestAssignment> assignments_;
 

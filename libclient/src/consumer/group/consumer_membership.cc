@@ -28,7 +28,7 @@ void ConsumerMembership::reset(State to) {
   target_.reset();
   owned_.reset();
   next_ = {};
-  sendsAll_ = true;
+  sendsAllFields_ = true;
 }
 
 void ConsumerMembership::fence() {
@@ -124,7 +124,7 @@ void ConsumerMembership::accept(const protocol::ConsumerGroupHeartbeatResponse& 
 }
 
 void ConsumerMembership::refused(const Error& error, TimePoint now) {
-  sendsAll_ = true;
+  sendsAllFields_ = true;
   const ErrorCode code = error.code();
   const Error described = client::errorAbout(error, "heartbeat in group '" + settings_.groupId + "'");
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::ConsumerGroupHeartbeat, code);
@@ -156,7 +156,7 @@ void ConsumerMembership::refused(const Error& error, TimePoint now) {
 
 // ---- assignments ----------------------------------------------------------------------------------------------------
 
-TopicPartitions ConsumerMembership::Resolved::without(const Resolved& other) const {
+TopicPartitions ConsumerMembership::ResolvedAssignment::without(const ResolvedAssignment& other) const {
   TopicPartitions result;
   for (const auto& [id, numbers] : partitions) {
     const auto same = other.partitions.find(id);
@@ -170,8 +170,8 @@ TopicPartitions ConsumerMembership::Resolved::without(const Resolved& other) con
 
 /// A topic that the application has keeps its name if the metadata drops it, unless a new topic needs that name.
 /// A new topic must be in the subscription, because a static member can inherit the assignment of another one.
-ConsumerMembership::Resolved ConsumerMembership::resolve(const PartitionsById& target) const {
-  Resolved resolved;
+ConsumerMembership::ResolvedAssignment ConsumerMembership::resolve(const PartitionsById& target) const {
+  ResolvedAssignment resolved;
   for (const auto& [id, numbers] : target) {
     const client::TopicMetadata* topic = cluster_ ? cluster_->topic(id) : nullptr;
     const bool isOwned = owned_ && owned_->names.contains(id);
@@ -192,13 +192,13 @@ ConsumerMembership::Resolved ConsumerMembership::resolve(const PartitionsById& t
 
 void ConsumerMembership::reconcile() {
   const bool isNew = std::exchange(targetIsNew_, false);
-  Resolved next = resolve(*target_);
+  ResolvedAssignment next = resolve(*target_);
   if (owned_ && next.partitions == owned_->partitions) {
     sendsOwned_ = sendsOwned_ || isNew;  // the coordinator may be waiting for a partition that was never resolved
     return;
   }
-  const Resolved none;
-  const Resolved& before = owned_ ? *owned_ : none;
+  const ResolvedAssignment none;
+  const ResolvedAssignment& before = owned_ ? *owned_ : none;
   awaited_ = emit({.kind = GroupEvent::Kind::Reconcile,
                    .revoked = before.without(next),
                    .added = next.without(before),
@@ -230,16 +230,16 @@ protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::request(std::int32_t
 
 protocol::ConsumerGroupHeartbeatRequest ConsumerMembership::heartbeat() const {
   auto heartbeat = request(epoch_);
-  if (sendsAll_) {
+  if (sendsAllFields_) {
     heartbeat.rackId = settings_.rack;
     heartbeat.rebalanceTimeoutMs = millis(settings_.maxPollInterval);
     heartbeat.serverAssignor = settings_.remoteAssignor;
   }
-  if (sendsAll_ || sendsSubscription_) {
+  if (sendsAllFields_ || sendsSubscription_) {
     heartbeat.subscribedTopicNames.emplace(topics_.begin(), topics_.end());
     heartbeat.subscribedTopicRegex = regex_;
   }
-  if (!sendsAll_ && !sendsOwned_) return heartbeat;
+  if (!sendsAllFields_ && !sendsOwned_) return heartbeat;
   // The application may already be reading the partitions of an event that it has not acknowledged.
   PartitionsById owned = owned_ ? owned_->partitions : PartitionsById();
   for (const auto& [id, numbers] : next_.partitions) owned[id].insert(numbers.begin(), numbers.end());
@@ -260,15 +260,15 @@ void ConsumerMembership::sendLeave(GroupMembershipOperation operation) {
 
 void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
   if (heartbeat_.isOpen()) return;
-  const bool hasNews = sendsAll_ || sendsSubscription_ || sendsOwned_;
-  const TimePoint due = hasNews ? retryAt_ : nextHeartbeat_;
+  const bool hasChanges = sendsAllFields_ || sendsSubscription_ || sendsOwned_;
+  const TimePoint due = hasChanges ? retryAt_ : nextHeartbeat_;
   if (!coordinatorKnown_ && retryAt_ <= now) {
     actions.needsCoordinator = true;
   } else if (!coordinatorKnown_ || due > now) {
     actions.wakeAt = std::min(actions.wakeAt, coordinatorKnown_ ? due : retryAt_);
   } else {
     actions.requests.push_back({heartbeat(), heartbeat_.begin(), settings_.requestTimeout});
-    sendsAll_ = sendsSubscription_ = sendsOwned_ = false;
+    sendsAllFields_ = sendsSubscription_ = sendsOwned_ = false;
     isKnown_ = true;
     sentAt_ = now;
   }
@@ -276,8 +276,8 @@ void ConsumerMembership::pollHeartbeat(GroupActions& actions, TimePoint now) {
 
 GroupActions ConsumerMembership::poll(TimePoint now) {
   GroupActions actions;
-  if (heartbeats() && isSilent(actions, now)) {
-    noteSilence();
+  if (heartbeats() && isPollOverdue(actions, now)) {
+    notePollTimeout();
     sendLeave(GroupMembershipOperation::Default);
     fence();
   }

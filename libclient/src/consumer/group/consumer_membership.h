@@ -63,11 +63,11 @@ class ConsumerMembership final : public Membership {
  private:
   using PartitionsById = std::map<Uuid, std::set<std::int32_t>>;
   /// Partitions whose topics have known names.
-  struct Resolved {
+  struct ResolvedAssignment {
     PartitionsById partitions = {};
     std::map<Uuid, std::string> names = {};
     /// Returns the partitions that `other` lacks, comparing topics by id.
-    [[nodiscard]] TopicPartitions without(const Resolved& other) const;
+    [[nodiscard]] TopicPartitions without(const ResolvedAssignment& other) const;
   };
 
   [[nodiscard]] bool isOut() const noexcept override { return state_ == State::Out; }
@@ -81,7 +81,7 @@ class ConsumerMembership final : public Membership {
 
   void accept(const protocol::ConsumerGroupHeartbeatResponse& response);
   void refused(const Error& error, TimePoint now);
-  [[nodiscard]] Resolved resolve(const PartitionsById& target) const;
+  [[nodiscard]] ResolvedAssignment resolve(const PartitionsById& target) const;
   void reconcile();
 
   void pollHeartbeat(GroupActions& actions, TimePoint now);
@@ -95,13 +95,13 @@ class ConsumerMembership final : public Membership {
   bool isKnown_ = false;  ///< a heartbeat was sent, so the coordinator may know the member
   std::string regex_;
 
-  std::optional<PartitionsById> target_;  ///< the coordinator's last assignment
-  bool targetIsNew_ = false;              ///< no heartbeat has answered it yet
-  std::optional<Resolved> owned_;         ///< what the application has; absent before the first assignment
-  Resolved next_;                         ///< what it has after the event of state Reconciling
+  std::optional<PartitionsById> target_;     ///< the coordinator's last assignment
+  bool targetIsNew_ = false;                 ///< no heartbeat has answered it yet
+  std::optional<ResolvedAssignment> owned_;  ///< what the application has; absent before the first assignment
+  ResolvedAssignment next_;                  ///< what it has after the event of state Reconciling
 
   // What the next heartbeat carries.
-  bool sendsAll_ = true;
+  bool sendsAllFields_ = true;
   bool sendsSubscription_ = false;
   bool sendsOwned_ = false;
 

@@ -28,7 +28,7 @@ class GroupCoordinatorLink {
 
   [[nodiscard]] std::optional<client::NodeId> node() const noexcept { return node_; }
   /// Starts a lookup unless the coordinator is known or a lookup is in progress.
-  void need(TimePoint now) {
+  void lookUpIfUnknown(TimePoint now) {
     if (node_ || std::exchange(finding_, true)) return;
     finder_.find(client::CoordinatorType::Group, groupId_, now + timeout_,
                  lifetime_.guard([this](Result<client::NodeId> found) {
@@ -42,7 +42,7 @@ class GroupCoordinatorLink {
     return finding_ && finder_.isFailing(client::CoordinatorType::Group, groupId_);
   }
   /// Forgets the coordinator if it is still `node`.
-  void wrong(client::NodeId node) {
+  void markUnknown(client::NodeId node) {
     if (node_ != node) return;
     finder_.markUnknown(client::CoordinatorType::Group, groupId_, node);
     node_.reset();

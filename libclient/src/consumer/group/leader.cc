@@ -57,13 +57,13 @@ Result<MemberAssignments> AssignorTask::run() const {
   return assignments;
 }
 
-AssignedLayout::AssignedLayout(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics,
-                               bool watchesRacks)
+AssignmentMetadata::AssignmentMetadata(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics,
+                                       bool watchesRacks)
     : watchesRacks_(watchesRacks) {
   for (const std::string& topic : topics) topics_[topic] = partitionRacks(cluster, topic);
 }
 
-bool AssignedLayout::areAmong(const Racks& racks, const Racks& other) {
+bool AssignmentMetadata::areAmong(const Racks& racks, const Racks& other) {
   return std::ranges::all_of(racks, [&](const auto& replica) {
     const auto matches = [&](const auto& one) {
       return one.second ? one.second == replica.second : one.first == replica.first;
@@ -72,14 +72,14 @@ bool AssignedLayout::areAmong(const Racks& racks, const Racks& other) {
   });
 }
 
-bool AssignedLayout::differsFrom(const client::ClusterSnapshot& cluster) const {
+bool AssignmentMetadata::differsFrom(const client::ClusterSnapshot& cluster) const {
   const auto areSame = [](const Racks& a, const Racks& b) { return areAmong(a, b) && areAmong(b, a); };
   return std::any_of(topics_.begin(), topics_.end(), [&](const auto& topic) {
     return !std::ranges::equal(partitionRacks(cluster, topic.first), topic.second, areSame);
   });
 }
 
-auto AssignedLayout::partitionRacks(const client::ClusterSnapshot& cluster, const std::string& topic) const
+auto AssignmentMetadata::partitionRacks(const client::ClusterSnapshot& cluster, const std::string& topic) const
     -> std::vector<Racks> {
   const client::TopicMetadata* known = cluster.topic(topic);
   std::vector<Racks> racks(known == nullptr ? 0 : known->partitions.size());

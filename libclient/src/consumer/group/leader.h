@@ -29,11 +29,11 @@ struct AssignorTask {
 };
 
 /// Remembers the metadata that an assignment was based on. Threading: value type.
-class AssignedLayout {
+class AssignmentMetadata {
  public:
-  AssignedLayout() = default;
+  AssignmentMetadata() = default;
   /// Only a leader with a rack of its own watches the racks of the replicas, as in Java (KIP-881).
-  AssignedLayout(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics, bool watchesRacks);
+  AssignmentMetadata(const client::ClusterSnapshot& cluster, const std::set<std::string>& topics, bool watchesRacks);
 
   /// Returns true if a topic has appeared, disappeared or grown, or if a partition has moved to other racks. A broker
   /// that goes down or returns changes nothing.

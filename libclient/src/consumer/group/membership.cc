@@ -24,8 +24,8 @@ void Membership::coordinatorFound(TimePoint now) {
 }
 
 void Membership::coordinatorFailed(const Error& why, TimePoint now) {
-  const bool mayPass = why.retriable() || why.code() == ErrorCode::RequestTimedOut;
-  if (!mayPass && !isOut()) emitFailure(why);  // as in Java, the member keeps its id and partitions
+  const bool isTransient = why.retriable() || why.code() == ErrorCode::RequestTimedOut;
+  if (!isTransient && !isOut()) emitFailure(why);  // as in Java, the member keeps its id and partitions
   backOff(now);
 }
 
@@ -47,7 +47,7 @@ void Membership::noteRemoval(std::string_view refusal) {
                   refusal, session, millis(settings_.maxPollInterval)));
 }
 
-void Membership::noteSilence() {
+void Membership::notePollTimeout() {
   noteLoss(fmt::format("poll() was not called within max.poll.interval.ms ({}); raise it, or lower max.poll.records",
                        millis(settings_.maxPollInterval)));
 }
@@ -56,7 +56,7 @@ void Membership::reportFailure(const Error& error) {
   if (needsReport(error) && (error.code() != ErrorCode::MalformedResponse || failures_ == 0)) emitFailure(error);
 }
 
-bool Membership::isSilent(GroupActions& actions, TimePoint now) const {
+bool Membership::isPollOverdue(GroupActions& actions, TimePoint now) const {
   const TimePoint deadline = lastPolled_ + settings_.maxPollInterval;
   if (deadline > now) actions.wakeAt = std::min(actions.wakeAt, deadline);
   return deadline <= now;

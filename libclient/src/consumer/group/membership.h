@@ -182,12 +182,12 @@ class Membership {
   void noteLoss(std::string cause) { loss_ = std::move(cause); }
   /// Notes that the coordinator no longer accepts the member, which it has learned from `refusal`.
   void noteRemoval(std::string_view refusal);
-  void noteSilence();
+  void notePollTimeout();
   void emitFailure(Error error) { emit({.kind = GroupEvent::Kind::Fail, .error = std::move(error)}); }
   /// Reports a failure that is unlikely to pass to the application, even though the request is retried.
   void reportFailure(const Error& error);
   /// Returns true if max.poll.interval.ms has passed without a poll. Otherwise schedules the next check.
-  [[nodiscard]] bool isSilent(GroupActions& actions, TimePoint now) const;
+  [[nodiscard]] bool isPollOverdue(GroupActions& actions, TimePoint now) const;
   void backOff(TimePoint now);
   void loseCoordinator() noexcept;
   /// Forgets the coordinator if a request has failed in a way that may mean it has moved.

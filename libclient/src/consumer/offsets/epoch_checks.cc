@@ -44,11 +44,11 @@ TimePoint EpochChecks::run(const client::ClusterSnapshot& cluster, TimePoint now
   if (topics.empty() || cluster.nodes.empty()) return TimePoint::max();
   if (now < nextRound_) return nextRound_;
   nextRound_ = now + kEpochCheckInterval;
-  if (hasCoordinator_) coordinator_.need(now);
+  if (hasCoordinator_) coordinator_.lookUpIfUnknown(now);
   if (const auto coordinator = coordinator_.node()) ask(*coordinator, topics);
-  const auto next = cluster.nodes.upper_bound(lastAsked_);
-  lastAsked_ = next != cluster.nodes.end() ? next->first : cluster.nodes.begin()->first;
-  ask(lastAsked_, topics);
+  const auto next = cluster.nodes.upper_bound(lastQueried_);
+  lastQueried_ = next != cluster.nodes.end() ? next->first : cluster.nodes.begin()->first;
+  ask(lastQueried_, topics);
   return nextRound_;
 }
 
@@ -64,7 +64,7 @@ void EpochChecks::ask(client::NodeId node, const std::set<std::string>& topics) 
                   if (response)
                     onResponse(node, *response);
                   else
-                    coordinator_.wrong(node);  // after assign(), no heartbeat would notice that it is gone
+                    coordinator_.markUnknown(node);  // after assign(), no heartbeat would notice that it is gone
                   changed_();
                 }));
 }

@@ -65,7 +65,7 @@ class EpochChecks {
   std::map<TopicPartition, Check> checks_;
   std::set<std::string> topics_;  ///< those that the next run() asks about
   std::set<client::NodeId> inFlight_;
-  client::NodeId lastAsked_ = -1;
+  client::NodeId lastQueried_ = -1;
   TimePoint nextRound_ = {};
   bool hasCoordinator_ = false;  ///< one was found at some time; assign() and seek() need none
   Lifetime lifetime_;

@@ -163,14 +163,14 @@ void OffsetCommits::lookUp(Lookup lookup) { lookups_.push_back(std::make_shared<
 
 void OffsetCommits::release(const TopicPartitions* partitions) {
   const auto trim = [partitions](Commit& commit) {
-    if (commit.committer == Committer::Outsider) return;
+    if (commit.committer == Committer::Standalone) return;
     const std::size_t before = commit.offsets.size();
     if (partitions == nullptr) commit.offsets.clear();
     for (std::size_t i = 0; partitions != nullptr && i < partitions->size(); ++i)
       commit.offsets.erase((*partitions)[i]);
     commit.isIncomplete = commit.isIncomplete || commit.offsets.size() != before;
   };
-  if (unsettled_) trim(*unsettled_);
+  if (blockingCommit_) trim(*blockingCommit_);
   for (const CommitPtr& commit : commits_) trim(*commit);
 }
 
@@ -186,32 +186,32 @@ void OffsetCommits::fail(const Error& why) {
 bool OffsetCommits::expire(TimePoint now) {
   std::vector<CommitPtr> commits;
   std::vector<LookupPtr> lookups;
-  if (unsettled_ && unsettled_->deadline <= now) commits.push_back(std::exchange(unsettled_, nullptr));
+  if (blockingCommit_ && blockingCommit_->deadline <= now) commits.push_back(std::exchange(blockingCommit_, nullptr));
   takeLate(commits_, now, commits);
   takeLate(sentLookups_, now, lookups);
   takeLate(lookups_, now, lookups);
   for (const CommitPtr& commit : commits) {
     *commit->abandoned = true;
     finish(*commit, commit->untilDeadline
-                        ? timedOut("the offsets could not be committed in time", lastRefusal_)
+                        ? timedOut("the offsets could not be committed in time", lastError_)
                         : Error(ErrorCode::RetriableCommitFailed, "the coordinator could not be reached in time"));
   }
   for (const LookupPtr& lookup : lookups)
-    finish(*lookup, klamm::fail(timedOut("the committed offsets could not be looked up in time", lastRefusal_)));
+    finish(*lookup, klamm::fail(timedOut("the committed offsets could not be looked up in time", lastError_)));
   return !commits.empty() || !lookups.empty();
 }
 
 TimePoint OffsetCommits::nextDeadline(TimePoint now) const {
-  TimePoint next = unsettled_ ? unsettled_->deadline : TimePoint::max();
+  TimePoint next = blockingCommit_ ? blockingCommit_->deadline : TimePoint::max();
   for (const CommitPtr& commit : commits_) next = std::min(next, commit->deadline);
-  const auto wantBy = [&](TimePoint when) { next = when > now ? std::min(next, when) : next; };
+  const auto runAgainBy = [&](TimePoint when) { next = when > now ? std::min(next, when) : next; };
   if (!commits_.empty()) {
-    wantBy(commits_.front()->awaitsCheckUntil);
-    wantBy(commits_.front()->retry.at);
+    runAgainBy(commits_.front()->awaitsCheckUntil);
+    runAgainBy(commits_.front()->retry.at);
   }
   for (const LookupPtr& lookup : lookups_) {
     next = std::min(next, lookup->deadline);
-    wantBy(lookup->retry.at);
+    runAgainBy(lookup->retry.at);
   }
   for (const LookupPtr& lookup : sentLookups_) next = std::min(next, lookup->deadline);
   return next;
@@ -226,11 +226,11 @@ TimePoint OffsetCommits::run(TimePoint now) {
   while (expire(now)) {
   }
   if (commits_.empty() && lookups_.empty()) {
-    if (!unsettled_ && sentLookups_.empty()) lastRefusal_ = {};
+    if (!blockingCommit_ && sentLookups_.empty()) lastError_ = {};
   } else if (const auto node = coordinator_.node()) {
     sendQueued(*node, now);
   } else if (isAnyDue(now)) {
-    coordinator_.need(now);
+    coordinator_.lookUpIfUnknown(now);
     const TimePoint again = failWithoutCoordinator(now);
     return std::min(nextDeadline(now), again);
   }
@@ -254,7 +254,7 @@ bool OffsetCommits::awaitsCheck(Commit& commit, TimePoint now) const {
   return std::any_of(commit.offsets.begin(), commit.offsets.end(), [&](const auto& one) {
     const auto id = commit.topicIds.find(one.first);
     return id != commit.topicIds.end() &&
-           hooks_.fate(one.first, one.second.offset, id->second) == OffsetFate::Undecided;
+           hooks_.validity(one.first, one.second.offset, id->second) == OffsetValidity::Undecided;
   });
 }
 
@@ -266,10 +266,11 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const
   for (const auto& [partition, offset] : commit.offsets) {
     const auto found = commit.topicIds.find(partition);
     const bool hasId = found != commit.topicIds.end();
-    const OffsetFate fate = hasId ? hooks_.fate(partition, offset.offset, found->second) : OffsetFate::Valid;
-    if (fate == OffsetFate::Undecided) commit.isUndecided = true;
-    if (fate == OffsetFate::Unknown) commit.isIncomplete = true;
-    if (fate != OffsetFate::Valid) continue;
+    const OffsetValidity validity =
+        hasId ? hooks_.validity(partition, offset.offset, found->second) : OffsetValidity::Valid;
+    if (validity == OffsetValidity::Undecided) commit.isUndecided = true;
+    if (validity == OffsetValidity::Unknown) commit.isIncomplete = true;
+    if (validity != OffsetValidity::Valid) continue;
     const Uuid id = hasId ? found->second : Uuid();
     if (request.topics.empty() || request.topics.back().name != partition.topic)
       request.topics.push_back({.name = partition.topic, .topicId = id});
@@ -285,7 +286,8 @@ protocol::OffsetCommitRequest OffsetCommits::commitRequest(Commit& commit) const
 
 void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
   while (!commits_.empty()) {
-    if (unsettled_ && !*unsettled_->abandoned) return;  // lookups wait too, because they must see earlier commits
+    if (blockingCommit_ && !*blockingCommit_->abandoned)
+      return;  // lookups wait too, because they must see earlier commits
     if (!isAnyDue(now) || awaitsCheck(*commits_.front(), now)) return;
     const CommitPtr commit = std::move(commits_.front());
     commits_.pop_front();
@@ -302,11 +304,11 @@ void OffsetCommits::sendQueued(client::NodeId node, TimePoint now) {
 Error OffsetCommits::memberError(const Commit& commit) const {
   if (*commit.abandoned) return Error(ErrorCode::Cancelled, "the caller stopped waiting");
   // With epochs, the coordinator decides, as it does for Java.
-  if (commit.committer == Committer::Outsider || settings_.hasEpochs) return {};
+  if (commit.committer == Committer::Standalone || settings_.hasEpochs) return {};
   if (Error fenced = hooks_.failure()) return fenced;
   if (!hooks_.rebalancing() && hooks_.member().generationId < 0)
     return Error(ErrorCode::CommitFailed, "the consumer is not a member of an active group");
-  if (hooks_.rebalancing() || commit.committer == Committer::Joiner) return rebalanceError();
+  if (hooks_.rebalancing() || commit.committer == Committer::JoiningMember) return rebalanceError();
   return {};
 }
 
@@ -322,7 +324,7 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
     return;
   }
   request.groupId = settings_.groupId;
-  if (commit.committer != Committer::Outsider) {
+  if (commit.committer != Committer::Standalone) {
     const ConsumerGroupMetadata member = hooks_.member();
     request.generationIdOrMemberEpoch = member.generationId;
     request.memberId = member.memberId;
@@ -333,7 +335,7 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
   // With ids, the broker refuses the offsets of a deleted topic even if our metadata does not show the new one yet.
   if (std::any_of(request.topics.begin(), request.topics.end(), [](const auto& one) { return one.topicId.isZero(); }))
     options.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
-  if (commit.untilDeadline) unsettled_ = open;
+  if (commit.untilDeadline) blockingCommit_ = open;
   const std::int32_t generation = request.generationIdOrMemberEpoch;
   network_.send<protocol::OffsetCommitRequest>(node, client::Channel::Coordinator, std::move(request), options,
                                                lifetime_.guard([this, node, open, generation, sentAt = clock_.now()](
@@ -345,14 +347,14 @@ void OffsetCommits::sendCommit(client::NodeId node, const CommitPtr& open) {
 
 void OffsetCommits::onCommitResponse(client::NodeId node, const CommitPtr& commit, std::int32_t generation,
                                      Result<protocol::OffsetCommitResponse> response) {
-  if (unsettled_ == commit) unsettled_.reset();
+  if (blockingCommit_ == commit) blockingCommit_.reset();
   const Error error = response ? commitError(*commit, *response) : response.error();
-  if (response) lastRefusal_ = error;
+  if (response) lastError_ = error;
   const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetCommit, error.code());
   if (!error) commitLog_.succeed(client::StallLog::Subject(group_), clock_.now());
   if (client::isRetriableFailure(reaction))
     commitLog_.fail(client::StallLog::Subject(group_), error, clock_.now(), {.node = node});
-  if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.wrong(node);
+  if (reaction == Reaction::FindCoordinator || client::isAuthenticationFailure(error)) coordinator_.markUnknown(node);
   if (error.code() == ErrorCode::UnknownTopicId) metadata_.requestUpdate("a commit names a deleted topic");
   if (!error)
     finish(*commit, storedError(*commit));
@@ -378,7 +380,7 @@ void OffsetCommits::commitRefused(const CommitPtr& open, std::int32_t generation
   const bool mayRetry = commit.untilDeadline && !*commit.abandoned;
   const bool concernsMember = reaction == Reaction::Rejoin || reaction == Reaction::LoseGeneration ||
                               reaction == Reaction::LoseMember || reaction == Reaction::Fence;
-  if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Outsider) {
+  if (error.code() == ErrorCode::StaleMemberEpoch && commit.committer != Committer::Standalone) {
     hooks_.refused(error.code(), generation);
     if (mayRetry && hooks_.member().generationId >= 0) {
       retry(open);
@@ -425,18 +427,19 @@ void OffsetCommits::onLookupResponse(client::NodeId node, const LookupPtr& looku
                                      Result<protocol::OffsetFetchResponse> response) {
   std::erase(sentLookups_, lookup);
   Result<OffsetMap> offsets = response ? committedOffsets(*response) : Result<OffsetMap>(klamm::fail(response.error()));
-  if (response) lastRefusal_ = offsets ? Error() : offsets.error();
+  if (response) lastError_ = offsets ? Error() : offsets.error();
   if (!offsets) lookupLog_.fail(client::StallLog::Subject(group_), offsets.error(), clock_.now(), {.node = node});
   if (offsets) {
     lookupLog_.succeed(client::StallLog::Subject(group_), clock_.now());
     finish(*lookup, std::move(offsets));
   } else if (const Reaction reaction = client::reactionTo(protocol::ApiKey::OffsetFetch, offsets.error().code());
              client::isRetriableFailure(reaction)) {
-    if (reaction == Reaction::FindCoordinator) coordinator_.wrong(node);
+    if (reaction == Reaction::FindCoordinator) coordinator_.markUnknown(node);
     backOff(lookup->retry);
     lookups_.push_front(lookup);
   } else {
-    if (client::isAuthenticationFailure(offsets.error())) coordinator_.wrong(node);  // it cannot tell us of a move
+    if (client::isAuthenticationFailure(offsets.error()))
+      coordinator_.markUnknown(node);  // it cannot tell us of a move
     finish(*lookup, std::move(offsets));
   }
   hooks_.changed();

@@ -54,9 +54,9 @@ class OffsetCommits {
   };
   /// The consumer's place in its group at the time of a commit.
   enum class Committer : std::uint8_t {
-    Outsider,  ///< it assigns partitions manually
-    Joiner,    ///< it has subscribed, but has no assignment
-    Owner,
+    Standalone,     ///< it assigns partitions manually
+    JoiningMember,  ///< it has subscribed, but has no assignment
+    AssignedMember,
   };
   /// Each operation has its own backoff, so that a failing lookup delays no commit.
   struct Retry {
@@ -69,7 +69,7 @@ class OffsetCommits {
     std::map<TopicPartition, Uuid> topicIds = {};
     bool untilDeadline = false;
     bool givesUpOnDeletedTopics = false;  ///< a rebalance waits for this commit, so it must not wait for a topic
-    Committer committer = Committer::Outsider;
+    Committer committer = Committer::Standalone;
     bool isIncomplete = false;  ///< release() has removed offsets, so the commit fails even if the rest is stored
     bool isUndecided = false;   ///< the request lacks offsets whose topic is being checked
     TimePoint deadline = {};
@@ -91,8 +91,8 @@ class OffsetCommits {
     std::function<bool()> rebalancing = {};
     std::function<Error()> failure = {};  ///< see Membership::failure()
     std::function<void(ErrorCode, std::int32_t generation)> refused = {};
-    /// See SubscriptionState::fateOf().
-    std::function<OffsetFate(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> fate = {};
+    /// See SubscriptionState::validityOf().
+    std::function<OffsetValidity(const TopicPartition&, std::int64_t offset, Uuid& readFrom)> validity = {};
     std::function<void(TimePoint sentAt)> responded = {};  ///< an OffsetCommit request has a response
     std::function<void()> changed = {};                    ///< run() has something to do
   };
@@ -147,8 +147,8 @@ class OffsetCommits {
   std::deque<CommitPtr> commits_;
   std::deque<LookupPtr> lookups_;
   std::vector<LookupPtr> sentLookups_;
-  CommitPtr unsettled_;  ///< the retriable commit in flight; it blocks later commits until it is abandoned
-  Error lastRefusal_;    ///< the error in the coordinator's last response; it explains a timeout
+  CommitPtr blockingCommit_;  ///< the retriable commit in flight; it blocks later commits until it is abandoned
+  Error lastError_;           ///< the error in the coordinator's last response; it explains a timeout
   Lifetime lifetime_;
 };
 

@@ -69,7 +69,7 @@ TimePoint Positions::run(TimePoint now) {
   wakeAt = std::min(wakeAt, epochChecks_.run(*cluster, now));
   const MutexLock lock(shared_.mutex);
   for (const PartitionState* state : shared_.subscriptions.partitions().marked()) {
-    if (state->phase != Phase::Fetching && !state->looksUp && state->retryAt > now)
+    if (state->phase != Phase::Fetching && !state->isLookingUp && state->retryAt > now)
       wakeAt = std::min(wakeAt, state->retryAt);
   }
   if (shared_.subscriptions.awaitsPoll()) shared_.notify();  // a call that is still waiting renews its demand
@@ -109,7 +109,7 @@ void Positions::retryLater(const std::vector<Pending>& requested, const Error& c
   for (const Pending& one : requested) {
     if (cause) stalls_.fail(one.partition, cause, now);
     if (PartitionState* state = shared_.subscriptions.partitions().edit(one.partition, one.incarnation)) {
-      state->looksUp = false;
+      state->isLookingUp = false;
       state->retryAt = now + settings_.retryBackoff;
       shared_.subscriptions.suspend(*state);
     }
@@ -141,7 +141,7 @@ void Positions::lookUpCommitted(TimePoint now) {
     for (PartitionState* state : shared_.subscriptions.needingLookUp(Phase::Initializing, now)) {
       if (settings_.hasGroup && commits_ != nullptr) {
         requested->push_back({*state->name, state->incarnation, -1});
-        state->looksUp = true;
+        state->isLookingUp = true;
       } else {
         startWithoutCommit(*state);
       }
@@ -169,7 +169,7 @@ void Positions::committedFound(const std::vector<Pending>& requested, Result<Off
     for (const Pending& one : requested) {
       PartitionState* state = subscriptions.partitions().edit(one.partition, one.incarnation);
       if (state == nullptr || state->phase != Phase::Initializing || !offsets) continue;
-      state->looksUp = false;
+      state->isLookingUp = false;
       if (const auto found = offsets->find(one.partition); found != offsets->end()) {
         log_.info("{}-{} starts at the committed offset {}", one.partition.topic, one.partition.partition,
                   found->second.offset);
@@ -209,7 +209,7 @@ void Positions::reset(const client::ClusterSnapshot& cluster, TimePoint now) {
     if (targets.empty()) return;
     requests = queriesByLeader(targets, cluster, settings_.readCommitted, settings_.requestTimeout, withoutLeader);
     for (const auto& [partition, timestamp] : targets)
-      shared_.subscriptions.partitions().edit(partition)->looksUp = !withoutLeader.contains(partition);
+      shared_.subscriptions.partitions().edit(partition)->isLookingUp = !withoutLeader.contains(partition);
   }
   if (!withoutLeader.empty())
     metadata_.requestUpdate("the leader of " + withoutLeader.begin()->toString() + " is not known");
@@ -259,7 +259,7 @@ void Positions::applyReset(const Pending& pending, const FoundOffset& found, Tim
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitReset) return;
-  state->looksUp = false;
+  state->isLookingUp = false;
   if (found.error != ErrorCode::None) {
     retryLater({pending}, found.error, now);
     if (!client::isRetriableFailure(protocol::ApiKey::ListOffsets, found.error))
@@ -326,7 +326,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
       entry.partition = partition.partition;
       entry.currentLeaderEpoch = known->leaderEpoch;
       entry.leaderEpoch = *state.position.offsetEpoch;
-      state.looksUp = true;
+      state.isLookingUp = true;
       pending[known->leader].push_back({partition, state.incarnation, *state.position.offsetEpoch});
     }
   }
@@ -345,7 +345,7 @@ void Positions::validate(const client::ClusterSnapshot& cluster, TimePoint now) 
 }
 
 void Positions::checkEpoch(PartitionState& state, const client::ClusterSnapshot& cluster, TimePoint now) {
-  if (state.demand == Demand::None || state.isInDoubt || !state.hasPosition()) return;
+  if (state.permission == FetchPermission::None || state.awaitsTopicCheck || !state.hasPosition()) return;
   if (state.phase == Phase::AwaitValidation)
     state.awaitedEpoch = std::max(state.awaitedEpoch, state.position.offsetEpoch.value_or(-1));
   if (state.awaitedEpoch < 0) return;
@@ -435,7 +435,7 @@ void Positions::applyValidation(const Pending& pending,
   auto& subscriptions = shared_.subscriptions;
   PartitionState* state = subscriptions.partitions().edit(pending.partition, pending.incarnation);
   if (state == nullptr || state->phase != Phase::AwaitValidation) return;
-  state->looksUp = false;
+  state->isLookingUp = false;
   stalls_.succeed(pending.partition, clock_.now());
   const bool undefined = end.endOffset < 0 || end.leaderEpoch < 0;
   if (!undefined && end.endOffset >= state->position.offset) {

@@ -34,7 +34,7 @@ protocol::FetchRequest requestForLastBatch(const PartitionState& state, std::int
 }
 
 /// Returns whether the response to requestForLastBatch() has the batch, or an error if it does not tell.
-Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const BatchMark& wanted) {
+Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const BatchFingerprint& wanted) {
   if (!response) return klamm::fail(response.error());
   if (response->errorCode != ErrorCode::None) return klamm::fail(Error(response->errorCode));
   if (response->responses.empty() || response->responses.front().partitions.empty())
@@ -45,10 +45,10 @@ Result<bool> hasBatch(const Result<protocol::FetchResponse>& response, const Bat
   record::BatchReader batches(data.records ? data.records->buffer() : Buffer());
   if (record::startsWithMessage(batches.rest())) {
     const auto message = record::readMessage(batches.rest(), /*checkCrc=*/false).value_or(std::nullopt);
-    return message && BatchMark{message->offset, message->crc} == wanted;
+    return message && BatchFingerprint{message->offset, message->crc} == wanted;
   }
   const auto first = batches.next();
-  return first && *first && BatchMark{(*first)->header().lastOffset(), (*first)->header().crc} == wanted;
+  return first && *first && BatchFingerprint{(*first)->header().lastOffset(), (*first)->header().crc} == wanted;
 }
 
 }  // namespace
@@ -72,9 +72,9 @@ void TopicChecks::noteTopicId(SubscriptionState& subscriptions, PartitionState& 
   const char* consequence = "keeping the position";
   if (change == TopicChange::OtherCluster) consequence = "keeping the position, because the cluster id is new too";
   if (change == TopicChange::Reverted) consequence = "continuing at the position that was read under this id";
-  if (change == TopicChange::InDoubt) consequence = "checking whether the topic was deleted and created again";
+  if (change == TopicChange::NeedsCheck) consequence = "checking whether the topic was deleted and created again";
   log_.warn("the topic id of {} has changed to {}; {}", state.name->toString(), topic->id.toString(), consequence);
-  if (state.isInDoubt && !decideWithoutRequest(subscriptions, state, cluster)) hasDoubts_ = true;
+  if (state.awaitsTopicCheck && !decideWithoutRequest(subscriptions, state, cluster)) hasChecks_ = true;
 }
 
 bool TopicChecks::decideWithoutRequest(SubscriptionState& subscriptions, PartitionState& state,
@@ -84,7 +84,7 @@ bool TopicChecks::decideWithoutRequest(SubscriptionState& subscriptions, Partiti
     startAgain(subscriptions, state, "no batch was read that could show that it is the same topic");
   else if (topic != nullptr && !topic->partitions.empty() && state.name->partition >= std::ssize(topic->partitions))
     startAgain(subscriptions, state, "the topic no longer has this partition");
-  return !state.isInDoubt;
+  return !state.awaitsTopicCheck;
 }
 
 void TopicChecks::startAgain(SubscriptionState& subscriptions, PartitionState& state, std::string_view reason) {
@@ -94,26 +94,26 @@ void TopicChecks::startAgain(SubscriptionState& subscriptions, PartitionState& s
 
 TimePoint TopicChecks::run(const client::ClusterSnapshot& cluster, TimePoint now) {
   TimePoint wakeAt = TimePoint::max();
-  if (!std::exchange(hasDoubts_, false)) return wakeAt;
+  if (!std::exchange(hasChecks_, false)) return wakeAt;
   std::vector<Check> checks;
   bool isLeaderMissing = false;
   bool hasDecided = false;
   {
     const MutexLock lock(shared_.mutex);
     for (PartitionState* marked : shared_.subscriptions.partitions().marked()) {
-      if (!marked->isInDoubt) continue;
+      if (!marked->awaitsTopicCheck) continue;
       PartitionState& state = *marked;
       const TopicPartition& partition = *state.name;
-      hasDoubts_ = true;
+      hasChecks_ = true;
       if (decideWithoutRequest(shared_.subscriptions, state, cluster)) hasDecided = true;
       if (state.retryAt > now) wakeAt = std::min(wakeAt, state.retryAt);
-      if (!state.isInDoubt || state.looksUp || state.retryAt > now) continue;
+      if (!state.awaitsTopicCheck || state.isLookingUp || state.retryAt > now) continue;
       const client::PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
       if (known == nullptr || known->leader < 0) {
         isLeaderMissing = true;
       } else if (inFlight_[known->leader] < kMaxChecksPerBroker) {
         ++inFlight_[known->leader];
-        state.looksUp = true;
+        state.isLookingUp = true;
         checks.push_back({.partition = partition,
                           .incarnation = state.incarnation,
                           .leader = known->leader,
@@ -140,8 +140,8 @@ void TopicChecks::checked(const Check& check, const Result<protocol::FetchRespon
   {
     const MutexLock lock(shared_.mutex);
     PartitionState* state = shared_.subscriptions.partitions().edit(check.partition, check.incarnation);
-    if (state != nullptr && state->isInDoubt && state->log.lastBatch) {
-      state->looksUp = false;
+    if (state != nullptr && state->awaitsTopicCheck && state->log.lastBatch) {
+      state->isLookingUp = false;
       const Result<bool> isThere = hasBatch(response, *state->log.lastBatch);
       hasFailed = !isThere;
       if (!hasFailed) stalls_.succeed(check.partition, clock_.now());

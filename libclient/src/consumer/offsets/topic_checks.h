@@ -63,7 +63,7 @@ class TopicChecks {
   Log log_;
   client::StallLog stalls_{log_, {.activity = "check the new topic id of"}};
   std::function<void()> changed_;
-  bool hasDoubts_ = false;  ///< false only if no partition is in doubt
+  bool hasChecks_ = false;  ///< false only if no partition is in doubt
   std::map<client::NodeId, int> inFlight_;
   Lifetime lifetime_;
 };

@@ -121,8 +121,9 @@ std::size_t AcquiredPartition::addEntries(const record::BatchHeader& header, rec
   const auto batch = static_cast<std::uint32_t>(opened_.size());
   const auto& bytes = records.bytes().owner();
   const bool sharesBytes = !opened_.empty() && opened_.back().owner->bytes == bytes;
-  auto owner = sharesBytes ? opened_.back().owner
-                           : std::make_shared<const Memory>(Memory{.bytes = bytes, .acquisition = acquisition_});
+  auto owner = sharesBytes
+                   ? opened_.back().owner
+                   : std::make_shared<const RecordMemory>(RecordMemory{.bytes = bytes, .acquisition = acquisition_});
   opened_.push_back({.run = run, .owner = std::move(owner)});
   const std::byte* at = run.first;
   for (std::int32_t i = 0; i < run.count; ++i) {

@@ -88,13 +88,13 @@ class AcquiredPartition {
     AcknowledgeType outcome;
   };
   /// What the application's records point into.
-  struct Memory {
+  struct RecordMemory {
     std::shared_ptr<const void> bytes;
     std::shared_ptr<const Acquisition> acquisition;
   };
   struct OpenBatch {
     detail::RecordRun run;  ///< all of its records
-    std::shared_ptr<const Memory> owner;
+    std::shared_ptr<const RecordMemory> owner;
   };
 
   [[nodiscard]] bool canOpen() const noexcept { return !ranges_.empty() && !batches_.rest().empty() && !damage_; }

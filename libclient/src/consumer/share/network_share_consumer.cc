@@ -31,9 +31,10 @@ Error forkedShareConsumerError() {
   return {ErrorCode::IllegalState, "cannot use the consumer in a forked child: create a new one there"};
 }
 
-class SharePollCall final : public detail::Interruptible {
+class SharePollInterruption final : public detail::Interruptible {
  public:
-  SharePollCall(const SharedSignals& shared, const std::stop_token& stop) noexcept : shared_(shared), stop_(stop) {}
+  SharePollInterruption(const SharedSignals& shared, const std::stop_token& stop) noexcept
+      : shared_(shared), stop_(stop) {}
   bool isInterrupted() const noexcept override { return shared_.wakeupRequested.load() || stop_.stop_requested(); }
 
  private:
@@ -88,7 +89,7 @@ NetworkShareConsumer::NetworkShareConsumer(ShareSettings settings, std::unique_p
       client_(std::move(client)),
       clock_(client_->loop().clock()),
       shared_(clock_, settings_.client.metricsWindow),
-      engine_(settings_, shared_, *client_) {
+      driver_(settings_, shared_, *client_) {
   client_->onFailure([this](const Error& error) { shared_.fail(error); });
 }
 
@@ -176,7 +177,7 @@ void NetworkShareConsumer::awaitWork(TimePoint deadline) {
 
 void NetworkShareConsumer::postRun() {
   isRunDue_ = true;
-  client_->loop().post([this] { engine_.run(); });
+  client_->loop().post([this] { driver_.run(); });
   isRunDue_ = false;
 }
 
@@ -258,10 +259,10 @@ Error NetworkShareConsumer::pollOnce(detail::FetchedRecords& out, const detail::
 }
 
 Error NetworkShareConsumer::take(detail::FetchedRecords& out, const detail::PollOptions& options) {
-  const SharePollCall call(shared_, options.stop);
+  const SharePollInterruption call(shared_, options.stop);
   detail::RecordDecoder* const decoder = options.decoder;
   if (decoder != nullptr) decoder->caller = &call;
-  const AtEnd taken([decoder] {
+  const ScopeExit taken([decoder] {
     if (decoder != nullptr) decoder->caller = nullptr;
   });
   const bool isNew = held_.count(RecordState::Returning) == 0;
@@ -465,7 +466,7 @@ Error NetworkShareConsumer::commitSync(Timeout timeout, AcknowledgementResults& 
     shared_.wake.signal();
   });
   if (error) return error;
-  // As in Java, a wakeup interrupts every commit that sends something. The engine enforces the timeout.
+  // As in Java, a wakeup interrupts every commit that sends something. The driver enforces the timeout.
   while (!outcome->isSet || !outcome->results.empty()) {
     if (shared_.wakeupRequested.exchange(false)) return ErrorCode::Wakeup;
     if (outcome->isSet) break;
@@ -518,11 +519,11 @@ void NetworkShareConsumer::runClose(TimePoint until) {
   client_->close();
   isClosed_ = true;
   FirstException thrown;
-  thrown.keep([this] { engine_.failAcknowledgements(); });
+  thrown.run([this] { driver_.failAcknowledgements(); });
   shared_.callbacks.failAll(ErrorCode::Closed);
-  thrown.keep([this] { takeResults(); });
+  thrown.run([this] { takeResults(); });
   held_ = {};
-  for (const DoneCallback& callback : std::exchange(closeCallbacks_, {})) thrown.keep([&] { callback({}); });
+  for (const DoneCallback& callback : std::exchange(closeCallbacks_, {})) thrown.run([&] { callback({}); });
   thrown.rethrow();
 }
 

@@ -67,7 +67,7 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   /// Accepts the last poll's records in implicit mode, unless the application never saw them.
   void finishLastPoll() noexcept;
   void prepareCommit();
-  /// Hands the acknowledgements to the engine. With `isPoll`, also joins the group and asks for records if necessary.
+  /// Hands the acknowledgements to the driver. With `isPoll`, also joins the group and asks for records if necessary.
   void submit(bool isPoll, const std::shared_ptr<ShareCommit>& commit = nullptr);
   [[nodiscard]] Error startCommit(Timeout timeout, AcknowledgementResultsCallback callback);
   [[nodiscard]] Error commitWithoutWaiting(AcknowledgementResults& out);
@@ -81,8 +81,8 @@ class NetworkShareConsumer final : public detail::ShareConsumerBackend {
   std::shared_ptr<ReadySignal> ready_;  ///< null until readyDescriptor()
   std::unique_ptr<client::Client> client_;
   const Clock& clock_;
-  ShareExchange shared_;
-  ShareEngine engine_;
+  ShareConsumerShared shared_;
+  ShareConsumerDriver driver_;
 
   std::atomic<std::thread::id> user_{};
   std::set<std::string> topics_;

@@ -15,7 +15,7 @@ namespace {
 constexpr std::int16_t kRecordLimitVersion = 2;  ///< of ShareFetch
 constexpr std::int16_t kRenewingVersion = 2;     ///< of ShareAcknowledge
 
-bool isLastingShareError(ErrorCode code) {
+bool isPermanentShareError(ErrorCode code) {
   return code == ErrorCode::CorruptMessage || (!isRetriable(code) && code != ErrorCode::UnknownServerError);
 }
 
@@ -27,7 +27,8 @@ std::int32_t evenPart(std::int32_t total, std::int32_t parts, std::int32_t index
 
 }  // namespace
 
-ShareEngine::ShareEngine(const ShareSettings& settings, ShareExchange& shared, client::Client& client)
+ShareConsumerDriver::ShareConsumerDriver(const ShareSettings& settings, ShareConsumerShared& shared,
+                                         client::Client& client)
     : settings_(settings),
       shared_(shared),
       client_(client),
@@ -47,9 +48,9 @@ ShareEngine::ShareEngine(const ShareSettings& settings, ShareExchange& shared, c
       metadataListener_(client.metadata().addListener(
           lifetime_.guard([this](const client::Snapshot& cluster) { clusterChanged(*cluster); }))) {}
 
-ShareEngine::~ShareEngine() { client_.metadata().removeListener(metadataListener_); }
+ShareConsumerDriver::~ShareConsumerDriver() { client_.metadata().removeListener(metadataListener_); }
 
-void ShareEngine::run() {
+void ShareConsumerDriver::run() {
   if (shared_.failed) return;
   const TimePoint now = clock_.now();
   if (isRunning_) {
@@ -63,7 +64,7 @@ void ShareEngine::run() {
   if (wakeAt_ < timerAt_) armTimer();  // an early timer is cheaper than moving it for each fetch
 }
 
-void ShareEngine::armTimer() {
+void ShareConsumerDriver::armTimer() {
   if (timer_ != 0) client_.loop().cancel(timer_);
   timerAt_ = wakeAt_;
   timer_ = client_.loop().schedule(timerAt_, lifetime_.guard([this] {
@@ -73,7 +74,7 @@ void ShareEngine::armTimer() {
   }));
 }
 
-void ShareEngine::step(TimePoint now) {
+void ShareConsumerDriver::step(TimePoint now) {
   takeRequests();
   if (!leaveBy_) runMembership(now);
   if (needsRouting_ || routedAssignment_ != membership_.assignmentVersion()) route(now);
@@ -82,7 +83,7 @@ void ShareEngine::step(TimePoint now) {
   if (leaveBy_) runClose(*leaveBy_, now);
 }
 
-void ShareEngine::takeRequests() {
+void ShareConsumerDriver::takeRequests() {
   std::optional<std::set<std::string>> topics;
   std::vector<Acknowledgements> outgoing;
   {
@@ -103,7 +104,7 @@ void ShareEngine::takeRequests() {
   membership_.join(std::move(*topics));
 }
 
-void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
+void ShareConsumerDriver::runClose(TimePoint leaveBy, TimePoint now) {
   const auto isClosed = [](const auto& session) { return session.second.isClosed(); };
   const bool sessionsAreClosed = std::ranges::all_of(sessions_, isClosed);
   if (sessionsAreClosed || now >= leaveBy)
@@ -127,7 +128,7 @@ void ShareEngine::runClose(TimePoint leaveBy, TimePoint now) {
 
 // ---- membership -----------------------------------------------------------------------------------------------------
 
-void ShareEngine::runMembership(TimePoint now) {
+void ShareConsumerDriver::runMembership(TimePoint now) {
   if (membership_.isActive() && !leaveBy_) {
     const TimePoint pollBy = shared_.polledAt() + settings_.maxPollInterval;
     runAgainBy(pollBy);
@@ -144,11 +145,11 @@ void ShareEngine::runMembership(TimePoint now) {
     runAgainBy(due);
     return;
   }
-  coordinator_.need(now);
+  coordinator_.lookUpIfUnknown(now);
   if (const auto node = coordinator_.node()) sendHeartbeat(*node, now);
 }
 
-void ShareEngine::sendHeartbeat(client::NodeId node, TimePoint now) {
+void ShareConsumerDriver::sendHeartbeat(client::NodeId node, TimePoint now) {
   using Request = ShareMembership::Request;
   {
     const MutexLock lock(shared_.mutex);
@@ -163,7 +164,7 @@ void ShareEngine::sendHeartbeat(client::NodeId node, TimePoint now) {
     else
       heartbeatLog_.succeed(subject, clock_.now());
     ShareMembership::Actions actions = membership_.onResponse(ticket, response, clock_.now());
-    if (actions.forgetCoordinator) coordinator_.wrong(node);
+    if (actions.forgetCoordinator) coordinator_.markUnknown(node);
     perform(std::move(actions));
     run();
   };
@@ -171,20 +172,20 @@ void ShareEngine::sendHeartbeat(client::NodeId node, TimePoint now) {
                                   {.timeout = settings_.requestTimeout}, lifetime_.guard(std::move(respond)));
 }
 
-void ShareEngine::perform(ShareMembership::Actions actions) {
+void ShareConsumerDriver::perform(ShareMembership::Actions actions) {
   if (actions.loss) client_.log().warn("lost the membership of {}: {}; joining again", group_, actions.loss.message());
   if (!actions.report) return;
   shared_.raise(std::move(actions.report));
   if (!membership_.isActive()) awaitPoll();
 }
 
-void ShareEngine::awaitPoll() {
+void ShareConsumerDriver::awaitPoll() {
   const MutexLock lock(shared_.mutex);
   shared_.needsJoin = true;
   shared_.notify();
 }
 
-void ShareEngine::clusterChanged(const client::ClusterSnapshot& cluster) {
+void ShareConsumerDriver::clusterChanged(const client::ClusterSnapshot& cluster) {
   needsRouting_ = true;
   run();
   // A worker that sleeps after each exception would otherwise always find the next one, and never its records.
@@ -197,14 +198,14 @@ void ShareEngine::clusterChanged(const client::ClusterSnapshot& cluster) {
   }
 }
 
-bool ShareEngine::isAnyTopicDenied(const client::ClusterSnapshot& cluster) const {
+bool ShareConsumerDriver::isAnyTopicDenied(const client::ClusterSnapshot& cluster) const {
   return std::ranges::any_of(membership_.topics(), [&](const std::string& name) {
     const client::TopicMetadata* topic = cluster.topic(name);
     return topic != nullptr && topic->error == ErrorCode::TopicAuthorizationFailed;
   });
 }
 
-void ShareEngine::route(TimePoint now) {
+void ShareConsumerDriver::route(TimePoint now) {
   const client::Snapshot cluster = client_.metadata().snapshot();
   std::map<client::NodeId, SharePartitions> byLeader;
   std::string names;
@@ -232,7 +233,7 @@ void ShareEngine::route(TimePoint now) {
   reportAssignment(std::move(names));
 }
 
-void ShareEngine::assignSessions(std::map<client::NodeId, SharePartitions> byLeader) {
+void ShareConsumerDriver::assignSessions(std::map<client::NodeId, SharePartitions> byLeader) {
   const auto leaders = static_cast<std::int32_t>(byLeader.size());
   std::int32_t index = 0;
   for (auto& [node, session] : sessions_) {
@@ -246,7 +247,7 @@ void ShareEngine::assignSessions(std::map<client::NodeId, SharePartitions> byLea
   }
 }
 
-void ShareEngine::reportAssignment(std::string names) {
+void ShareConsumerDriver::reportAssignment(std::string names) {
   if (names != loggedAssignment_)
     client_.log().info("{}: assigned:{}", group_, names.empty() ? " no partitions" : names);
   loggedAssignment_ = std::move(names);
@@ -258,7 +259,7 @@ void ShareEngine::reportAssignment(std::string names) {
 
 // ---- sessions -------------------------------------------------------------------------------------------------------
 
-client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
+client::NodeId ShareConsumerDriver::acquiringNode(TimePoint now) const {
   client::NodeId first = -1;
   client::NodeId afterLast = -1;
   for (const auto& [node, session] : sessions_) {
@@ -270,7 +271,7 @@ client::NodeId ShareEngine::acquiringNode(TimePoint now) const {
   return afterLast >= 0 ? afterLast : first;
 }
 
-void ShareEngine::runSessions(TimePoint now) {
+void ShareConsumerDriver::runSessions(TimePoint now) {
   using Goal = ShareSession::Goal;
   const bool takesTurns = settings_.acquireMode == AcquireMode::RecordLimit;
   const client::NodeId only = takesTurns ? acquiringNode(now) : -1;
@@ -290,7 +291,7 @@ void ShareEngine::runSessions(TimePoint now) {
   }
 }
 
-void ShareEngine::send(client::NodeId node, protocol::ShareFetchRequest request) {
+void ShareConsumerDriver::send(client::NodeId node, protocol::ShareFetchRequest request) {
   using Request = protocol::ShareFetchRequest;
   client::CallOptions options{.timeout = settings_.requestTimeout + Millis(request.maxWaitMs), .mayBeHeld = true};
   if (settings_.acquireMode == AcquireMode::RecordLimit) options.minVersion = kRecordLimitVersion;
@@ -310,7 +311,7 @@ void ShareEngine::send(client::NodeId node, protocol::ShareFetchRequest request)
                                        lifetime_.guard(std::move(onResponse)));
 }
 
-void ShareEngine::send(client::NodeId node, protocol::ShareAcknowledgeRequest request) {
+void ShareConsumerDriver::send(client::NodeId node, protocol::ShareAcknowledgeRequest request) {
   using Request = protocol::ShareAcknowledgeRequest;
   client::CallOptions options{.timeout = settings_.requestTimeout};
   if (request.isRenewAck) options.minVersion = kRenewingVersion;
@@ -324,7 +325,8 @@ void ShareEngine::send(client::NodeId node, protocol::ShareAcknowledgeRequest re
                                   lifetime_.guard(std::move(onResponse)));
 }
 
-void ShareEngine::onFetched(client::NodeId node, TimePoint sentAt, Result<protocol::ShareFetchResponse> response) {
+void ShareConsumerDriver::onFetched(client::NodeId node, TimePoint sentAt,
+                                    Result<protocol::ShareFetchResponse> response) {
   const TimePoint now = clock_.now();
   const Error error = response ? Error(response->errorCode) : response.error();
   const std::int32_t throttleMs = response ? response->throttleTimeMs : 0;
@@ -341,7 +343,8 @@ void ShareEngine::onFetched(client::NodeId node, TimePoint sentAt, Result<protoc
   if (!results.hints.empty()) client_.metadata().applyHints(results.hints, results.nodes);
 }
 
-void ShareEngine::reportFetch(client::NodeId node, const Error& error, const ShareResults& results, TimePoint now) {
+void ShareConsumerDriver::reportFetch(client::NodeId node, const Error& error, const ShareResults& results,
+                                      TimePoint now) {
   if (error || !results.fetchErrors.empty()) client_.metadata().requestUpdate("a share fetch has failed");
   if (error.code() == ErrorCode::UnsupportedVersion && settings_.acquireMode == AcquireMode::RecordLimit)
     shared_.raise(client::errorAbout(error, "share.acquire.mode=record_limit"));
@@ -351,7 +354,7 @@ void ShareEngine::reportFetch(client::NodeId node, const Error& error, const Sha
   for (const auto& [name, why] : results.fetchErrors) {
     failed.insert(name);
     fetchLog_.fail(name, why, now, {.node = node});
-    if (isLastingShareError(why.code()))
+    if (isPermanentShareError(why.code()))
       shared_.raise(client::withTopic(client::errorAbout(why, "fetching topic '" + name.topic + "'"), name.topic));
   }
   if (!error && fetchLog_.isEmpty()) return;
@@ -365,7 +368,7 @@ void ShareEngine::reportFetch(client::NodeId node, const Error& error, const Sha
 
 // ---- acknowledgements -----------------------------------------------------------------------------------------------
 
-void ShareEngine::enqueue(std::vector<Acknowledgements> outgoing) {
+void ShareConsumerDriver::enqueue(std::vector<Acknowledgements> outgoing) {
   ShareResults results;
   for (Acknowledgements& acknowledgements : outgoing) {
     const auto& commit = acknowledgements.commit;
@@ -376,7 +379,7 @@ void ShareEngine::enqueue(std::vector<Acknowledgements> outgoing) {
   publish(results);
 }
 
-void ShareEngine::explain(Acknowledgements& failed) const {
+void ShareConsumerDriver::explain(Acknowledgements& failed) const {
   const Acquisition& from = *failed.acquisition;
   if (failed.error.code() == ErrorCode::ShareSessionNotFound) {  // Java has these two codes for it
     const client::Snapshot cluster = client_.metadata().snapshot();
@@ -391,7 +394,7 @@ void ShareEngine::explain(Acknowledgements& failed) const {
   }
 }
 
-void ShareEngine::complete(Acknowledgements& result, TimePoint now) {
+void ShareConsumerDriver::complete(Acknowledgements& result, TimePoint now) {
   const TopicPartition& name = result.acquisition->name;
   if (result.error) {
     explain(result);
@@ -408,7 +411,7 @@ void ShareEngine::complete(Acknowledgements& result, TimePoint now) {
   if (result.error) commit->results[name] = result.error;
 }
 
-void ShareEngine::publish(ShareResults& results, bool endsFetch) {
+void ShareConsumerDriver::publish(ShareResults& results, bool endsFetch) {
   if (results.finished.empty() && !endsFetch) return;
   const TimePoint now = clock_.now();
   std::uint64_t failures = 0;
@@ -430,7 +433,7 @@ void ShareEngine::publish(ShareResults& results, bool endsFetch) {
 }
 
 /// Acknowledgements outlive the timeout of their commit, and the application's callback gets their real result.
-void ShareEngine::finishCommits(TimePoint now) {
+void ShareConsumerDriver::finishCommits(TimePoint now) {
   for (const auto& commit : commits_) {
     if (!commit->pending.empty() && now < commit->deadline) {
       runAgainBy(commit->deadline);
@@ -444,7 +447,7 @@ void ShareEngine::finishCommits(TimePoint now) {
   std::erase_if(commits_, [](const auto& commit) { return !commit->done; });
 }
 
-void ShareEngine::failAcknowledgements() {
+void ShareConsumerDriver::failAcknowledgements() {
   std::vector<Acknowledgements> outgoing;
   {
     const MutexLock lock(shared_.mutex);

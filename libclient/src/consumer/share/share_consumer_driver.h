@@ -22,13 +22,13 @@
 namespace klamm::consumer {
 
 /// Every event (a response, new metadata, a request of the application or the timer) leads to run().
-/// Threading: the I/O thread, except for the constructor. Close the client before you destroy the engine.
-class ShareEngine {
+/// Threading: the I/O thread, except for the constructor. Close the client before you destroy the driver.
+class ShareConsumerDriver {
  public:
-  ShareEngine(const ShareSettings& settings, ShareExchange& shared, client::Client& client);
-  ~ShareEngine();
-  ShareEngine(const ShareEngine&) = delete;
-  ShareEngine& operator=(const ShareEngine&) = delete;
+  ShareConsumerDriver(const ShareSettings& settings, ShareConsumerShared& shared, client::Client& client);
+  ~ShareConsumerDriver();
+  ShareConsumerDriver(const ShareConsumerDriver&) = delete;
+  ShareConsumerDriver& operator=(const ShareConsumerDriver&) = delete;
 
   /// Performs all work that is due.
   void run();
@@ -71,7 +71,7 @@ class ShareEngine {
   void finishCommits(TimePoint now);
 
   const ShareSettings& settings_;
-  ShareExchange& shared_;
+  ShareConsumerShared& shared_;
   client::Client& client_;
   const Clock& clock_;
   const std::string group_;  ///< for the log
@@ -89,8 +89,8 @@ class ShareEngine {
   bool needsRouting_ = false;
   std::string loggedAssignment_;
   client::NodeId lastAcquiring_ = -1;
-  bool wantsRecords_ = false;         ///< see ShareExchange
-  std::optional<TimePoint> leaveBy_;  ///< see ShareExchange
+  bool wantsRecords_ = false;         ///< see ShareConsumerShared
+  std::optional<TimePoint> leaveBy_;  ///< see ShareConsumerShared
 
   bool isRunning_ = false;
   TimePoint wakeAt_ = TimePoint::max();

@@ -18,7 +18,7 @@
 
 namespace klamm::consumer {
 
-/// Threading: guarded by ShareExchange's mutex.
+/// Threading: guarded by ShareConsumerShared's mutex.
 struct ShareMetrics : ConsumerMetrics {
   std::uint64_t acknowledgementsSent = 0;
   std::uint64_t acknowledgementsFailed = 0;
@@ -27,10 +27,10 @@ struct ShareMetrics : ConsumerMetrics {
 
 /// The application's requests wait here and not in tasks, so that none is lost when the I/O thread stops.
 /// Threading: either thread.
-struct ShareExchange : SharedSignals {
+struct ShareConsumerShared : SharedSignals {
   static constexpr std::size_t kMaxErrors = 16;
 
-  ShareExchange(const Clock& clock, client::MetricsWindow window) : SharedSignals(clock), metrics{{window}} {}
+  ShareConsumerShared(const Clock& clock, client::MetricsWindow window) : SharedSignals(clock), metrics{{window}} {}
 
   // From the application.
   std::optional<std::set<std::string>> subscription KLAMM_GUARDED_BY(mutex);  ///< a new one; an empty one leaves
@@ -40,7 +40,7 @@ struct ShareExchange : SharedSignals {
   /// Set by close(). At this time, the member leaves even if a session is still open.
   std::optional<TimePoint> leaveBy KLAMM_GUARDED_BY(mutex);
 
-  // From the engine.
+  // From the driver.
   std::vector<AcquiredPartition> acquired KLAMM_GUARDED_BY(mutex);
   std::deque<Acknowledgements> finished KLAMM_GUARDED_BY(mutex);
   std::deque<Error> errors KLAMM_GUARDED_BY(mutex);

@@ -22,7 +22,7 @@ ShareMembership::ShareMembership(const ShareSettings& settings, Random& random)
 void ShareMembership::join(std::set<std::string> topics) {
   if (!isActive()) pending_.end();
   topics_ = std::move(topics);
-  sendsAll_ = true;
+  sendsAllFields_ = true;
 }
 
 void ShareMembership::leave() {
@@ -42,14 +42,14 @@ void ShareMembership::assign(std::set<SharePartitionId> partitions) {
 TimePoint ShareMembership::dueAt() const noexcept {
   if (pending_.isOpen()) return TimePoint::max();
   if (!isActive()) return isKnown_ ? TimePoint::min() : TimePoint::max();
-  return sendsAll_ ? retryAt_ : nextHeartbeat_;
+  return sendsAllFields_ ? retryAt_ : nextHeartbeat_;
 }
 
 ShareMembership::Heartbeat ShareMembership::heartbeat(TimePoint now) {
   KLAMM_CHECK(!pending_.isOpen());
   Request request{.groupId = settings_.groupId, .memberId = memberId_, .memberEpoch = isActive() ? epoch_ : -1};
-  if (isActive() && sendsAll_) {
-    sendsAll_ = false;
+  if (isActive() && sendsAllFields_) {
+    sendsAllFields_ = false;
     request.rackId = settings_.rack;
     request.subscribedTopicNames.emplace(topics_.begin(), topics_.end());
     subscribedAt_ = now;
@@ -101,7 +101,7 @@ ShareMembership::Actions ShareMembership::onFailure(const Error& error, TimePoin
     isKnown_ = false;  // its session expires instead
     return actions;
   }
-  sendsAll_ = true;
+  sendsAllFields_ = true;
   ++failures_;
   retryAt_ = now + settings_.backoff.after(failures_, random_);
   // A group that was deleted after it removed this member is not found. Joining creates it again.

@@ -64,8 +64,8 @@ class ShareMembership {
   const std::string memberId_;
   std::set<std::string> topics_;
   std::int32_t epoch_ = 0;
-  bool isKnown_ = false;  ///< a heartbeat was sent, so the coordinator may know the member
-  bool sendsAll_ = true;  ///< the next heartbeat carries the subscription, and its response the assignment
+  bool isKnown_ = false;        ///< a heartbeat was sent, so the coordinator may know the member
+  bool sendsAllFields_ = true;  ///< the next heartbeat carries the subscription, and its response the assignment
   std::set<SharePartitionId> assignment_;
   std::size_t assignedTopics_ = 0;
   std::uint64_t assignmentVersion_ = 0;

@@ -22,7 +22,7 @@
 namespace klamm::consumer {
 
 /// A commit whose callback is due on the application's thread.
-struct CommitDone {
+struct CompletedCommit {
   CommitCallback callback = {};
   OffsetMap offsets = {};
   Error error = {};
@@ -47,7 +47,7 @@ struct ConsumerShared : SharedSignals {
   SubscriptionState subscriptions KLAMM_GUARDED_BY(mutex);
   FetchBuffer fetched KLAMM_GUARDED_BY(mutex);
   std::deque<GroupEvent> groupEvents KLAMM_GUARDED_BY(mutex);
-  std::deque<CommitDone> commitsDone KLAMM_GUARDED_BY(mutex);
+  std::deque<CompletedCommit> completedCommits KLAMM_GUARDED_BY(mutex);
   std::deque<RaisedError> errors KLAMM_GUARDED_BY(mutex);
   ConsumerGroupMetadata groupMetadata KLAMM_GUARDED_BY(mutex);
   bool isRebalancing KLAMM_GUARDED_BY(mutex) = false;  ///< see Membership::rebalancing()
@@ -89,7 +89,7 @@ struct ConsumerShared : SharedSignals {
 /// The result of something the application waits for.
 /// Threading: guarded by ConsumerShared::mutex.
 template <class T>
-struct Awaited {
+struct AwaitedResult {
   std::optional<Result<T>> result = {};
 };
 

@@ -12,18 +12,18 @@
 namespace klamm::consumer {
 
 /// Identifies a stored batch. Threading: value type.
-struct BatchMark {
+struct BatchFingerprint {
   std::int64_t lastOffset = 0;
   std::uint32_t crc = 0;
-  friend bool operator==(const BatchMark&, const BatchMark&) = default;
+  friend bool operator==(const BatchFingerprint&, const BatchFingerprint&) = default;
 };
 
 /// Threading: value type.
 struct LogIdentity {
   Uuid topicId = {};
   std::string clusterId = {};
-  std::vector<Uuid> formerIds = {};         ///< earlier topic ids, under which the offsets had the same meaning
-  std::optional<BatchMark> lastBatch = {};  ///< the last one fetched
+  std::vector<Uuid> formerIds = {};                ///< earlier topic ids, under which the offsets had the same meaning
+  std::optional<BatchFingerprint> lastBatch = {};  ///< the last one fetched
 
   [[nodiscard]] bool isKnownAs(const Uuid& id) const noexcept {
     return id == topicId || std::find(formerIds.begin(), formerIds.end(), id) != formerIds.end();

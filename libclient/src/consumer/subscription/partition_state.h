@@ -20,7 +20,7 @@
 namespace klamm::consumer {
 
 /// What the I/O thread may request for a partition. It starts nothing that the application has not asked for.
-enum class Demand : std::uint8_t {
+enum class FetchPermission : std::uint8_t {
   None,
   Position,  ///< position() needs it looked up or validated
   Records,   ///< poll() also needs it fetched
@@ -54,7 +54,7 @@ struct PartitionState {
 
   std::shared_ptr<const TopicPartition> name = {};
   Phase phase = Phase::Initializing;
-  Demand demand = Demand::None;
+  FetchPermission permission = FetchPermission::None;
   bool isMarked = false;  ///< only AssignedPartitions changes it
   Position position = {};
   /// A leader epoch that we have heard of, but not seen in the metadata yet, or -1. Nothing is fetched; see
@@ -65,8 +65,8 @@ struct PartitionState {
   /// The topic that the position belongs to. Zero until a fetch succeeds, because the metadata may be older than a
   /// seek.
   Uuid readFrom = {};
-  LogIdentity log = {};    ///< the log that was last read; it survives a seek
-  bool isInDoubt = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
+  LogIdentity log = {};           ///< the log that was last read; it survives a seek
+  bool awaitsTopicCheck = false;  ///< the topic has a new id, so nothing is fetched or committed; see TopicChecks
   /// The position before the topic's id last changed. The other id may have come from a lagging broker, in which case
   /// this one returns.
   std::optional<std::pair<LogIdentity, Position>> interrupted = {};
@@ -84,7 +84,7 @@ struct PartitionState {
   TimePoint retryAt = {};  ///< end of the backoff after a failure
   bool paused = false;
   bool blocked = false;       ///< damaged data or an error is buffered, so nothing more is fetched
-  bool looksUp = false;       ///< a lookup or check is pending
+  bool isLookingUp = false;   ///< a lookup or check is pending
   bool leaves = false;        ///< its topic was unsubscribed, so the group is about to revoke it
   bool isRevoked = false;     ///< the application is giving it up, and must get no more of its records
   bool isOutOfRange = false;  ///< the pending reset replaces a position that the log no longer has
@@ -115,17 +115,17 @@ struct PartitionState {
     return end(readCommitted) - position.offset;
   }
   [[nodiscard]] bool fetchable() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !paused && !blocked && !leaves && !isRevoked &&
-           !isHeld && !isInDoubt && awaitedEpoch < 0;
+    return phase == Phase::Fetching && permission == FetchPermission::Records && !paused && !blocked && !leaves &&
+           !isRevoked && !isHeld && !awaitsTopicCheck && awaitedEpoch < 0;
   }
   /// Returns true if the partition is in this phase, and the request that ends the phase should be sent now.
   [[nodiscard]] bool needsLookUp(Phase of, TimePoint now) const noexcept {
-    return phase == of && demand != Demand::None && !looksUp && !isInDoubt && retryAt <= now;
+    return phase == of && permission != FetchPermission::None && !isLookingUp && !awaitsTopicCheck && retryAt <= now;
   }
   /// Returns true if the partition needs no lookup, demand or commit, and has nothing buffered.
-  [[nodiscard]] bool isSettled() const noexcept {
-    return phase == Phase::Fetching && demand == Demand::Records && !isHeld && !isInDoubt && awaitedEpoch < 0 &&
-           bufferedBytes == 0;
+  [[nodiscard]] bool hasNoPendingWork() const noexcept {
+    return phase == Phase::Fetching && permission == FetchPermission::Records && !isHeld && !awaitsTopicCheck &&
+           awaitedEpoch < 0 && bufferedBytes == 0;
   }
   /// Records that the position belongs to the topic's current id.
   void tieToTopic();

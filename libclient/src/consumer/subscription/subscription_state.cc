@@ -12,7 +12,7 @@ using Phase = PartitionState::Phase;
 
 void untie(PartitionState& state) noexcept {
   state.readFrom = {};
-  state.isInDoubt = false;
+  state.awaitsTopicCheck = false;
   state.interrupted.reset();
 }
 
@@ -31,9 +31,9 @@ bool isFromDeletedTopic(const PartitionState& state, std::int64_t offset) noexce
 /// Returns true if a seek can keep the buffered records and the request in flight. An application that seeks before
 /// each short poll would otherwise never get a record.
 bool continuesAt(const PartitionState& state, const Position& to) noexcept {
-  if (to.offset != state.position.offset || state.paused || state.blocked || state.isInDoubt) return false;
+  if (to.offset != state.position.offset || state.paused || state.blocked || state.awaitsTopicCheck) return false;
   const bool hasSameEpoch = to.offsetEpoch == state.position.offsetEpoch;
-  if (state.phase == Phase::AwaitValidation) return hasSameEpoch && state.looksUp;
+  if (state.phase == Phase::AwaitValidation) return hasSameEpoch && state.isLookingUp;
   return state.phase == Phase::Fetching && (hasSameEpoch || !to.offsetEpoch);
 }
 
@@ -46,7 +46,7 @@ Status exclusive(const char* wanted) {
 }  // namespace
 
 void PartitionState::tieToTopic() {
-  KLAMM_CHECK(!isInDoubt);
+  KLAMM_CHECK(!awaitsTopicCheck);
   if (!log.topicId.isZero() && log.topicId != topicId) log = {};
   readFrom = log.topicId = topicId;
   log.clusterId = clusterId;
@@ -97,20 +97,20 @@ void SubscriptionState::unsubscribe() {
   revoked_.clear();
 }
 
-bool SubscriptionState::demand(Demand level) noexcept {
+bool SubscriptionState::permit(FetchPermission level) noexcept {
   bool changed = std::exchange(isNew_, false);
   if (!awaitsPoll_) return changed;
   for (PartitionState* state : partitions_.marked()) {
-    if (state->demand >= level) continue;
-    state->demand = level;
+    if (state->permission >= level) continue;
+    state->permission = level;
     changed = true;
   }
-  awaitsPoll_ = level != Demand::Records;
+  awaitsPoll_ = level != FetchPermission::Records;
   return changed;
 }
 
 void SubscriptionState::suspend(PartitionState& state) noexcept {
-  state.demand = Demand::None;
+  state.permission = FetchPermission::None;
   state.catchUpOffset = -1;
   awaitsPoll_ = true;
 }
@@ -118,7 +118,7 @@ void SubscriptionState::suspend(PartitionState& state) noexcept {
 void SubscriptionState::markAll() noexcept {
   for (const auto& [partition, state] : partitions_) {
     partitions_.mark(state);
-    awaitsPoll_ = awaitsPoll_ || state.demand != Demand::Records;
+    awaitsPoll_ = awaitsPoll_ || state.permission != FetchPermission::Records;
   }
 }
 
@@ -188,10 +188,10 @@ void SubscriptionState::transitionTo(PartitionState& state, Phase to) {
   // Validation needs a position. All other transitions are legal, since a seek is always allowed.
   if (to == Phase::AwaitValidation && state.phase == Phase::AwaitReset && state.position.offset < 0) return;
   PartitionState::kPhases.move(state.phase, to);
-  state.looksUp = false;
+  state.isLookingUp = false;
 }
 
-void SubscriptionState::jump(PartitionState& state) {
+void SubscriptionState::startIncarnation(PartitionState& state) {
   ++state.incarnation;
   state.bufferedBytes = 0;
   state.grownLimit = 0;
@@ -201,9 +201,9 @@ void SubscriptionState::jump(PartitionState& state) {
 }
 
 void SubscriptionState::refetch(PartitionState& state) {
-  jump(state);
+  startIncarnation(state);
   state.nextFetch = state.position.offset;
-  state.looksUp = false;
+  state.isLookingUp = false;
 }
 
 void SubscriptionState::markLeaving() {
@@ -227,7 +227,7 @@ void SubscriptionState::seek(PartitionState& state, const Position& to, bool may
     state.position.offsetEpoch = to.offsetEpoch;
     return;
   }
-  const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.isInDoubt;
+  const bool isDeleted = rewinds && state.readFrom != state.topicId && !state.awaitsTopicCheck;
   if (!isDeleted)
     startAt(state, to, to.offsetEpoch.has_value());
   else if (state.interrupted)
@@ -274,7 +274,7 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
   state.highWatermark = state.lastStableOffset = state.logStartOffset = -1;
   state.awaitedEpoch = -1;
   state.preferredReplica = -1;
-  state.isInDoubt = false;
+  state.awaitsTopicCheck = false;
   refetch(state);
   if (state.readFrom.isZero()) return TopicChange::Unread;
   KLAMM_CHECK(state.readFrom == state.log.topicId);
@@ -292,49 +292,49 @@ TopicChange SubscriptionState::topicChanged(PartitionState& state, const Uuid& t
     state.position.leaderEpoch = -1;  // as in Java, the new leader validates the position
     return TopicChange::OtherCluster;
   }
-  state.isInDoubt = true;
+  state.awaitsTopicCheck = true;
   if (holdsResets_) suspend(state);  // shows a loop that the doubt is newer than its last poll
-  return TopicChange::InDoubt;
+  return TopicChange::NeedsCheck;
 }
 
 void SubscriptionState::keepPosition(PartitionState& state) {
   std::erase(state.log.formerIds, state.topicId);
   state.log.formerIds.push_back(std::exchange(state.log.topicId, state.topicId));
-  state.isInDoubt = false;
+  state.awaitsTopicCheck = false;
   state.tieToTopic();
 }
 
 void SubscriptionState::startAgain(PartitionState& state) {
-  KLAMM_CHECK(state.isInDoubt);
-  state.isInDoubt = false;
+  KLAMM_CHECK(state.awaitsTopicCheck);
+  state.awaitsTopicCheck = false;
   interrupt(state);
   suspend(state);
   const bool resets = defaultReset(state).kind != ResetPolicy::Kind::None;
   requestReset(state, {resets ? ResetPolicy::Kind::Earliest : ResetPolicy::Kind::None, {}});
 }
 
-OffsetFate SubscriptionState::fateOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
-                                     const Uuid& topicId) const {
-  if (readFrom.isZero()) return OffsetFate::Valid;
+OffsetValidity SubscriptionState::validityOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
+                                             const Uuid& topicId) const {
+  if (readFrom.isZero()) return OffsetValidity::Valid;
   const bool isCurrent = topicId.isZero() || topicId == readFrom;
   const PartitionState* found = partitions_.find(partition);
-  if (found == nullptr || found->readFrom.isZero()) return isCurrent ? OffsetFate::Valid : OffsetFate::Unknown;
+  if (found == nullptr || found->readFrom.isZero()) return isCurrent ? OffsetValidity::Valid : OffsetValidity::Unknown;
   const PartitionState& state = *found;
-  if (state.isInDoubt || (!topicId.isZero() && topicId != state.topicId)) return OffsetFate::Undecided;
+  if (state.awaitsTopicCheck || (!topicId.isZero() && topicId != state.topicId)) return OffsetValidity::Undecided;
   if (state.readFrom != state.topicId || !state.log.isKnownAs(readFrom) || isFromDeletedTopic(state, offset))
-    return OffsetFate::Obsolete;
+    return OffsetValidity::Obsolete;
   readFrom = state.topicId;
-  return OffsetFate::Valid;
+  return OffsetValidity::Valid;
 }
 
 void SubscriptionState::requestReset(PartitionState& state, const ResetPolicy& policy) {
-  jump(state);
+  startIncarnation(state);
   state.resetTo = policy;
   transitionTo(state, Phase::AwaitReset);
 }
 
 void SubscriptionState::startAt(PartitionState& state, const Position& position, bool validate) {
-  jump(state);
+  startIncarnation(state);
   state.isOutOfRange = false;
   state.position = position;
   state.nextFetch = position.offset;
@@ -353,7 +353,7 @@ void SubscriptionState::leaderChanged(PartitionState& state, std::int32_t leader
     return;
   }
   // Buffered records came from the old leader and may have been truncated, so fetch them again.
-  jump(state);
+  startIncarnation(state);
   state.nextFetch = state.position.offset;
   transitionTo(state, Phase::AwaitValidation);
   suspend(state);
@@ -366,7 +366,7 @@ void SubscriptionState::awaitEpoch(const TopicPartition& partition, std::int32_t
 }
 
 void SubscriptionState::consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch) {
-  KLAMM_CHECK(state.position.offset <= next && !state.isInDoubt);
+  KLAMM_CHECK(state.position.offset <= next && !state.awaitsTopicCheck);
   if (next > state.position.offset && state.log.topicId == state.topicId)
     state.readFrom = state.topicId;                                               // a seek has kept these records
   if (epoch || next > state.position.offset) state.position.offsetEpoch = epoch;  // formats v0 and v1 have none
@@ -393,7 +393,7 @@ void SubscriptionState::noteReset(PartitionState& state) noexcept {
 OffsetMap SubscriptionState::heldResets() const {
   OffsetMap result;
   for (const PartitionState* state : partitions_.marked()) {
-    if (state->isHeld && state->hasPosition() && !state->isInDoubt)
+    if (state->isHeld && state->hasPosition() && !state->awaitsTopicCheck)
       result.emplace(*state->name, OffsetAndMetadata{state->position.offset, state->position.offsetEpoch});
   }
   return result;

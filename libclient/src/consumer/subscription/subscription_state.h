@@ -31,11 +31,11 @@ enum class TopicChange : std::uint8_t {
   Unread,        ///< no fetch has used the position yet, so it may be meant for the new topic
   OtherCluster,  ///< the application has moved to another cluster, and keeps its offsets as in Java
   Reverted,      ///< an earlier id is back, with its position
-  InDoubt,       ///< see TopicChecks
+  NeedsCheck,    ///< see TopicChecks
 };
 
 /// What a commit must do with an offset that was read under some topic id.
-enum class OffsetFate : std::uint8_t {
+enum class OffsetValidity : std::uint8_t {
   Valid,
   Undecided,  ///< the topic has a new id, and the check is not finished
   Obsolete,   ///< its topic was deleted
@@ -65,12 +65,12 @@ class SubscriptionState {
   void unsubscribe();
 
   /// Raises the demand of all partitions. Returns true if that gives the I/O thread something to do.
-  bool demand(Demand level) noexcept;
-  /// Stops requests for this partition until the next demand().
+  bool permit(FetchPermission level) noexcept;
+  /// Stops requests for this partition until the next permit().
   void suspend(PartitionState& state) noexcept;
-  /// Returns true if demand(Demand::Records) would change anything.
+  /// Returns true if permit(FetchPermission::Records) would change anything.
   [[nodiscard]] bool awaitsPoll() const noexcept { return awaitsPoll_; }
-  /// Returns true if the application has changed its topics, and has not called demand() since.
+  /// Returns true if the application has changed its topics, and has not called permit() since.
   [[nodiscard]] bool isNew() const noexcept { return isNew_; }
 
   [[nodiscard]] const std::set<std::string>& topics() const noexcept { return topics_; }
@@ -101,7 +101,7 @@ class SubscriptionState {
   [[nodiscard]] bool requestInitialReset(PartitionState& state);
   /// Starts at the committed offset. Call topicChanged() afterwards.
   void startAtCommit(PartitionState& state, const Position& committed);
-  /// The application's seeks. They take effect at its next demand(). A seek that has a leader epoch and returns to a
+  /// The application's seeks. They take effect at its next permit(). A seek that has a leader epoch and returns to a
   /// fetched record stays with that record's topic. Any other seek applies to whichever topic the next fetch finds.
   /// With `mayContinue`, a seek to the current position keeps what was fetched, unless the partition is paused.
   void seek(PartitionState& state, const Position& to, bool mayContinue = false);
@@ -123,8 +123,8 @@ class SubscriptionState {
   void startAgain(PartitionState& state);
   /// Judges an offset that was read under `readFrom`. `topicId` is from the current metadata, and may be zero. If the
   /// offset is valid, updates `readFrom` to the id that the commit must name.
-  [[nodiscard]] OffsetFate fateOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
-                                  const Uuid& topicId) const;
+  [[nodiscard]] OffsetValidity validityOf(const TopicPartition& partition, std::int64_t offset, Uuid& readFrom,
+                                          const Uuid& topicId) const;
   void validated(PartitionState& state) { transitionTo(state, PartitionState::Phase::Fetching); }
   /// Records that the application has consumed everything before `next`.
   static void consumed(PartitionState& state, std::int64_t next, std::optional<std::int32_t> epoch);
@@ -143,9 +143,9 @@ class SubscriptionState {
 
   /// Limits the bytes of each partition in the next fetches, or to one batch if that is larger. 0 stops fetching.
   /// Returns true if fetching starts again.
-  bool grantRoom(std::int32_t bytes) noexcept { return std::exchange(room_, bytes) == 0 && bytes > 0; }
+  bool setFetchLimit(std::int32_t bytes) noexcept { return std::exchange(fetchLimit_, bytes) == 0 && bytes > 0; }
   /// Returns nothing unless the application grants room.
-  [[nodiscard]] std::optional<std::int32_t> room() const noexcept { return room_; }
+  [[nodiscard]] std::optional<std::int32_t> fetchLimit() const noexcept { return fetchLimit_; }
 
   /// Returns the positions to commit.
   [[nodiscard]] OffsetMap allConsumed() const;
@@ -155,7 +155,7 @@ class SubscriptionState {
  private:
   static void transitionTo(PartitionState& state, PartitionState::Phase to);
   PartitionState makeState(const TopicPartition& partition);
-  static void jump(PartitionState& state);
+  static void startIncarnation(PartitionState& state);
   /// Ties the position to the topic that the partition had when it was revoked.
   static void inherit(PartitionState& state, const PartitionState& revoked);
   /// Drops buffered records of unsubscribed topics. Called when the topics or partitions change.
@@ -171,7 +171,7 @@ class SubscriptionState {
   AssignedPartitions::States revoked_;
   ResetPolicy defaultReset_;
   std::set<std::string> resetToEarliest_;
-  std::optional<std::int32_t> room_;
+  std::optional<std::int32_t> fetchLimit_;
   bool holdsResets_ = false;
   bool hasNewHold_ = false;
   bool isNew_ = false;
