@@ -1,5 +1,5 @@
 # Each example is one program that uses only the public headers. The tests of docs/guide/examples.md, schemas.md and
-# transactions.md run them, and examples.demo runs the demo.
+# transactions.md run them, and docs.demo runs the demo.
 if(KLAMM_BUILD_BROKER)
   add_executable(klamm-demo demo/demo.cc demo/shop.cc)
   klamm_compile_settings(klamm-demo)

@@ -33,7 +33,7 @@ klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_cons
 # These run per record, and a unity build would change what is inlined.
 klamm_compile_alone(src/base/crc32c.cc src/consumer/fetch/fetched_partition.cc src/producer/network_producer.cc
                     src/protocol/decode.cc src/protocol/encode.cc src/protocol/frame.cc)
-klamm_compile_alone(src/base/check.cc)  # the test package.quiet lets only this object abort
+klamm_compile_alone(src/base/check.cc)  # the test package.installed.quiet lets only this object abort
 
 # The target that users link. It combines all layers.
 klamm_public_target(klamm klamm::klamm ${public} klamm_producer klamm_consumer klamm_admin klamm_processing)

@@ -91,7 +91,7 @@ function(klamm_test_program target directory)
 endfunction()
 
 # klamm_unit_tests(NAME libraries...): the program unit_NAME and the suite unit.NAME, from unit/NAME.
-# Its *_allocation_test.cc become unit.NAME_allocations. They replace operator new, which would hide mismatched deletes in the other
+# Its *_allocation_test.cc become unit.NAME.allocations. They replace operator new, which would hide mismatched deletes in the other
 # tests from the address sanitizer, and conflicts with the thread sanitizer.
 function(klamm_unit_tests name)
   set(options TIER quick)
@@ -106,7 +106,7 @@ function(klamm_unit_tests name)
   klamm_cases(unit.${name} PROGRAM unit_${name} ${options})
   if(counting AND NOT KLAMM_THREADS_ONLY)
     klamm_gtest_program(unit_${name}_allocations "${counting}" klamm_test_allocations ${ARGN})
-    klamm_cases(unit.${name}_allocations PROGRAM unit_${name}_allocations ${options})
+    klamm_cases(unit.${name}.allocations PROGRAM unit_${name}_allocations ${options})
   endif()
 endfunction()
 
@@ -151,7 +151,7 @@ if(KLAMM_HAS_LIBDEFLATE)
   file(GLOB codecs CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/libclient/src/compress/*.cc)
   klamm_gtest_program(unit_compress_zlib "unit/compress/codec_test.cc;${codecs}" klamm_base klamm_dep::zlib klamm_dep::zstd klamm_dep::lz4
                       klamm_dep::snappy)
-  klamm_cases(unit.compress_zlib PROGRAM unit_compress_zlib TIER quick SINGLE_THREADED DISCOVERY TEST_FILTER "Gzip.*:*/gzip")
+  klamm_cases(unit.compress.zlib PROGRAM unit_compress_zlib TIER quick SINGLE_THREADED DISCOVERY TEST_FILTER "Gzip.*:*/gzip")
 endif()
 if(KLAMM_BUILD_SERDES)
   klamm_unit_tests(avro klamm_avro)
@@ -185,35 +185,34 @@ if(KLAMM_BUILD_SERDES)
 endif()
 
 if(CMAKE_CROSSCOMPILING_EMULATOR MATCHES qemu-aarch64)
-  klamm_test(unit.crc_instructions TIER quick TARGETS unit_base
-             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/support/dev/check_crc_instructions.py
+  klamm_test(unit.base.crc_instructions TIER quick TARGETS unit_base
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/unit/base/check_crc_instructions.py
                      ${CMAKE_CROSSCOMPILING_EMULATOR} $<TARGET_FILE:unit_base>)
 endif()
 
-klamm_test(codegen TIER quick SINGLE_THREADED COMMAND ${python} ${PROJECT_SOURCE_DIR}/libclient/codegen/test_codegen.py)
-# Compares the protocol schemas with the definitions in Kafka's jars.
-klamm_test(schema.against_kafka TIER full NEEDS kafka
-           COMMAND ${python} ${PROJECT_SOURCE_DIR}/libclient/codegen/check_against_kafka.py ${PROJECT_SOURCE_DIR}/build/peers/kafka/libs)
+klamm_test(unit.codegen TIER quick SINGLE_THREADED COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/unit/test_codegen.py)
 
-foreach(directory integration conformance sim system fuzz package lint bench)
+# klamm_portable(NAME PROGRAM FILTER options...): the suite NAME.portable, which runs these cases with the platform layer's portable forms.
+function(klamm_portable name program filter)
+  klamm_test(${name}.portable SANITIZED TIMEOUT 600 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}
+             COMMAND ${program} --gtest_filter=${filter} PROPERTIES FAIL_REGULAR_EXPRESSION "Running 0 tests")
+endfunction()
+klamm_portable(unit.base unit_base Platform.* TIER quick)  # the full tier does not build the unit tests
+# POSIX cannot see a close that follows unread data.
+klamm_portable(unit.net unit_net -Connection.DetectsPeerCloseWhileReadingIsPaused TIER quick)
+
+# klamm_portable_script(NAME SCRIPT): the same for a script that tests the programs.
+function(klamm_portable_script name script)
+  klamm_test(${name}.portable TIER full TARGETS programs TIMEOUT 600 ENVIRONMENT KLAMM_PORTABLE=1
+             COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script})
+endfunction()
+
+# The compiler of a user's programs. On Linux that is usually GCC, even if ./dev has built Klamm with Clang.
+set(user_compiler ${CMAKE_CXX_COMPILER})
+if(LINUX AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CXX_FLAGS MATCHES "-stdlib=libc")
+  set(user_compiler g++)
+endif()
+
+foreach(directory integration conformance sim system fuzz package docs lint bench)
   add_subdirectory(${directory})
 endforeach()
-
-# klamm_portable(NAME PROGRAM FILTER options...): the suite portable.NAME, which runs these cases with the platform layer's portable forms.
-function(klamm_portable name program filter)
-  if(TARGET ${program})
-    klamm_test(portable.${name} SANITIZED TIMEOUT 600 TARGETS ${program} ENVIRONMENT KLAMM_PORTABLE=1 ${ARGN}
-               COMMAND ${program} --gtest_filter=${filter} PROPERTIES FAIL_REGULAR_EXPRESSION "Running 0 tests")
-  endif()
-endfunction()
-klamm_portable(base unit_base Platform.* TIER quick)  # the full tier does not build the unit tests
-# POSIX cannot see a close that follows unread data.
-klamm_portable(net unit_net -Connection.DetectsPeerCloseWhileReadingIsPaused TIER quick)
-klamm_portable(event_loops asio_tests * TIER full)
-if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS)
-  foreach(script integration/faults/test_cluster_tool integration/faults/test_explore_tool system/tools/test_server_scripts system/tools/test_tools)
-    string(REGEX REPLACE ".*/test_" "" name ${script})
-    klamm_test(portable.${name} TIER full TARGETS programs TIMEOUT 600 ENVIRONMENT KLAMM_PORTABLE=1
-               COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/${script}.py)
-  endforeach()
-endif()

@@ -5,11 +5,68 @@
 #   mutants  ./dev test all: the simulations must find each mutant. These programs have a build tree of their own.
 # ./dev reads the list of suites (support/dev/suites.py), so that it builds and fetches only what the selected tests need.
 # .ci/run or a part of .ci/full must select each suite, which lint.tiers checks.
+#
+# A suite's name is its path: the folders below tests, then the file's stem if the suite is one file, then at most one variant.
+#   unit.log                           the program made of unit/log
+#   system.tools.status                system/tools/test_status.py; a stem omits test_, check_ and _test
+#   system.tools.status.kafka3         the same file on three nodes of Apache Kafka
+#   conformance.differential.clients   that folder's run.py. A file that is named after its folder adds no stem either.
 include(GoogleTest)
 
 set(klamm_suites ${PROJECT_BINARY_DIR}/suites.txt)
 file(WRITE ${klamm_suites} "")
 set(python ${Python3_EXECUTABLE} -B)
+
+# klamm_file_of_suite(RESULT words...): the script that a command runs, or the first source of its program. The result is relative to
+# tests, and is empty if the command runs nothing from the current folder.
+function(klamm_file_of_suite result program)
+  set(files ${ARGN})
+  if(TARGET ${program})
+    get_target_property(files ${program} SOURCES)
+    get_target_property(folder ${program} SOURCE_DIR)
+    list(TRANSFORM files PREPEND ${folder}/ REGEX "^[^/]")
+  endif()
+  set(${result} "" PARENT_SCOPE)
+  foreach(file ${files})
+    cmake_path(IS_PREFIX CMAKE_CURRENT_SOURCE_DIR "${file}" is_here)
+    if(is_here AND file MATCHES "[.](py|cc|c)$")
+      file(RELATIVE_PATH file ${PROJECT_SOURCE_DIR}/tests ${file})
+      set(${result} ${file} PARENT_SCOPE)
+      return()
+    endif()
+  endforeach()
+endfunction()
+
+# klamm_check_suite_name(NAME words...): fails unless NAME is the path of what the command runs.
+function(klamm_check_suite_name name)
+  set(variant "([.][^.]+([.][0-9]+)*)?")  # may end with a version
+  klamm_file_of_suite(file ${ARGN})
+  cmake_path(GET file PARENT_PATH folder)
+  cmake_path(GET file STEM stem)
+  string(REGEX REPLACE "^(test|check)_|_test$" "" stem "${stem}")
+  if(NOT file)
+    file(RELATIVE_PATH folder ${PROJECT_SOURCE_DIR}/tests ${CMAKE_CURRENT_SOURCE_DIR})
+  endif()
+  string(REPLACE / . path "${folder}")
+
+  if(NOT file OR stem STREQUAL "run")  # a runner may also serve a subfolder
+    if(name MATCHES "^${path}[.]([^.]+)")
+      if(IS_DIRECTORY ${PROJECT_SOURCE_DIR}/tests/${folder}/${CMAKE_MATCH_1})
+        string(APPEND path .${CMAKE_MATCH_1})
+      endif()
+    endif()
+  elseif(file MATCHES "[.]py$")
+    if(NOT folder MATCHES "(^|/)${stem}$")
+      string(APPEND path .${stem})
+    endif()
+  elseif(name MATCHES "^${path}[.]${stem}([.]|$)")  # a program is named after its first source or its folder
+    string(APPEND path .${stem})
+  endif()
+  string(REPLACE . "[.]" pattern "${path}")
+  if(NOT name MATCHES "^${pattern}${variant}$")
+    message(FATAL_ERROR "the test ${name} must be named ${path} or ${path}.VARIANT, after its path; see tests/suites.cmake")
+  endif()
+endfunction()
 
 # The options of klamm_test and klamm_cases:
 #   TIER tier
@@ -43,6 +100,7 @@ macro(klamm_parse_suite)
       return()
     endif()
   endforeach()
+  klamm_check_suite_name(${name} ${arg_PROGRAM} ${arg_COMMAND})
   if(NOT arg_TIMEOUT)
     set(arg_TIMEOUT 300)
   endif()

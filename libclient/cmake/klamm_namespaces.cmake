@@ -1,6 +1,6 @@
 # A header-only library is compiled into our objects as weak symbols. If a program links us statically and uses another version of
 # that library, the linker mixes the two. So our copy gets other names. nlohmann-json already has a namespace per version.
-# package.symbols checks the result.
+# package.installed.symbols checks the result.
 
 # klamm_rename(SCOPE NAMES...): compiles each NAME as klamm_NAME, in one target or, if SCOPE is DIRECTORY, in all of ours.
 function(klamm_rename scope)

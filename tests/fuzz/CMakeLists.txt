@@ -2,7 +2,7 @@
 add_executable(hostile_decoders hostile/decoder_test.cc hostile/claims.cc)
 klamm_harness_settings(hostile_decoders)
 target_link_libraries(hostile_decoders PRIVATE klamm_test_allocations klamm_protocol GTest::gtest GTest::gtest_main)
-klamm_cases(hostile.decoders PROGRAM hostile_decoders TIER full SANITIZED SINGLE_THREADED)
+klamm_cases(fuzz.hostile.decoder PROGRAM hostile_decoders TIER full SANITIZED SINGLE_THREADED)
 
 if(KLAMM_BUILD_BROKER)
   klamm_gtest_program(hostile_broker "hostile/broker_test.cc;hostile/memory_test.cc;hostile/claims.cc"
@@ -10,9 +10,9 @@ if(KLAMM_BUILD_BROKER)
   klamm_gtest_program(hostile_clients "hostile/client_test.cc;hostile/client_steps.cc;hostile/proxy.cc;hostile/claims.cc"
                       klamm_test_support klamm_broker klamm::klamm)
   target_compile_definitions(hostile_clients PRIVATE KLAMM_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
-  klamm_test(hostile.clients TIER full TARGETS hostile_clients TIMEOUT 600 COMMAND hostile_clients PROPERTIES COST 100)
+  klamm_test(fuzz.hostile.client TIER full TARGETS hostile_clients TIMEOUT 600 COMMAND hostile_clients PROPERTIES COST 100)
   if(NOT KLAMM_THREADS_ONLY)  # it replaces operator new
-    klamm_cases(hostile.broker PROGRAM hostile_broker TIER full SANITIZED)
+    klamm_cases(fuzz.hostile.broker PROGRAM hostile_broker TIER full SANITIZED)
   endif()
 endif()
 if(KLAMM_THREADS_ONLY)
@@ -27,9 +27,9 @@ add_custom_target(fuzz_targets)
 add_custom_target(fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 klamm_harness(fuzz_make_seeds OPTIMIZED SOURCES targets/make_seeds.cc LINK klamm_protocol klamm_record)
 add_dependencies(fuzz_targets fuzz_seeds)
-klamm_test(fuzz.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
+klamm_test(fuzz.targets.make_seeds TIER full SANITIZED TARGETS fuzz_make_seeds PROVIDES fuzz_seeds COMMAND fuzz_make_seeds ${seeds})
 
-# klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from targets/NAME_fuzz.cc and adds the test fuzz.NAME.
+# klamm_fuzz_target(NAME libraries...): builds fuzz_NAME from targets/NAME_fuzz.cc and adds the test fuzz.targets.NAME.
 function(klamm_fuzz_target name)
   klamm_harness(fuzz_${name} OPTIMIZED SOURCES targets/${name}_fuzz.cc targets/entry.cc LINK ${ARGN})
   if(KLAMM_LIBFUZZER)
@@ -41,7 +41,7 @@ function(klamm_fuzz_target name)
   if(name MATCHES "^(request|response|stored|batch)$" AND sanitizers EQUAL -1)  # a sanitized tree reads the release tree's seeds
     list(APPEND seed_makers golden_seeds)
   endif()
-  klamm_test(fuzz.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers}
+  klamm_test(fuzz.targets.${name} TIER full FEATURES ${features_of_${name}} SANITIZED TARGETS fuzz_${name} REQUIRES ${seed_makers}
              COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/run.py --replay ${name} --program $<TARGET_FILE:fuzz_${name}> --seeds ${seeds}
                      --golden ${PROJECT_BINARY_DIR}/golden/seeds)
 endfunction()

@@ -1,15 +1,8 @@
 set(here ${CMAKE_CURRENT_SOURCE_DIR})
-# The compiler of a user's programs. On Linux that is usually GCC, even if ./dev has built Klamm with Clang.
-set(user_compiler ${CMAKE_CXX_COMPILER})
-if(LINUX AND CMAKE_CXX_COMPILER_ID STREQUAL Clang AND NOT CMAKE_CXX_FLAGS MATCHES "-stdlib=libc")
-  set(user_compiler g++)
-endif()
-
 klamm_test(package.dev TIER quick SINGLE_THREADED COMMAND ${python} ${here}/test_dev.py)
 klamm_test(package.dependencies TIER full COMMAND ${python} ${here}/dependencies.py)
 klamm_test(package.debian_files TIER full COMMAND ${python} ${here}/debian_files.py)
 if(KLAMM_BUILD_BROKER AND KLAMM_BUILD_TOOLS AND KLAMM_BUILD_BINDINGS)
-  add_subdirectory(docs)
   if(KLAMM_INSTALL AND LINUX AND sanitizers EQUAL -1)
     klamm_test(package.dist TIER full FEATURES CURL TIMEOUT 600 NEEDS packers pytest openssl TARGETS installed klamm-python
                COMMAND ${python} ${here}/test_dist.py local ${CMAKE_BINARY_DIR} PROPERTIES COST 50)
@@ -25,7 +18,7 @@ foreach(include libclient/include broker-ref/include tools/explore/include tools
   if(NOT KLAMM_HAS_PROTOBUF)
     list(REMOVE_ITEM headers klamm/serdes/protobuf.h)
   endif()
-  list(FILTER headers EXCLUDE REGEX "opentelemetry|otel_")  # they need a download; package.headers compiles them
+  list(FILTER headers EXCLUDE REGEX "opentelemetry|otel_")  # they need a download; package.installed.headers compiles them
   foreach(header ${headers})
     string(MAKE_C_IDENTIFIER ${header} name)
     file(CONFIGURE OUTPUT headers/${name}.cc CONTENT "#include \"${header}\"\n")
@@ -66,6 +59,6 @@ endforeach()
 set(options_fetch_content NEEDS clang headers PROPERTIES COST 150)  # it compiles the library
 foreach(check find_package find_package_static pkg_config c headers symbols quiet tools habits completion manual examples absolute_folders add_subdirectory
               fetch_content size)
-  klamm_test(package.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}
+  klamm_test(package.installed.${check} TIER full REQUIRES installed TIMEOUT 1200 COMMAND ${python} ${here}/installed.py ${check} ${common}
              NEEDS debugger PROPERTIES COST 50 ${options_${check}})
 endforeach()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs tests/integration/python on an installed wheel, with the oldest and the newest Python from conda-forge."""
+"""Runs tests/integration/bindings/python on an installed wheel, with the oldest and the newest Python from conda-forge."""
 import argparse
 import os
 import pathlib
@@ -13,7 +13,7 @@ from klammtest import peers
 from klammtest.run import BIN, ROOT
 
 CONDA = ROOT / "packaging" / "conda"
-TESTS = ROOT / "tests" / "integration" / "python"
+TESTS = ROOT / "tests" / "integration" / "bindings" / "python"
 
 
 def requirements():

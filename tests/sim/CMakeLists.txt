@@ -66,19 +66,19 @@ target_compile_definitions(clients_regressions PRIVATE KLAMM_SOURCE_DIR="${PROJE
 set(sanitized TIER full SANITIZED SINGLE_THREADED TIMEOUT 600)  # everything runs on one OS thread
 set(long TIMEOUT 1200 PROPERTIES PROCESSORS 2)
 set(bin ${CMAKE_RUNTIME_OUTPUT_DIRECTORY})
-klamm_test(sim.clients_regressions ${sanitized} TARGETS clients_regressions COMMAND clients_regressions)
-klamm_test(sim.clients_few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
+klamm_test(sim.clients.regressions ${sanitized} TARGETS clients_regressions COMMAND clients_regressions)
+klamm_test(sim.clients.few ${sanitized} TARGETS klamm-sim-clients COMMAND klamm-sim-clients --runs 6)  # each seed takes seconds under a sanitizer
 klamm_test(sim.clients TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 1000 --failures 3)
-klamm_test(sim.clients_processing TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 300 --seed 500000000 --failures 3)
-klamm_test(sim.clients_deterministic TIER full TARGETS klamm-sim-clients COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
-klamm_test(sim.clients_mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
+klamm_test(sim.clients.processing TIER full TARGETS klamm-sim-clients ${long} COMMAND klamm-sim-clients --runs 300 --seed 500000000 --failures 3)
+klamm_test(sim.clients.deterministic TIER full TARGETS klamm-sim-clients COMMAND klamm-sim-clients --twice --runs 100 --seed 1000000)
+klamm_test(sim.clients.mutants TIER mutants TARGETS klamm-sim-clients-mutants ${long}
            COMMAND ${bin}/klamm-sim-clients-mutants --replay --runs 500 --file ${CMAKE_CURRENT_SOURCE_DIR}/clients/mutants/recorded.txt)
 set(client_sources ${PROJECT_SOURCE_DIR}/libclient/src)
 set(broker_sources ${PROJECT_SOURCE_DIR}/broker-ref/src)
 klamm_test(sim.mutants_apply TIER full PROPERTIES WORKING_DIRECTORY ${CMAKE_CURRENT_SOURCE_DIR}
            COMMAND ${python} core/mutation/mutate.py --check clients/mutants ${client_sources}
                    quorum/mutants ${broker_sources} cluster/mutants ${broker_sources})
-klamm_test(sim.mutate_script TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/test_mutate.py)
+klamm_test(sim.core.mutation.mutate TIER full COMMAND ${python} ${CMAKE_CURRENT_SOURCE_DIR}/core/mutation/test_mutate.py)
 
 if(NOT KLAMM_BUILD_BROKER)
   return()
@@ -95,7 +95,7 @@ klamm_harness(klamm_sim_records LIBRARY OPTIMIZED SOURCES records/log_history.cc
 # Random histories of a broker on a disk that fails. The long form is ./dev stress sim-disk.
 klamm_harness(klamm_sim_disk LIBRARY OPTIMIZED SOURCES disk/*.cc EXCEPT /main LINK klamm_faulty_disk klamm_sim_records klamm_sim_runner)
 klamm_test_program(disk_schedules disk klamm_sim_disk)
-klamm_cases(sim.disk_schedules PROGRAM disk_schedules ${sanitized})
+klamm_cases(sim.disk.schedules PROGRAM disk_schedules ${sanitized})
 klamm_harness(klamm-sim-disk OPTIMIZED SOURCES disk/main.cc LINK klamm_sim_disk)
 klamm_test(sim.disk TIER full TARGETS klamm-sim-disk COMMAND klamm-sim-disk --runs 100)
 
@@ -103,7 +103,7 @@ klamm_test(sim.disk TIER full TARGETS klamm-sim-disk COMMAND klamm-sim-disk --ru
 klamm_harness(klamm_sim_nodes LIBRARY OPTIMIZED SOURCES cluster/cluster.cc cluster/partition_history.cc cluster/invariants.cc
               LINK klamm_sim_records klamm_sim_core klamm_faulty_disk)
 klamm_test_program(cluster_schedules cluster klamm_sim_nodes)
-klamm_cases(sim.cluster_schedules PROGRAM cluster_schedules ${sanitized})
+klamm_cases(sim.cluster.schedules PROGRAM cluster_schedules ${sanitized})
 
 # The same nodes with real clients and random faults. The long form is ./dev stress sim-cluster.
 klamm_harness(klamm_sim_cluster LIBRARY OPTIMIZED SOURCES cluster/applications.cc cluster/requests.cc cluster/run.cc cluster/faults.cc
@@ -119,15 +119,15 @@ function(klamm_broker_simulation name seeds few)
   klamm_harness(${program} OPTIMIZED SOURCES ${name}/main.cc LINK klamm_sim_runner klamm_sim_${name})
   klamm_mutants(${program}-mutants ${mutants} ${PROJECT_SOURCE_DIR}/broker-ref/src klamm_sim_runner klamm_sim_${name})
 
-  klamm_test(sim.${name}_few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)
+  klamm_test(sim.${name}.few ${sanitized} TARGETS ${program} COMMAND ${program} --runs ${few} --jobs 1)
   klamm_test(sim.${name} TIER full TARGETS ${program} ${long} COMMAND ${program} --runs ${seeds})
-  klamm_test(sim.${name}_deterministic TIER full TARGETS ${program} COMMAND ${program} --twice --runs 20 --seed 1000000)
-  klamm_test(sim.${name}_mutants TIER mutants TARGETS ${program}-mutants ${long}
+  klamm_test(sim.${name}.deterministic TIER full TARGETS ${program} COMMAND ${program} --twice --runs 20 --seed 1000000)
+  klamm_test(sim.${name}.mutants TIER mutants TARGETS ${program}-mutants ${long}
              COMMAND ${bin}/${program}-mutants --replay --file ${mutants}/recorded.txt)
 endfunction()
 klamm_broker_simulation(quorum 2000 30)
 klamm_broker_simulation(cluster 260 4)
-klamm_test(sim.cluster_share_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 1 --seed 3000000000)
-klamm_test(sim.cluster_share TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 3000000000)
-klamm_test(sim.cluster_share_queue_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 2 --jobs 1 --seed 4000000000)
-klamm_test(sim.cluster_share_queue TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 4000000000)
+klamm_test(sim.cluster.share_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 1 --seed 3000000000)
+klamm_test(sim.cluster.share TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 3000000000)
+klamm_test(sim.cluster.share_queue_few ${sanitized} TARGETS klamm-sim-cluster COMMAND klamm-sim-cluster --runs 2 --jobs 1 --seed 4000000000)
+klamm_test(sim.cluster.share_queue TIER full TARGETS klamm-sim-cluster ${long} COMMAND klamm-sim-cluster --runs 40 --seed 4000000000)

@@ -14,7 +14,7 @@ klamm_compile_settings(klamm_test_allocations)
 
 klamm_harness(klamm_fault_proxy LIBRARY OPTIMIZED SOURCES net/fault_proxy/*.cc LINK klamm_test_support)
 klamm_test_program(fault_proxy_tests net/fault_proxy klamm_fault_proxy)
-klamm_cases(support.fault_proxy PROGRAM fault_proxy_tests TIER full SANITIZED)
+klamm_cases(support.net.fault_proxy PROGRAM fault_proxy_tests TIER full SANITIZED)
 
 # Klamm's client, using the line format of peers/README.md.
 klamm_harness(klamm-peer SOURCES peers/klamm_peer.cc LINK klamm::klamm)
@@ -63,14 +63,14 @@ foreach(kind kafka kafka-2.8.2 kafka-3.9.1 kafka3)
   endif()
   set(home ${CMAKE_BINARY_DIR}/peers/${kind})
   set(script ${python} -m klammtest.kafka)
-  klamm_test(peers.${kind}.up TIER full ${sanitized} NEEDS ${needs} PROVIDES ${kind} COMMAND ${script} up ${options} --home ${home}
+  klamm_test(support.start_${kind} TIER full ${sanitized} NEEDS ${needs} PROVIDES ${kind} COMMAND ${script} up ${options} --home ${home}
              PROPERTIES RESOURCE_LOCK kafka)
-  klamm_test(peers.${kind}.down TIER full ${sanitized} COMMAND ${script} down --home ${home}
+  klamm_test(support.stop_${kind} TIER full ${sanitized} COMMAND ${script} down --home ${home}
              PROPERTIES FIXTURES_CLEANUP ${kind} RESOURCE_LOCK kafka)
-  if(TEST peers.${kind}.up)
-    set_property(TEST peers.${kind}.up PROPERTY DEPENDS ${earlier_stops})  # all of them, because a run may select only some
+  if(TEST support.start_${kind})
+    set_property(TEST support.start_${kind} PROPERTY DEPENDS ${earlier_stops})  # all of them, because a run may select only some
   endif()
-  list(APPEND earlier_stops peers.${kind}.down)
+  list(APPEND earlier_stops support.stop_${kind})
 endforeach()
 
 # klamm_on_kafka(NAME KIND options...): adds the suite NAME.KIND, which runs against that kind of Apache Kafka cluster.

@@ -1,7 +1,7 @@
 """Records how console tools behave with closed or full streams, signals and a lost broker: the exit code, and the
 number of records stored or committed.
 
-system.tools_under_stress compares Klamm's tools with kafka_tools.json. This program writes that file by running Apache
+system.tools.under_stress compares Klamm's tools with kafka_tools.json. This program writes that file by running Apache
 Kafka's tools against Apache Kafka:
 
     PYTHONPATH=tests/support/python python3 tests/system/tools/tool_situations.py

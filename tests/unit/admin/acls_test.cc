@@ -1,4 +1,4 @@
-// Calls about ACLs. system.security_tools runs them against both brokers.
+// Calls about ACLs. system.tools.security_tools runs them against both brokers.
 
 #include "network_admin_fixture.h"
 #include "protocol/29_describe_acls.h"

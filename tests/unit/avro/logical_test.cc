@@ -1,4 +1,5 @@
-// Values as people read and type them. differential.avro compares random ones with Python's datetime and decimal.
+// Values as people read and type them. conformance.differential.avro compares random ones with Python's datetime and
+// decimal.
 
 #include "unit/avro/schemas.h"
 

@@ -1,4 +1,5 @@
-// Parsing, printing, compatibility and JSON. differential.avro compares the valid cases with other libraries.
+// Parsing, printing, compatibility and JSON. conformance.differential.avro compares the valid cases with other
+// libraries.
 
 #include "json/json.h"
 #include "unit/avro/schemas.h"

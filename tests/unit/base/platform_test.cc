@@ -1,4 +1,4 @@
-// Both forms of the platform layer must pass these tests. The suite portable.base selects the portable one.
+// Both forms of the platform layer must pass these tests. The suite unit.base.portable selects the portable one.
 #include <fcntl.h>
 #include <gtest/gtest.h>
 #include <poll.h>

@@ -1,4 +1,4 @@
-// golden.configs compares many more files with Apache Kafka.
+// conformance.golden.configs compares many more files with Apache Kafka.
 
 #include "config/file_check.h"
 

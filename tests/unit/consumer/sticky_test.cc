@@ -1,4 +1,4 @@
-// golden.assignors compares all four assignors with Kafka's on random groups.
+// conformance.golden.assignors compares all four assignors with Kafka's on random groups.
 
 #include "consumer/assignors/sticky.h"
 

@@ -6,7 +6,7 @@
 namespace klamm::broker::controller {
 namespace {
 
-// system.acls_kafka compares the validation and the filters with Apache Kafka's.
+// system.security.acls_kafka compares the validation and the filters with Apache Kafka's.
 class AclsControl : public ClusterTest {
  protected:
   /// Allows reading the topics `first`, `first` + 1, ...

@@ -1,4 +1,4 @@
-// Tests how `klamm storage format` interprets its options. system.quorum_tools runs Apache Kafka on the result.
+// Tests how `klamm storage format` interprets its options. system.tools.quorum_tools runs Apache Kafka on the result.
 
 #include <gtest/gtest.h>
 

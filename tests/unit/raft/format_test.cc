@@ -1,4 +1,4 @@
-// Checks that directories match those of kafka-storage format. system.quorum_tools runs Apache Kafka on them.
+// Checks that directories match those of kafka-storage format. system.tools.quorum_tools runs Apache Kafka on them.
 
 #include "raft/format.h"
 

@@ -144,7 +144,7 @@ TEST_F(AvroSerdes, ServesMoreTopicsThanItCaches) {
   EXPECT_GE(requests.size(), 400U - 64 - 10);
 }
 
-/// Runs tables/avro.json, as integration/python/test_serdes_registry.py does. Its columns are:
+/// Runs tables/avro.json, as integration/bindings/python/test_serdes_registry.py does. Its columns are:
 ///
 ///     schema, references   the registry's schema
 ///     subjects             the versions of each referenced subject

@@ -1,4 +1,4 @@
-// Tests the feature levels and output of `klamm features`. system.quorum_tools compares every release with Apache
+// Tests the feature levels and output of `klamm features`. system.tools.quorum_tools compares every release with Apache
 // Kafka's tool.
 
 #include <gtest/gtest.h>

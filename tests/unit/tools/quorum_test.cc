@@ -1,4 +1,4 @@
-// Tests the kafka-metadata-quorum output. system.quorum_tools compares it with Apache Kafka's tool.
+// Tests the kafka-metadata-quorum output. system.tools.quorum_tools compares it with Apache Kafka's tool.
 
 #include <gtest/gtest.h>
 

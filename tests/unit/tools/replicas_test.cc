@@ -1,4 +1,4 @@
-// Plans, throttles and JSON of the replica tools; system.replica_tools compares the tools with Apache Kafka's.
+// Plans, throttles and JSON of the replica tools; system.tools.replica_tools compares the tools with Apache Kafka's.
 
 #include <gtest/gtest.h>
 

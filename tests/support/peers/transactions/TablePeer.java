@@ -122,7 +122,7 @@ public final class TablePeer {
         });
     }
 
-    /** Has the same steps as tests/system/metrics/workload.py. */
+    /** Has the same steps as tests/system/clients/metrics_workload.py. */
     private static String measure(String from, String to, List<String> pairs) throws Exception {
         List<String> words = new ArrayList<>();
         try (var consumer = new KafkaConsumer<>(settings(pairs), new StringDeserializer(), new StringDeserializer());

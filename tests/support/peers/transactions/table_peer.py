@@ -1,4 +1,4 @@
-"""Runs the commands of TablePeer.java that system.time needs, with confluent-kafka-python. See ../README.md."""
+"""Runs the commands of TablePeer.java that system.broker.time needs, with confluent-kafka-python. See ../README.md."""
 import contextlib
 import sys
 

@@ -1,0 +1,680 @@
+"""The formats of klamm.serdes, with Klamm's registry. test_serdes_registry.py has a registry that fails."""
+import collections
+import ctypes
+import dataclasses
+import enum
+import gc
+import io
+import json
+import math
+import re
+import runpy
+import select
+import socket
+import subprocess
+import sys
+import threading
+import uuid
+import weakref
+from concurrent.futures import ThreadPoolExecutor
+from datetime import UTC, date, datetime, time, timedelta
+from decimal import Decimal
+from typing import Annotated, Any, Literal
+
+import fastavro
+import pydantic
+import pytest
+from google.protobuf import descriptor_pb2, message_factory
+from klammtest.run import ROOT
+from klammtest.tables import read_table
+
+import klamm.testing
+from klamm import SerializationContext, errors
+from klamm.serdes import Schema, SchemaReference, SchemaRegistry, SchemaRegistryError
+from klamm.serdes._base import parsing_schema
+from klamm.serdes._json_validator import Validator
+from klamm.serdes.avro import AvroDeserializer, AvroSerializer
+from klamm.serdes.json import JsonDeserializer, JsonSerializer
+from klamm.serdes.protobuf import ProtobufDeserializer, ProtobufSerializer
+
+
+def record(name, **fields):
+    """A field is a type, or a tuple of a type and a default."""
+    parts = {field: kind if isinstance(kind, tuple) else (kind,) for field, kind in fields.items()}
+    fields = [{"name": field, **dict(zip(("type", "default"), part))} for field, part in parts.items()]
+    return {"type": "record", "name": name, "fields": fields}
+
+
+def array(items):
+    return {"type": "array", "items": items}
+
+
+def model(style, name, **hints):
+    if style == "dataclass":
+        return dataclasses.make_dataclass(name, hints.items())
+    return pydantic.create_model(name, **hints) if style == "pydantic" else dict
+
+
+Size = enum.Enum("Size", {"SMALL": "S", "LARGE": "L"})
+SIZE = {"type": "enum", "name": "Size", "symbols": ["S", "L"]}
+TIME, DATE = {"type": "long", "logicalType": "timestamp-millis"}, {"type": "int", "logicalType": "date"}
+MONEY = {"type": "bytes", "logicalType": "decimal", "precision": 9, "scale": 2}
+FIXED_MONEY = MONEY | {"type": "fixed", "name": "Money", "size": 4}
+UUID = {"type": "string", "logicalType": "uuid"}
+CLOCK = {"type": "int", "logicalType": "time-millis"}
+DURATION = {"type": "fixed", "name": "Duration", "size": 12, "logicalType": "duration"}
+LINES = array(record("Line", size=SIZE, price=MONEY))
+ORDER = record(
+    "shop.Order", id=UUID, at=TIME, lines=LINES, gift=["null", "Line"], note=["null", "string"], count="long"
+)
+ORDER["fields"].append({"name": "extras", "type": {"type": "map", "values": "Line"}})
+PROTO = """syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto";
+import "google/protobuf/wrappers.proto"; import "google/protobuf/struct.proto";
+import "google/protobuf/duration.proto";
+enum Size { S = 0; L = 1; }  // message Comment {
+message Other { string id = 1 [json_name = "}"]; }
+message Order {
+  map<string, Line> extras = 7;
+  message Line { Size size = 1; string price = 2; }
+  string id = 1; google.protobuf.Timestamp at = 2; repeated Line lines = 3; Line gift = 4;
+  optional string note = 5; int64 count = 6;
+}
+message Note { google.protobuf.StringValue text = 1; repeated google.protobuf.Int64Value counts = 2; }
+message Payment {
+  oneof method { string card = 1; string iban = 2; Other other = 3; }
+  repeated Payment parts = 4; map<string, Payment> named = 5; repeated string tags = 6; repeated int32 codes = 7;
+  float rate = 8; double total = 9; bool paid = 10; google.protobuf.FloatValue fee = 11;
+  google.protobuf.Struct extra = 12; google.protobuf.Duration delay = 13; google.protobuf.Timestamp at = 14;
+}"""
+VALIDATING = {"json.fail.invalid.schema": True}
+LATEST = {"use.latest.version": True}
+
+
+@pytest.fixture(scope="module")
+def registry():
+    with klamm.testing.Cluster(registry=True) as cluster:
+        yield SchemaRegistry({"schema.registry.url": cluster.registry_url, "schema.registry.timeout.ms": 100_000})
+
+
+@pytest.fixture
+def context():
+    return SerializationContext(uuid.uuid4().hex)
+
+
+@pytest.fixture
+def register(registry, context):
+    """A function that adds a schema to the topic's subject, and returns the prefix of its records."""
+
+    def add(schema, kind="AVRO"):
+        text = schema if kind == "PROTOBUF" else json.dumps(schema)
+        return registry.register_schema(f"{context.topic}-value", Schema(text, kind)).to_bytes(5)
+
+    return add
+
+
+@pytest.fixture
+def carry(context):
+    return lambda writer, value, reader: reader.deserialize(writer.serialize(value, context), context)
+
+
+@pytest.fixture(scope="module")
+def messages(tmp_path_factory):
+    tmp_path = tmp_path_factory.mktemp("proto")
+    (tmp_path / "shop.proto").write_text(PROTO)
+    files = subprocess.check_output(["protoc", "--include_imports", "-o/dev/stdout", "shop.proto"], cwd=tmp_path)
+    return message_factory.GetMessages(descriptor_pb2.FileDescriptorSet.FromString(files).file)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+@pytest.mark.parametrize("kind", ["avro", "protobuf", "json"])
+def test_a_nested_model_comes_back_equal(registry, carry, messages, kind, style):
+    Line = model(style, "Line", size=Size, price=Decimal)
+    hints = dict(id=uuid.UUID, at=datetime, lines=list[Line], gift=Line | None, note=str | None, count=int)
+    Order, message = model(style, "Order", **hints, extras=dict[str, Line]), messages["shop.Order"]
+    writer, reader = {
+        "avro": (AvroSerializer(registry, ORDER), AvroDeserializer(registry, into=Order)),
+        "protobuf": (ProtobufSerializer(registry, message), ProtobufDeserializer(registry, message, into=Order)),
+        "json": (JsonSerializer(registry, {"type": "object"}), JsonDeserializer(registry, into=Order)),
+    }[kind]
+    line, at = Line(size=Size.LARGE, price=Decimal("-4.50")), datetime(2026, 5, 1, 8, 0, 0, 123000, UTC)
+    for gift, note in ((line, None), (None, "")):
+        order = Order(id=uuid.uuid4(), at=at, lines=[line], gift=gift, note=note, count=2**63 - 1, extras={"a": line})
+        assert carry(writer, order, reader) == order
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_records_with_equal_fields_keep_their_type(registry, carry, style):
+    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
+    Log = model(style, "Log", events=list[Paid | Lost])
+    schema = record("a.Log", events=array([record(name, id="int") for name in ("Paid", "Lost", "Sent")]))
+    writer, reader = AvroSerializer(registry, schema), AvroDeserializer(registry, into=Log)
+    log = Log(events=[Lost(id=1), Paid(id=2)])
+    assert carry(writer, log, reader) == log
+    for event, reason in (({"id": 1}, "fits a.Paid and a.Lost"), (("a.Sent", {"id": 1}), "a.Sent needs exactly one")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            carry(writer, {"events": [event]}, reader)
+    writer = AvroSerializer(registry, record("a.Lost", id="int"), config={"value.subject.name.strategy": "record"})
+    assert carry(writer, {"id": 3}, AvroDeserializer(registry, into=Paid | Lost)) == Lost(id=3)
+    assert registry.get_latest_schema_metadata("a.Lost").version == 1
+
+
+@pytest.mark.parametrize(
+    "kind, value",
+    [("int", 2**31), ("long", 1.7), ("long", True), ("boolean", "false"), (array("string"), "abc"), (UUID, "abc")]
+    + [(CLOCK, time(1, tzinfo=UTC)), (array("int"), 20 * [1] + [2**31]), (array("long"), 20 * [1] + [1.7])]
+    + [([record("Paid", id="int"), record("Sent")], model("dataclass", "Lost", id=int)(1))]
+    + [(TIME, datetime(2026, 1, 1, 0, 0, 0, 1, UTC)), (CLOCK, time(0, 0, 0, 1)), (DURATION, timedelta(microseconds=1))]
+    + [(FIXED_MONEY, Decimal("-30000000.00")), (MONEY, Decimal("3e7")), (MONEY, Decimal("NaN")), (UUID, "+" + 31 * "1")]
+    + [(["long", "double"], 2**64 + 1), ("float", 1e-60)]
+    + [(TIME, datetime(2026, 1, 1)), (record("In", note=(["null", "string"], None)), {"ntoe": "x"})],
+)
+def test_avro_refuses_a_value_that_fastavro_would_change(registry, context, kind, value):
+    with pytest.raises(errors.SerializationError, match="cannot encode the value: field: "):
+        AvroSerializer(registry, record("R", field=kind)).serialize({"field": value}, context)
+
+
+@pytest.mark.parametrize(
+    "schema", [record("R", a=(["null", "double"], "x")), SIZE | {"symbols": ["a-b"]}, SIZE | {"default": "XL"}]
+)
+@pytest.mark.parametrize("kind", [AvroSerializer, AvroDeserializer])
+def test_the_applications_avro_schema_needs_valid_defaults_and_symbols(registry, kind, schema):
+    with pytest.raises(errors.IllegalArgumentError, match="is not a valid"):
+        kind(registry, schema)
+
+
+def test_a_union_says_why_its_matching_type_refuses_a_value(registry, context):
+    writer = AvroSerializer(registry, json.dumps(["null", "string", DATE, TIME]))
+    with pytest.raises(errors.SerializationError, match="more precise than timestamp-millis: round it"):
+        writer.serialize(datetime(2026, 1, 31, microsecond=1, tzinfo=UTC), context)
+
+
+def doubling(levels):
+    return record(f"R{levels}", a=doubling(levels - 1), b=f"R{levels - 1}") if levels else record("R0")
+
+
+@pytest.mark.parametrize(
+    "schema, data, reason",
+    [
+        (array("null"), b"\xfe\xff\xff\xff\x07\0", "too many values"),
+        (doubling(25), b"", "too many values"),
+        (record("R", next=["null", "R"]), b"\2" * 900_000, "nested more than 100"),
+        ("string", b"\xfe\xff\xff\xff\x07a", "ends too early"),
+        (["null", "int"], b"\1\2", "union index -1"),
+        (SIZE, b"\1", "enum index -1"),
+        ("long", b"\xff" * 30 + b"\0", "more than 64 bits"),
+        (MONEY, b"\1" * 900_000, "more than 1024 bytes"),
+    ],
+    ids=lambda part: part if isinstance(part, str) else "",
+)
+def test_hostile_avro_is_a_bad_record(registry, context, register, schema, data, reason):
+    with pytest.raises(errors.SerializationError, match=reason):
+        AvroDeserializer(registry).deserialize(register(schema) + data, context)
+
+
+def test_avro_agrees_with_fastavro_on_every_type(registry, context, register):
+    kinds = ["null", "boolean", "int", "long", "double", "bytes", SIZE, "string", array("R")]
+    kinds += [{"type": "map", "values": "float"}, FIXED_MONEY]
+    schema = record("R", items=array(kinds), tail={"type": "fixed", "name": "F", "size": 2})
+    items = [
+        None,
+        True,
+        -(2**31),
+        64,
+        -(2**63),
+        0.1,
+        b"\xff",
+        "L",
+        "é" * 99,
+        {"a": 1.5, "": -2.0},
+        Decimal("-1.28"),
+    ]
+    value = {"items": [*items, [{"items": [], "tail": b"ab"}]], "tail": b"cd"}
+    fastavro.schemaless_writer(out := io.BytesIO(), schema, value)
+    data, reader = register(schema) + out.getvalue(), AvroDeserializer(registry)
+    assert AvroSerializer(registry, schema).serialize(value, context) == data
+    assert repr(reader.deserialize(data, context)) == repr(value)
+    assert reader.deserialize(data[:5] + b"\1\4\4\2\2\4\4\0ab", context)["items"] == [1, 2]  # a sized and a plain block
+    for size in range(5, len(data)):
+        with pytest.raises(errors.SerializationError, match="ends too early"):
+            reader.deserialize(data[:size], context)
+
+
+def untagged(value):
+    """Leaves the choice of a union's type to the serializer, except among records."""
+    if isinstance(value, tuple):
+        return (value[0], untagged(value[1])) if "." in value[0] and isinstance(value[1], dict) else untagged(value[1])
+    if isinstance(value, dict):
+        return {key: untagged(item) for key, item in value.items()}
+    return list(map(untagged, value)) if isinstance(value, list) else value
+
+
+def test_avro_agrees_with_fastavro_on_random_schemas(registry, monkeypatch):
+    """Compares the underlying types. The harness lists the cases that fastavro resolves unlike Java."""
+    monkeypatch.syspath_prepend(folder := ROOT / "tests" / "conformance" / "differential" / "avro")
+    harness, resolved = runpy.run_path(folder / "run.py"), 0
+    for seed in range(150):
+        case, context = harness["Case"](seed, 4), SerializationContext(f"random-{seed}")
+        texts = [json.dumps(record("R", a=part)).replace("logicalType", "plain") for part in (case.writer, case.reader)]
+        if '"size": 0' in "".join(texts):  # fastavro 1.15 refuses it, unlike Java
+            continue
+        (written, wanted), writer = map(json.loads, texts), AvroSerializer(registry, texts[0])
+        same, converting = AvroDeserializer(registry), AvroDeserializer(registry, wanted)
+        for value in case.values:
+            fastavro.schemaless_writer(out := io.BytesIO(), written, {"a": value})
+            ours = writer.serialize({"a": untagged(value)}, context)
+            data = ours[:5] + out.getvalue()
+            theirs = fastavro.schemaless_reader(io.BytesIO(data[5:]), written)
+            assert repr(fastavro.schemaless_reader(io.BytesIO(ours[5:]), written)) == repr(theirs), seed
+            assert repr(same.deserialize(data, context)) == repr(theirs), seed
+            try:
+                theirs = fastavro.schemaless_reader(io.BytesIO(data[5:]), written, wanted)
+            except (fastavro.read.SchemaResolutionError, TypeError):
+                continue
+            for pair in harness["leaves"](converting.deserialize(data, context), theirs):
+                assert harness["fastavro_difference"](*pair), seed
+            resolved += 1
+    assert resolved > 300
+
+
+@pytest.mark.parametrize("kind, item", [("float", 0.5), ("boolean", True), ("long", -(2**63)), ("string", "é")])
+def test_a_long_avro_array_comes_back_equal(registry, carry, kind, item):
+    assert carry(AvroSerializer(registry, array(kind)), 70 * (item,), AvroDeserializer(registry)) == 70 * [item]
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_record_keeps_its_type_whatever_the_writers_union_holds(registry, carry, style):
+    Paid, Lost = (model(style, name, id=int) for name in ("Paid", "Lost"))
+    Entry = model(style, "Entry", event=Paid | Lost | None)
+    old = record("Log", event=["null", record("Lost", id="int")], unused=[record("Paid", id="int"), record("Sent")])
+    value = {"event": {"id": 1}, "unused": {}}
+    for into in (Entry, Entry | None):
+        assert carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, into=into)).event == Lost(id=1)
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_class_may_ask_for_the_underlying_type(registry, carry, style):
+    Row = model(style, "Row", at=list[int], id=str, day=int, price=float)
+    old = record("R", at=array(TIME), id=UUID, price=MONEY)
+    new = record("R", at=array(TIME | {"logicalType": "timestamp-micros"}), id=UUID, price=MONEY, day=(DATE, 3))
+    value = {"at": [5], "id": str(uuid.uuid4()), "price": Decimal("1.5")}
+    row = carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, new, into=Row))
+    assert row == Row(at=[5000], id=value["id"], day=3, price=1.5)
+
+
+@pytest.mark.parametrize(
+    "written, value, wanted, result",
+    [
+        (FIXED_MONEY, Decimal("-0.00"), FIXED_MONEY, Decimal("0.00")),
+        (MONEY, Decimal("-1.28"), "bytes", b"\x80"),
+        ("string", type("Masked", (str,), {"__str__": lambda _: "***"})("abc"), "string", "abc"),
+        (MONEY, Decimal("1.500"), MONEY, Decimal("1.50")),
+        (MONEY, (123456789012).to_bytes(5), MONEY, Decimal("1234567890.12")),
+        ({"type": "bytes", "logicalType": "decimal"}, b"1", MONEY | {"scale": 10}, b"1"),
+        (TIME, 2**63 - 1, TIME, 2**63 - 1),
+        (CLOCK, -1, CLOCK, -1),
+        (DURATION, b"\1" + bytes(11), DURATION, b"\1" + bytes(11)),
+        (DURATION, timedelta(45), DURATION | {"logicalType": ""}, bytes([0, 0, 0, 0, 45]) + bytes(7)),
+        ([DATE, "long"], 5, [DATE, "long"], 5),
+        (record("R", a=(UUID, "")), {}, record("R", a=UUID, b=(["bytes", "int"], 1)), {"a": "", "b": 1}),
+    ],
+)
+def test_avro_keeps_the_values_of_pythons_classes(registry, carry, written, value, wanted, result):
+    writer, reader = AvroSerializer(registry, json.dumps(written)), AvroDeserializer(registry, json.dumps(wanted))
+    assert repr(carry(writer, value, reader)) == repr(result)
+
+
+def test_avro_bytes_have_no_length(registry, context, register):
+    data = register("bytes") + b"abc"
+    assert AvroSerializer(registry, '"bytes"').serialize(b"abc", context) == data
+    assert AvroDeserializer(registry).deserialize(data, context) == b"abc"
+
+
+def test_avro_evolves_and_the_settings_choose_the_version(registry, context, register, carry):
+    old, new = record("R", a="int", gone="string"), record("R", a="long", day=(DATE, 1), raw=("bytes", "\xff"))
+    first, second, value = register(old), register(new), {"a": 1, "gone": ""}
+    result = carry(AvroSerializer(registry, old), value, AvroDeserializer(registry, new))
+    assert result == {"a": 1, "day": date(1970, 1, 2), "raw": b"\xff"}
+
+    def write(schema, config, value=value):
+        return AvroSerializer(registry, schema, config=config).serialize(value, context)
+
+    assert write(old, LATEST) == write(None, LATEST, {"a": 1}) == second + b"\2\2\2\xff"
+    assert write(None, {"use.schema.id": int.from_bytes(first)}) == first + b"\2\0"
+    with pytest.raises(errors.SerializationError, match="incompatible with version 2"):
+        write(record("R", b="int"), LATEST)
+    for config, status in (({}, 409), ({"auto.register.schemas": False}, 404)):
+        with pytest.raises(SchemaRegistryError) as refused:
+            write(record("R", b="int"), config)
+        assert refused.value.status == status
+
+
+def test_avro_writes_one_type_of_a_union_of_references(registry, context, carry):
+    names = ["b.One", "b.Two"]
+    for name in names:
+        registry.register_schema(name, Schema(json.dumps(record(name, id="int"))))
+    union = Schema(json.dumps(names), references=[SchemaReference(name, name, 1) for name in names])
+    assert carry(AvroSerializer(registry, union), ("b.One", {"id": 1}), AvroDeserializer(registry, union)) == {"id": 1}
+    writer = AvroSerializer(registry, record("b.Two", id="int"), config=LATEST | {"latest.compatibility.strict": False})
+    assert writer.serialize({"id": 3}, context)[5:] == b"\2\6"
+
+
+def test_protobuf_checks_the_type_of_the_message(registry, context, register, messages, carry, caplog):
+    prefix, Order = register(PROTO, "PROTOBUF"), messages["shop.Order"]
+    Line = type(Order().gift)
+    reader = ProtobufDeserializer(registry, Line)
+    for config in (LATEST, {}):
+        assert carry(ProtobufSerializer(registry, Line, config=config), Line(size="L"), reader) == Line(size="L")
+    for data, reason in ((b"\0", "shop.Other, not shop.Order.Line"), (b"\xfe\xff\xff\x07", "indexes are invalid")):
+        with pytest.raises(errors.SerializationError, match=reason):
+            reader.deserialize(prefix + data, context)
+    with pytest.raises(errors.SerializationError, match="expected shop.Order.Line"):
+        ProtobufSerializer(registry, Line).serialize(Order(), context)
+    with pytest.raises(errors.SerializationError, match="PROTOBUF, not AVRO"):
+        AvroDeserializer(registry).deserialize(prefix, context)
+    assert not caplog.text
+    ProtobufDeserializer(registry, descriptor_pb2.FileOptions).deserialize(prefix + b"\0", context)
+    assert "renamed" in caplog.text
+
+
+@pytest.mark.parametrize("style", ["dataclass", "pydantic"])
+def test_a_protobuf_wrapper_fills_a_plain_field(registry, carry, messages, style):
+    message, value = messages["shop.Note"], {"text": {"value": ""}, "counts": [{"value": 7}]}
+    Note, writer = model(style, "Note", text=str | None, counts=list[int]), ProtobufSerializer(registry, message)
+    for written in value, Note(text="", counts=[7]):
+        assert carry(writer, written, ProtobufDeserializer(registry, message, into=Note)) == Note(text="", counts=[7])
+        assert carry(writer, written, ProtobufDeserializer(registry, message, into=dict)) == value
+
+
+def test_protobuf_indexes_may_count_groups(registry, context, register, messages):
+    text = """syntax = "proto2"; package shop; message Order {
+        optional group A = 1 {} oneof one { group B = 2 {} } message Line {} }"""
+    Line = type(messages["shop.Order"]().gift)
+    data = register(text, "PROTOBUF") + b"\4\0\4"
+    assert ProtobufDeserializer(registry, Line).deserialize(data, context) == Line()
+
+
+def test_an_absent_protobuf_field_gets_the_default_of_the_class(registry, carry, messages):
+    message, Order = messages["shop.Order"], model("pydantic", "Order", note=(str, "none"))
+    assert (
+        carry(ProtobufSerializer(registry, message), {}, ProtobufDeserializer(registry, message, into=Order)) == Order()
+    )
+
+
+@pytest.mark.parametrize(
+    "value, reason",
+    [
+        ({"card": "4111", "iban": "DE02"}, "iban: oneof 'method' already has 'card'"),
+        (model("dataclass", "Payment", card=str, iban=str)("4111", ""), "oneof"),
+        ({"parts": collections.deque([{"named": {"a": {"other": {}, "card": "4111"}}}])}, "parts.named.card: oneof"),
+        ({"tags": "abc"}, "expected a list"),
+        ({"tags": {"a": "b"}}, "expected a list"),
+        ({"codes": b"ab"}, "expected a list"),
+        ({"parts": [None]}, "expected shop.Payment"),
+        ({"named": {"a": {}, b"a": {}}}, "the same key"),
+        ({"rate": 1e39}, "too large"),
+        ({"rate": 1e-60}, "a float cannot hold"),
+        ({"fee": 2**24 + 1}, "a float cannot hold"),
+        ({"total": 2**53 + 1}, "a double cannot hold"),
+        ({"extra": {"ids": [2**53 + 1]}}, "a double cannot hold"),
+        ({"total": True}, "cannot hold a bool"),
+        ({"paid": 2}, "expected a bool"),
+        ({"at": datetime(2026, 1, 1)}, "time zone"),
+        ({"crad": None}, "no field 'crad'"),
+    ],
+)
+def test_protobuf_refuses_a_value_that_it_cannot_keep(registry, context, messages, value, reason):
+    with pytest.raises(errors.SerializationError, match=reason):
+        ProtobufSerializer(registry, messages["shop.Payment"]).serialize(value, context)
+
+
+def test_protobuf_keeps_empty_members_and_well_known_types(registry, carry, messages):
+    message = messages["shop.Payment"]
+    value = {"card": None, "iban": "", "rate": -math.inf, "total": 2**53, "delay": timedelta(seconds=-1.5)}
+    value |= {"at": datetime.fromisoformat("1960-01-01T00:00:00.5+02:00"), "extra": {"fields": {"a": [1, None, {}]}}}
+    result = carry(ProtobufSerializer(registry, message), value, ProtobufDeserializer(registry, message, into=dict))
+    assert {name: result[name] for name in value} == value
+
+
+@pytest.mark.parametrize(
+    "style, value",
+    [("dataclass", value) for value in ({1: "a", "1": "b"}, {"true": 1, True: 2}, pydantic.SecretStr("a"))]
+    + [(style, value) for style in ("dataclass", "pydantic") for value in (math.nan, {math.inf}, "\ud800")],
+)
+def test_json_refuses_a_value_that_it_cannot_keep(registry, context, style, value):
+    Row, writer = model(style, "Row", a=Any), JsonSerializer(registry, {})
+    assert writer.serialize(Row(a={1: None, "2": "*"}), context)[5:] == b'{"a":{"1":null,"2":"*"}}'
+    with pytest.raises(errors.SerializationError):
+        writer.serialize(Row(a=[value]), context)
+
+
+def test_json_refuses_nan_in_a_proxied_model(registry, context):
+    row = model("pydantic", "Row", a=Any)(a=math.nan)
+    with pytest.raises(errors.SerializationError, match="float"):
+        JsonSerializer(registry, {}).serialize(weakref.proxy(row), context)
+
+
+def test_json_follows_the_choices_of_a_pydantic_model(registry, context):
+    class Custom(pydantic.BaseModel, ser_json_bytes="hex"):
+        day: Annotated[datetime, pydantic.WrapSerializer(lambda value, dump: dump(value)[:10])] = datetime(2026, 1, 2)
+        rate: Annotated[float, pydantic.PlainSerializer(lambda _: None, when_used="json")] = math.nan
+        secret: pydantic.SecretStr = pydantic.SecretStr("a")
+        raw: Any = pydantic.Field(b"a", alias="hex")
+
+    class Lenient(pydantic.BaseModel, ser_json_inf_nan="null"):
+        rate: Any = math.nan
+
+    class Sparse(Custom):
+        def model_dump(self, **options):
+            return super().model_dump(exclude_unset=True, **options)
+
+    class Proxy:
+        __class__ = Custom
+
+        def __getattr__(self, name):
+            return getattr(Custom(), name)
+
+    data = JsonSerializer(registry, {}).serialize([Custom(), Proxy(), Lenient(), Sparse()], context)
+    custom = {"day": "2026-01-02", "rate": None, "secret": 10 * "*", "hex": "61"}
+    assert json.loads(data[5:]) == [custom, custom, {"rate": None}, {}]
+
+
+@pytest.mark.parametrize("kind", [int | float, Decimal | float, Any])
+def test_json_reads_a_number_with_an_exponent_as_a_float(registry, context, register, kind):
+    data = register({}, "JSON") + b'{"id": 1, "a": [1e+30, 1e-05]}'
+    row = JsonDeserializer(registry, into=model("dataclass", "R", id=int, a=list[kind])).deserialize(data, context)
+    assert list(map(type, row.a)) == [float, float]
+
+
+@pytest.mark.parametrize(
+    "into, text",
+    [(None, "1e999"), (int, "1e-999"), (dict[int, int], '{"1": 1, "01": 2}'), (Literal[1], "true")]
+    + [(enum.Enum("Level", "LOW"), "true")],
+)
+def test_json_that_would_be_read_as_another_value_is_a_bad_record(registry, context, register, into, text):
+    data = register({}, "JSON") + text.encode()
+    with pytest.raises(errors.SerializationError):
+        JsonDeserializer(registry, into=into).deserialize(data, context)
+
+
+@pytest.mark.parametrize(
+    "kind, text",
+    [(Decimal, "1.000000000000000001"), (float, "NaN"), (int, f"{2**60 + 1}.0"), (int, "1e30"), (Decimal, "1e-999")],
+)
+def test_json_keeps_the_numbers_of_other_clients(registry, context, register, kind, text):
+    data = register({}, "JSON") + f'{{"a": {text}}}'.encode()
+    row = JsonDeserializer(registry, into=model("dataclass", "R", a=kind)).deserialize(data, context)
+    assert repr(row.a) == repr(kind(Decimal(text)))
+
+
+def json_validator(schema, references=None):
+    """Returns a function that validates a value. It needs no registry, which would refuse some of the schemas."""
+    texts = {name: json.dumps(imported) for name, imported in (references or {}).items()}
+    with parsing_schema():
+        validator = Validator(json.dumps(schema), texts)
+    return lambda value: validator.validate(json.dumps(value))
+
+
+@pytest.mark.parametrize("row", read_table("json_validation"), ids=lambda row: row["name"])
+def test_json_validation_follows_the_shared_table(row):
+    if "python" in row.get("refused_by", []):
+        with pytest.raises(errors.IllegalArgumentError):
+            json_validator(row["schema"], row.get("references"))
+        return
+    validate = json_validator(row["schema"], row.get("references"))
+    for value in row.get("valid", []) + row.get("valid_only_in_python", []):
+        validate(value)
+    for value in row.get("invalid", []) + row.get("valid_only_in_cpp", []):
+        with pytest.raises(ValueError, match=re.escape(f"does not match its JSON schema at {row.get('path', '$')}")):
+            validate(value)
+
+
+def test_the_json_serializer_validates_with_references(registry, context):
+    registry.register_schema("price", Schema('{"multipleOf": 0.01}', "JSON"))
+    schema = Schema('{"properties": {"price": {"$ref": "p.json"}}}', "JSON", [SchemaReference("p.json", "price", 1)])
+    writer = JsonSerializer(registry, schema, config=VALIDATING)
+    assert writer.serialize({"price": 19.99}, context)[5:] == b'{"price":19.99}'
+    with pytest.raises(errors.SerializationError, match=r"at \$.price: "):
+        writer.serialize({"price": 19.991}, context)
+    with pytest.raises(errors.IllegalArgumentError, match="no reference with that name"):
+        JsonSerializer(registry, schema.text, config=VALIDATING)
+
+
+@pytest.mark.parametrize("keyword", ["$ref", "$dynamicRef", "$schema", "$id"])
+def test_json_validation_reads_no_url_or_file(tmp_path, keyword):
+    (tmp_path / "x").write_text("false")
+    draft = {"$schema": "https://json-schema.org/draft/2020-12/schema"}
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        for url in (f"http://127.0.0.1:{server.getsockname()[1]}/x", (tmp_path / "x").as_uri()):
+            part = {keyword: url + "y", "$ref": "x"} if keyword == "$id" else {keyword: url}
+            for schema in (draft | part, draft | {"allOf": [part]}):
+                for arguments in ([schema], [{"$ref": "a"}, {"a": schema}]):
+                    try:
+                        json_validator(*arguments)(1)  # the file would make it invalid
+                    except errors.IllegalArgumentError as error:
+                        assert url in str(error)
+        assert not select.select([server], [], [], 0)[0]
+
+
+def json_chain(length, width, last):
+    links = {str(at): {"anyOf": width * [{"$ref": f"#/{at + 1}"}]} for at in range(length)}
+    return {"$ref": "#/0", str(length): last} | links
+
+
+def unevaluated_chain(length, last):
+    links = {str(at): {"contains": {"$ref": f"#/{at + 1}", "unevaluatedItems": False}} for at in range(length)}
+    return {"$schema": "https://json-schema.org/draft/2020-12/schema", "$ref": "#/0", str(length): last} | links
+
+
+def dynamic_chain(draft, anchor, reference):
+    """Returns a long chain that only the dynamic scope leads to, and only on one of the paths to the reference."""
+    outer = {"$id": "outer", "entry": {"$ref": "inner"}} | anchor | json_chain(100, 1, False)
+    inner = {"$id": "inner", "items": reference} | anchor
+    paths = [{"$ref": name} for name in ("inner", "outer#/entry", "inner")]
+    url = f"https://json-schema.org/draft/{draft}/schema"
+    return {"$schema": url, "allOf": paths, "$defs": {"outer": outer, "inner": inner}}
+
+
+NESTED_ARRAYS = {"type": "array", "items": {"$ref": "#"}}
+
+
+@pytest.mark.parametrize(
+    "schema, levels, reason",
+    [
+        ({"not": {"$ref": "#"}}, 0, "cycle"),
+        (json_chain(1000, 1, False), 0, "more than 100 nested schemas"),
+        (json_chain(40, 1, NESTED_ARRAYS), 100, "too deep"),
+        (json_chain(40, 1, NESTED_ARRAYS), 3, "does not match"),
+        (json_chain(40, 2, False), 0, "does not match"),
+        ({"anyOf": 2 * [NESTED_ARRAYS]}, 50, "does not match"),
+        (NESTED_ARRAYS, 127, "does not match"),
+        (NESTED_ARRAYS, 128, "more than 127 levels"),
+        (dynamic_chain("2020-12", {"$dynamicAnchor": "a"}, {"$dynamicRef": "#a"}), 1, "more than 100 nested"),
+        (dynamic_chain("2019-09", {"$recursiveAnchor": True}, {"$recursiveRef": "#"}), 1, "more than 100 nested"),
+        (unevaluated_chain(200, {}), 0, "may nest more than"),
+        (unevaluated_chain(200, {"$ref": "#"}), 0, "may nest more than"),
+        ({"not": {"pattern": "^(a|a?)+(?!b)b"}}, 0, "backtracking"),
+    ],
+)
+def test_json_validation_survives_hostile_input_on_a_small_stack(schema, levels, reason):
+    value = json.loads(levels * "[" + json.dumps(50 * "a") + levels * "]")
+    usual_size = threading.stack_size(512 * 1024)
+    try:
+        with ThreadPoolExecutor() as pool, pytest.raises((ValueError, errors.IllegalArgumentError), match=reason):
+            pool.submit(lambda: json_validator(schema)(value)).result()
+    finally:
+        threading.stack_size(usual_size)
+
+
+def test_a_deep_schema_from_the_registry_loads_although_threads_have_small_stacks(registry, context):
+    def write():
+        config = {"json.fail.invalid.schema": True, "auto.register.schemas": False, "use.schema.id": schema_id}
+        data = JsonSerializer(registry, config=config).serialize({}, context)
+        gc.collect()
+        return data
+
+    schema_id = registry.register_schema(
+        f"{context.topic}-value", Schema(json.dumps(unevaluated_chain(195, {})), "JSON")
+    )
+    usual_size = threading.stack_size(512 * 1024)
+    try:
+        with ThreadPoolExecutor() as pool:
+            assert pool.submit(write).result()[5:] == b"{}"
+    finally:
+        assert threading.stack_size(usual_size) == 512 * 1024
+
+
+def test_other_threads_never_see_a_changed_stack_size(registry, context):
+    get_stack_size = ctypes.PYFUNCTYPE(ctypes.c_size_t)(("PyThread_get_stacksize", ctypes.pythonapi))
+    writer = JsonSerializer(registry, {}, config={"json.fail.invalid.schema": True})
+    sizes = {get_stack_size()}
+    threading.setprofile(lambda *_: sizes.add(get_stack_size()))  # wherever Python could switch threads
+    try:
+        with ThreadPoolExecutor() as pool:
+            pool.submit(writer.serialize, {}, context).result()
+    finally:
+        threading.setprofile(None)
+    assert sizes == {get_stack_size()}
+
+
+def test_damaged_json_is_a_bad_record(registry, context, register):
+    prefix = register({}, "JSON")
+    for data in (prefix + b"[" * 900_000, b"", b"{}", b"\0\x80\0\0\0{}"):
+        with pytest.raises(errors.SerializationError):
+            JsonDeserializer(registry).deserialize(data, context)
+
+
+def test_json_is_validated_with_the_first_version_of_a_reference(registry, context):
+    old, new = (SchemaReference("amount.json", "amount", version) for version in (1, 2))
+    for kind in ("integer", "number"):
+        registry.register_schema("amount", Schema(json.dumps({"type": kind}), "JSON"))
+    registry.register_schema("invoice", Schema('{"$ref": "amount.json"}', "JSON", [old]))
+    schema = Schema('{"$ref": "invoice.json"}', "JSON", [SchemaReference("invoice.json", "invoice", 1), new])
+    with pytest.raises(errors.SerializationError, match="cannot encode.*integer"):
+        JsonSerializer(registry, schema, config={"json.fail.invalid.schema": True}).serialize(1.5, context)
+
+
+def test_the_extras_are_optional():
+    script = """if True:
+        import sys, pytest, klamm.serdes
+        extras = {"avro": "fastavro", "protobuf": "google.protobuf", "json": "jsonschema_rs"}
+        assert not {"pydantic", *extras.values()} & set(sys.modules)
+        for extra, module in extras.items():
+            sys.modules[module] = None
+            with pytest.raises(ImportError, match=f"install 'klamm.{extra}.'"):
+                __import__(f"klamm.serdes.{extra}")
+    """
+    subprocess.run([sys.executable, "-c", script], check=True)
+
+
+def test_an_old_fastavro_is_refused(monkeypatch):
+    monkeypatch.setattr(fastavro, "__version__", "1.9.7")
+    monkeypatch.delitem(sys.modules, "klamm.serdes._avro_logical")
+    with pytest.raises(ImportError, match="needs fastavro 1.14 or later, not 1.9.7"):
+        __import__("klamm.serdes._avro_logical")
+
+
+def test_a_class_that_no_record_can_fill_is_refused():
+    schema = {"type": "record", "name": "Empty", "fields": []}
+    with pytest.raises(TypeError, match="no field 'item'"):
+        registry = SchemaRegistry({"schema.registry.url": "http://127.0.0.1:1"})
+        AvroDeserializer(registry, schema, into=dataclasses.make_dataclass("Empty", [("item", str)]))
