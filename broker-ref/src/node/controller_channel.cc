@@ -56,7 +56,7 @@ void ControllerChannel::sendAs(std::int32_t to, client::Channel channel, const R
   send(to, channel, std::move(wire), how,
        [this, hasAddress, done = std::make_unique<Done>(std::move(done))](Result<typename Wire::Response> response) {
          if (!response) {
-           (*done)(Silence{.isRefused = !hasAddress || isAbsent(response.error())});
+           (*done)(NoResponse{.isRefused = !hasAddress || isAbsent(response.error())});
            return;
          }
          const auto nodes = std::move(response->nodeEndpoints);

@@ -283,7 +283,7 @@ void RaftDriver::perform(const Send& action) {
 void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome) {
   handle([this, from, request, outcome = std::move(outcome)]() mutable {
     const TimePoint now = options_.loop->now();
-    std::visit(Overloaded{[&](const QuorumNetwork::Silence& silence) {
+    std::visit(Overloaded{[&](const QuorumNetwork::NoResponse& silence) {
                             core_.onNoResponse(from, request, silence.isRefused, now);
                           },
                           [&](const VoteResponse& response) {

@@ -154,7 +154,7 @@ TimePoint Processor::grantFetch(TimePoint now) {
     return scheduler.grantFetch(fetched, std::max<std::int64_t>(kMinFetchedResponses * settings_.fetchMaxBytes, 1),
                                 now);
   });
-  consumer_->grantRoom(grant.partitionBytes);
+  consumer_->setFetchLimit(grant.partitionBytes);
   if (!grant.discard) return grant.partitionBytes > 0 ? TimePoint::max() : now + kCheckInterval;
   consumer_->discardFetched(*grant.discard);
   discardedBytes_ += fetched.at(*grant.discard);

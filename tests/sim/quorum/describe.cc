@@ -25,7 +25,7 @@ std::string describe(const QuorumNetwork::Outcome& response) {
   const auto knows = [](const Leadership& known) {
     return fmt::format("epoch {}, leader {}", known.epoch, known.leaderId);
   };
-  if (const auto* silence = std::get_if<QuorumNetwork::Silence>(&response))
+  if (const auto* silence = std::get_if<QuorumNetwork::NoResponse>(&response))
     return silence->isRefused ? "refused" : "no response";
   if (const auto* vote = std::get_if<VoteResponse>(&response))
     return fmt::format("{} ({})", vote->isGranted ? "yes" : "no", knows(vote->known));

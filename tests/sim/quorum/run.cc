@@ -300,12 +300,12 @@ class Quorum {
     step(from);
     const auto call = std::make_shared<Call>(
         Call{.done = std::move(done), .sender = from.replica->process(), .from = from.replica->id(), .to = to});
-    scheduler_.in(kRequestTimeout, [this, call] { finish(call, QuorumNetwork::Silence{}); }, call->sender);
+    scheduler_.in(kRequestTimeout, [this, call] { finish(call, QuorumNetwork::NoResponse{}); }, call->sender);
     if (isCut(call->from, to)) return;
     scheduler_.in(delay(), [this, call, request = std::make_shared<Request>(request)] {
       Node& node = *nodes_[static_cast<std::size_t>(call->to - 1)];
       if (!node.replica->isUp()) {
-        finishLater(call, QuorumNetwork::Silence{.isRefused = true});
+        finishLater(call, QuorumNetwork::NoResponse{.isRefused = true});
         return;
       }
       scheduler_.in({}, [this, call, request] { serve(call, *request); }, node.replica->process());
