@@ -94,9 +94,9 @@ def run(*words, **more):
     return subprocess.run([str(word) for word in words], check=True, stdout=subprocess.PIPE, text=True, **more).stdout
 
 
-def depends_of(stage, work, others):
-    """Returns the versioned packages that the binaries in `stage` and the `others` link against."""
-    binaries = others + [
+def depends_of(stage, work):
+    """Returns the versioned packages that the binaries in `stage` link against."""
+    binaries = [
         path
         for path in stage.rglob("*")
         if path.is_file() and not path.is_symlink() and path.open("rb").read(4) == b"\x7fELF"
@@ -193,9 +193,7 @@ def make(name, build, output, work):
     if name == "libklamm-dev":
         add_development_files(stage, folder)
     tidy(stage)
-    # The broker loads OpenSSL at run time. The client library calls the same functions and needs nothing else.
-    others = [build / "lib" / "libklamm.so"] if name == "klamm-broker" else []
-    depends = [text for text in (depends_of(stage, work, others), fields.get("Depends")) if text]
+    depends = [text for text in (depends_of(stage, work), fields.get("Depends")) if text]
     control = stage / "DEBIAN"
     control.mkdir(0o755)
     if name == "klamm-broker":

@@ -61,10 +61,7 @@ def install(tree, top):
 
 
 def private_name(soname):
-    """The loader keeps one library per name, and the rest of the process may need another version.
-
-    broker-ref/src/program/openssl_loader.cc knows these names, and those of private_symbols().
-    """
+    """The loader keeps one library per name, and the rest of the process may need another version."""
     return re.sub("^lib", "libklamm-", soname)
 
 

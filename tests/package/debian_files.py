@@ -53,7 +53,7 @@ class Dependencies(unittest.TestCase):
         link = ["/usr/bin/cc", "-xc", "-", "-pie", "-Wl,-z,pack-relative-relocs,--fatal-warnings", "-o", work / "main"]
         if not shutil.which(link[0]) or subprocess.run(link, input=b"int main(void) { return 0; }").returncode != 0:
             self.skipTest("the system's linker cannot pack relocations")
-        depends = runpy.run_path(str(PACKAGING / "debian" / "make_packages.py"))["depends_of"](work, work, [])
+        depends = runpy.run_path(str(PACKAGING / "debian" / "make_packages.py"))["depends_of"](work, work)
         self.assertGreaterEqual(int(re.search(r"libc6 \(>= 2\.(\d+)", depends)[1]), 36)
 
 

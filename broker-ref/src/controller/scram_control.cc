@@ -3,7 +3,6 @@
 #include "image/image_builder.h"
 #include "protocol/records/remove_user_scram_credential_record.h"
 #include "raft/scram_record.h"
-#include "work/openssl.h"
 
 namespace klamm::broker::controller {
 namespace {
@@ -33,7 +32,6 @@ namespace {
     return fail(ErrorCode::UnacceptableCredential, "Too many iterations");
   // Anyone could log in with such a credential. Kafka returns the same code.
   if (upsertion.saltedPassword.size() == 0) return fail(ErrorCode::UnknownServerError, "the salted password is empty");
-  KLAMM_TRY(loadOpenSsl());
   const security::Hash hash = *raft::hashOfScramMechanism(upsertion.mechanism);
   const auto credential = security::credentialOf(hash, upsertion.saltedPassword.text(),
                                                  std::string(upsertion.salt.text()), upsertion.iterations);

@@ -6,7 +6,6 @@
 
 #include "base/text.h"
 #include "config/node_config.h"
-#include "work/openssl.h"
 
 namespace klamm::broker::server {
 namespace {
@@ -45,7 +44,6 @@ namespace {
                                                                            const std::string& listener,
                                                                            config::BrokerKey key, const Log& log) {
   if (!protocolOrNone(config, listener).starts_with("SASL")) return nullptr;
-  KLAMM_TRY(loadOpenSsl());
   const std::string mechanism(config.text(key));
   const auto value = [&](std::string_view name) { return config.forListener(listener, mechanism, name); };
   auto made = security::saslSettings({.mechanism = mechanism, .lookUp = value, .tokenCallback = {}, .log = log});
@@ -76,7 +74,6 @@ namespace {
 
 Result<std::shared_ptr<const net::TlsContext>> tlsOf(const config::BrokerConfig& config, const std::string& listener,
                                                      net::TlsRole role) {
-  KLAMM_TRY(loadOpenSsl());
   const bool usesSasl = protocolOrNone(config, listener).starts_with("SASL");
   const auto value = [&](std::string_view key) -> std::optional<std::string> {
     // KIP-684: a SASL listener asks for certificates only if its own key says so.
@@ -113,7 +110,6 @@ Result<std::shared_ptr<const net::TlsContext>> tlsTo(const config::BrokerConfig&
 Status enableMechanisms(ListenerConfig& listener, const config::BrokerConfig& config,
                         authentication::MechanismInputs services) {
   if (!authenticates(listener.protocol)) return {};
-  KLAMM_TRY(loadOpenSsl());
   for (const std::string& name : config::mechanismsOf(config, listener.name)) {
     services.mechanism = name;
     services.lookUp = [&](std::string_view key) { return config.forListener(listener.name, name, key); };
