@@ -41,24 +41,24 @@ Result<std::unique_ptr<MetadataLog>> MetadataLog::open(const Options& options) {
 }
 
 Status MetadataLog::openSegments(const Result<ElectionState>& state) {
-  log::PartitionLog::OpenOptions how;
-  how.disk = options_.disk;
-  how.directory = options_.directory;
-  how.name = "__cluster_metadata-0";
-  how.topicId = kMetadataTopicId;
-  how.config.segmentBytes = options_.segmentBytes;
-  how.config.segmentMs = options_.segmentMs;
-  how.config.maxMessageBytes = kMaxBatchBytes;
-  how.cleanShutdown = options_.cleanShutdown;
-  how.powerLost = options_.powerLost;
-  how.recoveryPoint = options_.recoveryPoint;
-  how.logStartOffset = start_.offset;
+  log::PartitionLog::OpenOptions options;
+  options.disk = options_.disk;
+  options.directory = options_.directory;
+  options.name = "__cluster_metadata-0";
+  options.topicId = kMetadataTopicId;
+  options.config.segmentBytes = options_.segmentBytes;
+  options.config.segmentMs = options_.segmentMs;
+  options.config.maxMessageBytes = kMaxBatchBytes;
+  options.cleanShutdown = options_.cleanShutdown;
+  options.powerLost = options_.powerLost;
+  options.recoveryPoint = options_.recoveryPoint;
+  options.logStartOffset = start_.offset;
   // A follower may have stopped in the middle of a truncation, which looks like damage to synced records. Apply the
   // metadata log's stricter recovery rules only if this node was not a follower.
-  how.isMetadata = !state || state->leaderId == -1 || state->leaderId == options_.nodeId;
-  how.nowMillis = options_.clock->wallMillis();
-  how.log = options_.log;
-  KLAMM_TRY_ASSIGN(log_, log::PartitionLog::open(how));
+  options.isMetadata = !state || state->leaderId == -1 || state->leaderId == options_.nodeId;
+  options.nowMillis = options_.clock->wallMillis();
+  options.log = options_.log;
+  KLAMM_TRY_ASSIGN(log_, log::PartitionLog::open(options));
   if (log_->logEndOffset() == 0) {
     // Votes and records are not durable until the directory itself is.
     const std::string above = options_.directory.substr(0, options_.directory.rfind('/'));
@@ -228,24 +228,24 @@ Result<std::int64_t> MetadataLog::append(const std::vector<Buffer>& values, std:
 }
 
 Result<std::int64_t> MetadataLog::appendBatch(record::BatchBuilder& builder, std::int32_t epoch, bool isControl) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   record::BatchFields fields;
   fields.partitionLeaderEpoch = epoch;
   fields.control = isControl;
   KLAMM_TRY_ASSIGN(const Buffer batch, builder.close(fields));
-  log::AppendOptions how;
-  how.origin = log::AppendOrigin::RaftLeader;
-  how.leaderEpoch = epoch;
-  how.nowMillis = options_.clock->wallMillis();
+  log::AppendOptions options;
+  options.origin = log::AppendOrigin::RaftLeader;
+  options.leaderEpoch = epoch;
+  options.nowMillis = options_.clock->wallMillis();
   rollIfDue();
-  const log::AppendResult result = log_->appendAsLeader(batch, how);
+  const log::AppendResult result = log_->appendAsLeader(batch, options);
   if (result.error) return fail(result.error);
   bytesSinceSnapshot_ += batch.size();
   return result.lastOffset;
 }
 
 Status MetadataLog::appendFetched(const Buffer& batches, std::int32_t epoch) {
-  if (broken_) return fail(broken_);
+  if (failure_) return fail(failure_);
   std::int64_t next = log_->logEndOffset();
   std::int32_t last = end().epoch;
   VoterHistory voters = voters_;
@@ -299,7 +299,7 @@ Status MetadataLog::syncNow() {
 /// Never completes synchronously, because the caller has not registered its wait yet.
 void MetadataLog::sync() {
   const std::int64_t end = log_->logEndOffset();
-  if (running_ != nullptr || broken_ || durableEnd_ >= end) return;
+  if (running_ != nullptr || failure_ || durableEnd_ >= end) return;
   nextSync_.reset();
   const log::FlushJob nothing{.recordsUpTo = log_->failure() ? -1 : end};
   running_ = std::make_shared<log::FlushJob>(log_->prepareFlush().value_or(nothing));
@@ -321,7 +321,7 @@ void MetadataLog::finishSync(const Status& status, std::int64_t upTo, std::uint6
     return;
   }
   if (!status) {
-    broken_ = status.error();
+    failure_ = status.error();
     if (synced_) synced_(status);
     return;
   }
@@ -336,6 +336,6 @@ void MetadataLog::syncIfDue(TimePoint now) {
   if (nextSync_ && *nextSync_ <= now) sync();
 }
 
-Status MetadataLog::close() { return broken_ ? fail(broken_) : log_->close(); }
+Status MetadataLog::close() { return failure_ ? fail(failure_) : log_->close(); }
 
 }  // namespace klamm::broker::raft

@@ -95,14 +95,14 @@ class MetadataLog final : public QuorumLog {
   /// Starts a snapshot of the committed records below `end`, unless one is under way. `records` runs on the worker.
   void takeSnapshot(std::int64_t end, std::function<Result<std::vector<Buffer>>()> records);
   /// Part of a snapshot file, with the file's size. Reading a missing snapshot gives SnapshotNotFound.
-  struct SnapshotPiece {
+  struct SnapshotChunk {
     Buffer bytes = {};
     std::int64_t fileSize = 0;
   };
-  [[nodiscard]] Result<SnapshotPiece> readSnapshot(const LogEnd& snapshot, std::int64_t position,
+  [[nodiscard]] Result<SnapshotChunk> readSnapshot(const LogEnd& snapshot, std::int64_t position,
                                                    std::size_t maxBytes) const;
   /// Writes part of the leader's snapshot to a temporary file. Position 0 restarts the transfer.
-  [[nodiscard]] Status storeSnapshotPiece(std::int64_t position, BytesView bytes) const;
+  [[nodiscard]] Status storeSnapshotChunk(std::int64_t position, BytesView bytes) const;
   /// Checks the stored snapshot, makes it durable and returns its voters. Fails with CorruptMessage if the snapshot is
   /// incomplete or damaged. Threading: the worker.
   [[nodiscard]] Result<VoterSet> completeSnapshot(const LogEnd& snapshot) const;
@@ -168,7 +168,7 @@ class MetadataLog final : public QuorumLog {
   std::shared_ptr<log::FlushJob> running_;  ///< shared with the worker; null when no sync is under way
   std::optional<TimePoint> nextSync_ = {};
   Lifetime lifetime_;
-  Error broken_ = {};
+  Error failure_ = {};
 };
 
 }  // namespace klamm::broker::raft

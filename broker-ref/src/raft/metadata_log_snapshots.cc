@@ -134,7 +134,7 @@ void MetadataLog::removeFilesBelow(std::int64_t offset) {
 
 // --- transfer --------------------------------------------------------------------------------------------------------
 
-Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snapshot, std::int64_t position,
+Result<MetadataLog::SnapshotChunk> MetadataLog::readSnapshot(const LogEnd& snapshot, std::int64_t position,
                                                              std::size_t maxBytes) const {
   const std::string path = snapshotPath(options_.directory, snapshot);
   KLAMM_TRY_ASSIGN(const bool exists, options_.disk->exists(path));
@@ -151,10 +151,10 @@ Result<MetadataLog::SnapshotPiece> MetadataLog::readSnapshot(const LogEnd& snaps
   std::vector<std::byte> bytes(std::min<std::uint64_t>(maxBytes, size - static_cast<std::uint64_t>(position)));
   KLAMM_TRY_ASSIGN(const std::size_t count, file->readAt(static_cast<std::uint64_t>(position), bytes));
   bytes.resize(count);
-  return SnapshotPiece{Buffer::adopt(std::move(bytes)), static_cast<std::int64_t>(size)};
+  return SnapshotChunk{Buffer::adopt(std::move(bytes)), static_cast<std::int64_t>(size)};
 }
 
-Status MetadataLog::storeSnapshotPiece(std::int64_t position, BytesView bytes) const {
+Status MetadataLog::storeSnapshotChunk(std::int64_t position, BytesView bytes) const {
   const std::string path = options_.directory + kTransferFile;
   KLAMM_TRY_ASSIGN(const auto file, options_.disk->open(path, log::OpenMode::Create));
   if (position == 0) KLAMM_TRY(file->truncate(0));

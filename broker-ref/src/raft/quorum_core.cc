@@ -11,7 +11,7 @@ namespace klamm::broker::raft {
 namespace {
 
 /// How long to defer to another candidate, in retry backoffs. It needs time to persist its vote and request ours.
-constexpr int kYield = 10;
+constexpr int kYieldBackoffs = 10;
 
 }  // namespace
 
@@ -46,7 +46,7 @@ TimePoint QuorumCore::nextTick() const noexcept {
 
 // --- roles -----------------------------------------------------------------------------------------------------------
 
-void QuorumCore::changeTo(Role role, const ElectionState& state) {
+void QuorumCore::transitionTo(Role role, const ElectionState& state) {
   KLAMM_CHECK(state.leaderEpoch >= epoch());
   KLAMM_CHECK(state.leaderEpoch > epoch() || state_.voted.id == -1 || state.voted == state_.voted);
   const Leadership before = leadership();
@@ -64,12 +64,12 @@ void QuorumCore::changeTo(Role role, const ElectionState& state) {
   granted_.clear();
   rejected_.clear();
   awaited_.clear();
-  gone_.clear();
+  unreachable_.clear();
   progress_.clear();
   retries_ = 0;
   yieldsUntil_ = {};
   hasFetched_ = isFetching_ = false;
-  awaitedPiece_.reset();
+  awaitedChunk_.reset();
   leaderHighWatermark_ = 0;
   epochStart_ = -1;
   state_ = state;
@@ -81,7 +81,7 @@ void QuorumCore::changeTo(Role role, const ElectionState& state) {
 void QuorumCore::becomeUnattached(std::int32_t epoch, TimePoint now) {
   ElectionState state = state_;
   if (epoch != state.leaderEpoch) state = {.leaderEpoch = epoch, .voters = state_.voters};
-  changeTo(Role::Unattached, state);
+  transitionTo(Role::Unattached, state);
   waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
 }
 
@@ -92,7 +92,7 @@ void QuorumCore::waitForElection(TimePoint until, TimePoint now) {
 }
 
 void QuorumCore::becomeProspective(TimePoint now) {
-  changeTo(Role::Prospective, state_);
+  transitionTo(Role::Prospective, state_);
   if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
   requestVotes(now);
@@ -100,10 +100,10 @@ void QuorumCore::becomeProspective(TimePoint now) {
 
 void QuorumCore::becomeCandidate(TimePoint now) {
   if (epoch() == INT32_MAX) {
-    actions_.emplace_back(Broken{Error(ErrorCode::KafkaStorageError, "the quorum has reached the largest epoch")});
+    actions_.emplace_back(FatalError{Error(ErrorCode::KafkaStorageError, "the quorum has reached the largest epoch")});
     return;
   }
-  changeTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
+  transitionTo(Role::Candidate, {.leaderEpoch = epoch() + 1, .voted = options_.self, .voters = state_.voters});
   if (isVoter()) granted_.insert(options_.self.id);
   deadline_ = now + options_.electionTimeout + randomUpTo(options_.electionTimeout);
   requestVotes(now);
@@ -113,7 +113,7 @@ void QuorumCore::becomeLeader(TimePoint now) {
   const std::vector<std::int32_t> granted(granted_.begin(), granted_.end());
   ElectionState state = state_;
   state.leaderId = options_.self.id;
-  changeTo(Role::Leader, state);
+  transitionTo(Role::Leader, state);
   epochStart_ = log_.end().offset;
   leaderSince_ = now;
   actions_.emplace_back(AppendLeaderChange{epoch(), granted});
@@ -125,7 +125,7 @@ void QuorumCore::becomeFollower(const Leadership& known, TimePoint now) {
   ElectionState state = state_;
   if (known.epoch != state.leaderEpoch) state = {.leaderEpoch = known.epoch, .voters = state_.voters};
   state.leaderId = known.leaderId;
-  changeTo(Role::Follower, state);
+  transitionTo(Role::Follower, state);
   deadline_ = now + options_.fetchTimeout;
   fetch();
 }
@@ -137,7 +137,7 @@ void QuorumCore::becomeResigned(TimePoint now) {
   std::stable_sort(others.begin(), others.end(), [](const auto& a, const auto& b) { return a.end > b.end; });
   EndEpochRequest request{.leadership = {options_.self.id, epoch()}};
   for (const ReplicaProgress& replica : others) request.successors.push_back(replica.key.id);
-  changeTo(Role::Resigned, state_);
+  transitionTo(Role::Resigned, state_);
   for (const Voter& voter : log_.voters()) {
     if (voter.id != options_.self.id) actions_.emplace_back(Send{voter.id, request});
   }
@@ -218,7 +218,7 @@ void QuorumCore::resign(TimePoint now) {
 }
 
 /// Applies another node's view of the leadership. Returns true if our role changed, which makes its response obsolete.
-bool QuorumCore::follows(const Leadership& known, TimePoint now) {
+bool QuorumCore::maybeTransition(const Leadership& known, TimePoint now) {
   if (known.epoch < epoch() || !isCredibleEpoch(known.epoch, epoch())) return false;
   const bool names = known.leaderId >= 0 && known.leaderId != options_.self.id;
   if (known.epoch > epoch()) {
@@ -272,11 +272,11 @@ VoteResponse QuorumCore::onVote(const VoteRequest& request, TimePoint now) {
   if (request.isPreVote) {
     // If two nodes request pre-votes from each other at the same time, one of them waits, to avoid a split vote.
     if (role_ == Role::Prospective && (log_.end() < request.end || request.candidate.id < options_.self.id))
-      yieldsUntil_ = now + options_.retryBackoff * kYield;
+      yieldsUntil_ = now + options_.retryBackoff * kYieldBackoffs;
   } else if (state_.voted.id == -1) {
     ElectionState state = state_;
     state.voted = request.candidate;
-    changeTo(Role::Unattached, state);
+    transitionTo(Role::Unattached, state);
     waitForElection(now + options_.electionTimeout + randomUpTo(options_.electionTimeout), now);
   }
   return {.known = leadership(), .isGranted = true};
@@ -311,17 +311,18 @@ void QuorumCore::countVotes(TimePoint now) {
     retryAt_ = std::min(retryAt_, yieldsUntil_);
   }
   // After losing, wait a random time to avoid repeating the split vote.
-  const bool isLost = role_ == Role::Candidate && !isMajority(log_.voters().size() - rejected_.size() - gone_.size());
+  const bool isLost =
+      role_ == Role::Candidate && !isMajority(log_.voters().size() - rejected_.size() - unreachable_.size());
   if (isLost) deadline_ = std::min(deadline_, now + randomUpTo(options_.retryBackoff * 4));
 }
 
 void QuorumCore::onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response,
                             TimePoint now) {
-  if (!response.isGranted && follows(response.known, now)) return;
+  if (!response.isGranted && maybeTransition(response.known, now)) return;
   const Role sender = request.isPreVote ? Role::Prospective : Role::Candidate;
   if (role_ != sender || request.epoch != epoch()) return;
   awaited_.erase(from);
-  gone_.erase(from);
+  unreachable_.erase(from);
   (response.isGranted ? granted_ : rejected_).insert(from);
   countVotes(now);
 }
@@ -345,7 +346,7 @@ EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint n
   if (announced.epoch > epoch()) {
     becomeUnattached(announced.epoch, now);
   } else {
-    changeTo(Role::Unattached, state_);
+    transitionTo(Role::Unattached, state_);
   }
   const auto& successors = request.successors;
   const auto place = std::find(successors.begin(), successors.end(), options_.self.id) - successors.begin();
@@ -354,7 +355,7 @@ EpochResponse QuorumCore::onEndEpoch(const EndEpochRequest& request, TimePoint n
 }
 
 void QuorumCore::onResponse(std::int32_t, const EpochResponse& response, TimePoint now) {
-  (void)follows(response.known, now);
+  (void)maybeTransition(response.known, now);
 }
 
 void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool isRefused, TimePoint now) {
@@ -362,16 +363,16 @@ void QuorumCore::onNoResponse(std::int32_t from, const Request& request, bool is
     const Role sender = vote->isPreVote ? Role::Prospective : Role::Candidate;
     if (role_ != sender || vote->epoch != epoch()) return;
     awaited_.erase(from);
-    if (isRefused && !rejected_.contains(from) && gone_.insert(from).second) countVotes(now);
+    if (isRefused && !rejected_.contains(from) && unreachable_.insert(from).second) countVotes(now);
     return;
   }
   const auto* fetch = std::get_if<FetchRequest>(&request);
-  const auto* piece = std::get_if<SnapshotRequest>(&request);
-  const std::int32_t sentIn = fetch != nullptr ? fetch->epoch : piece != nullptr ? piece->epoch : -1;
+  const auto* chunk = std::get_if<SnapshotRequest>(&request);
+  const std::int32_t sentIn = fetch != nullptr ? fetch->epoch : chunk != nullptr ? chunk->epoch : -1;
   if (role_ != Role::Follower || sentIn != epoch() || from != state_.leaderId) return;
-  if (piece != nullptr ? *piece != awaitedPiece_ : !isFetching_) return;
+  if (chunk != nullptr ? *chunk != awaitedChunk_ : !isFetching_) return;
   isFetching_ = false;
-  awaitedPiece_.reset();
+  awaitedChunk_.reset();
   if (isRefused && isElectable()) {
     becomeProspective(now);  // the leader's process has ended
     return;

@@ -71,11 +71,11 @@ struct LeaderChanged {
 /// The node has recovered what it had lost; see QuorumCore::Options::abstains.
 struct ResumeVoting {};
 /// The log contradicts committed data or no epoch is left, so this node must stop.
-struct Broken {
+struct FatalError {
   Error why = {};
 };
 using Action = std::variant<Persist, Send, AppendLeaderChange, AppendFetched, Truncate, Committed, LeaderChanged,
-                            ResumeVoting, Broken>;
+                            ResumeVoting, FatalError>;
 
 /// The leader's view of a replica. Threading: value type.
 struct ReplicaProgress {
@@ -147,7 +147,7 @@ class QuorumCore {
   [[nodiscard]] FetchResponse onFetch(const FetchRequest& request, TimePoint now);
   /// Handles a FetchSnapshot. If there is no error, the caller adds the bytes.
   [[nodiscard]] SnapshotResponse onSnapshotRequest(const SnapshotRequest& request, TimePoint now);
-  /// Returns true if this is the next piece of the snapshot that is being loaded. The caller stores it.
+  /// Returns true if this is the next chunk of the snapshot that is being loaded. The caller stores it.
   [[nodiscard]] bool onResponse(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
                                 TimePoint now);
   void onResponse(std::int32_t from, const VoteRequest& request, const VoteResponse& response, TimePoint now);
@@ -203,13 +203,13 @@ class QuorumCore {
   void becomeFollower(const Leadership& leadership, TimePoint now);
   void becomeResigned(TimePoint now);
   void waitForElection(TimePoint until, TimePoint now);
-  void changeTo(Role role, const ElectionState& state);
+  void transitionTo(Role role, const ElectionState& state);
 
   [[nodiscard]] bool isElectable() const;
   [[nodiscard]] Status checkVoterChange() const;
   [[nodiscard]] const ReplicaProgress* progressOf(const Voter& voter) const;
   [[nodiscard]] ReplicaProgress* track(const ReplicaKey& replica, TimePoint now);
-  [[nodiscard]] bool follows(const Leadership& known, TimePoint now);
+  [[nodiscard]] bool maybeTransition(const Leadership& known, TimePoint now);
   /// Returns the error for a request whose epoch or sender this node cannot accept, or None.
   [[nodiscard]] ErrorCode checkSender(std::int32_t sender, std::int32_t epoch) const;
   [[nodiscard]] bool mayGrant(const VoteRequest& request) const;
@@ -251,16 +251,16 @@ class QuorumCore {
   // Prospective and Candidate
   std::set<std::int32_t> granted_ = {};
   std::set<std::int32_t> rejected_ = {};
-  std::set<std::int32_t> awaited_ = {};  ///< voters that have not responded yet
-  std::set<std::int32_t> gone_ = {};     ///< voters that refused the connection
-  TimePoint yieldsUntil_ = {};           ///< defer to an equally good candidate that started first
+  std::set<std::int32_t> awaited_ = {};      ///< voters that have not responded yet
+  std::set<std::int32_t> unreachable_ = {};  ///< voters that refused the connection
+  TimePoint yieldsUntil_ = {};               ///< defer to an equally good candidate that started first
 
   // Follower and observer
   bool hasFetched_ = false;        ///< the leader of this epoch has responded
   TimePoint firstFetchedAt_ = {};  ///< when it first did
   TimePoint lastFetchedAt_ = {};
   bool isFetching_ = false;                           ///< a Fetch has no response yet
-  std::optional<SnapshotRequest> awaitedPiece_ = {};  ///< set while a snapshot is being fetched
+  std::optional<SnapshotRequest> awaitedChunk_ = {};  ///< set while a snapshot is being fetched
   std::int64_t leaderHighWatermark_ = 0;              ///< may be ahead of the log
 
   // Leader

@@ -157,7 +157,7 @@ void QuorumCore::commitUpTo(std::int64_t offset) {
 
 void QuorumCore::fetch() {
   retryAt_ = kNever;
-  if (awaitedPiece_) return;
+  if (awaitedChunk_) return;
   // A fetch confirms that all earlier records are durable, so wait for the sync.
   if (isFetching_ || log_.durableEnd() < log_.end().offset) return;
   isFetching_ = true;
@@ -186,7 +186,7 @@ void QuorumCore::discoverLeader() {
 }
 
 void QuorumCore::onResponse(std::int32_t from, const FetchRequest& request, FetchResponse response, TimePoint now) {
-  if (follows(response.known, now)) return;
+  if (maybeTransition(response.known, now)) return;
   if (role_ != Role::Follower || request.epoch != epoch() || from != state_.leaderId || !isFetching_) return;
   isFetching_ = false;
   if (response.error != ErrorCode::None || request.end != log_.end()) {
@@ -222,8 +222,8 @@ void QuorumCore::fetchSnapshot(const LogEnd& snapshot, TimePoint now) {
     return;
   }
   retryAt_ = kNever;
-  awaitedPiece_ = {.replica = fetchKey(), .epoch = epoch(), .snapshot = snapshot, .position = 0};
-  actions_.emplace_back(Send{state_.leaderId, *awaitedPiece_});
+  awaitedChunk_ = {.replica = fetchKey(), .epoch = epoch(), .snapshot = snapshot, .position = 0};
+  actions_.emplace_back(Send{state_.leaderId, *awaitedChunk_});
 }
 
 void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
@@ -236,7 +236,7 @@ void QuorumCore::truncateToMatch(const LogEnd& diverging, TimePoint now) {
     actions_.emplace_back(Truncate{end});
     return;
   }
-  actions_.emplace_back(Broken{
+  actions_.emplace_back(FatalError{
       Error(ErrorCode::KafkaStorageError,
             fmt::format(
                 "the metadata log of leader {} diverges at offset {}, but this node has committed all records below {}",
@@ -254,18 +254,18 @@ void QuorumCore::resumeVotingIfSafe(TimePoint leaderSeen) {
 
 bool QuorumCore::onResponse(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response,
                             TimePoint now) {
-  if (follows(response.known, now)) return false;
-  if (request != awaitedPiece_) return false;
-  awaitedPiece_.reset();
+  if (maybeTransition(response.known, now)) return false;
+  if (request != awaitedChunk_) return false;
+  awaitedChunk_.reset();
   if (response.error != ErrorCode::None || response.position != request.position || response.bytes.empty()) {
     onRecordsRejected(now);  // the next Fetch shows whether there is a newer snapshot
     return false;
   }
   deadline_ = now + options_.fetchTimeout;
   if (!response.isLast()) {
-    awaitedPiece_ = request;
-    awaitedPiece_->position += static_cast<std::int64_t>(response.bytes.size());
-    actions_.emplace_back(Send{from, *awaitedPiece_});
+    awaitedChunk_ = request;
+    awaitedChunk_->position += static_cast<std::int64_t>(response.bytes.size());
+    actions_.emplace_back(Send{from, *awaitedChunk_});
   }
   return true;
 }

@@ -18,9 +18,10 @@ template <class Message>
 auto* onlyPartition(const Message& message) {
   using Partition = typename std::remove_cvref_t<decltype(message.topics)>::value_type;
   using Found = typename std::remove_cvref_t<decltype(std::declval<Partition>().partitions)>::value_type;
-  const bool isOne = message.topics.size() == 1 && message.topics[0].topicName == kMetadataTopic &&
-                     message.topics[0].partitions.size() == 1 && message.topics[0].partitions[0].partitionIndex == 0;
-  return isOne ? &message.topics[0].partitions[0] : static_cast<const Found*>(nullptr);
+  const bool isOnlyMetadata = message.topics.size() == 1 && message.topics[0].topicName == kMetadataTopic &&
+                              message.topics[0].partitions.size() == 1 &&
+                              message.topics[0].partitions[0].partitionIndex == 0;
+  return isOnlyMetadata ? &message.topics[0].partitions[0] : static_cast<const Found*>(nullptr);
 }
 
 template <class Partition>
@@ -210,9 +211,9 @@ std::optional<FetchRequest> fromWire(const protocol::FetchRequest& wire) {
 }
 
 std::optional<SnapshotRequest> fromWire(const protocol::FetchSnapshotRequest& wire) {
-  const bool isOne = wire.topics.size() == 1 && wire.topics[0].name == kMetadataTopic &&
-                     wire.topics[0].partitions.size() == 1 && wire.topics[0].partitions[0].partition == 0;
-  if (!isOne) return std::nullopt;
+  const bool isOnlyMetadata = wire.topics.size() == 1 && wire.topics[0].name == kMetadataTopic &&
+                              wire.topics[0].partitions.size() == 1 && wire.topics[0].partitions[0].partition == 0;
+  if (!isOnlyMetadata) return std::nullopt;
   const auto& partition = wire.topics[0].partitions[0];
   return SnapshotRequest{.replica = {wire.replicaId, partition.replicaDirectoryId},
                          .epoch = partition.currentLeaderEpoch,

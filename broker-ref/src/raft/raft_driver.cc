@@ -218,7 +218,7 @@ void RaftDriver::perform(const ResumeVoting&) {
   waitForDisk([log = &log_] { return log->endAbstention(); });
 }
 
-void RaftDriver::perform(const Broken& broken) { fail(broken.why); }
+void RaftDriver::perform(const FatalError& fatal) { fail(fatal.why); }
 
 /// Nothing else happens until the job is done.
 void RaftDriver::waitForDisk(Executor::Job job) {
@@ -283,8 +283,8 @@ void RaftDriver::perform(const Send& action) {
 void RaftDriver::receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome) {
   handle([this, from, request, outcome = std::move(outcome)]() mutable {
     const TimePoint now = options_.loop->now();
-    std::visit(Overloaded{[&](const QuorumNetwork::NoResponse& silence) {
-                            core_.onNoResponse(from, request, silence.isRefused, now);
+    std::visit(Overloaded{[&](const QuorumNetwork::NoResponse& noResponse) {
+                            core_.onNoResponse(from, request, noResponse.isRefused, now);
                           },
                           [&](const VoteResponse& response) {
                             if (const auto* sent = std::get_if<VoteRequest>(&request))
@@ -336,14 +336,14 @@ void RaftDriver::serve(const SnapshotRequest& request, std::size_t maxBytes, Don
   handle([this, request, maxBytes, done = std::move(done)] {
     SnapshotResponse response = core_.onSnapshotRequest(request, options_.loop->now());
     if (response.error == ErrorCode::None) {
-      auto piece = log_.readSnapshot(request.snapshot, request.position, maxBytes);
-      if (piece) {
-        response.bytes = std::move(piece->bytes);
-        response.size = piece->fileSize;
+      auto chunk = log_.readSnapshot(request.snapshot, request.position, maxBytes);
+      if (chunk) {
+        response.bytes = std::move(chunk->bytes);
+        response.size = chunk->fileSize;
       } else {
-        response.error = piece.error().code();
+        response.error = chunk.error().code();
         if (response.error == ErrorCode::CorruptMessage) {
-          fail(piece.error());  // no replica could ever join
+          fail(chunk.error());  // no replica could ever join
           return;
         }
       }
@@ -384,7 +384,7 @@ void RaftDriver::takeSnapshot(std::int32_t from, const SnapshotRequest& request,
   if (!core_.onResponse(from, request, response, options_.loop->now())) return;
   if (request.position == 0)
     options_.log.info("metadata log: node {} is sending a snapshot up to offset {}", from, request.snapshot.offset);
-  if (const Status stored = log_.storeSnapshotPiece(response.position, response.bytes); !stored) {
+  if (const Status stored = log_.storeSnapshotChunk(response.position, response.bytes); !stored) {
     fail(stored.error());
     return;
   }

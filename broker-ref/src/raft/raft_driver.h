@@ -25,10 +25,10 @@ namespace klamm::broker::raft {
 class QuorumNetwork {
  public:
   /// No response arrived. `isRefused` means that the connection was refused.
-  struct Silence {
+  struct NoResponse {
     bool isRefused = false;
   };
-  using Outcome = std::variant<Silence, VoteResponse, EpochResponse, FetchResponse, SnapshotResponse>;
+  using Outcome = std::variant<NoResponse, VoteResponse, EpochResponse, FetchResponse, SnapshotResponse>;
   using Done = std::function<void(Outcome)>;
   virtual ~QuorumNetwork() = default;
   /// Calls `done` once, on the loop, within a bounded time and never synchronously.
@@ -125,7 +125,7 @@ class RaftDriver {
   void perform(const Committed& committed);
   void perform(const LeaderChanged& changed);
   void perform(const ResumeVoting& resume);
-  void perform(const Broken& broken);
+  void perform(const FatalError& fatal);
   void waitForDisk(Executor::Job job);
   void receive(std::int32_t from, const Request& request, QuorumNetwork::Outcome outcome);
   void takeSnapshot(std::int32_t from, const SnapshotRequest& request, const SnapshotResponse& response);

@@ -53,7 +53,7 @@ std::optional<LogEnd> nameOf(std::string_view file) {
 }
 
 /// Concatenates batches with consecutive offsets.
-struct SnapshotText {
+struct SnapshotWriter {
   [[nodiscard]] Status add(BatchBuilder& batch, bool isControl) {
     record::BatchFields fields;
     fields.baseOffset = offset;
@@ -84,7 +84,7 @@ Result<std::vector<LogEnd>> listSnapshots(log::Disk& disk, const std::string& di
 }
 
 Result<std::string> encodeSnapshot(const Snapshot& snapshot, std::int64_t nowMillis) {
-  SnapshotText file{.epoch = snapshot.end.epoch};
+  SnapshotWriter file{.epoch = snapshot.end.epoch};
   BatchBuilder head;
   protocol::SnapshotHeaderRecord header;
   header.lastContainedLogTimestamp = nowMillis;

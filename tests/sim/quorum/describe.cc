@@ -15,8 +15,8 @@ std::string describe(const Request& request) {
     return fmt::format("start of epoch {}", begin->leadership.epoch);
   if (const auto* end = std::get_if<EndEpochRequest>(&request))
     return fmt::format("end of epoch {}", end->leadership.epoch);
-  if (const auto* piece = std::get_if<SnapshotRequest>(&request))
-    return fmt::format("fetch snapshot {} from byte {}", piece->snapshot.offset, piece->position);
+  if (const auto* chunk = std::get_if<SnapshotRequest>(&request))
+    return fmt::format("fetch snapshot {} from byte {}", chunk->snapshot.offset, chunk->position);
   const auto& fetch = std::get<FetchRequest>(request);
   return fmt::format("fetch after {} of epoch {}, in epoch {}", fetch.end.offset, fetch.end.epoch, fetch.epoch);
 }
@@ -25,15 +25,15 @@ std::string describe(const QuorumNetwork::Outcome& response) {
   const auto knows = [](const Leadership& known) {
     return fmt::format("epoch {}, leader {}", known.epoch, known.leaderId);
   };
-  if (const auto* silence = std::get_if<QuorumNetwork::NoResponse>(&response))
-    return silence->isRefused ? "refused" : "no response";
+  if (const auto* noResponse = std::get_if<QuorumNetwork::NoResponse>(&response))
+    return noResponse->isRefused ? "refused" : "no response";
   if (const auto* vote = std::get_if<VoteResponse>(&response))
     return fmt::format("{} ({})", vote->isGranted ? "yes" : "no", knows(vote->known));
   if (const auto* epoch = std::get_if<EpochResponse>(&response))
     return fmt::format("{} ({})", errorName(epoch->error), knows(epoch->known));
-  if (const auto* piece = std::get_if<SnapshotResponse>(&response))
-    return fmt::format("{}, {} of {} bytes ({})", errorName(piece->error), piece->bytes.size(), piece->size,
-                       knows(piece->known));
+  if (const auto* chunk = std::get_if<SnapshotResponse>(&response))
+    return fmt::format("{}, {} of {} bytes ({})", errorName(chunk->error), chunk->bytes.size(), chunk->size,
+                       knows(chunk->known));
   const auto& fetch = std::get<FetchResponse>(response);
   std::string text = fmt::format("{}, {} bytes, high watermark {} ({})", errorName(fetch.error), fetch.records.size(),
                                  fetch.highWatermark, knows(fetch.known));

@@ -97,16 +97,16 @@ TEST(Format, TheFounderOfADynamicQuorumAbstainsAfterLosingRecords) {
   ASSERT_TRUE(
       formatDirectory(disk, kLogDirectory, {.owner = {"cluster", 5, Uuid{1, 1}}, .metadata = metadataWithVoter()}, 0));
   klamm::test::InlineExecutor worker;
-  MetadataLog::Options how;
-  how.disk = &disk;
-  how.directory = "/data/__cluster_metadata-0";
-  how.nodeId = 5;
-  how.isController = true;
-  how.clock = &systemClock();
-  how.worker = &worker;
-  EXPECT_FALSE(MetadataLog::open(how).value()->mustAbstain());
-  how.recoveryPoint = 9;  // the lost records may have added voters
-  EXPECT_TRUE(MetadataLog::open(how).value()->mustAbstain());
+  MetadataLog::Options options;
+  options.disk = &disk;
+  options.directory = "/data/__cluster_metadata-0";
+  options.nodeId = 5;
+  options.isController = true;
+  options.clock = &systemClock();
+  options.worker = &worker;
+  EXPECT_FALSE(MetadataLog::open(options).value()->mustAbstain());
+  options.recoveryPoint = 9;  // the lost records may have added voters
+  EXPECT_TRUE(MetadataLog::open(options).value()->mustAbstain());
 }
 
 }  // namespace

@@ -332,7 +332,7 @@ TEST_F(QuorumCoreTest, StopsInsteadOfOverflowingTheEpoch) {
   grow(1, INT32_MAX);
   restart();
   core->start(now);
-  EXPECT_EQ(take<Broken>().size(), 1U);
+  EXPECT_EQ(take<FatalError>().size(), 1U);
   EXPECT_EQ(core->epoch(), INT32_MAX);
 }
 

@@ -110,9 +110,9 @@ TEST_F(SnapshotTransfer, ReplacesTheLogAndFetchingResumesAfterIt) {
   EXPECT_EQ(last<FetchRequest>()->end, kSnapshot);
   EXPECT_EQ(committed_, kSnapshot.offset);
   EXPECT_THAT(replayed(*log_), ElementsAre("all that was"));
-  const auto piece = log_->readSnapshot(kSnapshot, 0, 1000);
-  ASSERT_TRUE(piece) << "should be able to serve the snapshot";
-  EXPECT_EQ(piece->bytes.text(), snapshotWith("all that was"));
+  const auto chunk = log_->readSnapshot(kSnapshot, 0, 1000);
+  ASSERT_TRUE(chunk) << "should be able to serve the snapshot";
+  EXPECT_EQ(chunk->bytes.text(), snapshotWith("all that was"));
 }
 
 TEST_F(SnapshotTransfer, MayExceedTheFetchTimeoutWhileChunksKeepArriving) {
@@ -162,7 +162,7 @@ TEST_F(SnapshotTransfer, ARestartReplacesADamagedSnapshotWithAnEarlierOneAsAdvis
 TEST_F(SnapshotTransfer, RestartsWhenAResponseIsLost) {
   nameSnapshot();
   ASSERT_NE(last<SnapshotRequest>(), nullptr);
-  respond(Silence{});
+  respond(NoResponse{});
   loop_.advance(std::chrono::milliseconds(100));
   ASSERT_NE(last<FetchRequest>(), nullptr) << "should retry long before an election";
   nameSnapshot();
