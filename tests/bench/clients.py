@@ -10,18 +10,19 @@ import cases
 
 # The settings of every producer in the pinned cases.
 BATCH, LINGER_MS, IN_FLIGHT, BUFFER = 1_000_000, 5, 5, 32 * 1024 * 1024
-JAVA_SOURCES, JAVA_CLASSES = ROOT / "tests" / "bench" / "java", PEERS / "bench-java"
+JAVA_SOURCE, JAVA_CLASSES = ROOT / "tests" / "bench" / "java" / "BenchClient.java", PEERS / "bench-java"
 
 
-def java_program(name, libraries=()):
-    """Returns the command line of a program in java/, and compiles it if a source has changed."""
-    source, target = JAVA_SOURCES / f"{name}.java", JAVA_CLASSES / f"{name}.class"
-    if not target.exists() or target.stat().st_mtime <= max(path.stat().st_mtime for path in JAVA_SOURCES.iterdir()):
+def java_program():
+    """Returns the command line of the Java client, and compiles it if its source has changed."""
+    target = JAVA_CLASSES / "BenchClient.class"
+    if not target.exists() or target.stat().st_mtime <= JAVA_SOURCE.stat().st_mtime:
         JAVA_CLASSES.mkdir(parents=True, exist_ok=True)
-        paths = ["-cp", ":".join(map(str, [*libraries, kafka.LIBS / "*"])), "-sourcepath", JAVA_SOURCES]
-        run("javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", *paths, "-d", JAVA_CLASSES, source)
+        run(
+            "javac", "-J-XX:TieredStopAtLevel=1", "-proc:none", "-cp", kafka.LIBS / "*", "-d", JAVA_CLASSES, JAVA_SOURCE
+        )
     # A broker's options, not a tool's quick-start options.
-    return kafka.java(name, heap="512m", log="broker", class_path=[JAVA_CLASSES], overriding=libraries)
+    return kafka.java("BenchClient", heap="512m", log="broker", class_path=[JAVA_CLASSES])
 
 
 def words(options, settings=None):
@@ -89,7 +90,7 @@ class Java(Client):
         return next(kafka.LIBS.glob("kafka-clients-*.jar")).stem.removeprefix("kafka-clients-")
 
     def command(self, mode):
-        return [*java_program("TransactionClient" if mode == "transactions" else "BenchClient"), mode]
+        return [*java_program(), mode]
 
 
 class Librdkafka(Client):

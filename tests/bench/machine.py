@@ -191,10 +191,6 @@ def bytes_in(path, field):
     return int(first_line(path, f"{field}:", "0 kB").split()[0]) * 1024
 
 
-def file_system(folder):
-    return run("df", "--output=fstype", folder, check=False).stdout.decode().partition("\n")[2].strip()
-
-
 def description():
     return {
         "processors": os.cpu_count(),

@@ -88,13 +88,12 @@ def time_limit(seconds):
         signal.alarm(0)
 
 
-def in_turns(rounds, subjects, sample, alternate=False):
-    """Returns the results of sample(subject), as a list for each subject. `alternate` reverses every other round."""
+def in_turns(rounds, subjects, sample):
+    """Returns the results of sample(subject), as a list for each subject."""
     samples = [[] for _ in subjects]
-    turns = list(zip(subjects, samples))
     for number in range(1, rounds + 1):
         progress(f"round {number} of {rounds}")
-        for subject, results in reversed(turns) if alternate and number % 2 else turns:
+        for subject, results in zip(subjects, samples):
             results.append(sample(subject))
     return samples
 
@@ -159,10 +158,10 @@ class Page:
         self.path, self.run = DOCS / name, describe_run(options.busy_ok or options.quick)
         self.is_trial = options.busy_ok or options.quick or options.case or options.client
 
-    def publish(self, *paragraphs, conditions="", heading="Results"):
-        """Prints a section. Unless the run was a trial, it also replaces the page's section with that heading."""
+    def publish(self, *paragraphs):
+        """Prints the results. Unless the run was a trial, it also replaces the page's section "Results"."""
         run = "{date}, commit {commit}: {processors} × {model}, {idle:.0f} % idle before the run".format(**self.run)
-        section = "\n".join([f"## {heading}\n", f"{run}{conditions}.\n", *paragraphs, ""])
+        section = "\n".join(["## Results\n", f"{run}.\n", *paragraphs, ""])
         print(section)
         if not self.is_trial:
-            self.path.write_text(re.sub(f"(?ms)^## {heading}\n\n.*?(?=^## )", lambda _: section, self.path.read_text()))
+            self.path.write_text(re.sub("(?ms)^## Results\n\n.*?(?=^## )", lambda _: section, self.path.read_text()))

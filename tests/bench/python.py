@@ -3,17 +3,20 @@
 
 A full run takes about four minutes. It writes the table of docs/bench/python.md, which describes the method.
 """
+import contextlib
 import pathlib
+import re
 import statistics
+import subprocess
 
 from klammtest import peers
-from klammtest.run import BIN, run
+from klammtest.run import BIN, run, running, stop_cleanly
+from klammtest.web import read_url
 
 from brokers import NO_REBALANCE_DELAY, Topic, one_broker
 from goals import verdict
 from program import Page, Parser, in_turns, progress
 from report import number, table
-from serdes import registry
 
 CLIENT = pathlib.Path(__file__).parent / "clients" / "python_client.py"
 PARTITIONS = 6
@@ -28,6 +31,19 @@ CASES = {  # the title, and the fraction of confluent-kafka's cost that is the g
     "send_avro": ("send dicts as Avro", 1),
     "read_avro": ("read Avro as dicts, in batches", 1),
 }
+
+
+@contextlib.contextmanager
+def registry(broker):
+    """Starts a schema registry, and yields its URL once it responds."""
+    command = [BIN / "klamm", "registry", "--bootstrap-server", broker.bootstrap, "--port", "0"]
+    with running(*command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as process:
+        line = process.stdout.readline().decode()
+        url = re.search(r"http://[\w.]+:\d+", line)
+        assert url, line
+        read_url(f"{url[0]}/subjects")
+        yield url[0]
+        stop_cleanly(process, "the registry")
 
 
 def sample(*arguments, url=""):
@@ -73,7 +89,7 @@ def main():
     options = parser.start()
     page = Page("python.md", options)
     runs, count = (1, 10_000) if options.quick else (3, 1_000_000)
-    with one_broker(NO_REBALANCE_DELAY) as broker, registry(broker) as (url, _, _):
+    with one_broker(NO_REBALANCE_DELAY) as broker, registry(broker) as url:
         rows = [row(broker, url, case, runs, count) for case in options.case or CASES if case in CASES]
         has_parallel = not options.case or "parallel" in options.case
         parallel = [parallel_paragraph(broker, runs, min(count, 50_000))] if has_parallel else []

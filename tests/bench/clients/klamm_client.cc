@@ -2,20 +2,17 @@
 // latency on an open-loop schedule.
 
 #include <klamm/consumer.h>
-#include <klamm/parallel_consumer.h>
 #include <klamm/producer.h>
 #include <klamm/share_consumer.h>
 
 #include <atomic>
 #include <exception>
-#include <iostream>
 #include <optional>
 #include <thread>
 
 #include "bench_client.h"
 #include "end_to_end.h"
 #include "throughput.h"
-#include "transaction_load.h"
 
 namespace klamm::bench {
 namespace {
@@ -176,73 +173,7 @@ void endToEnd(const Arguments& arguments) {
   load.print();
 }
 
-/// The producer of one TransactionLoad. Threading: one thread.
-class Writer {
- public:
-  Writer(const Arguments& arguments, const TransactionLoad& load)
-      : topic_(load.topic), producer_(configFor(arguments, load)) {
-    if (load.transactional()) producer_.initTransactions();
-  }
-  void begin() { producer_.beginTransaction(); }
-  void write(std::string_view value) {
-    producer_.send({.topic = topic_, .value = value}, [this](const RecordMetadata&, const Error& error) {
-      if (error) ++failed_;
-    });
-  }
-  void commit() { producer_.commitTransaction(); }
-  void flush() {
-    producer_.flush();
-    requireSent(failed_);
-  }
-
- private:
-  static Config configFor(const Arguments& arguments, const TransactionLoad& load) {
-    Config config = configOf(arguments);
-    if (load.transactional()) config.set("transactional.id", load.topic);
-    return config;
-  }
-  std::string topic_;
-  std::atomic<std::int64_t> failed_ = 0;
-  TextProducer producer_;
-};
-
-/// One member of ./dev bench groups. groups.py describes the events.
-void runMember(const std::stop_token& stop, const std::string& name, const Config& config, const std::string& topic) {
-  const auto report = [&name](const char* event, const auto& partitions) {
-    const auto now = std::chrono::duration_cast<Millis>(std::chrono::system_clock::now().time_since_epoch());
-    std::string line = std::to_string(now.count()) + " " + name + " " + event;
-    for (const TopicPartition& one : partitions) line.append(" ").append(std::to_string(one.partition));
-    std::puts(line.c_str());
-    std::fflush(stdout);
-  };
-  Consumer<BytesView, BytesView> consumer(config);
-  RebalanceCallbacks callbacks;
-  callbacks.onPartitionsRevoked = [&](const TopicPartitions& partitions) { report("revoked", partitions); };
-  callbacks.onPartitionsAssigned = [&](const TopicPartitions& partitions) { report("assigned", partitions); };
-  report("joining", TopicPartitions());
-  consumer.subscribe({topic}, std::move(callbacks));
-  while (!stop.stop_requested()) {
-    const auto records = consumer.poll(stop);
-    report("read", records.partitions());
-  }
-  consumer.close();
-  report("closed", TopicPartitions());
-}
-
-void groups(const Arguments& arguments) {
-  Config config = configOf(arguments);
-  std::map<std::string, std::jthread> members;
-  for (std::string command, name, group; std::cin >> command >> name;) {
-    if (command == "stop") {
-      members.erase(name);
-    } else if (std::cin >> group) {
-      config.set("group.id", group);
-      members[name] = std::jthread(runMember, name, config, arguments.text("topic"));
-    }
-  }
-}
-
-/// Writes the backlog for process(), strings() and share(). The caller checks that the broker has all of it.
+/// Writes the backlog for strings() and share(). The caller checks that the broker has all of it.
 void fill(const Arguments& arguments) {
   TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
@@ -254,23 +185,6 @@ void fill(const Arguments& arguments) {
     const std::string key = std::to_string(n % keys);
     producer.send({.topic = topic, .key = key, .value = payload ? payload->next() : value}, nullptr);
   }
-}
-
-void process(const Arguments& arguments) {
-  ParallelOptions<std::string, BytesView> options{.concurrency = static_cast<int>(arguments.number("concurrency"))};
-  if (const std::int64_t bytes = arguments.numberOr("buffered-bytes", 0); bytes > 0) {
-    options.maxBufferedBytes = bytes;
-    options.maxUncommittedRecords = arguments.number("count");
-  }
-  const Millis handlerTime(arguments.number("handler-millis"));
-  ParallelConsumer<std::string, BytesView> consumer(configOf(arguments), options);
-  Throughput throughput(arguments);
-  throughput.run([&] {
-    consumer.run({arguments.text("topic")}, [&](const auto&) {
-      if (handlerTime > Millis(0)) std::this_thread::sleep_for(handlerTime);
-      throughput.acknowledge();
-    });
-  });
 }
 
 /// Each of --threads threads sends a record and waits for its future, again and again, for --millis.
@@ -293,19 +207,10 @@ void sendAndWait(const Arguments& arguments) {
               1000 * static_cast<double>(threads.size()) / rate);
 }
 
-const Modes kModes = {{"produce", produce},
-                      {"consume", consume},
-                      {"strings", strings},
-                      {"latency", latency},
-                      {"end-to-end", endToEnd},
-                      {"transactions", runTransactionLoads<Writer>},
-                      {"groups", groups},
-                      {"send-and-wait", sendAndWait},
-                      {"fill", fill},
-                      {"process", process},
-                      {"share", share},
-                      {"commit-all", commitAll},
-                      {"commit-record", commitRecord}};
+const Modes kModes = {
+    {"produce", produce},      {"consume", consume},           {"strings", strings}, {"latency", latency},
+    {"end-to-end", endToEnd},  {"send-and-wait", sendAndWait}, {"fill", fill},       {"share", share},
+    {"commit-all", commitAll}, {"commit-record", commitRecord}};
 
 }  // namespace
 }  // namespace klamm::bench

@@ -15,7 +15,6 @@ struct Client;
 struct Configuration;
 struct Topic;
 struct Queue;
-struct Error;
 
 struct Message {
   int error;
@@ -89,10 +88,6 @@ class Library {
   int (*commit)(Client*, const PartitionList*, int isAsync) = find("rd_kafka_commit");
   int (*commitMessage)(Client*, const Message*, int isAsync) = find("rd_kafka_commit_message");
   int (*closeConsumer)(Client*) = find("rd_kafka_consumer_close");
-  Error* (*initTransactions)(Client*, int millis) = find("rd_kafka_init_transactions");
-  Error* (*beginTransaction)(Client*) = find("rd_kafka_begin_transaction");
-  Error* (*commitTransaction)(Client*, int millis) = find("rd_kafka_commit_transaction");
-  const char* (*describe)(const Error*) = find("rd_kafka_error_string");
 
  private:
   Symbol find(const char* name) const {

@@ -9,7 +9,6 @@
 #include "end_to_end.h"
 #include "rdkafka.h"
 #include "throughput.h"
-#include "transaction_load.h"
 
 namespace klamm::bench {
 namespace {
@@ -254,39 +253,11 @@ void endToEnd(const Arguments& arguments) {
   load.print();
 }
 
-/// The producer of one TransactionLoad. Threading: one thread.
-class Writer {
- public:
-  Writer(const Arguments& arguments, const TransactionLoad& load)
-      : handle_(arguments, rdkafka::kProducer, onDelivered,
-                load.transactional() ? Settings{{"transactional.id", load.topic}} : Settings()),
-        topic_(handle_.library().newTopic(handle_.get(), load.topic.c_str(), nullptr)) {
-    deliveries = {};
-    if (load.transactional()) check(handle_.library().initTransactions(handle_.get(), 60'000));
-  }
-  ~Writer() { handle_.library().destroyTopic(topic_); }
-  void begin() { check(handle_.library().beginTransaction(handle_.get())); }
-  void write(const std::string& value) {
-    send(handle_, topic_, 0, value, nullptr);
-    if (++sent_ % 1024 == 0) handle_.library().poll(handle_.get(), 0);
-  }
-  void commit() { check(handle_.library().commitTransaction(handle_.get(), -1)); }
-  void flush() { finish(handle_, sent_); }
-
- private:
-  void check(const rdkafka::Error* error) {
-    if (error != nullptr) throw std::runtime_error(handle_.library().describe(error));
-  }
-  Handle handle_;
-  rdkafka::Topic* topic_;
-  std::int64_t sent_ = 0;
-};
-
 void version(const Arguments& arguments) { std::puts(rdkafka::Library(arguments.text("library")).version()); }
 
-const Modes kModes = {{"produce", produce}, {"consume", consume},      {"strings", strings},
-                      {"latency", latency}, {"end-to-end", endToEnd},  {"transactions", runTransactionLoads<Writer>},
-                      {"version", version}, {"commit-all", commitAll}, {"commit-record", commitRecord}};
+const Modes kModes = {{"produce", produce},      {"consume", consume},           {"strings", strings},
+                      {"latency", latency},      {"end-to-end", endToEnd},       {"version", version},
+                      {"commit-all", commitAll}, {"commit-record", commitRecord}};
 
 }  // namespace
 }  // namespace klamm::bench

@@ -53,7 +53,7 @@ public final class BenchClient {
                 continue;
             }
             String[] pair = value.split("=", 2);
-            (List.of("consume", "strings", "share", "process", "groups").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
+            (List.of("consume", "strings", "share").contains(words[0]) ? CONSUMER : PRODUCER).put(pair[0], pair[1]);
         }
         PRODUCER.put("bootstrap.servers", VALUES.get("bootstrap"));
         CONSUMER.put("bootstrap.servers", VALUES.get("bootstrap"));

@@ -17,7 +17,7 @@ debian_packages() {
     tidy) echo clang-tidy=clang-tidy ;;
     qemu) echo qemu-aarch64=qemu-user ;;
     sanitizers) echo llvm-symbolizer=llvm libclang-rt-dev ;;  # without symbols, the suppressions match nothing
-    kafka | olderkafka | streams | spring | junit | parallelconsumer | avro | oteljava) echo "python3=python3 $java" ;;
+    kafka | olderkafka | streams | spring | junit | avro | oteljava) echo "python3=python3 $java" ;;
     confluent | aiokafka | kafkapython | schemas | otelpython) echo "$pip" ;;
     pytest | fastapi) echo "python3-dev $pip" ;;
     packers) echo "python3-dev $pip strip=binutils" ;;
@@ -26,7 +26,6 @@ debian_packages() {
     go | franz | franzsr | kotel) echo "$go" ;;
     confluentgo) echo "$go gcc=gcc" ;;
     kafkajs | platformatic | oidc) echo node=nodejs npm=npm ;;
-    libavro) echo libavro-dev gcc=gcc ;;
     kerberos) echo krb5-kdc krb5-admin-server krb5-user libsasl2-modules-gssapi-mit python3-gssapi ;;
     namespaces) echo unshare=util-linux ip=iproute2 ;;
     proxies) echo microsocks=microsocks tinyproxy=tinyproxy-bin ;;
@@ -45,7 +44,7 @@ debian_packages() {
 }
 homebrew_packages=(cmake ninja pkgconf ccache python asio openssl@3 tl-expected fmt zstd lz4 snappy libdeflate re2 cli11 googletest
   nlohmann-json boost prometheus-cpp xxhash krb5 cjose protobuf)
-downloads=' kafka olderkafka streams spring junit parallelconsumer confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx '  # these also fetch programs into build/peers
+downloads=' kafka olderkafka streams spring junit confluent confluentgo schemas avro aiokafka kafkapython pytest fastapi packers franz franzsr kafkajs platformatic oidc chromium linters headers oteljava otelpython kotel sphinx '  # these also fetch programs into build/peers
 
 has() { command -v "$1" >/dev/null 2>&1; }
 

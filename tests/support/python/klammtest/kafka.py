@@ -130,8 +130,8 @@ def server_options():
     return ["-XX:+UseG1GC", *(quick_start_options() if os.environ.get("KLAMM_SHORT_LIVED_KAFKA") else [])]
 
 
-def java(main_class, *args, heap="256m", log="tool", class_path=(), overriding=()):
-    """Returns the command line for a main class. Kafka's jars come after `overriding` and before `class_path`."""
+def java(main_class, *args, heap="256m", log="tool", class_path=()):
+    """Returns the command line for a main class. Kafka's jars come before `class_path`."""
     jars()
     options = ["-XX:+UseSerialGC", *quick_start_options()] if log == "tool" else server_options()
     return [
@@ -141,7 +141,7 @@ def java(main_class, *args, heap="256m", log="tool", class_path=(), overriding=(
         "-Djava.awt.headless=true",
         f"-Dlog4j2.configurationFile={HOME}/log4j2-{log}.properties",
         "-cp",
-        ":".join(map(str, [*overriding, f"{LIBS}/*", *class_path])),
+        ":".join(map(str, [f"{LIBS}/*", *class_path])),
         main_class,
         *map(str, args),
     ]

@@ -211,10 +211,6 @@ def otel_java():
     return compile_java("otel-peer", "otel", maven_libraries("otel"))
 
 
-def parallel_consumer():
-    return maven_libraries("parallel_consumer")
-
-
 def avro():
     return maven_libraries("avro")
 
@@ -412,7 +408,6 @@ FETCHERS = {
     "streams": java_peers,
     "spring": spring,
     "junit": junit,
-    "parallelconsumer": parallel_consumer,
     "kafkajs": kafkajs,
     "platformatic": platformatic,
     "oidc": oidc,
