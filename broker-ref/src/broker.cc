@@ -290,7 +290,7 @@ Status Broker::run(const std::string& voters) {
                                 .aclsLoaded = [this] { acceptOnControllerListeners(); },
                                 .caughtUp = [this] { acceptOn(*components_->server); },
                                 .live = [this] { setLive(); },
-                                .ages = {options_.faults.board ? &options_.faults.board->jumps : nullptr}}));
+                                .ages = {options_.faults.board ? &options_.faults.board->advances : nullptr}}));
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
   KLAMM_TRY(parts.startControllerServer());

@@ -24,9 +24,9 @@ namespace klamm::broker::controller {
 /// Threading: the loop, or the thread that starts the broker until the loop runs.
 class ChangeQueue {
  public:
-  /// Without `slices`, each change runs in one go.
-  ChangeQueue(ImagePipeline& images, std::function<ControlContext()> context, Slices* slices)
-      : images_(images), context_(std::move(context)), slices_(slices) {}
+  /// Without `slicer`, each change runs in one go.
+  ChangeQueue(ImagePipeline& images, std::function<ControlContext()> context, TimeSlicer* slicer)
+      : images_(images), context_(std::move(context)), slicer_(slicer) {}
 
   /// Sets the epoch in which this node leads, or -1.
   void setLeaderEpoch(std::int32_t epoch) noexcept { leaderEpoch_ = epoch; }
@@ -45,7 +45,7 @@ class ChangeQueue {
     queue_.push_back(
         makeDerived<Work, ChangeWork<Change>>(*this, std::move(request), std::move(done), std::move(quota)));
     if (queue_.size() > 1) return;  // it runs after the earlier requests
-    if (slices_ != nullptr) return slices_->run([this] { return step(); });
+    if (slicer_ != nullptr) return slicer_->run([this] { return step(); });
     while (step()) {
     }
   }
@@ -70,7 +70,7 @@ class ChangeQueue {
 
   ImagePipeline& images_;
   std::function<ControlContext()> context_;
-  Slices* slices_;
+  TimeSlicer* slicer_;
   std::deque<std::unique_ptr<Work>> queue_;  ///< the first is in progress
   std::int32_t leaderEpoch_ = -1;
   bool isStopped_ = false;

@@ -29,7 +29,7 @@ QuorumController::QuorumController(const Options& options, raft::MetadataLog& me
       raft_(raft),
       images_(metadata, raft, [this] { deadlineChanged_(); }),
       changes_(
-          images_, [this] { return context(); }, options.slices),
+          images_, [this] { return context(); }, options.slicer),
       sessions_(Millis(options.config->number("broker.session.timeout.ms"))) {}
 
 ControlContext QuorumController::context() const {

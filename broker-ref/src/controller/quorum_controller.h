@@ -35,7 +35,7 @@ class QuorumController final : public ControllerClient {
     const Clock* clock = nullptr;
     Random* random = nullptr;
     Log log = {};
-    Slices* slices = nullptr;  ///< splits up large changes; if null, each change runs in one go
+    TimeSlicer* slicer = nullptr;  ///< splits up large changes; if null, each change runs in one go
   };
 
   QuorumController(const Options& options, raft::MetadataLog& metadata, raft::RaftDriver& raft);

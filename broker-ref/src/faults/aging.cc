@@ -45,12 +45,15 @@ std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
 }
 
 void Aging::catchUp(BrokerContext& broker) {
-  const std::size_t jumps = board_.jumps.count;
-  if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); })) checkedJumps_ = 0;
-  if (jumps == 0 || (jumps == checkedJumps_ && broker.image->offset() == seenImage_) || isLoadingShards(broker)) return;
-  if (broker.ages.jumpedSince(broker.clock.wallMillis()) > 0) return;  // the results would age too
+  const std::size_t advances = board_.advances.count;
+  if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); }))
+    checkedAdvances_ = 0;
+  if (advances == 0 || (advances == checkedAdvances_ && broker.image->offset() == seenImage_) ||
+      isLoadingShards(broker))
+    return;
+  if (broker.ages.advancedSince(broker.clock.wallMillis()) > 0) return;  // the results would age too
   seenImage_ = broker.image->offset();
-  if (jumps != checkedJumps_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
+  if (advances != checkedAdvances_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
 }
 
 Presence Aging::presenceOf(std::int32_t nodeId) const {
@@ -104,7 +107,7 @@ Status Aging::endTransactions(BrokerContext& broker) const {
 
 void Aging::startChecks(BrokerContext& broker) {
   if (!isLoadingShards(broker)) {  // otherwise catchUp() must repeat this
-    checkedJumps_ = board_.jumps.count;
+    checkedAdvances_ = board_.advances.count;
     checkedEpochs_ = sumOfLeaderEpochs(*broker.image);
     resetTransactionTimers(broker);
   }

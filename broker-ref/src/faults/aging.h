@@ -52,7 +52,7 @@ class Aging {
   [[nodiscard]] bool waitsForNode(const BrokerContext& broker, const TopicPartition& name) const;
 
   const Board& board_;
-  std::size_t checkedJumps_ = 0;
+  std::size_t checkedAdvances_ = 0;
   std::int32_t checkedEpochs_ = 0;
   std::int64_t seenImage_ = -1;
   std::set<TopicPartition> newlyLed_;                 ///< to check again when their high watermarks have risen

@@ -100,7 +100,7 @@ struct Board {
   std::array<std::atomic<std::uint64_t>, kSlots> drops = {};
   /// The nameHash() of the key of the order that a node may carry out, or 0.
   std::array<std::atomic<std::uint64_t>, kSlots> orders = {};
-  Jumps jumps = {};
+  TimeAdvances advances = {};
   /// These two are valid only during `advance`. It does not wait for transactions that begin after this wall time.
   std::atomic<std::int64_t> advanceBegan = 0;
   std::array<std::atomic<Presence>, kSlots> presence = {};

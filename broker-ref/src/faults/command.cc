@@ -76,7 +76,7 @@ constexpr std::string_view kServedApis[] = {
   return expected("a duration of at most an hour, such as 250ms or 5s", word);
 }
 
-[[nodiscard]] Result<Millis> parseJump(std::string_view word) {
+[[nodiscard]] Result<Millis> parseDuration(std::string_view word) {
   // parseShortDuration() takes only 49 days in milliseconds, which is the unit that the C++ and Python methods send.
   const auto millis = word.ends_with("ms") ? parseDecimal<Millis::rep>(word.substr(0, word.size() - 2)) : std::nullopt;
   const Millis time = millis ? Millis(*millis) : parseShortDuration(word).value_or(Millis(-1));
@@ -117,7 +117,7 @@ template <class Field, class Value>
     return command.to != command.from ? Status() : expected("a different node for the other end of the link", word);
   }
   if (kind == "TIME") return store(command.time, parseTime(word));
-  if (kind == "DURATION") return store(command.duration, parseJump(word));
+  if (kind == "DURATION") return store(command.duration, parseDuration(word));
   if (kind == "TOPIC") return store(command.topic, parseName(word));
   if (kind == "GROUP") return store(command.group, parseName(word));
   if (kind == "SKIP" || kind == "NUMBER") return store(command.skip, parseNumber(word));

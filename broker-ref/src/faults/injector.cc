@@ -206,8 +206,8 @@ Injector::Output Injector::advance(const Command& command) {
   KLAMM_TRY(settle(command, deadline, command.duration > Millis(0)));
   if (command.duration == Millis(0)) return {};
   // The jump must be on the board before any later timestamp exists, or that record would keep an old segment alive.
-  if (const MutexLock lock(mutex_); !board_.jumps.add(systemClock().wallMillis() + 1, command.duration.count()))
-    return fail(ErrorCode::IllegalState, fmt::format("time can advance only {} times", board_.jumps.list.size()));
+  if (const MutexLock lock(mutex_); !board_.advances.add(systemClock().wallMillis() + 1, command.duration.count()))
+    return fail(ErrorCode::IllegalState, fmt::format("time can advance only {} times", board_.advances.list.size()));
   std::this_thread::sleep_for(kClientClockLag);
   if (const Status settled = settle(command, deadline, true); !settled)
     return fail(settled.error().code(), "the time has advanced, but " + settled.error().context());

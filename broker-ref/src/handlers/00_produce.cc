@@ -256,7 +256,7 @@ struct Produce {
                                       static_cast<double>(context.request.size), context.request.received);
     pending->response.throttleTimeMs = static_cast<std::int32_t>(throttle.count());
     pending->reply.throttle(throttle);
-    context.broker.slices.run(Appending(std::move(pending), std::move(request)));
+    context.broker.slicer.run(Appending(std::move(pending), std::move(request)));
   }
 };
 

@@ -173,7 +173,7 @@ struct Fetch {
     responder->response.errorCode = result.session.error;
     if (result.session.error != ErrorCode::None) responder->response.responses.clear();
     responder->response.sessionId = result.session.sessionId;
-    responder->context.broker.slices.run(
+    responder->context.broker.slicer.run(
         [responder, found = std::move(result.partitions), next = std::size_t{0}]() mutable {
           if (next < found.size()) responder->add(found[next++]);
           if (next < found.size()) return true;

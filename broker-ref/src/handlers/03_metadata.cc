@@ -59,7 +59,7 @@ struct Metadata {
   }
 
   [[nodiscard]] static InlineFunction<void(), 64> resumer(BrokerContext& broker, Steps rest) {
-    return [&broker, steps = std::move(rest)]() mutable { broker.slices.run(std::move(steps)); };
+    return [&broker, steps = std::move(rest)]() mutable { broker.slicer.run(std::move(steps)); };
   }
 
   static Steps describe(Context context, Request request, Reply<Response> reply, bool mayWait = true) {

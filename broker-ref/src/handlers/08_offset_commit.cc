@@ -23,7 +23,7 @@ struct OffsetCommit {
     const CommitTerms terms{
         .byId = protocol::versions::offset_commit_request::topics::kTopicId.contains(context.version()),
         .retentionMs = request.retentionTimeMs};
-    context.broker.slices.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
+    context.broker.slicer.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
   }
 };
 

@@ -49,13 +49,13 @@ struct FindCoordinator {
                             context.broker.image->topic(topic) == nullptr &&
                             std::any_of(request.coordinatorKeys.begin(), request.coordinatorKeys.end(), isAllowed);
     Steps steps = findAll(context, std::move(request), std::move(reply));
-    Slices& slices = context.broker.slices;
+    TimeSlicer& slicer = context.broker.slicer;
     if (!needsTopic) {
-      slices.run(std::move(steps));
+      slicer.run(std::move(steps));
       return;
     }
     context.broker.topicCreator.create({std::string(topic)},
-                                       [&slices, steps = std::move(steps)]() mutable { slices.run(std::move(steps)); });
+                                       [&slicer, steps = std::move(steps)]() mutable { slicer.run(std::move(steps)); });
   }
 
  private:

@@ -183,7 +183,7 @@ struct AddPartitionsToTxn {
 
 void serveLocally(const Context& context, AddPartitionsToTxnRequest request,
                   coordinator::Respond<AddPartitionsToTxnResponse> respond) {
-  context.broker.slices.run(Adding(context, std::move(request), std::move(respond)));
+  context.broker.slicer.run(Adding(context, std::move(request), std::move(respond)));
 }
 
 KLAMM_HANDLER(AddPartitionsToTxn)

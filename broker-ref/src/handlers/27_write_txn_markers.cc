@@ -83,7 +83,7 @@ struct WriteTxnMarkers {
 
 void serveLocally(const Context& context, WriteTxnMarkersRequest request,
                   coordinator::Respond<WriteTxnMarkersResponse> respond) {
-  context.broker.slices.run(WriteTxnMarkers::appendAll(context, std::move(request),
+  context.broker.slicer.run(WriteTxnMarkers::appendAll(context, std::move(request),
                                                        Collected<WriteTxnMarkersResponse>::make(std::move(respond))));
 }
 

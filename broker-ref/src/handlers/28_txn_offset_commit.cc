@@ -46,7 +46,7 @@ struct TxnOffsetCommit {
           .byId = protocol::versions::txn_offset_commit_request::topics::kTopicId.contains(context.version()),
           .producer = {request.producerId, request.producerEpoch, guard},
           .rejection = rejectionFor(error, context.version())};
-      context.broker.slices.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
+      context.broker.slicer.run(Committing<Request>(context, std::move(request), terms, std::move(reply)));
     }
   };
 

@@ -85,7 +85,7 @@ struct DescribeQuorum {
         std::make_unique<std::pair<Request, Reply<DescribeQuorumResponse>>>(std::move(request), std::move(reply));
     context.broker.controller.describeQuorum(
         [context, held = std::move(held)](const controller::QuorumDescription& quorum) {
-          context.broker.slices.run(describe(context, std::move(held->first), std::move(held->second), quorum));
+          context.broker.slicer.run(describe(context, std::move(held->first), std::move(held->second), quorum));
         });
   }
 };

@@ -18,7 +18,7 @@ struct DescribeTransactions {
   static void handle(Context& context, Request request, Reply<Response> reply) {
     const auto collected = Collected<Response>::make(std::move(reply));
     collected->response.transactionStates.reserve(request.transactionalIds.size());
-    context.broker.slices.run([context, collected, ids = std::move(request.transactionalIds)] {
+    context.broker.slicer.run([context, collected, ids = std::move(request.transactionalIds)] {
       const std::size_t next = collected->response.transactionStates.size();
       if (next < ids.size())
         describe(context, ids[next], collected);

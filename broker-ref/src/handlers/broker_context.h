@@ -92,7 +92,7 @@ struct BrokerContext {
   TransactionGate& transactionGate;
   FetchService& fetches;
   /// Runs long work on the loop in slices.
-  Slices& slices;
+  TimeSlicer& slicer;
   /// Runs CPU-heavy work on a separate thread. The work must not use the loop's state.
   Executor& compute;
   /// This node's replica of the metadata log.
@@ -115,7 +115,7 @@ struct BrokerContext {
   /// Null on controller listeners, and in nodes without sockets.
   const server::CertificateReloader* certificates = nullptr;
   /// These three serve the fault command `advance`. They are not set on controller listeners.
-  Ages ages = {};
+  AgeCalculator ages = {};
   RetentionChecker* retention = nullptr;
   LogCleanerManager* cleaner = nullptr;
 

@@ -24,7 +24,7 @@ void submitAccepted(const Context& context, Request request, std::vector<Entry> 
   using Response = typename Request::Response;
   std::vector<Entry> entries = std::exchange(request.*list, {});
   (request.*list).reserve(entries.size());
-  context.broker.slices.run([request = std::move(request), entries = std::move(entries), list,
+  context.broker.slicer.run([request = std::move(request), entries = std::move(entries), list,
                              reject = std::move(reject), submit = std::move(submit), respond = std::move(respond),
                              rejected = Response(), next = std::size_t{0}]() mutable {
     auto& results = controller::entriesOf(rejected);

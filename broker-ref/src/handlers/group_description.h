@@ -57,7 +57,7 @@ struct GroupDescription {
       co_yield {};
     }
     (context.broker.groups.*Handler::kDescribe)(std::move(allowed), [call](std::vector<Group> groups) {
-      call->context.broker.slices.run([call, groups = std::move(groups), next = std::size_t{0}]() mutable {
+      call->context.broker.slicer.run([call, groups = std::move(groups), next = std::size_t{0}]() mutable {
         if (next < groups.size()) call->add(std::move(groups[next++]));
         if (next < groups.size()) return true;
         call->reply(std::move(call->response));

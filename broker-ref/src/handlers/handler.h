@@ -61,13 +61,13 @@ class Reply {
 
   void operator()(const Response& response) {
     if constexpr (kHasThrottleTime) {
-      if (slot_.settleThrottle(response.throttleTimeMs) != response.throttleTimeMs) return (*this)(Response(response));
+      if (slot_.applyThrottle(response.throttleTimeMs) != response.throttleTimeMs) return (*this)(Response(response));
     }
     slot_.respond(response, version_);
   }
   /// Passes the response to the encoder, if any, because a large request has a large response.
   void operator()(Response&& response) {
-    if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.settleThrottle(response.throttleTimeMs);
+    if constexpr (kHasThrottleTime) response.throttleTimeMs = slot_.applyThrottle(response.throttleTimeMs);
     if (encoder_ == nullptr) return slot_.handOver(response, version_);
     respondOnWorker(*encoder_, std::move(slot_), Response::kInfo,
                     OwnedMessage(new Response(std::move(response)), Response::kInfo.destroy), version_);
@@ -114,7 +114,7 @@ void runHandler(Context context, typename H::Request message, Reply<typename H::
   if constexpr (ImmediateHandler<H>)
     reply(H::handle(context, message));
   else if constexpr (SlicedHandler<H>)
-    context.broker.slices.run(H::handle(context, std::move(message), std::move(reply)));
+    context.broker.slicer.run(H::handle(context, std::move(message), std::move(reply)));
   else
     H::handle(context, std::move(message), std::move(reply));
 }

@@ -24,7 +24,7 @@ struct ShareStateHandler {
     const bool isAllowed = allowsOnCluster(context, Operation::ClusterAction);
     if (isAllowed && isMalformed(request)) co_return reply(Response());  // as in Kafka
     auto whenServed = [&broker = context.broker, reply = std::move(reply)](BundledRequest served) mutable {
-      broker.slices.run(respond(std::move(served), std::move(reply), &broker.compute));
+      broker.slicer.run(respond(std::move(served), std::move(reply), &broker.compute));
     };
     const auto collected = Collected<BundledRequest>::make(std::move(whenServed));
     BundledRequest& bundled = collected->response;

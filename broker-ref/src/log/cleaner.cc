@@ -189,8 +189,8 @@ Result<BytesView> Cleaner::filterData(const RecordBatchView& batch) {
 /// a new replica may be copying them.
 RecordVerdict Cleaner::verdictOnDeletion(const BatchHeader& batch) noexcept {
   const std::int64_t horizonSetAt = std::max<std::int64_t>(batch.baseTimestamp, 0) - plan_.config.deleteRetentionMs;
-  const bool hasExpired =
-      batch.hasDeleteHorizon() && batch.baseTimestamp <= plan_.nowMillis + plan_.config.ages.jumpedSince(horizonSetAt);
+  const bool hasExpired = batch.hasDeleteHorizon() &&
+                          batch.baseTimestamp <= plan_.nowMillis + plan_.config.ages.advancedSince(horizonSetAt);
   const bool isClean = batch.lastOffset() < plan_.firstDirtyOffset;
   if (!hasExpired || !isClean || !plan_.removesExpired) return RecordVerdict::KeepUntilHorizon;
   deletionsGoneBelow_ = batch.nextOffset();

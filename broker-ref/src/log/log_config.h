@@ -37,7 +37,7 @@ struct LogConfig {
   std::int64_t maxCompactionLagMs = std::numeric_limits<std::int64_t>::max();
   std::int64_t fileDeleteDelayMs = 60'000;
   std::int64_t producerIdExpirationMs = 86'400'000;
-  Ages ages = {};
+  AgeCalculator ages = {};
 };
 
 }  // namespace klamm::broker::log

@@ -226,7 +226,7 @@ class PartitionLog {
   [[nodiscard]] const Error& failure() const noexcept { return broken_; }
   /// Drops producers that have been silent for producer.id.expiration.ms. Takes the monotonic time.
   void expireProducers(std::int64_t nowMillis) {
-    producers_->expire(nowMillis + config_.ages.jumpedSince(0), config_.producerIdExpirationMs);
+    producers_->expire(nowMillis + config_.ages.advancedSince(0), config_.producerIdExpirationMs);
   }
   /// Returns the files renamed to ".deleted" since the last call. The caller removes them.
   [[nodiscard]] std::vector<std::string> takeDeletedFiles();

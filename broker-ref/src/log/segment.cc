@@ -426,8 +426,8 @@ bool Segment::shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t
                          std::int64_t nowMillis) {
   const std::int64_t first = firstTimestamp();
   const std::int64_t waited = first >= 0 ? maxTimestamp - first : nowMillis - created_;
-  std::int64_t jumped = rules.ages.jumpedSince(first >= 0 ? first : created_);
-  if (first >= 0) jumped -= rules.ages.jumpedSince(std::max(first, maxTimestamp));
+  std::int64_t jumped = rules.ages.advancedSince(first >= 0 ? first : created_);
+  if (first >= 0) jumped -= rules.ages.advancedSince(std::max(first, maxTimestamp));
   const std::int64_t delta = lastOffset - baseOffset_;
   return size_ + bytes > rules.segmentBytes || (size_ > 0 && waited > rules.segmentMs - jumped) ||
          offsets_.isFull(rules.maxIndexBytes) || times_.isFull(rules.maxIndexBytes) || delta < 0 ||

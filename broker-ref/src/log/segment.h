@@ -151,7 +151,7 @@ class Segment {
     std::uint64_t segmentBytes = 0;
     std::int64_t segmentMs = 0;  ///< segment.ms minus the jitter
     std::size_t maxIndexBytes = 0;
-    Ages ages = {};
+    AgeCalculator ages = {};
   };
   [[nodiscard]] bool shouldRoll(const RollRules& rules, std::size_t bytes, std::int64_t maxTimestamp,
                                 std::int64_t lastOffset, std::int64_t nowMillis);

@@ -63,7 +63,7 @@ void MetadataPublisher::addReconfigured(Change& change) {
 
 void MetadataPublisher::work() {
   if (std::exchange(working_, true)) return;
-  const TimePoint until = context_.loop.now() + Slices::kSlice;
+  const TimePoint until = context_.loop.now() + TimeSlicer::kSlice;
   bool madeProgress = false;  // each slice takes at least one step
   while (!closed_ && !waiting_ && !changes_.empty()) {
     Change& change = changes_.front();

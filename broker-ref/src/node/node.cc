@@ -14,7 +14,7 @@ namespace klamm::broker {
 namespace {
 
 /// Returns true for a standalone node. Only such a node may make itself the leader of all its partitions at startup.
-Result<bool> isAlone(NodeParts& parts) {
+Result<bool> isAlone(NodeComponents& parts) {
   const raft::QuorumCore& quorum = parts.raft->core();
   if (!parts.quorum.isBroker || !quorum.isSoleVoter() || quorum.abstains()) return false;
   KLAMM_TRY_ASSIGN(const bool knowsOthers, parts.controller->knowsOtherNodes());
@@ -28,14 +28,14 @@ Result<bool> isAlone(NodeParts& parts) {
 
 /// Opens the node's files, and returns isAlone(). A start that is rejected here keeps the marks of a clean shutdown, so
 /// that the replicas stay eligible to lead.
-Result<bool> open(NodeParts& parts) {
+Result<bool> open(NodeComponents& parts) {
   const Status opened = parts.open();
   Result<bool> alone = opened ? isAlone(parts) : fail(opened.error());
   if (!alone && parts.logs && parts.logs->metadataDirectory().cleanShutdown) (void)parts.closeLogs();
   return alone;
 }
 
-Status startAlone(NodeParts& parts) {
+Status startAlone(NodeComponents& parts) {
   KLAMM_TRY(parts.controller->start(parts.registration()));
   KLAMM_TRY(controller::checkStoredSecurity(*parts.controller->image(), parts.options.config, parts.nodeId));
   if (parts.options.certificates != nullptr)
@@ -52,7 +52,7 @@ Status startAlone(NodeParts& parts) {
 }
 
 /// Begins a cluster member's startup, which continues in StartupGate once the loop runs.
-Status startMember(NodeParts& parts) {
+Status startMember(NodeComponents& parts) {
   for (image::BrokerEndpoint& endpoint : parts.options.endpoints)
     if (endpoint.host.empty()) endpoint.host = parts.options.defaultHosts[endpoint.listener];
   parts.wire();
@@ -65,14 +65,14 @@ Status startMember(NodeParts& parts) {
 
 }  // namespace
 
-Node::Node(std::unique_ptr<NodeParts> parts) : parts_(std::move(parts)) {}
+Node::Node(std::unique_ptr<NodeComponents> parts) : parts_(std::move(parts)) {}
 
 Node::~Node() = default;
 
 Result<std::unique_ptr<Node>> Node::start(Options options) {
   if (options.quorumWorker == nullptr) options.quorumWorker = &options.worker;
   if (!options.cleanerAt) options.cleanerAt = [&worker = options.worker](std::size_t) -> Executor& { return worker; };
-  auto parts = std::make_unique<NodeParts>(std::move(options));
+  auto parts = std::make_unique<NodeComponents>(std::move(options));
   KLAMM_TRY_ASSIGN(const bool alone, open(*parts));
   KLAMM_TRY(alone ? startAlone(*parts) : startMember(*parts));
   parts->takeFailures();
@@ -128,7 +128,7 @@ void Node::close() {
   parts_->retention.reset();
   parts_->brokerWatch.reset();
   parts_->replication.reset();
-  parts_->slices.close();
+  parts_->slicer.close();
   parts_->publisher->close();
   parts_->shares->close();
   parts_->transactions->close();

@@ -23,7 +23,7 @@
 
 namespace klamm::broker {
 
-struct NodeParts;
+struct NodeComponents;
 
 /// A broker, a controller, or both.
 ///
@@ -75,7 +75,7 @@ class Node {
     std::function<void()> caughtUp = {};
     /// Called once, on the loop, when the other brokers list this member too.
     std::function<void()> live = {};
-    Ages ages = {};
+    AgeCalculator ages = {};
   };
 
   /// Returns when the node can serve requests, or fails with a one-sentence reason. Never deletes data that it does not
@@ -103,8 +103,8 @@ class Node {
   [[nodiscard]] Status closeLogs();
 
  private:
-  explicit Node(std::unique_ptr<NodeParts> parts);
-  std::unique_ptr<NodeParts> parts_;
+  explicit Node(std::unique_ptr<NodeComponents> parts);
+  std::unique_ptr<NodeComponents> parts_;
 };
 
 }  // namespace klamm::broker

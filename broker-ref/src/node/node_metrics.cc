@@ -37,7 +37,7 @@ void readNodeMetrics(BrokerContext& controllerContext, std::function<void(NodeMe
                     .quorumEpoch = quorum.epoch(),
                     .quorumHighWatermark = quorum.highWatermark(),
                     .image = controllerContext.image};
-  controllerContext.slices.run([&replicas, state, done = std::move(done), cursor = TopicPartition()]() mutable {
+  controllerContext.slicer.run([&replicas, state, done = std::move(done), cursor = TopicPartition()]() mutable {
     Partition* partition = replicas.after(cursor);
     if (partition == nullptr) {
       done(std::move(state));

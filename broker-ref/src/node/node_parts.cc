@@ -31,20 +31,20 @@ constexpr Millis kLongestInterval = std::chrono::years(100);
 
 }  // namespace
 
-NodeParts::NodeParts(Node::Options given)
-    : options(std::move(given)), slices(options.loop), topicCreator(contextPointer, quorum) {
+NodeComponents::NodeComponents(Node::Options given)
+    : options(std::move(given)), slicer(options.loop), topicCreator(contextPointer, quorum) {
   const auto take = lifetime.guard([this] { takeFailures(); });
   options.disk.watch([this, failures = failures, take](const std::string& path, const Error& error) {
     if (failures->add({path, error})) (void)options.loop.post(take);
   });
 }
 
-NodeParts::~NodeParts() {
+NodeComponents::~NodeComponents() {
   lifetime.end();
   options.disk.watch({});
 }
 
-Status NodeParts::open() {
+Status NodeComponents::open() {
   KLAMM_TRY_ASSIGN(nodeId, config::nodeIdOf(options.config));
   KLAMM_TRY_ASSIGN(quorum, QuorumConfig::read(options.config, nodeId, options.controllerEndpoints));
   KLAMM_TRY_ASSIGN(auto access, config::authorizerOf(options.config));
@@ -58,7 +58,7 @@ Status NodeParts::open() {
   return openQuorum();
 }
 
-Status NodeParts::openMetadata() {
+Status NodeComponents::openMetadata() {
   const log::LogDirectory& directory = logs->metadataDirectory();
   raft::MetadataLog::Options how;
   how.disk = &options.disk;
@@ -91,7 +91,7 @@ Status NodeParts::openMetadata() {
   return metadata->mustAbstain() ? logs->saveCheckpointsNow() : Status();
 }
 
-Status NodeParts::openQuorum() {
+Status NodeComponents::openQuorum() {
   quorum.core.self.directory = logs->metadataDirectory().id;
   if (!quorum.isController || !quorum.ownListeners.empty()) {
     channel = std::make_unique<ControllerChannel>(ControllerChannel::Options{
@@ -131,14 +131,14 @@ Status NodeParts::openQuorum() {
                                             .clock = &options.loop.clock(),
                                             .random = &options.random,
                                             .log = options.log,
-                                            .slices = &slices},
+                                            .slicer = &slicer},
       *metadata, *raft);
   controller->setIncarnation(incarnation);
   snapshots = std::make_unique<SnapshotScheduler>(options.config, *controller, *metadata, options.loop);
   return {};
 }
 
-controller::BrokerRegistration NodeParts::registration() const {
+controller::BrokerRegistration NodeComponents::registration() const {
   controller::BrokerRegistration registration;
   registration.id = nodeId;
   registration.incarnation = incarnation;
@@ -152,7 +152,7 @@ controller::BrokerRegistration NodeParts::registration() const {
   return registration;
 }
 
-void NodeParts::makeLifecycles() {
+void NodeComponents::makeLifecycles() {
   if (quorum.isController) {
     ControllerLifecycle::Options how{.self = {nodeId, quorum.core.self.directory, quorum.ownListeners},
                                      .clusterId = identity.clusterId,
@@ -186,7 +186,7 @@ void NodeParts::makeLifecycles() {
 }
 
 /// An image with this process's registration has every change that was committed before the process started.
-void NodeParts::updateAuthorizer() {
+void NodeComponents::updateAuthorizer() {
   if (!authorizer) return;
   const auto& image = controllerContext->image;
   const auto isRegistered = [this](const auto& nodes) {
@@ -199,8 +199,8 @@ void NodeParts::updateAuthorizer() {
   if (!wasLoaded && options.aclsLoaded) options.aclsLoaded();
 }
 
-void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
-                        MetadataPublisher::Done applied) {
+void NodeComponents::publish(std::shared_ptr<const image::ClusterImage> image, image::ImageDelta delta,
+                             MetadataPublisher::Done applied) {
   controllerContext->image = image;
   updateAuthorizer();
   quotas.update(image->clientQuotas());
@@ -226,7 +226,7 @@ void NodeParts::publish(std::shared_ptr<const image::ClusterImage> image, image:
   startup->publish(std::move(image), std::move(delta), std::move(applied));
 }
 
-void NodeParts::imageApplied() {
+void NodeComponents::imageApplied() {
   if (!startup->isLive()) {
     const Status secure = controller::checkStoredSecurity(*context->image, options.config, nodeId);
     if (!secure) {
@@ -240,7 +240,7 @@ void NodeParts::imageApplied() {
   if (lifecycle) startup->imageApplied(*lifecycle);
 }
 
-void NodeParts::completeContexts() {
+void NodeComponents::completeContexts() {
   contextPointer = context.get();
   context->controllerContext = controllerContext.get();
   context->forwarder = proxy.get();
@@ -252,7 +252,7 @@ void NodeParts::completeContexts() {
   wireShares();
 }
 
-void NodeParts::wireShares() {
+void NodeComponents::wireShares() {
   const auto createStateTopic = [this] {
     topicCreator.create({std::string(coordinator::ShareShard::kTopic)}, {}, nullptr);
   };
@@ -273,7 +273,7 @@ void NodeParts::wireShares() {
   context->shares = controllerContext->shares = shares.get();
 }
 
-void NodeParts::makePeerClients() {
+void NodeComponents::makePeerClients() {
   const PeerClient::Options peers{.transport = options.transport,
                                   .random = &options.random,
                                   .nodeId = nodeId,
@@ -285,18 +285,18 @@ void NodeParts::makePeerClients() {
   sharePeers = std::make_unique<PeerClient>(peers);
 }
 
-void NodeParts::wire() {
+void NodeComponents::wire() {
   ReplicaManager::Options replicaOptions;
   replicaOptions.brokerId = nodeId;
   replicaOptions.log = options.log;
-  replicaOptions.slices = &slices;
+  replicaOptions.slicer = &slicer;
   Executor& compute = options.compute != nullptr ? *options.compute : options.worker;
   replicaOptions.compute = &compute;
   replicaOptions.checkpointInterval = checkpointIntervalOf(options.config);
   replicas = std::make_unique<ReplicaManager>(replicaOptions, *logs, options.worker, options.loop);
   if (!quorum.isBroker) replicas->startHousekeeping();  // its checkpoint later shows whether metadata was lost
   const auto sessionSlots = options.config.number("max.incremental.fetch.session.cache.slots");
-  fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slices,
+  fetches = std::make_unique<FetchService>(*replicas, static_cast<std::size_t>(sessionSlots), options.loop, slicer,
                                            options.random);
   if (channel) makePeerClients();
   transactions = std::make_unique<TransactionServices>(TransactionServices::Options{.context = contextPointer,
@@ -336,7 +336,7 @@ void NodeParts::wire() {
                                   .transactions = transactions->coordinator(),
                                   .transactionGate = transactions->gate(),
                                   .fetches = *fetches,
-                                  .slices = slices,
+                                  .slicer = slicer,
                                   .compute = compute,
                                   .raft = *raft});
   controllerContext.reset(new BrokerContext{.nodeId = nodeId,
@@ -354,7 +354,7 @@ void NodeParts::wire() {
                                             .transactions = transactions->coordinator(),
                                             .transactionGate = transactions->gate(),
                                             .fetches = *fetches,
-                                            .slices = slices,
+                                            .slicer = slicer,
                                             .compute = compute,
                                             .raft = *raft,
                                             .quorum = controller.get()});
@@ -379,7 +379,7 @@ void NodeParts::wire() {
   });
 }
 
-CleanerConfig NodeParts::cleanerConfig() const {
+CleanerConfig NodeComponents::cleanerConfig() const {
   const controller::ConfigView view(options.config, *context->image, nodeId);
   const auto count = [](std::int64_t value) { return static_cast<std::size_t>(std::max<std::int64_t>(value, 0)); };
   return {.threads = options.config.flag("log.cleaner.enable") ? count(view.brokerNumber("log.cleaner.threads")) : 0,
@@ -390,13 +390,13 @@ CleanerConfig NodeParts::cleanerConfig() const {
           .maxBytesPerSecond = view.brokerReal("log.cleaner.io.max.bytes.per.second")};
 }
 
-void NodeParts::wireCleanup() {
+void NodeComponents::wireCleanup() {
   const Millis interval = std::min(Millis(options.config.number("log.retention.check.interval.ms")), kLongestInterval);
   retention = std::make_unique<RetentionChecker>(RetentionChecker::Options{.replicas = *replicas,
                                                                            .logs = *logs,
                                                                            .worker = options.worker,
                                                                            .loop = options.loop,
-                                                                           .slices = slices,
+                                                                           .slicer = slicer,
                                                                            .interval = interval,
                                                                            .log = options.log});
   cleaner = std::make_unique<LogCleanerManager>(LogCleanerManager::Options{.replicas = *replicas,
@@ -404,7 +404,7 @@ void NodeParts::wireCleanup() {
                                                                            .worker = options.worker,
                                                                            .cleanerAt = options.cleanerAt,
                                                                            .loop = options.loop,
-                                                                           .slices = slices,
+                                                                           .slicer = slicer,
                                                                            .random = options.random,
                                                                            .log = options.log},
                                                 cleanerConfig());
@@ -412,13 +412,13 @@ void NodeParts::wireCleanup() {
   context->cleaner = cleaner.get();
 }
 
-void NodeParts::wirePeers() {
+void NodeComponents::wirePeers() {
   makeLifecycles();
   replication = std::make_unique<Replication>(ReplicaFetcher::Options{.brokerId = nodeId,
                                                                       .brokerEpoch = context->brokerEpoch,
                                                                       .config = options.config,
                                                                       .loop = options.loop,
-                                                                      .slices = slices,
+                                                                      .slicer = slicer,
                                                                       .replicas = *replicas,
                                                                       .logs = *logs,
                                                                       .peers = *brokerPeers,
@@ -448,7 +448,7 @@ void NodeParts::wirePeers() {
   });
 }
 
-Status NodeParts::closeLogs() {
+Status NodeComponents::closeLogs() {
   takeFailures();  // handles the failures that the loop did not get to
   const Status metadataClosed = metadata ? metadata->close() : Status();
   if (!metadataClosed) logs->markMetadataUnclean();
@@ -456,7 +456,7 @@ Status NodeParts::closeLogs() {
   return metadataClosed ? closed : metadataClosed;
 }
 
-void NodeParts::takeFailures() {
+void NodeComponents::takeFailures() {
   for (const DiskFailures::Failure& failed : failures->take()) {
     if (logs == nullptr) continue;  // startup reports the failure itself
     const std::size_t offline = logs->offlineDirectories().size();
@@ -468,14 +468,14 @@ void NodeParts::takeFailures() {
   }
 }
 
-void NodeParts::fail(const Error& error) {
+void NodeComponents::fail(const Error& error) {
   if (failure) return;
   failure = error;
   options.log.error("stopping the broker: {}", error.context().empty() ? error.message() : error.context());
   if (options.failed) options.failed(error);
 }
 
-void NodeParts::armController() {
+void NodeComponents::armController() {
   controllerTimer.cancel();
   if (const auto next = controller->nextDeadline()) controllerTimer.setAt(*next);
 }

@@ -41,9 +41,9 @@ namespace klamm::broker {
 /// Member order matters: the parts are built in this order and destroyed in reverse.
 ///
 /// Threading: the same as Node.
-struct NodeParts {
-  explicit NodeParts(Node::Options given);
-  ~NodeParts();
+struct NodeComponents {
+  explicit NodeComponents(Node::Options given);
+  ~NodeComponents();
 
   /// Opens the log directories, the metadata log and the quorum.
   [[nodiscard]] Status open();
@@ -59,7 +59,7 @@ struct NodeParts {
   [[nodiscard]] Status closeLogs();
 
   Node::Options options;
-  Slices slices;
+  TimeSlicer slicer;
   std::int32_t nodeId = 0;
   QuorumConfig quorum;
   Uuid incarnation = {};

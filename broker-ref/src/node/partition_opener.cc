@@ -133,7 +133,7 @@ void PartitionOpener::retryOffline() {
     return;
   }
   const auto image = context_.image;
-  const TimePoint until = context_.loop.now() + Slices::kSlice;
+  const TimePoint until = context_.loop.now() + TimeSlicer::kSlice;
   bool madeProgress = false;
   for (auto next = offline_.upper_bound(retried_); next != offline_.end(); next = offline_.upper_bound(retried_)) {
     if (std::exchange(madeProgress, true) && context_.loop.now() >= until) {

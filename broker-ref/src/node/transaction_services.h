@@ -27,7 +27,7 @@ class TransactionServices final : private TransactionPeers {
     Random& random;
     Log log;
     PeerClient* peers;  ///< null on a standalone node
-    Ages ages = {};
+    AgeCalculator ages = {};
   };
   explicit TransactionServices(Options options);
 

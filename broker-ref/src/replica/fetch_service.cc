@@ -65,11 +65,11 @@ struct FetchService::Running {
   bool isDone = false;
 };
 
-FetchService::FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, Slices& slices,
+FetchService::FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, TimeSlicer& slicer,
                            Random& random)
     : replicas_(replicas),
       loop_(loop),
-      slices_(slices),
+      slicer_(slicer),
       sessions_(sessionSlots, random, [this](const WokenPartition& woken) { onWoken(woken); }) {
   replicas_.setChangeListener([this](const Partition& partition) { sessions_.wake(partition); });
 }
@@ -90,7 +90,7 @@ void FetchService::fetch(FetchCall call, Done done) {
   auto running = std::make_shared<Running>(Running{std::move(call), std::move(done), std::move(session)});
   if (running->session.hasIdle) running_[running->session.sessionId] = running;
   running->wanted.reserve(running->session.partitions.size());
-  slices_.run([this, running, next = running->session.partitions.cbegin()]() mutable {
+  slicer_.run([this, running, next = running->session.partitions.cbegin()]() mutable {
     const auto end = running->session.partitions.cend();
     if (next != end) running->wanted.push_back(resolve(running->call, *next++));
     if (next != end) return true;

@@ -39,7 +39,7 @@ class FetchService {
  public:
   using Done = InlineFunction<void(FetchResult), 64>;
 
-  FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, Slices& slices, Random& random);
+  FetchService(ReplicaManager& replicas, std::size_t sessionSlots, net::Loop& loop, TimeSlicer& slicer, Random& random);
   ~FetchService();
   FetchService(const FetchService&) = delete;
   FetchService& operator=(const FetchService&) = delete;
@@ -56,7 +56,7 @@ class FetchService {
 
   ReplicaManager& replicas_;
   net::Loop& loop_;
-  Slices& slices_;
+  TimeSlicer& slicer_;
   FetchSessions sessions_;
   /// The unfinished fetch of each session that has idle partitions.
   std::unordered_map<std::int32_t, std::weak_ptr<Running>> running_;

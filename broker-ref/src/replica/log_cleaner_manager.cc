@@ -29,7 +29,7 @@ bool LogCleanerManager::hasPass(const Partition& partition) const {
 
 void LogCleanerManager::search() {
   if (passes_.size() >= config_.threads || std::exchange(isSearching_, true)) return;
-  options_.slices.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
+  options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition(), dirtiest = Candidate()]() mutable {
     Partition* partition = options_.replicas.after(cursor);
     if (partition == nullptr) {
       finishSearch(dirtiest);

@@ -35,7 +35,7 @@ class LogCleanerManager {
     Executor& worker;                                 ///< the disk worker
     std::function<Executor&(std::size_t)> cleanerAt;  ///< returns the cleaner thread with this index
     net::Loop& loop;
-    Slices& slices;
+    TimeSlicer& slicer;
     Random& random;
     Log log = {};
   };

@@ -103,7 +103,7 @@ ReplicaManager::ReplicaManager(const Options& options, log::LogManager& logs, Ex
       worker_(worker),
       loop_(loop),
       ownSlices_(loop),
-      slices_(options.slices != nullptr ? *options.slices : ownSlices_) {}
+      slicer_(options.slicer != nullptr ? *options.slicer : ownSlices_) {}
 
 ReplicaManager::~ReplicaManager() = default;
 
@@ -486,9 +486,9 @@ void ReplicaManager::progressed(Partition& partition, std::uint64_t bytes) {
   markChanged(partition);
   std::vector<Purgatory::Id> waiting = purgatory_.watching(&partition);
   // A callback may remove the partition, so it is not used once the first one has run.
-  for (const Purgatory::Key key : appendKeys(partition)) slices_.run([this, key] { return purgatory_.tryFirst(key); });
+  for (const Purgatory::Key key : appendKeys(partition)) slicer_.run([this, key] { return purgatory_.tryFirst(key); });
   if (waiting.empty()) return;
-  slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}, bytes]() mutable {
+  slicer_.run([this, waiting = std::move(waiting), next = std::size_t{0}, bytes]() mutable {
     purgatory_.tryOne(waiting[next++], bytes);
     return next < waiting.size();
   });
@@ -502,7 +502,7 @@ void ReplicaManager::expireAll(Partition& partition) {
     waiting.insert(waiting.end(), appends.begin(), appends.end());
   }
   if (waiting.empty()) return;
-  slices_.run([this, waiting = std::move(waiting), next = std::size_t{0}]() mutable {
+  slicer_.run([this, waiting = std::move(waiting), next = std::size_t{0}]() mutable {
     (void)purgatory_.expireOne(waiting[next++]);
     return next < waiting.size();
   });
@@ -517,7 +517,7 @@ void ReplicaManager::schedule() {
 
 void ReplicaManager::expireDue() {
   const TimePoint now = loop_.now();
-  while (purgatory_.expireNext(now) && loop_.now() < now + Slices::kSlice) {
+  while (purgatory_.expireNext(now) && loop_.now() < now + TimeSlicer::kSlice) {
   }
   schedule();  // fires immediately if more are due
 }

@@ -151,7 +151,7 @@ class ReplicaManager {
     std::int32_t brokerId = 0;
     std::size_t maxWaitingFetches = 100'000;
     Log log = {};
-    Slices* slices = nullptr;                   ///< shared with other work on the loop; null: a private instance
+    TimeSlicer* slicer = nullptr;               ///< shared with other work on the loop; null: a private instance
     Executor* compute = nullptr;                ///< for CPU-heavy work; null: the disk worker
     Millis checkpointInterval = Millis::max();  ///< matters only if it is shorter than the housekeeping interval
   };
@@ -294,8 +294,8 @@ class ReplicaManager {
   log::LogManager& logs_;
   Executor& worker_;
   net::Loop& loop_;
-  Slices ownSlices_;
-  Slices& slices_;
+  TimeSlicer ownSlices_;
+  TimeSlicer& slicer_;
   std::map<TopicPartition, std::unique_ptr<Partition>> partitions_;
   std::set<TopicPartition> offline_;    ///< partitions whose local replica cannot be opened or read
   std::set<TopicPartition> elsewhere_;  ///< partitions that exist but have no local replica

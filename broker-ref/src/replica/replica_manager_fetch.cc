@@ -38,7 +38,7 @@ Purgatory::Id ReplicaManager::fetch(const FetchParams& params, std::vector<Fetch
   return id;
 }
 
-void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slices_.run(Reading{this, std::move(fetch)}); }
+void ReplicaManager::read(std::unique_ptr<DelayedFetch> fetch) { slicer_.run(Reading{this, std::move(fetch)}); }
 
 void ReplicaManager::settle(std::unique_ptr<DelayedFetch> fetch) {
   if (!reading_.empty()) reading_.erase(fetch->id());

@@ -11,7 +11,7 @@ RetentionChecker::RetentionChecker(Options options) : options_(std::move(options
 }
 
 void RetentionChecker::checkAll() {
-  options_.slices.run(lifetime_.guard([this, cursor = TopicPartition(), hasExpired = false]() mutable {
+  options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition(), hasExpired = false]() mutable {
     if (Partition* partition = options_.replicas.after(cursor)) {
       cursor = partition->topicPartition();
       hasExpired |= check(*partition);

@@ -17,7 +17,7 @@ class RetentionChecker {
     log::LogManager& logs;
     Executor& worker;
     net::Loop& loop;
-    Slices& slices;
+    TimeSlicer& slicer;
     Millis interval;  ///< log.retention.check.interval.ms
     Log log = {};
   };

@@ -137,7 +137,7 @@ void ReplicaFetcher::fetch() {
     for (const auto& [key, following] : partitions_) session_.mark(key);
   }
   Draft draft{session_.takeChanged(firstServed_), options_.replicas.followerThrottle().burstBytes()};
-  options_.slices.run(lifetime_.guard([this, draft = std::move(draft)]() mutable {
+  options_.slicer.run(lifetime_.guard([this, draft = std::move(draft)]() mutable {
     if (addPartitions(draft)) return true;
     finish(draft);
     return false;
@@ -208,7 +208,7 @@ void ReplicaFetcher::onResponse(Result<protocol::FetchResponse> response) {
   failures_ = 0;
   isServed_ = false;
   kStates.move(state_, State::Fetching);
-  options_.slices.run(
+  options_.slicer.run(
       lifetime_.guard([this, topics = std::move(response->responses), cursor = TopicCursor()]() mutable {
         const auto each = [this](const auto& topic, const auto& fetched) {
           apply({topic.topicId, fetched.partitionIndex}, fetched);

@@ -32,7 +32,7 @@ class ReplicaFetcher {
     const std::int64_t& brokerEpoch;  ///< the epoch that this process was granted, or -1
     const config::BrokerConfig& config;
     net::Loop& loop;
-    Slices& slices;
+    TimeSlicer& slicer;
     ReplicaManager& replicas;
     log::LogManager& logs;
     PeerClient& peers;

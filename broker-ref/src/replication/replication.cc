@@ -50,7 +50,7 @@ void Replication::checkLag() {
   lagTimer_.setAfter(kLagCheckInterval);
   leaver_.expireHandovers();
   if (std::exchange(isCheckingLag_, true)) return;
-  options_.slices.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
+  options_.slicer.run(lifetime_.guard([this, cursor = TopicPartition()]() mutable {
     isCheckingLag_ = options_.replicas.dropLaggingFollowers(maxLag_, cursor);
     return isCheckingLag_;
   }));

@@ -86,7 +86,7 @@ class ResponseSlot {
     if (target_ && time > Millis(0)) target_->throttle(time);
   }
   /// Takes a handler's throttle time and returns the one for the response, for which the connection is then not read.
-  [[nodiscard]] std::int32_t settleThrottle(std::int32_t millis) {
+  [[nodiscard]] std::int32_t applyThrottle(std::int32_t millis) {
     const Millis time = std::max(Millis(millis), target_ ? target_->requestThrottle() : Millis(0));
     throttle(time);
     return static_cast<std::int32_t>(time.count());

@@ -24,7 +24,7 @@ struct Environment {
   const config::BrokerConfig& config;
   net::Loop& loop;
   Log log;
-  Ages ages;
+  AgeCalculator ages;
   ReplicaManager& replicas;
   PeerClient* peers;  ///< null on a standalone node
   std::function<void()> createStateTopic;

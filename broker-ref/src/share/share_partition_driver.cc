@@ -104,7 +104,7 @@ const Error& SharePartitionDriver::failure() {
 
 Millis SharePartitionDriver::lockTime() const {
   return std::chrono::floor<Millis>(environment_.loop.now().time_since_epoch()) +
-         Millis(environment_.ages.jumpedSince(0));
+         Millis(environment_.ages.advancedSince(0));
 }
 
 // --- members ---------------------------------------------------------------------------------------------------------

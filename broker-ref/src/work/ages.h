@@ -10,41 +10,41 @@
 namespace klamm::broker {
 
 /// A list that only grows. It has no pointers or locks, so processes can share it. Threading: one writer, any readers.
-struct Jumps {
-  struct Jump {
+struct TimeAdvances {
+  struct Advance {
     std::int64_t at;     ///< the wall clock, in milliseconds; ascending
     std::int64_t total;  ///< the milliseconds of this jump and all earlier ones
   };
   /// Returns false if the list is full.
   [[nodiscard]] bool add(std::int64_t at, std::int64_t millis) {
     if (count == list.size()) return false;
-    const Jump last = count == 0 ? Jump() : list[count - 1];
+    const Advance last = count == 0 ? Advance() : list[count - 1];
     list[count] = {std::max(at, last.at), last.total + millis};
     ++count;
     return true;
   }
 
-  std::array<Jump, 4096> list = {};
+  std::array<Advance, 4096> list = {};
   std::atomic<std::size_t> count = 0;
 };
 
 /// The age of a timestamp is its real age plus all later jumps. Times are in milliseconds. Threading: value type.
-struct Ages {
+struct AgeCalculator {
   /// Returns the sum of the jumps at or after `timestamp`.
-  [[nodiscard]] std::int64_t jumpedSince(std::int64_t timestamp) const noexcept {
-    if (jumps == nullptr) return 0;
-    const Jumps::Jump* first = jumps->list.data();
-    const Jumps::Jump* end = first + jumps->count;
-    const auto sumBefore = [first](const Jumps::Jump* jump) { return jump == first ? 0 : jump[-1].total; };
-    const auto isEarlier = [timestamp](const Jumps::Jump& jump) { return jump.at < timestamp; };
+  [[nodiscard]] std::int64_t advancedSince(std::int64_t timestamp) const noexcept {
+    if (advances == nullptr) return 0;
+    const TimeAdvances::Advance* first = advances->list.data();
+    const TimeAdvances::Advance* end = first + advances->count;
+    const auto sumBefore = [first](const TimeAdvances::Advance* jump) { return jump == first ? 0 : jump[-1].total; };
+    const auto isEarlier = [timestamp](const TimeAdvances::Advance& jump) { return jump.at < timestamp; };
     return sumBefore(end) - sumBefore(std::partition_point(first, end, isEarlier));
   }
   /// Returns the real time that is as long ago as `timestamp` is with the jumps.
   [[nodiscard]] std::int64_t backdate(std::int64_t timestamp) const noexcept {
-    return timestamp < 0 ? timestamp : timestamp - jumpedSince(timestamp);
+    return timestamp < 0 ? timestamp : timestamp - advancedSince(timestamp);
   }
 
-  const Jumps* jumps = nullptr;  ///< null outside of test clusters
+  const TimeAdvances* advances = nullptr;  ///< null outside of test clusters
 };
 
 }  // namespace klamm::broker

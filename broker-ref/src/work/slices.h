@@ -26,7 +26,7 @@ namespace klamm::broker {
 /// millisecond.
 ///
 /// Threading: the loop's thread.
-class Slices {
+class TimeSlicer {
  public:
   /// Total time for queued work per loop iteration. Other work and overrunning steps add to this, and no request should
   /// wait more than 20 ms.
@@ -34,9 +34,9 @@ class Slices {
   /// Time for one operation before switching to the next. Also limits a new operation's first run if others are queued.
   static constexpr auto kTurn = std::chrono::microseconds(300);
 
-  explicit Slices(net::Loop& loop) noexcept : loop_(loop) {}
-  Slices(const Slices&) = delete;
-  Slices& operator=(const Slices&) = delete;
+  explicit TimeSlicer(net::Loop& loop) noexcept : loop_(loop) {}
+  TimeSlicer(const TimeSlicer&) = delete;
+  TimeSlicer& operator=(const TimeSlicer&) = delete;
 
   /// Calls `step` until it returns false. If it outlasts the first slice, it is moved to a queue and continues after
   /// run() returns. Its postponed() member, if any, is called after the move.

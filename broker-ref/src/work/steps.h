@@ -9,7 +9,7 @@
 
 namespace klamm::broker {
 
-/// A coroutine that runs one step per call, as Slices::run expects. `co_yield {}` ends a step.
+/// A coroutine that runs one step per call, as TimeSlicer::run expects. `co_yield {}` ends a step.
 ///
 ///     Steps describe(Request request, Reply<Response> reply) {
 ///       Response response;
@@ -77,7 +77,7 @@ class [[nodiscard]] Steps {
       (void)finish();
     return false;
   }
-  /// Called by Slices.
+  /// Called by TimeSlicer.
   void postponed() noexcept { isPostponed_ = true; }
 
  private:

@@ -75,8 +75,8 @@ class IdlePartitions : public ReplicaManagerTest {
   }
 
   TestTopics topics_;
-  Slices slices_{loop_};
-  FetchService service_{*manager_, 10, loop_, slices_, *random_};
+  TimeSlicer slicer_{loop_};
+  FetchService service_{*manager_, 10, loop_, slicer_, *random_};
   FetchParams params_{.replicaId = 2, .replicaEpoch = 5, .mayJoinIsr = true};
   std::int32_t partitionEpoch_ = 0;
   std::int32_t sessionId_ = 0;

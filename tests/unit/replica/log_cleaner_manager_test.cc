@@ -32,7 +32,7 @@ class Cleaning : public ReplicaManagerTest {
       return thread_;
     };
     const Log lines([this](LogLevel, std::string_view line) { warnings_.emplace_back(line); }, LogLevel::Warn);
-    cleaner_.emplace(LogCleanerManager::Options{*manager_, *logs_, worker_, threadAt, loop_, slices_, *random_, lines},
+    cleaner_.emplace(LogCleanerManager::Options{*manager_, *logs_, worker_, threadAt, loop_, slicer_, *random_, lines},
                      config_);
   }
   std::vector<std::string> unfinishedFiles() {
@@ -67,7 +67,7 @@ class Cleaning : public ReplicaManagerTest {
     }
   }
 
-  Slices slices_{loop_};
+  TimeSlicer slicer_{loop_};
   InlineExecutor thread_;
   std::size_t threads_ = 0;
   std::vector<std::string> warnings_;

@@ -18,13 +18,13 @@ class Retention : public ReplicaManagerTest {
     }
   }
   std::int64_t startAfter(Millis time) {
-    const RetentionChecker checker({*manager_, *logs_, worker_, loop_, slices_, Millis(100)});
+    const RetentionChecker checker({*manager_, *logs_, worker_, loop_, slicer_, Millis(100)});
     loop_.advance(time);
     return log().logStartOffset();
   }
   log::PartitionLog& log() { return manager_->find(kOrders)->log(); }
 
-  Slices slices_{loop_};
+  TimeSlicer slicer_{loop_};
   log::LogConfig config_;
 };
 

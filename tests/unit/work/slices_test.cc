@@ -18,7 +18,7 @@ using testing::Le;
 
 class SlicesTest : public testing::Test {
  protected:
-  SlicesTest() { loop_.setTick(Duration(Slices::kSlice) / 10); }
+  SlicesTest() { loop_.setTick(Duration(TimeSlicer::kSlice) / 10); }
   /// Returns work that appends `name` to done_ in each of its steps.
   auto work(char name, int steps) {
     return [this, name, steps]() mutable {
@@ -27,15 +27,15 @@ class SlicesTest : public testing::Test {
     };
   }
   VirtualLoop loop_;
-  Slices slices_{loop_};
+  TimeSlicer slicer_{loop_};
   std::string done_;
 };
 
 TEST_F(SlicesTest, SmallWorkIsDoneBeforeRunReturns) {
-  slices_.run(work('a', 1));
-  slices_.run(work('b', 5));
+  slicer_.run(work('a', 1));
+  slicer_.run(work('b', 5));
   EXPECT_EQ(done_, "abbbbb");
-  EXPECT_EQ(slices_.waiting(), 0U);
+  EXPECT_EQ(slicer_.waiting(), 0U);
 }
 
 TEST_F(SlicesTest, LargeWorkLetsOthersRunInBetween) {
@@ -47,7 +47,7 @@ TEST_F(SlicesTest, LargeWorkLetsOthersRunInBetween) {
     if (done_.size() < 100) (void)loop_.post([&] { other(); });
   };
   (void)loop_.post([&] { other(); });
-  slices_.run(work('a', 100));
+  slicer_.run(work('a', 100));
   EXPECT_LT(done_.size(), 20U);
   loop_.runPosted();
   EXPECT_EQ(done_.size(), 100U);
@@ -55,8 +55,8 @@ TEST_F(SlicesTest, LargeWorkLetsOthersRunInBetween) {
 }
 
 TEST_F(SlicesTest, QueuedJobsTakeTurns) {
-  slices_.run(work('a', 60));
-  slices_.run(work('b', 60));
+  slicer_.run(work('a', 60));
+  slicer_.run(work('b', 60));
   const std::size_t begun = done_.size();
   loop_.runPosted();
   ASSERT_EQ(done_.size(), 120U);
@@ -66,7 +66,7 @@ TEST_F(SlicesTest, QueuedJobsTakeTurns) {
 }
 
 TEST_F(SlicesTest, ManyJobsBlockTheLoopNoLongerThanOne) {
-  for (int i = 0; i < 50; ++i) slices_.run(work('a', 1000));
+  for (int i = 0; i < 50; ++i) slicer_.run(work('a', 1000));
   std::size_t before = 0;
   std::size_t maximum = 0;
   for (int round = 0; round < 20; ++round) {
@@ -82,9 +82,9 @@ TEST_F(SlicesTest, ManyJobsBlockTheLoopNoLongerThanOne) {
 }
 
 TEST_F(SlicesTest, CloseDropsWaitingRequests) {
-  slices_.run(work('a', 100));
+  slicer_.run(work('a', 100));
   const std::size_t begun = done_.size();
-  slices_.close();
+  slicer_.close();
   loop_.runPosted();
   EXPECT_EQ(done_.size(), begun);
 }

@@ -16,7 +16,7 @@ namespace {
 class StepsTest : public testing::Test {
  protected:
   StepsTest() {
-    loop_.setTick(Duration(Slices::kSlice) / 10);
+    loop_.setTick(Duration(TimeSlicer::kSlice) / 10);
     worker_.hold = true;
   }
   /// Writes a dot in each step, and "!" at the end. Holds two references to `token` while it runs.
@@ -37,7 +37,7 @@ class StepsTest : public testing::Test {
 
   test::VirtualLoop loop_;
   test::InlineExecutor worker_;
-  Slices slices_{loop_};
+  TimeSlicer slicer_{loop_};
   std::string done_;
   std::shared_ptr<int> token_ = std::make_shared<int>(0);
 };
@@ -57,9 +57,9 @@ TEST_F(StepsTest, RunsOneStepPerCallAndFreesEverythingAtTheEnd) {
 TEST_F(StepsTest, DestructionFreesParametersAndVariablesWithoutRunningTheRest) {
   (void)count(2, token_);
   EXPECT_EQ(token_.use_count(), 1);
-  slices_.run(count(1000, token_));
+  slicer_.run(count(1000, token_));
   EXPECT_EQ(token_.use_count(), 3);
-  slices_.close();
+  slicer_.close();
   EXPECT_EQ(token_.use_count(), 1);
   EXPECT_FALSE(done_.ends_with('!'));
 }
@@ -73,9 +73,9 @@ TEST_F(StepsTest, AnExceptionReachesTheCallerAndEndsTheWork) {
 }
 
 TEST_F(StepsTest, TheWorkerFinishesAndFreesLongOrHeavyWork) {
-  slices_.run(count(100, token_));
-  while (slices_.waiting() > 0) loop_.runPosted();
-  slices_.run(count(0, token_, true));
+  slicer_.run(count(100, token_));
+  while (slicer_.waiting() > 0) loop_.runPosted();
+  slicer_.run(count(0, token_, true));
   EXPECT_EQ(done_, std::string(100, '.'));
   EXPECT_EQ(token_.use_count(), 5);
   worker_.release();

@@ -67,7 +67,7 @@ struct GroupConfig {
       20'000;                        ///< members times topics; a larger group's assignor runs on the compute thread
   std::size_t maxLoggedBytes = 255;  ///< maximum length of a group id, member id or reason in a log line
 
-  Ages ages = {};
+  AgeCalculator ages = {};
 
   [[nodiscard]] static GroupConfig from(const config::BrokerConfig& config);
 };

@@ -47,7 +47,7 @@ std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& g
                                                                    Moment now, Step& step) {
   const auto isExpired = [&](const OffsetAndMetadata& offset) {
     if (offset.expireTimestamp)
-      return now.wallMillis + config_.ages.jumpedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
+      return now.wallMillis + config_.ages.advancedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
     return now.wallMillis - config_.ages.backdate(since.value_or(offset.commitTimestamp)) >=
            config_.offsetsRetention.count();
   };

@@ -29,7 +29,7 @@ struct TransactionConfig {
   std::int16_t featureLevel = 2;   ///< transaction.version; follows the metadata
   /// Returns an unused producer id, or nullopt while waiting for more ids from the controller.
   std::function<std::optional<std::int64_t>()> newProducerId = {};
-  Ages ages = {};
+  AgeCalculator ages = {};
 
   [[nodiscard]] static TransactionConfig from(const config::BrokerConfig& config);
 };

@@ -16,14 +16,14 @@ using std::chrono::days;
 using TextProducer = Producer<std::string, std::string>;
 
 TEST(Ages, CountOnlyLaterJumpsUntilTheListIsFull) {
-  Jumps jumps;
-  const Ages ages{&jumps};
-  ASSERT_TRUE(jumps.add(100, 1) && jumps.add(200, 10) && jumps.add(150, 20));  // the wall clock was set back
+  TimeAdvances advances;
+  const AgeCalculator ages{&advances};
+  ASSERT_TRUE(advances.add(100, 1) && advances.add(200, 10) && advances.add(150, 20));  // the wall clock was set back
   EXPECT_EQ(ages.backdate(100), 69);
   EXPECT_EQ(ages.backdate(200), 170);
   EXPECT_EQ(ages.backdate(201), 201);
-  while (jumps.add(300, 1)) continue;
-  EXPECT_EQ(ages.jumpedSince(300), 4093);
+  while (advances.add(300, 1)) continue;
+  EXPECT_EQ(ages.advancedSince(300), 4093);
 }
 
 class Advance : public ClusterTest {

@@ -106,7 +106,7 @@ void RegexResolver::finishJob(bool hasFailed) {
   else
     searches_.push_back(search);
   if (!searches_.empty()) runNext();
-  if (isComplete && !hasFailed) slices_.run([search] { return search->filter(); });
+  if (isComplete && !hasFailed) slicer_.run([search] { return search->filter(); });
 }
 
 }  // namespace klamm::broker::coordinator

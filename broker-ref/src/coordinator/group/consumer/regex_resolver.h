@@ -22,7 +22,7 @@ namespace klamm::broker::coordinator {
 /// time. Threading: the loop.
 class RegexResolver {
  public:
-  RegexResolver(net::Loop& loop, Executor& compute) : loop_(loop), compute_(compute), slices_(loop) {}
+  RegexResolver(net::Loop& loop, Executor& compute) : loop_(loop), compute_(compute), slicer_(loop) {}
 
   /// Calls `done` with an error if the pattern is invalid.
   void validate(std::string pattern, std::function<void(Status)> done);
@@ -38,7 +38,7 @@ class RegexResolver {
 
   net::Loop& loop_;
   Executor& compute_;
-  Slices slices_;
+  TimeSlicer slicer_;
   std::deque<std::shared_ptr<Search>> searches_;            ///< the first one is on the worker
   std::set<std::pair<std::string, std::string>> underWay_;  ///< their groups and patterns
   Lifetime lifetime_;
