@@ -20,7 +20,7 @@ klamm_layer(klamm_security ${src}/security DEPENDS klamm_json klamm_http PRIVATE
 klamm_use_features(klamm_security GSSAPI)
 klamm_optimize_less(klamm_security)
 klamm_layer(klamm_client ${src}/client DEPENDS klamm_base klamm_protocol klamm_net klamm_security)
-set_property(SOURCE ${src}/client/node_versions.cc ${src}/client/version.cc
+set_property(SOURCE ${src}/client/network/node_versions.cc ${src}/client/version.cc
              APPEND PROPERTY COMPILE_DEFINITIONS KLAMM_VERSION="${PROJECT_VERSION}")
 klamm_layer(klamm_producer ${src}/producer DEPENDS klamm_client klamm_record)
 klamm_layer(klamm_consumer ${src}/consumer DEPENDS klamm_client klamm_record)

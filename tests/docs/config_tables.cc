@@ -17,9 +17,9 @@
 
 #include "base/read_file.h"
 #include "base/text.h"
-#include "client/config_table.h"
-#include "client/foreign_keys.h"
-#include "client/serdes_keys.h"
+#include "client/config/config_table.h"
+#include "client/config/foreign_keys.h"
+#include "client/config/serdes_keys.h"
 #include "config/config_table.h"
 #include "config/group_keys.h"
 

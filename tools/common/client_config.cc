@@ -10,11 +10,11 @@
 #include <stdexcept>
 
 #include "base/properties.h"
-#include "client/checked_config.h"
 #include "client/client.h"
-#include "client/config_table.h"
-#include "client/librdkafka_keys.h"
-#include "client/routing.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
+#include "client/config/librdkafka_keys.h"
+#include "client/config/routing.h"
 #include "common/lists.h"
 #include "common/styled_text.h"
 #include "common/terminal.h"

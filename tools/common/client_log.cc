@@ -4,7 +4,7 @@
 #include <string_view>
 #include <utility>
 
-#include "client/stderr_log.h"
+#include "client/logging/stderr_log.h"
 
 namespace klamm::tools {
 

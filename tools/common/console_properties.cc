@@ -5,7 +5,7 @@
 #include <algorithm>
 
 #include "base/text.h"
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 #include "common/terminal.h"
 
 namespace klamm::tools {

@@ -1,7 +1,7 @@
 #pragma once
 // librdkafka's keys in the tools whose only client is a producer.
 
-#include "client/librdkafka_keys.h"
+#include "client/config/librdkafka_keys.h"
 #include "common/client_config.h"
 
 namespace klamm::tools {

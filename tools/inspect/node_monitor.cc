@@ -7,7 +7,7 @@
 #include <thread>
 #include <utility>
 
-#include "client/advertised_address.h"
+#include "client/network/advertised_address.h"
 #include "common/lists.h"
 
 namespace klamm::tools::inspect {

@@ -4,9 +4,9 @@
 
 #include <algorithm>
 
-#include "client/checked_config.h"
-#include "client/client_config.h"
-#include "client/node_versions.h"
+#include "client/config/checked_config.h"
+#include "client/config/client_config.h"
+#include "client/network/node_versions.h"
 #include "net/route.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/32_describe_configs.h"

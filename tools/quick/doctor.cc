@@ -9,10 +9,10 @@
 #include <limits>
 
 #include "base/time_text.h"
-#include "client/advertised_address.h"
-#include "client/cause.h"
-#include "client/direct_node.h"
-#include "client/routing.h"
+#include "client/config/routing.h"
+#include "client/errors/cause.h"
+#include "client/network/advertised_address.h"
+#include "client/network/direct_node.h"
 #include "common/client_config.h"
 #include "common/duration_option.h"
 #include "common/terminal.h"

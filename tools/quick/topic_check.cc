@@ -5,7 +5,7 @@
 #include <mutex>
 #include <set>
 
-#include "client/stderr_log.h"
+#include "client/logging/stderr_log.h"
 #include "common/client_log.h"
 #include "common/lists.h"
 #include "common/styled_text.h"

@@ -2,8 +2,8 @@
 
 #include <cstdlib>
 
-#include "client/config_table.h"
-#include "client/serdes_keys.h"
+#include "client/config/config_table.h"
+#include "client/config/serdes_keys.h"
 #include "serdes/registry_client.h"
 
 namespace klamm::tools::schemas {

@@ -5,7 +5,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 #include "config.h"
 #include "consumer.h"
 #include "names.h"

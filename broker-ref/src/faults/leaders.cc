@@ -7,7 +7,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/socket_network_client.h"
+#include "client/network/socket_network_client.h"
 #include "config/node_config.h"
 #include "coordinator/shard_of.h"
 #include "protocol/03_metadata.h"

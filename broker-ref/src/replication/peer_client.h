@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/client.h"
-#include "client/socket_network_client.h"
+#include "client/network/socket_network_client.h"
 #include "image/cluster_image.h"
 #include "net/transport.h"
 

@@ -6,7 +6,7 @@
 
 #include "base/pending_calls.h"
 #include "base/time_limit.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 
 namespace klamm {
 namespace {

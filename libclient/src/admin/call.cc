@@ -1,6 +1,6 @@
 #include "admin/call.h"
 
-#include "client/direct_node.h"
+#include "client/network/direct_node.h"
 #include "protocol/03_metadata.h"
 
 namespace klamm::admin {

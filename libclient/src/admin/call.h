@@ -19,10 +19,10 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/result.h"
-#include "client/cause.h"
 #include "client/client.h"
-#include "client/reaction.h"
-#include "client/stall_log.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
+#include "client/logging/stall_log.h"
 
 namespace klamm::admin {
 

@@ -1,7 +1,7 @@
 // The levels of the cluster's features (KIP-584).
 
 #include "admin/network_admin.h"
-#include "client/node_versions.h"
+#include "client/network/node_versions.h"
 #include "protocol/18_api_versions.h"
 #include "protocol/57_update_features.h"
 

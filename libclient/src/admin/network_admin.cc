@@ -5,10 +5,10 @@
 
 #include <atomic>
 
-#include "client/checked_config.h"
-#include "client/client_config.h"
-#include "client/config_table.h"
-#include "client/metric_group.h"
+#include "client/config/checked_config.h"
+#include "client/config/client_config.h"
+#include "client/config/config_table.h"
+#include "client/metrics/metric_group.h"
 
 namespace klamm {
 namespace admin {

@@ -12,11 +12,11 @@
 #include "base/process.h"
 #include "base/random.h"
 #include "base/thread.h"
-#include "client/cause.h"
-#include "client/coordinator_driver.h"
-#include "client/metadata_driver.h"
-#include "client/routing.h"
-#include "client/socket_network_client.h"
+#include "client/config/routing.h"
+#include "client/errors/cause.h"
+#include "client/metadata/coordinator_driver.h"
+#include "client/metadata/metadata_driver.h"
+#include "client/network/socket_network_client.h"
 
 namespace klamm::client {
 namespace {

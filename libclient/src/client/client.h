@@ -10,10 +10,10 @@
 #include "base/clock.h"
 #include "base/logging.h"
 #include "base/result.h"
-#include "client/coordinator_finder.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
-#include "client/windowed_stat.h"
+#include "client/metadata/coordinator_finder.h"
+#include "client/metadata/metadata.h"
+#include "client/metrics/windowed_stat.h"
+#include "client/network/network_client.h"
 #include "net/transport.h"
 
 namespace klamm::security {

@@ -3,7 +3,7 @@
 #include <exception>
 #include <new>
 
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 
 namespace klamm::detail {
 namespace {

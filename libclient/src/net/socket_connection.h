@@ -14,7 +14,7 @@
 #include "net/frame_reader.h"
 #include "net/output_queue.h"
 #include "net/proxy_handshake.h"
-#include "net/tls/stream.h"
+#include "net/tls_stream.h"
 #include "net/transport.h"
 #include "net/watcher.h"
 

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 
 namespace klamm::processing {
 namespace {

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/process.h"
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 #include "processing/forwarder.h"
 #include "processing/intake.h"
 #include "processing/topics.h"

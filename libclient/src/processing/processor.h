@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "base/thread.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
 #include "consumer/application/network_consumer.h"
 #include "net/wakeup.h"
 #include "processing/dispatcher.h"

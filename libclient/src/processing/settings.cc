@@ -9,9 +9,9 @@
 
 #include "base/problems.h"
 #include "base/time_limit.h"
-#include "client/checked_config.h"
-#include "client/config_table.h"
-#include "client/foreign_keys.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
+#include "client/config/foreign_keys.h"
 #include "consumer/state/settings.h"
 #include "processing/error_headers.h"
 #include "producer/settings.h"

@@ -12,8 +12,8 @@
 #include <utility>
 #include <vector>
 
-#include "client/cause.h"
-#include "client/stall_log.h"
+#include "client/errors/cause.h"
+#include "client/logging/stall_log.h"
 
 namespace klamm::processing {
 namespace {

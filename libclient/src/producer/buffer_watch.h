@@ -4,7 +4,7 @@
 #include <chrono>
 #include <new>
 
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
 #include "producer/alarm.h"
 #include "producer/memory_pool.h"
 

@@ -13,10 +13,10 @@
 
 #include "base/murmur2.h"
 #include "base/time_limit.h"
-#include "client/cause.h"
-#include "client/checked_config.h"
-#include "client/client_config.h"
-#include "client/config_table.h"
+#include "client/config/checked_config.h"
+#include "client/config/client_config.h"
+#include "client/config/config_table.h"
+#include "client/errors/cause.h"
 
 namespace klamm::producer {
 namespace {

@@ -8,8 +8,8 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "producer/network_producer.h"
 
 namespace klamm::producer {

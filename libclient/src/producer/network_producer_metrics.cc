@@ -5,7 +5,7 @@
 #include <chrono>
 #include <string>
 
-#include "client/metric_group.h"
+#include "client/metrics/metric_group.h"
 #include "producer/network_producer.h"
 
 namespace klamm::producer {

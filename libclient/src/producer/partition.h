@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/clock.h"
-#include "client/network_client.h"
+#include "client/network/network_client.h"
 #include "producer/batch.h"
 #include "producer/broker_flow.h"
 #include "producer/sequences.h"

@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "client/stderr_log.h"
+#include "client/logging/stderr_log.h"
 #include "producer/partition.h"
 #include "producer/transaction_core.h"
 

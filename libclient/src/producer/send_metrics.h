@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/windowed_stat.h"
+#include "client/metrics/windowed_stat.h"
 
 namespace klamm::producer {
 

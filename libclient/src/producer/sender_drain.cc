@@ -4,8 +4,8 @@
 
 #include "base/check.h"
 #include "base/simulation.h"
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "producer/produce_request.h"
 #include "producer/sender.h"
 #include "protocol/field_versions.h"

@@ -4,7 +4,7 @@
 #include <new>
 #include <utility>
 
-#include "client/node_versions.h"
+#include "client/network/node_versions.h"
 #include "producer/produce_request.h"
 
 namespace klamm::producer {

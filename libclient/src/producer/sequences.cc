@@ -5,7 +5,7 @@
 #include <limits>
 
 #include "base/check.h"
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::producer {
 namespace {

@@ -11,7 +11,7 @@
 #include "base/clock.h"
 #include "base/logging.h"
 #include "base/result.h"
-#include "client/windowed_stat.h"
+#include "client/metrics/windowed_stat.h"
 #include "compress/codec.h"
 #include "producer/key_partitioner.h"
 

@@ -19,7 +19,7 @@
 #include "base/mutex.h"
 #include "base/random.h"
 #include "base/uuid.h"
-#include "client/metadata.h"
+#include "client/metadata/metadata.h"
 #include "producer/batch_limit.h"
 #include "producer/partition.h"
 #include "producer/send_metrics.h"

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/backoff.h"
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "protocol/field_versions.h"
 #include "protocol/releases.h"
 

@@ -6,7 +6,7 @@
 #include <new>
 #include <utility>
 
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 #include "producer/transaction_requests.h"
 
 namespace klamm::producer {

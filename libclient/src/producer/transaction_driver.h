@@ -8,8 +8,8 @@
 #include <string>
 
 #include "base/mutex.h"
-#include "client/coordinator_finder.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/coordinator_finder.h"
 #include "producer/record_accumulator.h"
 #include "producer/transaction_core.h"
 

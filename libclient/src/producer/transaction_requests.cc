@@ -4,8 +4,8 @@
 
 #include <utility>
 
-#include "client/cause.h"
-#include "client/node_versions.h"
+#include "client/errors/cause.h"
+#include "client/network/node_versions.h"
 #include "protocol/22_init_producer_id.h"
 #include "protocol/24_add_partitions_to_txn.h"
 #include "protocol/25_add_offsets_to_txn.h"

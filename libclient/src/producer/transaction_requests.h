@@ -3,7 +3,7 @@
 
 #include <functional>
 
-#include "client/network_client.h"
+#include "client/network/network_client.h"
 #include "producer/transaction_core.h"
 
 namespace klamm::producer {

@@ -6,7 +6,7 @@
 #include <map>
 
 #include "base/peer_text.h"
-#include "client/checked_config.h"
+#include "client/config/checked_config.h"
 #include "http/client.h"
 
 namespace klamm::serdes {

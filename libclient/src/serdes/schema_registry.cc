@@ -3,7 +3,7 @@
 #include <optional>
 
 #include "base/encoding.h"
-#include "client/checked_config.h"
+#include "client/config/checked_config.h"
 #include "serdes/registry_state.h"
 
 namespace klamm {

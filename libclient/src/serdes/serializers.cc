@@ -7,9 +7,9 @@
 #include <utility>
 
 #include "base/encoding.h"
-#include "client/checked_config.h"
-#include "client/config_table.h"
-#include "client/serdes_keys.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
+#include "client/config/serdes_keys.h"
 #include "serdes/message_check.h"
 
 namespace klamm::serdes {

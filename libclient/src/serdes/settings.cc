@@ -11,8 +11,8 @@
 #include "base/encoding.h"
 #include "base/problems.h"
 #include "base/text.h"
-#include "client/config_table.h"
-#include "client/serdes_keys.h"
+#include "client/config/config_table.h"
+#include "client/config/serdes_keys.h"
 #include "security/jaas_config.h"
 
 namespace klamm::serdes {

@@ -1,5 +1,5 @@
 #pragma once
-// Reads the keys of client/serdes_keys.h. Errors have the code InvalidClientConfig and contain no secrets.
+// Reads the keys of client/config/serdes_keys.h. Errors have the code InvalidClientConfig and contain no secrets.
 // Threading: value types.
 
 #include <klamm/config.h>

@@ -15,8 +15,8 @@
 #include <set>
 
 #include "base/properties.h"
-#include "client/checked_config.h"
-#include "client/config_table.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
 #include "config/config_table.h"
 #include "config/file_check.h"
 #include "config/group_keys.h"

@@ -4,7 +4,7 @@
 #include <klamm/config.h>
 
 #include "base/properties.h"
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 #include "config/file_check.h"
 #include "consumer/state/settings.h"
 #include "fuzz/targets/fuzz.h"

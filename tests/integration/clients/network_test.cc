@@ -3,7 +3,7 @@
 #include <future>
 
 #include "client/client.h"
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 #include "integration/clients/client_test.h"
 #include "protocol/03_metadata.h"
 #include "protocol/19_create_topics.h"

@@ -4,7 +4,7 @@
 #include <cstdlib>
 #include <thread>
 
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 #include "integration/clients/client_test.h"
 #include "producer/network_producer.h"
 

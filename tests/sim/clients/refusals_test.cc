@@ -11,7 +11,7 @@
 #include <string>
 #include <vector>
 
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 #include "sim/clients/fake_broker/cluster.h"
 
 namespace klamm::sim {

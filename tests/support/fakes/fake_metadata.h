@@ -6,7 +6,7 @@
 #include <vector>
 
 #include "base/mutex.h"
-#include "client/metadata.h"
+#include "client/metadata/metadata.h"
 
 namespace klamm::test {
 

@@ -9,7 +9,7 @@
 #include <set>
 #include <utility>
 
-#include "client/network_client.h"
+#include "client/network/network_client.h"
 
 namespace klamm::test {
 

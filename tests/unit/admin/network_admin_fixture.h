@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "admin/network_admin.h"
-#include "client/coordinator_driver.h"
-#include "client/metadata_driver.h"
+#include "client/metadata/coordinator_driver.h"
+#include "client/metadata/metadata_driver.h"
 #include "protocol/03_metadata.h"
 #include "protocol/10_find_coordinator.h"
 #include "support/fakes/mock_network_client.h"

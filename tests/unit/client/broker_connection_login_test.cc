@@ -2,7 +2,7 @@
 
 #include <gmock/gmock.h>
 
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 #include "protocol/17_sasl_handshake.h"
 #include "protocol/36_sasl_authenticate.h"
 #include "unit/client/network_client_fixture.h"

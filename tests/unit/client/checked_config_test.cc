@@ -1,4 +1,4 @@
-#include "client/checked_config.h"
+#include "client/config/checked_config.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

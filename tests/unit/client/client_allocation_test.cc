@@ -2,7 +2,7 @@
 
 #include <gtest/gtest.h>
 
-#include "client/metadata_core.h"
+#include "client/metadata/metadata_core.h"
 #include "support/process/allocations.h"
 #include "tiny_broker.h"
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "base/time_limit.h"
-#include "client/client_config.h"
-#include "client/config_table.h"
+#include "client/config/client_config.h"
+#include "client/config/config_table.h"
 #include "consumer/state/settings.h"
 #include "net/tls/settings.h"
 #include "producer/settings.h"

@@ -5,8 +5,8 @@
 
 #include <fstream>
 
-#include "client/client_config.h"
-#include "client/config_table.h"
+#include "client/config/client_config.h"
+#include "client/config/config_table.h"
 
 namespace klamm {
 namespace {

@@ -1,4 +1,4 @@
-#include "client/connection_state.h"
+#include "client/network/connection_state.h"
 
 #include <gtest/gtest.h>
 
@@ -32,7 +32,7 @@ TEST(ConnectionState, BackoffGrowsWithEachFailureAndResetsWhenReady) {
 }
 
 TEST(ConnectionStates, MatchTheChart) {
-  EXPECT_TRUE(klamm::test::chartMatches(ConnectionState::kStates, "libclient/src/client/connection_state.h"));
+  EXPECT_TRUE(klamm::test::chartMatches(ConnectionState::kStates, "libclient/src/client/network/connection_state.h"));
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "client/in_flight.h"
+#include "client/network/in_flight.h"
 
 #include <gtest/gtest.h>
 

@@ -1,8 +1,8 @@
 #include <gtest/gtest.h>
 
-#include "client/coordinator_driver.h"
-#include "client/metadata_core.h"
-#include "client/metadata_driver.h"
+#include "client/metadata/coordinator_driver.h"
+#include "client/metadata/metadata_core.h"
+#include "client/metadata/metadata_driver.h"
 #include "support/fakes/mock_network_client.h"
 #include "support/fakes/virtual_loop.h"
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "base/bytes.h"
-#include "client/socket_network_client.h"
+#include "client/network/socket_network_client.h"
 #include "protocol/00_produce.h"
 #include "protocol/03_metadata.h"
 #include "protocol/18_api_versions.h"

@@ -1,4 +1,4 @@
-#include "client/node_versions.h"
+#include "client/network/node_versions.h"
 
 #include <gtest/gtest.h>
 

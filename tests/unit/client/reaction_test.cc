@@ -1,4 +1,4 @@
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 
 #include <gtest/gtest.h>
 

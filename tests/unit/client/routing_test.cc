@@ -1,4 +1,4 @@
-#include "client/routing.h"
+#include "client/config/routing.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

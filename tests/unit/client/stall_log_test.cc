@@ -1,4 +1,4 @@
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "client/stderr_log.h"
+#include "client/logging/stderr_log.h"
 
 #include <gtest/gtest.h>
 

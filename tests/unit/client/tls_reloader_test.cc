@@ -1,4 +1,4 @@
-#include "client/tls_reloader.h"
+#include "client/network/tls_reloader.h"
 
 #include <gtest/gtest.h>
 

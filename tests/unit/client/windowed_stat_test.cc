@@ -1,11 +1,11 @@
-#include "client/windowed_stat.h"
+#include "client/metrics/windowed_stat.h"
 
 #include <gtest/gtest.h>
 #include <klamm/config.h>
 
 #include <cmath>
 
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 
 namespace klamm::client {
 namespace {

@@ -1,3 +1,5 @@
+#include "net/tls_stream.h"
+
 #include <gtest/gtest.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -5,7 +7,6 @@
 #include <array>
 
 #include "net/tls/openssl.h"
-#include "net/tls/stream.h"
 #include "tls_pair.h"
 
 namespace klamm::net {

@@ -1,4 +1,4 @@
-#include "security/login_manager.h"
+#include "security/login/login_manager.h"
 
 #include <gtest/gtest.h>
 

@@ -3,7 +3,7 @@
 #include <atomic>
 #include <thread>
 
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 #include "support/fixtures/hex.h"
 #include "support/fixtures/serdes_fixture.h"
 #include "support/fixtures/table.h"

@@ -3,7 +3,7 @@
 #include <new>
 #include <string>
 
-#include "client/cause.h"
+#include "client/errors/cause.h"
 
 namespace klamm::consumer {
 

@@ -4,9 +4,9 @@
 
 #include <utility>
 
-#include "client/checked_config.h"
 #include "client/client.h"
-#include "client/config_table.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
 #include "consumer/application/network_consumer.h"
 #include "net/spare_timer.h"
 

@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "client/metric_group.h"
+#include "client/metrics/metric_group.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "base/time_limit.h"
-#include "client/config_table.h"
+#include "client/config/config_table.h"
 #include "consumer/application/guard.h"
 #include "consumer/common/first_exception.h"
 

@@ -5,7 +5,7 @@
 
 #include "base/backoff.h"
 #include "base/time_limit.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 #include "consumer/application/guard.h"
 #include "consumer/application/network_consumer.h"
 

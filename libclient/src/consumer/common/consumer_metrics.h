@@ -6,8 +6,8 @@
 #include <optional>
 
 #include "base/clock.h"
-#include "client/metric_group.h"
-#include "client/windowed_stat.h"
+#include "client/metrics/metric_group.h"
+#include "client/metrics/windowed_stat.h"
 
 namespace klamm::consumer {
 

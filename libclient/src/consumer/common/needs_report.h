@@ -3,7 +3,7 @@
 
 #include <klamm/error.h>
 
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::consumer {
 

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "base/simulation.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 #include "consumer/common/needs_report.h"
 #include "consumer/fetch/fetch_call.h"
 #include "consumer/group/classic_membership.h"

@@ -6,8 +6,8 @@
 
 #include "base/clock.h"
 #include "base/logging.h"
-#include "client/metadata.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/metadata.h"
 #include "consumer/fetch/fetcher.h"
 #include "consumer/group/membership.h"
 #include "consumer/subscription/assigned_partitions.h"

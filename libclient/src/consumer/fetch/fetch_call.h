@@ -5,7 +5,7 @@
 #include <optional>
 #include <utility>
 
-#include "client/call.h"
+#include "client/network/call.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "protocol/01_fetch.h"
 

@@ -6,8 +6,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::consumer {
 

@@ -14,8 +14,8 @@
 
 #include "base/clock.h"
 #include "base/result.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
+#include "client/metadata/metadata.h"
+#include "client/network/network_client.h"
 #include "consumer/fetch/fetch_growth.h"
 #include "consumer/fetch/fetch_preview.h"
 #include "consumer/fetch/fetch_session.h"

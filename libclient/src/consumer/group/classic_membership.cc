@@ -4,8 +4,8 @@
 #include <iterator>
 #include <utility>
 
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
 #include "consumer/group/consumer_protocol.h"
 

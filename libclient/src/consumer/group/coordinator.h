@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "base/lifetime.h"
 #include "base/result.h"
-#include "client/coordinator_finder.h"
+#include "client/metadata/coordinator_finder.h"
 
 namespace klamm::consumer {
 

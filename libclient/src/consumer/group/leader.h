@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "base/result.h"
-#include "client/metadata.h"
+#include "client/metadata/metadata.h"
 #include "protocol/15_describe_groups.h"
 
 namespace klamm::consumer {

@@ -3,7 +3,7 @@
 #include <fmt/format.h>
 
 #include "base/backoff.h"
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
 
 namespace klamm::consumer {

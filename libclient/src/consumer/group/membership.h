@@ -20,7 +20,7 @@
 #include "base/pending_response.h"
 #include "base/random.h"
 #include "base/result.h"
-#include "client/metadata.h"
+#include "client/metadata/metadata.h"
 #include "consumer/group/leader.h"
 #include "consumer/subscription/subscription_state.h"
 #include "protocol/11_join_group.h"

@@ -8,8 +8,8 @@
 
 #include "base/clock.h"
 #include "base/lifetime.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
+#include "client/metadata/metadata.h"
+#include "client/network/network_client.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/offsets/list_offsets.h"
 #include "protocol/03_metadata.h"

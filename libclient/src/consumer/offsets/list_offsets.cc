@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::consumer {
 namespace {

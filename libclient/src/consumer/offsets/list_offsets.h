@@ -16,9 +16,9 @@
 #include "base/clock.h"
 #include "base/lifetime.h"
 #include "base/result.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/metadata.h"
+#include "client/network/network_client.h"
 #include "protocol/02_list_offsets.h"
 
 namespace klamm::consumer {

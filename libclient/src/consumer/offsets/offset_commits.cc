@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/cause.h"
+#include "client/errors/cause.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::consumer {

@@ -3,8 +3,8 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
 #include "protocol/field_versions.h"
 #include "protocol/special_timestamps.h"

@@ -8,9 +8,9 @@
 
 #include "base/clock.h"
 #include "base/lifetime.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/metadata.h"
+#include "client/network/network_client.h"
 #include "consumer/offsets/epoch_checks.h"
 #include "consumer/offsets/list_offsets.h"
 #include "consumer/offsets/offset_commits.h"

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "base/check.h"
-#include "client/cause.h"
-#include "client/reaction.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
 #include "consumer/common/needs_report.h"
 #include "record/batch.h"
 #include "record/message_set.h"

@@ -11,9 +11,9 @@
 #include "base/clock.h"
 #include "base/lifetime.h"
 #include "base/logging.h"
-#include "client/metadata.h"
-#include "client/network_client.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/metadata.h"
+#include "client/network/network_client.h"
 #include "consumer/state/consumer_shared.h"
 #include "protocol/01_fetch.h"
 

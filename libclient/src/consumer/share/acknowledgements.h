@@ -13,7 +13,7 @@
 
 #include "base/clock.h"
 #include "base/uuid.h"
-#include "client/network_client.h"
+#include "client/network/network_client.h"
 
 namespace klamm::consumer {
 

@@ -7,7 +7,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 #include "consumer/fetch/fetched_partition.h"
 #include "record/message_set.h"
 

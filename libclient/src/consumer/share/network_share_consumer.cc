@@ -11,9 +11,9 @@
 
 #include "base/check.h"
 #include "base/time_limit.h"
-#include "client/cause.h"
-#include "client/checked_config.h"
-#include "client/config_table.h"
+#include "client/config/checked_config.h"
+#include "client/config/config_table.h"
+#include "client/errors/cause.h"
 #include "consumer/common/first_exception.h"
 #include "consumer/common/scope_exit.h"
 

@@ -6,7 +6,7 @@
 #include <variant>
 
 #include "base/check.h"
-#include "client/cause.h"
+#include "client/errors/cause.h"
 #include "consumer/common/needs_report.h"
 
 namespace klamm::consumer {

@@ -11,7 +11,7 @@
 
 #include "base/lifetime.h"
 #include "client/client.h"
-#include "client/stall_log.h"
+#include "client/logging/stall_log.h"
 #include "consumer/group/coordinator.h"
 #include "consumer/share/share_consumer_shared.h"
 #include "consumer/share/share_membership.h"

@@ -9,7 +9,7 @@
 #include <variant>
 #include <vector>
 
-#include "client/metadata.h"
+#include "client/metadata/metadata.h"
 #include "consumer/share/acknowledgements.h"
 #include "consumer/share/acquired_partition.h"
 #include "consumer/share/share_settings.h"

@@ -4,7 +4,7 @@
 
 #include "base/problems.h"
 #include "base/text.h"
-#include "client/client_config.h"
+#include "client/config/client_config.h"
 
 namespace klamm::consumer {
 namespace {

@@ -7,8 +7,8 @@
 #include <utility>
 
 #include "base/problems.h"
-#include "client/client_config.h"
-#include "client/config_table.h"
+#include "client/config/client_config.h"
+#include "client/config/config_table.h"
 #include "consumer/assignors/built_in.h"
 
 namespace klamm::consumer {

@@ -9,7 +9,7 @@
 #include <set>
 #include <string>
 
-#include "client/reaction.h"
+#include "client/errors/reaction.h"
 
 namespace klamm::sim {
 namespace {

@@ -1,0 +1,125 @@
+#include "client/logging/stall_log.h"
+
+#include <fmt/format.h>
+
+#include <iterator>
+#include <new>
+#include <utility>
+
+#include "base/peer_text.h"
+
+namespace klamm::client {
+namespace {
+
+constexpr std::size_t kSubjectsNamed = 3;
+
+std::string subjectText(StallLog::Subject subject, std::int64_t offset) {
+  std::string text = printableText(subject.name);
+  if (subject.partition >= 0) text += fmt::format("-{}", subject.partition);
+  if (offset >= 0) text += fmt::format(" at offset {}", offset);
+  return text;
+}
+
+std::string stallCause(const Error& error, std::int32_t node) {
+  const std::string cause = printableText(error ? error.message() : error.context(), 1000);
+  return node < 0 ? cause : fmt::format("broker {}: {}", node, cause);
+}
+
+/// Returns what to check for an error whose description does not say it.
+std::string_view adviceFor(ErrorCode code) noexcept {
+  switch (code) {
+    case ErrorCode::UnknownServerError:
+    case ErrorCode::KafkaStorageError:
+      return "; the broker's log has the cause";
+    case ErrorCode::LeaderNotAvailable:
+      return "; start a broker that has an in-sync replica";
+    case ErrorCode::CoordinatorNotAvailable:
+      return "; check the brokers, their offsets.topic.replication.factor, transaction.state.log.replication.factor "
+             "and share.coordinator.state.topic.replication.factor";
+    case ErrorCode::UnstableOffsetCommit:
+      return "; the transaction ends at the latest after its producer's transaction.timeout.ms";
+    default:
+      return {};
+  }
+}
+
+std::int64_t wholeSeconds(Duration time) noexcept {
+  return std::chrono::duration_cast<std::chrono::seconds>(time).count();
+}
+
+}  // namespace
+
+void StallLog::fail(Subject subject, const Error& error, TimePoint now, const Details& details) noexcept {
+  if (error.code() == ErrorCode::Closed || !log_.enabled(LogLevel::Warn)) return;
+  const MutexLock lock(mutex_);
+  try {
+    note(subject, error, now, details);
+  } catch (const std::bad_alloc&) {
+  }
+}
+
+void StallLog::note(Subject subject, const Error& error, TimePoint now, const Details& details) {
+  const TimePoint since = details.since.value_or(now);
+  const auto isOver = [&](const Stall& stall) { return since - stall.last > options_.memory; };
+  if (now >= nextSweep_) {
+    nextSweep_ = now + options_.memory;
+    for (auto at = stalls_.begin(); at != stalls_.end();) at = isOver(at->second) ? erase(at, {}) : std::next(at);
+  }
+  auto at = stalls_.find(subject);
+  if (at != stalls_.end() && (isOver(at->second) || at->second.offset != details.offset)) {
+    erase(at, isOver(at->second) ? std::nullopt : std::optional(now));
+    at = stalls_.end();
+  }
+  const bool isNew = at == stalls_.end();
+  if (isNew && stalls_.size() >= kMaxSubjects) return;
+  if (isNew)
+    at = stalls_.emplace(Key{std::string(subject.name), subject.partition}, Stall{since, now, details.offset}).first;
+  isEmpty_.store(false, std::memory_order_relaxed);
+  Stall& stall = at->second;
+  stall.last = now;
+  const bool hasNewError = std::exchange(stall.code, error.code()) != error.code() || isNew;
+  // A brief wait at an offset is normal.
+  if (hasNewError && details.offset < 0 && log_.enabled(LogLevel::Debug))
+    log_.debug("cannot {} {} yet: {}", options_.activity, subjectText(subject, -1), stallCause(error, details.node));
+  if (now - stall.since < options_.warnAfter) return;
+  TimePoint& quietUntil = quietUntil_[stall.code];
+  if (now < quietUntil) return;
+  quietUntil = now + kRepeatInterval;
+  const std::string duration = now > stall.since ? fmt::format(" for {} s", wholeSeconds(now - stall.since)) : "";
+  log_.warn("cannot {} {}{}: {}{}{}{}", options_.activity, summarize(stall), duration, stallCause(error, details.node),
+            adviceFor(stall.code), options_.advice.empty() ? "" : "; ", options_.advice);
+}
+
+std::string StallLog::summarize(const Stall& stall) {
+  std::string text;
+  std::size_t count = 0;
+  for (auto& [key, other] : stalls_) {
+    // Subjects that began to fail together reach their limit at slightly different times.
+    if (other.code != stall.code || other.last - other.since < options_.warnAfter / 2) continue;
+    if (!std::exchange(other.wasReported, true)) ++reported_;
+    if (++count <= kSubjectsNamed) text += (count == 1 ? "" : ", ") + subjectText(key, other.offset);
+  }
+  return count <= kSubjectsNamed ? text : fmt::format("{} and {} more", text, count - kSubjectsNamed);
+}
+
+void StallLog::end(Subject subject, std::optional<TimePoint> recoveredAt) noexcept {
+  const MutexLock lock(mutex_);
+  if (const auto at = stalls_.find(subject); at != stalls_.end()) erase(at, recoveredAt);
+}
+
+StallLog::Stalls::iterator StallLog::erase(Stalls::iterator at, std::optional<TimePoint> recoveredAt) {
+  if (at->second.wasReported && --reported_ == 0) {
+    quietUntil_.clear();
+    try {
+      if (recoveredAt && log_.enabled(LogLevel::Info)) {
+        log_.info("can {} {} again after {} s", options_.activity, subjectText(at->first, -1),
+                  wholeSeconds(*recoveredAt - at->second.since));
+      }
+    } catch (const std::bad_alloc&) {
+    }
+  }
+  isEmpty_.store(stalls_.size() == 1, std::memory_order_relaxed);
+  return stalls_.erase(at);
+}
+
+}  // namespace klamm::client

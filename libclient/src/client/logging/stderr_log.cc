@@ -1,0 +1,99 @@
+#include "client/logging/stderr_log.h"
+
+#include <fmt/format.h>
+#include <unistd.h>
+
+#include <iterator>
+#include <utility>
+
+#include "base/mutex.h"
+#include "base/never_destroyed.h"
+#include "base/peer_text.h"
+#include "base/platform/system.h"
+#include "base/process.h"
+#include "base/text.h"
+#include "base/time_text.h"
+#include "client/config/config_table.h"
+
+namespace klamm::client {
+namespace {
+
+constexpr Duration kPause = std::chrono::minutes(1);
+constexpr std::size_t kRemembered = 1000;
+
+constexpr std::string_view kLevelNames[] = {"debug", "info", "warn", "error"};
+
+/// With the more detailed levels, a reader needs the time and must be able to find the warnings.
+std::string prefixOf(LogLevel level) {
+  if (requestedLogLevel().value_or(LogLevel::Warn) >= LogLevel::Warn) return {};
+  return fmt::format("{}Z {}: ", dateTimeText(systemClock().wallMillis(), 3).value_or(""),
+                     kLevelNames[static_cast<std::size_t>(level)]);
+}
+
+void writeWhole(const std::string& text) {
+  const WithoutSigpipe held;  // standard error may be a pipe that nobody reads
+  [[maybe_unused]] const auto written = ::write(STDERR_FILENO, text.data(), text.size());
+}
+
+/// Threading: any thread.
+class StderrSink {
+ public:
+  void write(LogLevel level, std::string_view line) {
+    const MutexLock lock(mutex_);
+    const std::string text = level >= LogLevel::Warn ? filter_.pass(line, systemClock().now()) : std::string(line);
+    if (!text.empty()) writeWhole("klamm: " + prefixOf(level) + text + "\n");
+  }
+
+ private:
+  Mutex mutex_;
+  RepeatFilter filter_ KLAMM_GUARDED_BY(mutex_);
+};
+
+}  // namespace
+
+std::string RepeatFilter::pass(std::string_view line, TimePoint now) {
+  if (seen_.size() > kRemembered) seen_.clear();
+  auto at = seen_.find(line);
+  if (at == seen_.end()) at = seen_.emplace(line, Seen{}).first;
+  Seen& seen = at->second;
+  if (now < seen.again) {
+    ++seen.heldBack;
+    return {};
+  }
+  seen.again = now + kPause;
+  const int heldBack = std::exchange(seen.heldBack, 0);
+  return heldBack == 0 ? std::string(line) : fmt::format("{} (repeated {} more times)", line, heldBack);
+}
+
+std::optional<LogLevel> parseLogLevel(std::string_view text) {
+  const std::string name = lowerCase(text);
+  for (std::size_t level = 0; level < std::size(kLevelNames); ++level) {
+    if (name == kLevelNames[level]) return static_cast<LogLevel>(level);
+  }
+  return name == "warning" ? std::optional(LogLevel::Warn) : std::nullopt;
+}
+
+std::optional<LogLevel> requestedLogLevel() {
+  static const std::optional<LogLevel> level = []() -> std::optional<LogLevel> {
+    const char* text = platform::trustedVariable("KLAMM_LOG");
+    if (text == nullptr || *text == '\0') return std::nullopt;
+    const auto parsed = parseLogLevel(text);
+    if (!parsed)
+      writeWhole(fmt::format("klamm: KLAMM_LOG={} is ignored: use debug, info, warn or error\n", printableText(text)));
+    return parsed;
+  }();
+  return level;
+}
+
+void writeToStderr(LogLevel level, std::string_view line) {
+  static NeverDestroyed<StderrSink> sink;
+  (*sink).write(level, line);
+}
+
+Log stderrLog() {
+  static NeverDestroyed<Log> log(
+      logOf(Config().setLogger(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn))));
+  return *log;
+}
+
+}  // namespace klamm::client

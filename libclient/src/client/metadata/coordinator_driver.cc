@@ -1,0 +1,189 @@
+#include "client/metadata/coordinator_driver.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "base/backoff.h"
+#include "client/errors/cause.h"
+#include "client/errors/reaction.h"
+#include "protocol/field_versions.h"
+
+namespace klamm::client {
+namespace {
+
+std::string coordinatedName(CoordinatorType type, const std::string& key) {
+  return fmt::format("{} '{}'", type == CoordinatorType::Group ? "group" : "transactional id", key);
+}
+
+}  // namespace
+
+CoordinatorDriver::CoordinatorDriver(const ClientSettings& settings, net::Loop& loop, NetworkClient& network,
+                                     Random& random, Log log)
+    : settings_(settings), loop_(loop), network_(network), random_(random), log_(std::move(log)) {}
+
+void CoordinatorDriver::find(CoordinatorType type, std::string_view key, TimePoint deadline, Callback callback) {
+  const auto lookupKey = std::make_shared<const Key>(type, std::string(key));
+  Error closed;
+  {
+    MutexLock lock(mutex_);
+    closed = closed_;
+    if (!closed) {
+      Entry& entry = entries_[*lookupKey];
+      entry.waiters.reserve(entry.waiters.size() + 1);  // nothing may throw once the task is posted
+      // Each waiter has its own deadline, independent of the request.
+      loop_.post([this, lookupKey, deadline, starts = !entry.lookup] {
+        loop_.schedule(deadline, [this, lookupKey] { expire(*lookupKey); });
+        if (starts) send(lookupKey);
+      });
+      if (!std::exchange(entry.lookup, true)) entry.startedAt = loop_.now();
+      entry.waiters.push_back({deadline, std::move(callback)});
+      return;
+    }
+  }
+  callback(fail(std::move(closed)));
+}
+
+std::optional<NodeId> CoordinatorDriver::known(CoordinatorType type, std::string_view key) const {
+  MutexLock lock(mutex_);
+  const auto at = entries_.find(Key(type, key));
+  return at == entries_.end() ? std::nullopt : at->second.node;
+}
+
+bool CoordinatorDriver::isFailing(CoordinatorType type, std::string_view key) const {
+  {
+    MutexLock lock(mutex_);
+    const auto at = entries_.find(Key(type, key));
+    if (at == entries_.end() || !at->second.lookup) return false;
+    if (at->second.failures > 0) return true;
+    // The last connection failure may be older than the lookup, so a quick response gets its chance.
+    if (loop_.now() < at->second.startedAt + settings_.retryBackoff) return false;
+  }
+  return static_cast<bool>(network_.status(kAnyNode, Channel::General).lastFailure);
+}
+
+void CoordinatorDriver::markUnknown(CoordinatorType type, std::string_view key, NodeId node) {
+  MutexLock lock(mutex_);
+  const auto at = entries_.find(Key(type, key));
+  if (at != entries_.end() && at->second.node == node) at->second.node.reset();
+}
+
+// ---- Loop thread ---------------------------------------------------------------------------------------------------
+
+/// Up to v3 a request names one key. Later versions take a list.
+void CoordinatorDriver::send(const KeyPtr& held) {
+  network_.sendBuilt<protocol::FindCoordinatorRequest>(
+      kAnyNode, Channel::General,
+      [held](std::int16_t version) -> Result<protocol::FindCoordinatorRequest> {
+        protocol::FindCoordinatorRequest request;
+        request.keyType = static_cast<std::int8_t>(held->first);
+        if (protocol::versions::find_coordinator_request::kKey.contains(version))
+          request.key = held->second;
+        else
+          request.coordinatorKeys = {held->second};
+        return request;
+      },
+      {.timeout = settings_.requestTimeout},
+      [this, held](Result<protocol::FindCoordinatorResponse> response) { onResponse(held, std::move(response)); });
+}
+
+void CoordinatorDriver::onResponse(const KeyPtr& key, Result<protocol::FindCoordinatorResponse> response) {
+  if (!response) {
+    onFailed(key, response.error());
+    return;
+  }
+  if (!response->coordinators.empty()) {
+    const auto& one = response->coordinators.front();
+    if (one.errorCode != ErrorCode::None) {
+      onFailed(key, Error(one.errorCode, one.errorMessage.value_or("")));
+      return;
+    }
+    onFound(key, {.id = one.nodeId, .host = one.host, .port = one.port});
+    return;
+  }
+  if (response->errorCode != ErrorCode::None) {
+    onFailed(key, Error(response->errorCode, response->errorMessage.value_or("")));
+    return;
+  }
+  onFound(key, {.id = response->nodeId, .host = response->host, .port = response->port});
+}
+
+void CoordinatorDriver::onFound(const KeyPtr& key, const Node& node) {
+  network_.learnCoordinator(node);
+  if (!network_.node(node.id)) {  // an invalid address is ignored
+    onFailed(key, Error(ErrorCode::CoordinatorNotAvailable,
+                        fmt::format("the broker returned node {} at '{}:{}'", node.id, node.host, node.port)));
+    return;
+  }
+  std::vector<Waiter> waiters;
+  {
+    MutexLock lock(mutex_);
+    Entry& entry = entries_[*key];
+    entry.node = node.id;
+    entry.lookup = false;
+    entry.failures = 0;
+    waiters.swap(entry.waiters);
+  }
+  if (!lookups_.isEmpty()) lookups_.succeed(StallLog::Subject(coordinatedName(key->first, key->second)), loop_.now());
+  log_.debug("coordinator of '{}' is node {}", key->second, node.id);
+  for (Waiter& waiter : waiters) waiter.callback(node.id);
+}
+
+void CoordinatorDriver::onFailed(const KeyPtr& key, Error error) {
+  if (error.code() != ErrorCode::Closed)  // closing must not allocate
+    lookups_.fail(StallLog::Subject(coordinatedName(key->first, key->second)), error, loop_.now());
+  std::vector<Waiter> waiters;
+  {
+    MutexLock lock(mutex_);
+    Entry& entry = entries_[*key];
+    entry.lastFailure = error;
+    if (isRetriableFailure(protocol::ApiKey::FindCoordinator, error.code()) && !entry.waiters.empty() && !closed_) {
+      const ExponentialBackoff backoff{settings_.retryBackoff, settings_.retryBackoffMax};
+      const TimePoint again = loop_.now() + backoff.after(++entry.failures, random_);
+      loop_.schedule(again, [this, key] { send(key); });
+      return;
+    }
+    entry.lookup = false;
+    entry.failures = 0;
+    waiters.swap(entry.waiters);
+  }
+  for (Waiter& waiter : waiters) waiter.callback(fail(error));
+}
+
+void CoordinatorDriver::expire(const Key& key) {
+  std::vector<Callback> late;
+  Error cause;
+  {
+    MutexLock lock(mutex_);
+    const auto at = entries_.find(key);
+    if (at == entries_.end()) return;
+    cause = at->second.lastFailure;
+    const TimePoint now = loop_.now();
+    std::erase_if(at->second.waiters, [&](Waiter& one) {
+      if (one.deadline > now) return false;
+      late.push_back(std::move(one.callback));
+      return true;
+    });
+  }
+  if (late.empty()) return;
+  if (!cause) cause = network_.status(kAnyNode, Channel::General).lastFailure;
+  const Error error(ErrorCode::RequestTimedOut,
+                    cause ? "no coordinator found: " + causeOf(cause) : "no coordinator found in time");
+  for (Callback& callback : late) callback(fail(error));
+}
+
+void CoordinatorDriver::shutDown(const Error& reason) {
+  std::map<Key, Entry> entries;
+  {
+    MutexLock lock(mutex_);
+    closed_ = reason;
+    entries.swap(entries_);
+  }
+  for (auto& [key, entry] : entries) {
+    for (Waiter& waiter : entry.waiters) waiter.callback(fail(reason));
+  }
+}
+
+}  // namespace klamm::client

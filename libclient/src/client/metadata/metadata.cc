@@ -1,0 +1,98 @@
+#include "client/metadata/metadata.h"
+
+#include <fmt/format.h>
+
+#include <memory>
+#include <optional>
+#include <utility>
+
+#include "base/mutex.h"
+#include "client/errors/cause.h"
+
+namespace klamm::client {
+
+const TopicMetadata* ClusterSnapshot::topic(std::string_view name) const noexcept {
+  const auto at = topics.find(name);
+  return at == topics.end() ? nullptr : at->second.get();
+}
+
+const TopicMetadata* ClusterSnapshot::topic(const Uuid& id) const noexcept {
+  const auto at = namesById.find(id);
+  return at == namesById.end() ? nullptr : topic(at->second);
+}
+
+const PartitionMetadata* ClusterSnapshot::partition(std::string_view name, std::int32_t partition) const noexcept {
+  const TopicMetadata* found = topic(name);
+  if (found == nullptr || partition < 0 || static_cast<std::size_t>(partition) >= found->partitions.size())
+    return nullptr;
+  return &found->partitions[static_cast<std::size_t>(partition)];
+}
+
+const Node* ClusterSnapshot::node(NodeId id) const noexcept {
+  const auto at = nodes.find(id);
+  return at == nodes.end() ? nullptr : &at->second;
+}
+
+std::vector<PartitionInfo> ClusterSnapshot::partitionInfos(std::string_view name) const {
+  std::vector<PartitionInfo> infos;
+  const TopicMetadata* found = topic(name);
+  if (found == nullptr) return infos;
+  const auto nodesOf = [this](const std::vector<NodeId>& ids) {
+    std::vector<Node> list;
+    for (const NodeId id : ids) {
+      const Node* known = node(id);
+      list.push_back(known != nullptr ? *known : Node{.id = id});
+    }
+    return list;
+  };
+  for (const PartitionMetadata& from : found->partitions) {
+    PartitionInfo info;
+    info.topic = found->name;
+    info.partition = from.partition;
+    if (const Node* leader = node(from.leader); leader != nullptr) info.leader = *leader;
+    info.replicas = nodesOf(from.replicas);
+    info.inSyncReplicas = nodesOf(from.isr);
+    info.offlineReplicas = nodesOf(from.offlineReplicas);
+    infos.push_back(std::move(info));
+  }
+  return infos;
+}
+
+std::string whyMissing(const ClusterSnapshot& cluster, const TopicPartition& partition) {
+  const TopicMetadata* topic = cluster.topic(partition.topic);
+  if (topic == nullptr) return {};
+  if (topic->error == ErrorCode::UnknownTopicOrPartition) return fmt::format("topic '{}' does not exist", topic->name);
+  if (topic->error != ErrorCode::None) return fmt::format("topic '{}': {}", topic->name, errorSentence(topic->error));
+  const PartitionMetadata* known = cluster.partition(partition.topic, partition.partition);
+  if (known == nullptr) {
+    return fmt::format("topic '{}' has {} partitions and no partition {}", topic->name, topic->partitions.size(),
+                       partition.partition);
+  }
+  return known->leader < 0 ? partition.toString() + " has no leader" : std::string();
+}
+
+Result<Snapshot> awaitUpdate(Metadata& metadata, std::uint64_t after, TimePoint deadline) {
+  if (deadline <= systemClock().now()) {  // do not sleep until the I/O thread says so
+    if (Snapshot latest = metadata.snapshot(); latest->version > after) return latest;
+    return fail(ErrorCode::RequestTimedOut, "no metadata received in time");
+  }
+  struct Wait {
+    Mutex mutex = {};
+    CondVar arrived = {};
+    std::optional<Result<Snapshot>> result = {};
+  };
+  const auto wait = std::make_shared<Wait>();  // shared, because the waiter may outlive this call
+  const auto give = [wait](Result<Snapshot> result) {
+    const MutexLock lock(wait->mutex);
+    if (!wait->result) wait->result = std::move(result);
+    wait->arrived.notifyAll();
+  };
+  // A failing client may destroy the waiter without calling it.
+  std::shared_ptr<void> lost(nullptr, [give](void*) { give(fail(outOfMemory())); });
+  metadata.await(after, deadline, [give, lost = std::move(lost)](Result<Snapshot> result) { give(std::move(result)); });
+  const MutexLock lock(wait->mutex);
+  wait->arrived.wait(wait->mutex, [&] { return wait->result.has_value(); });
+  return *std::move(wait->result);
+}
+
+}  // namespace klamm::client

@@ -1,0 +1,104 @@
+#pragma once
+// Decides when to request metadata and for which topics, and applies the responses.
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <string_view>
+#include <vector>
+
+#include "base/backoff.h"
+#include "base/clock.h"
+#include "base/random.h"
+#include "client/client.h"
+#include "client/metadata/metadata.h"
+#include "protocol/03_metadata.h"
+
+namespace klamm::client {
+
+/// Contains only the decisions. The driver sends, waits and publishes.
+///
+///     a new topic (touch, setTopics, ...)                 --> wanted, at once
+///     requestUpdate, a response with transient errors     --> wanted, after the back-off
+///     metadata.max.age.ms since the last response         --> wanted; sooner if a topic of setTopics() was denied
+///     wanted and nothing in flight --poll--> request() --> onResponse() | onFailure()
+///
+/// A request covers all topics in use, and its response replaces the snapshot. If only touch() has asked for it, it is
+/// partial: it names just the new topics, and does not postpone the next full one. Leaders with an older epoch are
+/// ignored, because they come from a lagging broker. The back-off grows while requests fail or leaders stay the same.
+///
+/// Threading: one thread at a time.
+class MetadataCore {
+ public:
+  explicit MetadataCore(const ClientSettings& settings);
+
+  /// Returns true if the topic is new, which makes a request due immediately.
+  bool touch(std::string_view topic, TimePoint now);
+  void setTopics(std::vector<std::string> topics);
+  void setTopicIds(std::vector<Uuid> ids);
+  void setAllTopics(bool all);
+  void requestUpdate() { ++wants_; }
+  /// Makes the next full response count even if its leader epochs are lower, as those of a restored cluster are.
+  void forgetEpochs() noexcept { comparesEpochs_ = false; }
+  /// Returns true if the snapshot was replaced.
+  bool applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes);
+
+  /// Returns true if a request is due.
+  [[nodiscard]] bool shouldSend(TimePoint now) const;
+  /// Returns when shouldSend() may next become true without an event.
+  [[nodiscard]] TimePoint nextAttempt() const;
+  /// Marks a request as in flight. Drops the idle topics.
+  [[nodiscard]] protocol::MetadataRequest request(TimePoint now);
+
+  /// The effect of a response.
+  enum class Outcome { Updated, Failed, Rebootstrap };
+  [[nodiscard]] Outcome onResponse(const protocol::MetadataResponse& response, TimePoint now, Random& random);
+  [[nodiscard]] Outcome onFailure(TimePoint now, Random& random);
+
+  [[nodiscard]] const Snapshot& snapshot() const noexcept { return snapshot_; }
+
+ private:
+  /// Requests an update without a back-off, for a topic that no request has named yet.
+  void wantAtOnce();
+  void skipBackoff();
+  [[nodiscard]] bool wantsFullUpdate(TimePoint now) const { return wants_ > servedWants_ || now >= staleAt_; }
+  [[nodiscard]] bool isInUse(std::string_view topic) const {
+    return topics_.contains(topic) || touched_.contains(topic);
+  }
+  [[nodiscard]] std::shared_ptr<const TopicMetadata> merged(
+      const protocol::MetadataResponse::MetadataResponseTopic& topic, const ClusterSnapshot& next, TimePoint now) const;
+  /// Copies the topics that are in use, but that the request did not name.
+  void keepUnrequested(ClusterSnapshot& next) const;
+
+  Duration maxAge_;
+  Duration maxIdle_;
+  Duration rebootstrapTrigger_;
+  ExponentialBackoff backoff_;
+  bool allowAutoTopicCreation_;
+  bool rebootstrap_;
+
+  std::map<std::string, TimePoint, std::less<>> touched_;  ///< topics in use, with their expiry times
+  std::set<std::string, std::less<>> newTopics_;           ///< those of them that no request has named yet
+  std::set<std::string, std::less<>> topics_;
+  std::vector<Uuid> topicIds_;
+  bool allTopics_ = false;
+
+  std::uint64_t wants_ = 0;        ///< incremented each time a full update is needed
+  std::uint64_t servedWants_ = 0;  ///< value of wants_ when the last successful request was sent
+  std::uint64_t sentWants_ = 0;    ///< value of wants_ when the request in flight was sent
+  bool sentAllTopics_ = false;     ///< value of allTopics_ when the request in flight was sent
+  bool isPartial_ = false;         ///< of the request in flight
+  bool inFlight_ = false;
+  TimePoint notBefore_ = {};     ///< back-off
+  bool hasNewInterest_ = false;  ///< skipBackoff() was called after the last request
+  TimePoint staleAt_ = TimePoint::max();
+  std::uint32_t failures_ = 0;
+  std::uint32_t repeats_ = 0;  ///< responses in a row that have changed no leader
+  bool comparesEpochs_ = true;
+  std::optional<TimePoint> awaitedSince_;  ///< when the first request after the last good response was made
+  Snapshot snapshot_ = std::make_shared<const ClusterSnapshot>();
+};
+
+}  // namespace klamm::client

@@ -1,0 +1,324 @@
+#include "client/metadata/metadata_driver.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/errors/cause.h"
+#include "protocol/60_describe_cluster.h"
+#include "protocol/field_versions.h"
+
+namespace klamm::client {
+namespace {
+
+/// Before Kafka 2.4, brokers report an old leader epoch throughout a reassignment. The leader would reject every
+/// request that has it (KAFKA-9212).
+constexpr std::int16_t kFirstWithReliableEpochs = 9;
+
+/// bootstrap.controllers points at a broker, or the user may not describe the cluster.
+bool refusesControllerLookup(ErrorCode code) noexcept {
+  return code == ErrorCode::MismatchedEndpointType || code == ErrorCode::UnsupportedEndpointType ||
+         code == ErrorCode::ClusterAuthorizationFailed;
+}
+
+void dropLeaderEpochs(protocol::MetadataResponse& response) noexcept {
+  for (auto& topic : response.topics) {
+    for (auto& partition : topic.partitions) partition.leaderEpoch = -1;
+  }
+}
+
+}  // namespace
+
+MetadataDriver::MetadataDriver(const ClientSettings& settings, net::Loop& loop, NetworkClient& network, Random& random,
+                               Log log)
+    : settings_(settings), loop_(loop), network_(network), random_(random), log_(std::move(log)), core_(settings) {}
+
+Snapshot MetadataDriver::snapshot() const {
+  MutexLock lock(mutex_);
+  return core_.snapshot();
+}
+
+// ---- Interest (any thread) -----------------------------------------------------------------------------------------
+
+void MetadataDriver::touch(std::string_view topic) {
+  MutexLock lock(mutex_);
+  if (core_.touch(topic, loop_.now())) kickLocked();
+}
+
+void MetadataDriver::setTopics(std::vector<std::string> topics) {
+  MutexLock lock(mutex_);
+  core_.setTopics(std::move(topics));
+  kickLocked();
+}
+
+void MetadataDriver::setTopicIds(std::vector<Uuid> ids) {
+  MutexLock lock(mutex_);
+  core_.setTopicIds(std::move(ids));
+  kickLocked();
+}
+
+void MetadataDriver::setAllTopics(bool all) {
+  MutexLock lock(mutex_);
+  core_.setAllTopics(all);
+  kickLocked();
+}
+
+void MetadataDriver::requestUpdate(std::string_view why) {
+  log_.debug("metadata: retrying: {}", why);
+  MutexLock lock(mutex_);
+  core_.requestUpdate();
+  kickLocked();
+}
+
+void MetadataDriver::forgetEpochs() {
+  MutexLock lock(mutex_);
+  core_.forgetEpochs();
+}
+
+void MetadataDriver::applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& all) {
+  std::vector<Node> nodes;
+  std::copy_if(all.begin(), all.end(), std::back_inserter(nodes), [](const Node& node) { return !node.isEmpty(); });
+  {
+    MutexLock lock(mutex_);
+    if (!core_.applyHints(hints, nodes)) return;
+    version_.store(core_.snapshot()->version, std::memory_order_release);
+  }
+  network_.learn(nodes);
+  loop_.post([this] { publish(); });
+}
+
+std::uint64_t MetadataDriver::addListener(Listener listener) {
+  MutexLock lock(mutex_);
+  listeners_.emplace(++lastListener_, std::make_shared<Listener>(std::move(listener)));
+  return lastListener_;
+}
+
+void MetadataDriver::removeListener(std::uint64_t id) {
+  MutexLock lock(mutex_);
+  listeners_.erase(id);
+}
+
+void MetadataDriver::await(std::uint64_t after, TimePoint deadline, Waiter waiter) {
+  Error closed;
+  {
+    MutexLock lock(mutex_);
+    closed = closed_;
+    if (!closed) {
+      waiters_.push_back({after, deadline, std::move(waiter)});
+      if (core_.snapshot()->version == 0) core_.requestUpdate();
+      if (core_.snapshot()->version > after) loop_.post([this] { serveWaiters(); });
+      kickLocked();
+      return;
+    }
+  }
+  waiter(fail(std::move(closed)));
+}
+
+// ---- Requests (loop thread) ----------------------------------------------------------------------------------------
+
+void MetadataDriver::kickLocked() {
+  if (kicked_ || closed_) return;
+  loop_.post([this] { run(); });  // run() blocks on the lock that we hold
+  kicked_ = true;
+}
+
+void MetadataDriver::run() {
+  const TimePoint now = loop_.now();
+  expireWaiters(now);
+  std::optional<protocol::MetadataRequest> request;
+  TimePoint wake;
+  {
+    MutexLock lock(mutex_);
+    kicked_ = false;
+    if (closed_) return;
+    if (core_.shouldSend(now)) request = core_.request(now);
+    wake = core_.nextAttempt();
+    for (const Waiting& one : waiters_) wake = std::min(wake, one.deadline);
+  }
+  loop_.cancel(timer_);
+  timer_ = 0;
+  if (wake != TimePoint::max()) timer_ = loop_.schedule(wake, [this] { run(); });
+  if (request) send(*std::move(request));
+}
+
+void MetadataDriver::send(protocol::MetadataRequest request) {
+  if (settings_.toControllers) {
+    sendDescribeCluster();
+    return;
+  }
+  auto build = [this, request = std::move(request)](std::int16_t version) -> Result<protocol::MetadataRequest> {
+    requestVersion_ = version;
+    return request;
+  };
+  auto done = [this](Result<protocol::MetadataResponse> response) {
+    if (response && requestVersion_ < kFirstWithReliableEpochs) dropLeaderEpochs(*response);
+    onResponse(std::move(response));
+  };
+  network_.sendBuilt<protocol::MetadataRequest>(kAnyNode, Channel::General, std::move(build),
+                                                {.timeout = settings_.requestTimeout}, std::move(done));
+}
+
+/// Controllers do not serve Metadata, so list them with DescribeCluster (KIP-919).
+void MetadataDriver::sendDescribeCluster() {
+  protocol::DescribeClusterRequest request;
+  request.endpointType = kControllerEndpoints;
+  auto done = [this](Result<protocol::DescribeClusterResponse> response) {
+    if (!response) {
+      onResponse(fail(response.error()));
+      return;
+    }
+    protocol::MetadataResponse metadata;
+    metadata.errorCode = response->errorCode;
+    metadata.clusterId = response->clusterId;
+    metadata.controllerId = response->controllerId;
+    for (const auto& from : response->brokers) {
+      auto& node = metadata.brokers.emplace_back();
+      node.nodeId = from.brokerId;
+      node.host = from.host;
+      node.port = from.port;
+      node.rack = from.rack;
+    }
+    onResponse(std::move(metadata));
+  };
+  network_.send(
+      kAnyNode, Channel::General, std::move(request),
+      {.timeout = settings_.requestTimeout, .minVersion = protocol::versions::metadata_request::kTopicsNullable.first},
+      std::move(done));
+}
+
+void MetadataDriver::onResponse(Result<protocol::MetadataResponse> response) {
+  const StallLog::Subject subject("the metadata");
+  MetadataCore::Outcome outcome;
+  Error failure;
+  {
+    MutexLock lock(mutex_);
+    if (closed_) return;
+    const TimePoint now = loop_.now();
+    outcome = response ? core_.onResponse(*response, now, random_) : core_.onFailure(now, random_);
+    if (outcome == MetadataCore::Outcome::Updated) {
+      version_.store(core_.snapshot()->version, std::memory_order_release);
+    } else {
+      failure = response ? errorAbout(response->errorCode, "requesting metadata") : response.error();
+    }
+    lastFailure_ = failure;
+    kickLocked();
+  }
+  if (failure) {
+    const bool listsNoBroker = response && response->errorCode == ErrorCode::None;
+    updates_.fail(subject, listsNoBroker ? Error(ErrorCode::None, "the cluster has no active broker") : failure,
+                  loop_.now());
+    if (failure.fatal() || refusesControllerLookup(failure.code())) failWaiters(failure);
+    if (outcome == MetadataCore::Outcome::Rebootstrap) network_.rebootstrap();
+    return;
+  }
+  updates_.succeed(subject, loop_.now());
+  announce();
+}
+
+/// Publishes the last response.
+void MetadataDriver::announce() {
+  const Snapshot cluster = snapshot();
+  std::vector<Node> nodes;
+  for (const auto& [id, node] : cluster->nodes) nodes.push_back(node);
+  network_.setClusterId(cluster->clusterId);
+  network_.learn(nodes);
+  network_.retain(nodes);
+  reportTopics(*cluster);
+  publish();
+}
+
+/// A topic that is being created is unknown for a moment. Any other error is logged at once, but not repeated.
+void MetadataDriver::reportTopics(const ClusterSnapshot& cluster) {
+  for (const auto& [name, topic] : cluster.topics) {
+    const bool mayPass = isRetriable(topic->error);
+    if (mayPass)
+      topics_.fail(StallLog::Subject(name), topic->error, loop_.now());
+    else if (topic->error == ErrorCode::None)
+      topics_.succeed(StallLog::Subject(name), loop_.now());
+    if (mayPass || topic->error == ErrorCode::None)
+      reported_.erase(name);
+    else if (reported_.insert(name).second)
+      log_.warn("topic '{}': {}", name, errorSentence(topic->error));
+  }
+}
+
+void MetadataDriver::reportLeaders(const Snapshot& cluster) {
+  const Snapshot before = std::exchange(logged_, cluster);
+  if (!before) return;
+  for (const auto& [name, topic] : cluster->topics) {
+    for (const PartitionMetadata& now : topic->partitions) {
+      const PartitionMetadata* was = before->partition(name, now.partition);
+      if (was == nullptr || was->leader == now.leader) continue;
+      log_.debug("the leader of {}-{} has changed from node {} to node {} in epoch {}", name, now.partition,
+                 was->leader, now.leader, now.leaderEpoch);
+    }
+  }
+}
+
+/// Calls listeners before waiters, so that waiters see the listeners' updates.
+void MetadataDriver::publish() {
+  std::vector<std::shared_ptr<Listener>> listeners;
+  Snapshot snapshot;
+  {
+    MutexLock lock(mutex_);
+    if (closed_) return;
+    snapshot = core_.snapshot();
+    for (const auto& [id, listener] : listeners_) listeners.push_back(listener);
+  }
+  if (log_.enabled(LogLevel::Debug)) reportLeaders(snapshot);
+  for (const auto& listener : listeners) (*listener)(snapshot);
+  serveWaiters();
+}
+
+void MetadataDriver::serveWaiters() {
+  std::vector<Waiter> ready;
+  Snapshot snapshot;
+  {
+    MutexLock lock(mutex_);
+    snapshot = core_.snapshot();
+    std::erase_if(waiters_, [&](Waiting& one) {
+      if (snapshot->version <= one.after) return false;
+      ready.push_back(std::move(one.waiter));
+      return true;
+    });
+  }
+  for (Waiter& waiter : ready) waiter(snapshot);
+}
+
+void MetadataDriver::expireWaiters(TimePoint now) {
+  std::vector<Waiter> late;
+  Error cause;
+  {
+    MutexLock lock(mutex_);
+    cause = lastFailure_;
+    std::erase_if(waiters_, [&](Waiting& one) {
+      if (one.deadline > now) return false;
+      late.push_back(std::move(one.waiter));
+      return true;
+    });
+  }
+  if (late.empty()) return;
+  if (!cause) cause = network_.status(kAnyNode, Channel::General).lastFailure;
+  const Error error(ErrorCode::RequestTimedOut,
+                    cause ? "no metadata: " + causeOf(cause) : "no metadata received in time");
+  for (Waiter& waiter : late) waiter(fail(error));
+}
+
+void MetadataDriver::failWaiters(const Error& error) {
+  std::vector<Waiting> waiters;
+  {
+    MutexLock lock(mutex_);
+    waiters.swap(waiters_);
+  }
+  for (Waiting& one : waiters) one.waiter(fail(error));
+}
+
+void MetadataDriver::shutDown(const Error& reason) {
+  {
+    MutexLock lock(mutex_);
+    closed_ = reason;
+  }
+  loop_.cancel(timer_);
+  failWaiters(reason);
+}
+
+}  // namespace klamm::client

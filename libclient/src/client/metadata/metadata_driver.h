@@ -1,0 +1,87 @@
+#pragma once
+// Metadata over a NetworkClient.
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/random.h"
+#include "client/client.h"
+#include "client/logging/stall_log.h"
+#include "client/metadata/metadata.h"
+#include "client/metadata/metadata_core.h"
+
+namespace klamm::client {
+
+/// Sends the requests that MetadataCore plans, and calls listeners and waiters.
+/// Threading: see Metadata. Call shutDown() once, on the loop's thread.
+class MetadataDriver final : public Metadata {
+ public:
+  MetadataDriver(const ClientSettings& settings, net::Loop& loop, NetworkClient& network, Random& random, Log log);
+
+  [[nodiscard]] Snapshot snapshot() const override;
+  [[nodiscard]] std::uint64_t version() const noexcept override { return version_.load(std::memory_order_acquire); }
+  void touch(std::string_view topic) override;
+  void setTopics(std::vector<std::string> topics) override;
+  void setTopicIds(std::vector<Uuid> ids) override;
+  void setAllTopics(bool all) override;
+  void requestUpdate(std::string_view why) override;
+  void applyHints(const std::vector<LeaderHint>& hints, const std::vector<Node>& nodes) override;
+  std::uint64_t addListener(Listener listener) override;
+  void removeListener(std::uint64_t id) override;
+  void await(std::uint64_t after, TimePoint deadline, Waiter waiter) override;
+  /// See MetadataCore::forgetEpochs().
+  void forgetEpochs();
+
+  /// Fails current waiters with `reason` before returning. Later waiters fail immediately.
+  void shutDown(const Error& reason = ErrorCode::Closed);
+
+ private:
+  struct Waiting {
+    std::uint64_t after;
+    TimePoint deadline;
+    Waiter waiter;
+  };
+
+  void kickLocked() KLAMM_REQUIRES(mutex_);
+  void run();
+  void send(protocol::MetadataRequest request);
+  void sendDescribeCluster();
+  void onResponse(Result<protocol::MetadataResponse> response);
+  void announce();
+  void reportTopics(const ClusterSnapshot& cluster);
+  void reportLeaders(const Snapshot& cluster);
+  void publish();
+  void serveWaiters();
+  void expireWaiters(TimePoint now);
+  void failWaiters(const Error& error);
+
+  const ClientSettings& settings_;
+  net::Loop& loop_;
+  NetworkClient& network_;
+  Random& random_;
+  const Log log_;
+
+  mutable Mutex mutex_;
+  MetadataCore core_ KLAMM_GUARDED_BY(mutex_);
+  std::vector<Waiting> waiters_ KLAMM_GUARDED_BY(mutex_);
+  std::map<std::uint64_t, std::shared_ptr<Listener>> listeners_ KLAMM_GUARDED_BY(mutex_);
+  std::uint64_t lastListener_ KLAMM_GUARDED_BY(mutex_) = 0;
+  bool kicked_ KLAMM_GUARDED_BY(mutex_) = false;
+  Error closed_ KLAMM_GUARDED_BY(mutex_);
+  Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
+  std::atomic<std::uint64_t> version_ = 0;
+  std::atomic<std::int16_t> requestVersion_ = 0;  ///< of the last Metadata request
+
+  StallLog updates_{log_, {.activity = "update"}};
+  StallLog topics_{log_, {.activity = "find topic", .advice = "check the name, or create the topic"}};
+  Snapshot logged_;                              ///< the last one whose leaders were logged; loop thread only
+  net::TimerId timer_ = 0;                       ///< loop thread only
+  std::set<std::string, std::less<>> reported_;  ///< topics whose error was logged; loop thread only
+};
+
+}  // namespace klamm::client

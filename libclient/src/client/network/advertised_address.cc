@@ -1,0 +1,39 @@
+#include "client/network/advertised_address.h"
+
+#include <fmt/format.h>
+
+#include "client/errors/cause.h"
+#include "net/route.h"
+
+namespace klamm::client {
+
+std::string causeWithoutAddress(std::string_view address, const Error& reason) {
+  std::string why = causeOf(reason);
+  for (const std::string& prefix : {std::string("connecting to "), std::string(address) + ": "}) {
+    if (why.starts_with(prefix)) why.erase(0, prefix.size());
+  }
+  return why;
+}
+
+bool suggestsWrongAddress(const Error& reason) noexcept {
+  const ErrorCode code = reason.code();
+  return code == ErrorCode::ResolveFailed || code == ErrorCode::NetworkException ||
+         code == ErrorCode::RequestTimedOut || code == ErrorCode::MalformedResponse ||
+         code == ErrorCode::RebootstrapRequired;
+}
+
+std::string explainAdvertised(std::string_view responder, std::string_view advertised, const Error& reason) {
+  const std::string start = fmt::format("{} responds, but advertises {}", responder, advertised);
+  if (reason.code() == ErrorCode::RebootstrapRequired)
+    return start + ", where another broker responds: fix advertised.listeners or klamm.address.map";
+  const std::string cause = causeWithoutAddress(advertised, reason);
+  if (cause.starts_with(net::Route::kMappedTo))
+    return fmt::format("{}, which cannot be reached ({}): check klamm.address.map and the port forward", start, cause);
+  constexpr std::string_view kRemedy = "fix advertised.listeners or set klamm.address.map";
+  // A failed call reports its connection's error code only in the text.
+  if (reason.message().find(errorName(ErrorCode::ResolveFailed)) != std::string::npos)
+    return fmt::format("{}, which does not resolve: {}", start, kRemedy);
+  return fmt::format("{}, which cannot be reached ({}): if that broker is running, {}", start, cause, kRemedy);
+}
+
+}  // namespace klamm::client

@@ -1,0 +1,220 @@
+#pragma once
+// One connection to one broker, and the requests that use it.
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <string>
+#include <string_view>
+#include <utility>
+#include <vector>
+
+#include "base/mutex.h"
+#include "base/random.h"
+#include "client/client.h"
+#include "client/network/connection_log.h"
+#include "client/network/connection_state.h"
+#include "client/network/in_flight.h"
+#include "client/network/node_versions.h"
+#include "net/transport.h"
+
+namespace klamm::security {
+class LoginManager;
+class SaslClient;
+}  // namespace klamm::security
+
+namespace klamm::client {
+
+class TlsReloader;
+
+/// A call that has not been sent yet.
+struct Submission {
+  std::unique_ptr<Call> call = {};
+  bool anyNode = false;       ///< any broker can serve it
+  TimePoint waitsUntil = {};  ///< for a connection; see CallOptions::timeout
+  Error lastFailure = {};     ///< why the previously tried brokers were unreachable
+};
+
+/// See NetworkStats. Threading: any thread.
+struct ConnectionCounters {
+  std::atomic<std::uint64_t> created = 0;
+  std::atomic<std::uint64_t> failedAuthentications = 0;
+  std::atomic<std::uint64_t> incomingBytes = 0;
+  std::atomic<std::uint64_t> outgoingBytes = 0;
+};
+
+/// The client services that a connection uses. Called without the connection's lock. Threading: any thread.
+class ConnectionOwner {
+ public:
+  virtual ~ConnectionOwner() = default;
+  [[nodiscard]] virtual const ClientSettings& settings() const = 0;
+  [[nodiscard]] virtual const Log& log() const = 0;
+  [[nodiscard]] virtual ConnectionLog& connectionLog() = 0;
+  [[nodiscard]] virtual net::Loop& loop() = 0;
+  [[nodiscard]] virtual net::Transport& transport() = 0;
+  [[nodiscard]] virtual Random& random() = 0;
+  [[nodiscard]] virtual ConnectionCounters& counters() = 0;
+  /// Returns null if connections need no login.
+  [[nodiscard]] virtual security::LoginManager* logins() = 0;
+  /// Returns null if there are no TLS files to reload. Use it only on the loop.
+  [[nodiscard]] virtual TlsReloader* tlsReloader() = 0;
+  [[nodiscard]] virtual std::optional<net::Endpoint> endpointOf(NodeId node, Channel channel) const = 0;
+  /// Returns the cluster id that the node must confirm, or nullopt to skip the check.
+  [[nodiscard]] virtual std::optional<std::string> clusterToConfirm(NodeId node) const = 0;
+  virtual void versionsLearned(NodeId node, std::shared_ptr<const NodeVersions> versions) = 0;
+  /// Called when a new connection can carry requests.
+  virtual void connectionReady(Channel channel) = 0;
+  /// Called when a different broker responds at the node's address.
+  virtual void rebootstrap() = 0;
+  /// Returns `reason`, or an error that points to the advertised address if the node has never responded there.
+  [[nodiscard]] virtual Error explainFailure(NodeId node, Error reason) = 0;
+  /// Called when a connection fails or is lost, before submitElsewhere() reroutes its unsent requests.
+  virtual void connectionLost(NodeId node, const Error& reason) = 0;
+  /// Called for a retriable error that another node might not give, before the call completes.
+  virtual void requestRefused(NodeId node) = 0;
+  /// Reroutes an unsent kAnyNode call because this node is unreachable.
+  virtual void submitElsewhere(Submission submission) = 0;
+};
+
+/// Connects on demand, negotiates versions, logs in, and sends requests within the in-flight limit and the quotas.
+/// Matches responses to requests, enforces deadlines and reconnects after a failure.
+///
+///     submit --ready and free--> in flight --> response --> decode, call back
+///        \-----else--> waiting --drive()--/
+///
+/// A request that expects no response is in flight until the kernel has all of it. Later calls wait meanwhile.
+///
+/// When a session is about to end, new calls wait until those in flight have their responses and the login is renewed.
+///
+/// drive() handles all timing. It runs on the loop whenever a deadline, backoff or throttle expires.
+///
+/// Threading: submit(), connect(), disconnect(), shutDown() and status() from any thread, also from callbacks; the
+/// handler's calls and drive() on the loop's thread. Calls complete on the loop's thread, without the lock.
+class BrokerConnection final : public net::ConnectionHandler, public std::enable_shared_from_this<BrokerConnection> {
+ public:
+  BrokerConnection(ConnectionOwner& owner, NodeId node, Channel channel);
+
+  void submit(Submission submission);
+  void connect();
+  void disconnect(Error reason);
+  void disconnectIfIdle(Error reason);
+  /// Reroutes the unsent kAnyNode calls. The other calls stay. Loop thread only.
+  void rerouteAnyNodeCalls(const Error& why = {});
+  /// Also fails the kAnyNode calls in flight.
+  void releaseAnyNodeCalls(const Error& why);
+  /// Fails all current and future calls with `reason`. Loop thread only.
+  void shutDown(const Error& reason);
+  [[nodiscard]] ConnectionStatus status() const;
+  [[nodiscard]] ConnectionState::State state() const;
+  [[nodiscard]] bool failing() const;  ///< the last attempt failed
+
+  void onOpen(net::Connection& connection) override;
+  void onFrame(net::Connection& connection, Buffer frame) override;
+  void onFrameBegun(net::Connection& connection, BytesView front) override;
+  void onDrained(net::Connection& connection) override;
+  void onClosed(net::Connection& connection, const Error& reason) override;
+
+ private:
+  /// Calls to complete once the lock is released.
+  struct Ended {
+    std::unique_ptr<Call> call;
+    Error error;  ///< if unset, complete() with the decoded response
+  };
+  using Endings = std::vector<Ended>;
+  static constexpr std::string_view kCannotLogIn = "cannot log in to ";
+
+  [[nodiscard]] bool canSendLocked(TimePoint now) const KLAMM_REQUIRES(mutex_);
+  void sendLocked(Submission submission, Endings& endings) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] Status writeLocked(BufferChain frame) KLAMM_REQUIRES(mutex_) {
+    owner_.counters().outgoingBytes += frame.size();
+    return socket_->send(std::move(frame));
+  }
+  /// Completes a request that expects no response, if the kernel has all of it.
+  void completeWrittenLocked() KLAMM_REQUIRES(mutex_);
+  void flushLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  void wakeByLocked(TimePoint when) KLAMM_REQUIRES(mutex_);
+  void arm();
+  void drive();
+  void startConnecting(Endings& endings);
+  [[nodiscard]] TimePoint expiryLocked(const Submission& waiting) const KLAMM_REQUIRES(mutex_);
+  void expireWaitingLocked(TimePoint now, Endings& endings) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool closeIdleLocked(TimePoint now) KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] TimePoint earliestWaitingLocked() const KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] TimePoint nextWakeLocked() const KLAMM_REQUIRES(mutex_);
+  void lostLocked(const Error& reason, TimePoint now, Endings& endings, std::vector<Submission>& elsewhere)
+      KLAMM_REQUIRES(mutex_);
+  /// Reroutes the calls that any node can serve and fails the others.
+  static void endWaiting(std::deque<Submission> waiting, const Error& why, Endings& endings,
+                         std::vector<Submission>& elsewhere);
+  void giveUpWaiting(const Error& why, Endings& endings) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] std::unique_ptr<Call> takeOldestCall() KLAMM_EXCLUDES(mutex_);
+  /// With `keepsWaiting`, the unsent calls wait for the next connection.
+  void lost(Error reason, bool keepsWaiting = false);
+  [[nodiscard]] bool hasFreshCertificates() KLAMM_EXCLUDES(mutex_);
+  void lostUnlessRenewed(const Error& reason) KLAMM_EXCLUDES(mutex_);
+  void negotiate(std::int16_t version);
+  void onVersions(const Buffer& frame);
+  void becomeReady(const std::shared_ptr<net::Connection>& socket) KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] bool isSessionEndingLocked() const KLAMM_REQUIRES(mutex_);
+  [[nodiscard]] bool mustLogInAgainLocked() const KLAMM_REQUIRES(mutex_);
+  void logIn() KLAMM_EXCLUDES(mutex_);
+  void authenticate(const std::weak_ptr<net::Connection>& socket, std::unique_ptr<security::SaslClient> client);
+  void sendLoginRequest(const std::shared_ptr<net::Connection>& socket, std::unique_ptr<Call> call);
+  void onLoggedIn(const std::shared_ptr<net::Connection>& socket, const Result<Millis>& lifetime);
+  void logLoss(const Error& reason, bool wasReady, bool wasLoggingIn) const;
+  void onResponse(InFlightRequests::Request request, const Buffer& frame);
+  void finish(Endings endings);
+  /// Reports the connection attempt from `when` on, because an unreachable address can take a long time to fail.
+  void reportSlow(const net::Connection* attempt, TimePoint when);
+  void logRequest(protocol::ApiKey api, std::int16_t version, std::int32_t id, const BufferChain& frame) const noexcept;
+  void logResponse(const InFlightRequests::Request& request, const Call::Outcome& outcome, std::size_t bytes) noexcept
+      KLAMM_EXCLUDES(mutex_);
+  /// Makes watch() report the oldest request periodically, until none is in flight.
+  void watchLocked() noexcept KLAMM_REQUIRES(mutex_);
+  void scheduleWatch();
+  void watch();
+  [[nodiscard]] std::string address() const;
+  [[nodiscard]] std::string name() const;
+  [[nodiscard]] std::string whyUnreachable(const Error& reason) const;
+
+  ConnectionOwner& owner_;
+  const NodeId node_;
+  const Channel channel_;
+
+  mutable Mutex mutex_;
+  ConnectionState state_ KLAMM_GUARDED_BY(mutex_);
+  std::shared_ptr<net::Connection> socket_ KLAMM_GUARDED_BY(mutex_);
+  std::shared_ptr<const NodeVersions> versions_ KLAMM_GUARDED_BY(mutex_);
+  InFlightRequests inFlight_ KLAMM_GUARDED_BY(mutex_);
+  std::deque<Submission> waiting_ KLAMM_GUARDED_BY(mutex_);
+  std::int32_t nextCorrelationId_ KLAMM_GUARDED_BY(mutex_) = 0;
+  std::int32_t negotiationId_ KLAMM_GUARDED_BY(mutex_) = 0;
+  std::int16_t negotiationVersion_ KLAMM_GUARDED_BY(mutex_) = 0;
+  TimePoint negotiationDeadline_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();
+  TimePoint throttledUntil_ KLAMM_GUARDED_BY(mutex_) = {};
+  bool awaitsCertificates_ KLAMM_GUARDED_BY(mutex_) = false;
+  bool isLoggingIn_ KLAMM_GUARDED_BY(mutex_) = false;
+  BootTime logInAgainAt_ KLAMM_GUARDED_BY(mutex_) = BootTime::max();
+  bool discardsResponses_ KLAMM_GUARDED_BY(mutex_) = false;  ///< some vendors' brokers respond despite acks=0
+  bool isWatched_ KLAMM_GUARDED_BY(mutex_) = false;
+  bool wanted_ KLAMM_GUARDED_BY(mutex_) = false;  ///< connect() was called and has not succeeded yet
+  Error lastFailure_ KLAMM_GUARDED_BY(mutex_);
+  std::optional<Error> closed_ KLAMM_GUARDED_BY(mutex_);
+  TimePoint armedFor_ KLAMM_GUARDED_BY(mutex_) = TimePoint::max();  ///< drive() will run no later than this
+
+  // Loop thread only.
+  std::uint64_t tlsGeneration_ = 0;
+  net::TimerId timer_ = 0;
+  std::size_t attempts_ = 0;  ///< since the last response to a call; each starts at the host's next address
+  Duration setupTimeout_ = {};
+  bool confirmsCluster_ = false;  ///< the last ApiVersions request named the cluster
+  /// Set once the current socket has logged in. It becomes logInAgainAt_ when the waiting calls have been sent.
+  std::optional<BootTime> session_;
+  std::string host_;           ///< of the current socket
+  bool hasResponded_ = false;  ///< the broker has ever responded to more than ApiVersions
+};
+
+}  // namespace klamm::client
