@@ -92,7 +92,7 @@ struct Broker::Components {
         compute(makeWorker()),
         quorumWorker(makeWorker()),
         log(server::limitLines(options.log, loop->clock())) {
-    if (options.faults.board == nullptr) return;
+    if (options.faults.faultTable == nullptr) return;
     disk = faults::withDiskFaults(std::move(disk), options.faults, isEnding);
     transport = faults::withLinkFaults(std::move(transport), options.faults);
     hook = faults::makeRequestFaults(*loop, options.faults);
@@ -264,33 +264,34 @@ Status Broker::run(const std::string& voters) {
   if (!brokerSasl && parts.server) return klamm::fail(brokerSasl.error());
   if (tls) parts.certificates.add(config::controllerListenerNamesOf(options_.config).front(), tls);
   parts.certificates.add(listener, brokerTls.value_or(nullptr));
-  KLAMM_TRY_ASSIGN(parts.node,
-                   Node::start({.config = options_.config,
-                                .disk = *parts.disk,
-                                .worker = *parts.worker,
-                                .loop = *parts.loop,
-                                .random = systemRandom(),
-                                .compute = parts.compute.get(),
-                                .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
-                                .cleanerAt = std::bind_front(&Components::cleanerAt, &parts),
-                                .log = parts.log,
-                                .endpoints = endpointsOf(parts.server.get(), false),
-                                .defaultHosts = std::move(hosts),
-                                .controllerEndpoints = endpointsOf(parts.controllerServer.get(), true),
-                                .bootId = platform::bootId(),
-                                .failed = [this](const Error& error) { fail(error); },
-                                .transport = parts.transport.get(),
-                                .tls = std::move(tls),
-                                .brokerListener = listener,
-                                .brokerTls = brokerTls.value_or(nullptr),
-                                .sasl = std::move(sasl),
-                                .brokerSasl = brokerSasl.value_or(nullptr),
-                                .certificates = &parts.certificates,
-                                .clusterId = options_.clusterId,
-                                .aclsLoaded = [this] { acceptOnControllerListeners(); },
-                                .caughtUp = [this] { acceptOn(*components_->server); },
-                                .live = [this] { setLive(); },
-                                .ages = {options_.faults.board ? &options_.faults.board->advances : nullptr}}));
+  KLAMM_TRY_ASSIGN(
+      parts.node,
+      Node::start({.config = options_.config,
+                   .disk = *parts.disk,
+                   .worker = *parts.worker,
+                   .loop = *parts.loop,
+                   .random = systemRandom(),
+                   .compute = parts.compute.get(),
+                   .quorumWorker = hasPeers ? parts.quorumWorker.get() : nullptr,
+                   .cleanerAt = std::bind_front(&Components::cleanerAt, &parts),
+                   .log = parts.log,
+                   .endpoints = endpointsOf(parts.server.get(), false),
+                   .defaultHosts = std::move(hosts),
+                   .controllerEndpoints = endpointsOf(parts.controllerServer.get(), true),
+                   .bootId = platform::bootId(),
+                   .failed = [this](const Error& error) { fail(error); },
+                   .transport = parts.transport.get(),
+                   .tls = std::move(tls),
+                   .brokerListener = listener,
+                   .brokerTls = brokerTls.value_or(nullptr),
+                   .sasl = std::move(sasl),
+                   .brokerSasl = brokerSasl.value_or(nullptr),
+                   .certificates = &parts.certificates,
+                   .clusterId = options_.clusterId,
+                   .aclsLoaded = [this] { acceptOnControllerListeners(); },
+                   .caughtUp = [this] { acceptOn(*components_->server); },
+                   .live = [this] { setLive(); },
+                   .ages = {options_.faults.faultTable ? &options_.faults.faultTable->advances : nullptr}}));
   parts.context = &parts.node->context();
   parts.controllerContext = &parts.node->controllerContext();
   KLAMM_TRY(parts.startControllerServer());

@@ -37,8 +37,8 @@ struct BrokerOptions {
   /// Called once, on the broker's thread, when the node fails; see Node::Options::failed. The broker
   /// closes its connections; the owner should then call stop().
   std::function<void(Error)> failed = {};
-  /// The faults to inject into this node; none by default. The board must outlive the broker.
-  faults::Attachment faults = {};
+  /// The faults to inject into this node; none by default. The fault table must outlive the broker.
+  faults::FaultContext faults = {};
   /// Counts the requests, if set. It must outlive the broker.
   server::RequestMetrics* metrics = nullptr;
 };

@@ -23,15 +23,15 @@ PropertyMap consoleClient(const Arguments& arguments, const std::string& servers
   return properties;
 }
 
-std::vector<ui::OwnNode> ownNodes(const broker::faults::Board& board, broker::faults::Nodes& nodes) {
+std::vector<ui::OwnNode> ownNodes(const broker::faults::FaultTable& faultTable, broker::faults::Nodes& nodes) {
   using broker::faults::Slot;
   constexpr const char* kStates[] = {"stopped", "starting", "running", "paused"};  // in the order of NodeState
   std::vector<ui::OwnNode> own;
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
-    own.push_back({board.ids[slot], kStates[static_cast<std::size_t>(nodes.state(slot))]});
-    for (Slot other = 1; other <= board.nodes; ++other)
-      if (other != slot && (board.links[slot][other].isCut || board.links[other][slot].isCut))
-        own.back().cutFrom.push_back(board.ids[other]);
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
+    own.push_back({faultTable.ids[slot], kStates[static_cast<std::size_t>(nodes.state(slot))]});
+    for (Slot other = 1; other <= faultTable.nodes; ++other)
+      if (other != slot && (faultTable.links[slot][other].isCut || faultTable.links[other][slot].isCut))
+        own.back().cutFrom.push_back(faultTable.ids[other]);
   }
   return own;
 }

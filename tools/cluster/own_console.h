@@ -17,6 +17,7 @@ namespace klamm::tools {
 [[nodiscard]] PropertyMap consoleClient(const Arguments& arguments, const std::string& servers,
                                         const std::vector<std::string>& clientFiles);
 
-[[nodiscard]] std::vector<ui::OwnNode> ownNodes(const broker::faults::Board& board, broker::faults::Nodes& nodes);
+[[nodiscard]] std::vector<ui::OwnNode> ownNodes(const broker::faults::FaultTable& faultTable,
+                                                broker::faults::Nodes& nodes);
 
 }  // namespace klamm::tools

@@ -22,12 +22,12 @@
 namespace klamm::tools {
 namespace {
 
-using broker::faults::kBoardDescriptor;
+using broker::faults::kFaultTableDescriptor;
 
 [[nodiscard]] TimePoint signalDeadline() { return systemClock().now() + std::chrono::seconds(30); }
 
 /// Starts a program with `output` as its standard output.
-[[nodiscard]] Result<pid_t> spawn(std::vector<std::string> words, int output, int board) {
+[[nodiscard]] Result<pid_t> spawn(std::vector<std::string> words, int output, int faultTable) {
   std::vector<char*> pointers(words.size() + 1);
   for (std::size_t i = 0; i < words.size(); ++i) pointers[i] = words[i].data();
   const pid_t child = platform::forkTiedChild(SIGTERM);
@@ -38,19 +38,19 @@ using broker::faults::kBoardDescriptor;
   sigemptyset(&none);
   ::sigprocmask(SIG_SETMASK, &none, nullptr);  // the forking thread blocks all signals
   ::dup2(output, STDOUT_FILENO);
-  if (board >= 0) {
-    ::dup2(board, kBoardDescriptor);
-    ::fcntl(kBoardDescriptor, F_SETFD, 0);
-    platform::closeFrom(kBoardDescriptor + 1);  // another thread may not have set close-on-exec yet
+  if (faultTable >= 0) {
+    ::dup2(faultTable, kFaultTableDescriptor);
+    ::fcntl(kFaultTableDescriptor, F_SETFD, 0);
+    platform::closeFrom(kFaultTableDescriptor + 1);  // another thread may not have set close-on-exec yet
   }
   ::execv(pointers.front(), pointers.data());
   ::_exit(127);
 }
 
 /// A tied child ends with the thread that forked it, and the caller's thread may serve only one HTTP request.
-[[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int board) {
+[[nodiscard]] Result<pid_t> spawnFromOwnThread(std::vector<std::string> words, int output, int faultTable) {
   using Task = std::packaged_task<Result<pid_t>()>;
-  const auto task = std::make_shared<Task>([&] { return spawn(std::move(words), output, board); });
+  const auto task = std::make_shared<Task>([&] { return spawn(std::move(words), output, faultTable); });
   const auto child = task->get_future().share();
   startThread([child, task] {
     (*task)();
@@ -142,8 +142,8 @@ struct Processes::Process {
   }
 };
 
-Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int board)
-    : clusterId_(std::move(clusterId)), board_(board) {
+Processes::Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable)
+    : clusterId_(std::move(clusterId)), faultTable_(faultTable) {
   for (const ClusterNode& node : nodes) processes_.push_back({node});
 }
 
@@ -187,14 +187,14 @@ Status Processes::start(Slot node) {
   if (process.node.isThrowaway) words.emplace_back("--throwaway");
   // The directory may have been copied or moved since the file was written.
   if (!process.node.data.empty()) words.push_back("--data=" + process.node.data);
-  if (board_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
+  if (faultTable_ >= 0) words.push_back(fmt::format("--fault-slot={}", node));
   int ends[2];
   if (platform::openPipe(ends, O_NONBLOCK) != 0)
     return fail(ErrorCode::IoFailed, fmt::format("cannot create a pipe: {}", std::strerror(errno)));
-  const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], board_);
+  const Result<pid_t> child = spawnFromOwnThread(std::move(words), ends[1], faultTable_);
   ::close(ends[1]);
   process.output = ends[0];
-  process.obeysFaults = board_ >= 0;
+  process.obeysFaults = faultTable_ >= 0;
   if (!child) process.forget();
   KLAMM_TRY_ASSIGN(process.pid, child);
   return {};

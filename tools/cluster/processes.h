@@ -30,8 +30,8 @@ class Processes final : public broker::faults::Nodes {
   using Slot = broker::faults::Slot;
   using NodeState = broker::faults::NodeState;
 
-  /// Starts nothing yet. `board` is the descriptor of the shared fault board, or -1.
-  Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int board);
+  /// Starts nothing yet. `faultTable` is the descriptor of the shared fault table, or -1.
+  Processes(const std::vector<ClusterNode>& nodes, std::string clusterId, int faultTable);
   ~Processes() override;
 
   NodeState state(Slot node) override;
@@ -52,7 +52,7 @@ class Processes final : public broker::faults::Nodes {
   struct Process;
 
   const std::string clusterId_;
-  const int board_;
+  const int faultTable_;
   Mutex mutex_;
   std::vector<Process> processes_ KLAMM_GUARDED_BY(mutex_);
 };

@@ -258,20 +258,20 @@ class LocalCluster {
 #ifdef KLAMM_WITH_BROKER
     std::vector<std::int32_t> ids;
     for (const ClusterNode& node : nodes_) ids.push_back(node.id);
-    const faults::SharedBoard shared = orThrow(faults::makeSharedBoard(ids, faultPort_.has_value()));
+    const faults::SharedFaultTable shared = orThrow(faults::makeSharedFaultTable(ids, faultPort_.has_value()));
     const auto file = arguments_.text("scenario");
     const std::string scenario = file ? orThrow(faults::readScenario(*file)) : "";
-    if (file) orThrow(faults::parseScenario(scenario, *shared.board));
+    if (file) orThrow(faults::parseScenario(scenario, *shared.faultTable));
 
     Processes processes(nodes_, prepareDirectories(nodes_), shared.descriptor);
     if (!startAll(processes)) return codeOfUnfinishedStart();
     const auto registry = startRegistry();
     ui::Timeline timeline;
-    faults::Injector injector(*shared.board, processes, Supervisor::stopRequested, shared.journal,
+    faults::Injector injector(*shared.faultTable, processes, Supervisor::stopRequested, shared.journal,
                               faultRecorder(timeline));
     std::optional<ui::Console> console;
     if (uiPort_) {
-      const ui::OwnCluster own{[&] { return ownNodes(*shared.board, processes); },
+      const ui::OwnCluster own{[&] { return ownNodes(*shared.faultTable, processes); },
                                [&](std::string_view commands) { return injector.run(commands); }};
       ui::ConsoleOptions options{.client = consoleClient(arguments_, servers_, clientFiles()),
                                  .port = *uiPort_,

@@ -57,7 +57,7 @@ struct [[gnu::visibility("hidden")]] Embedded::State {
   bool temporary = false;
   bool hasWarned = false;  ///< about the settings, which are the same for every node and restart
   std::string clusterId;   ///< empty for a standalone node
-  std::optional<faults::Board> board;
+  std::optional<faults::FaultTable> faultTable;
   std::shared_ptr<faults::Journal> journal;  ///< null without a fault port
   Mutex mutex;                               ///< guards `nodes`
   std::vector<Node> nodes;
@@ -217,10 +217,10 @@ class Embedded::State::Control final : public faults::Nodes {
 void Embedded::State::setUpFaults() {
   std::vector<std::int32_t> ids;
   for (const Node& node : nodes) ids.push_back(node.id);
-  board.emplace(ids);
+  faultTable.emplace(ids);
   control = std::make_unique<Control>(*this);
   if (options.faultPort) journal.reset(static_cast<faults::Journal*>(::calloc(1, sizeof(faults::Journal))), ::free);
-  injector.emplace(*board, *control, isEnding, journal.get());
+  injector.emplace(*faultTable, *control, isEnding, journal.get());
 }
 
 std::string Embedded::State::voters() const {
@@ -269,7 +269,7 @@ Status Embedded::State::bind(Node& node) {
                              .logRequests = options.logRequests,
                              .durable = isKept,
                              .clusterId = clusterId,
-                             .faults = {&*board, static_cast<Slot>(node.id), journal.get()}});
+                             .faults = {&*faultTable, static_cast<Slot>(node.id), journal.get()}});
   if (!bound) return fail(bound.error());
   KLAMM_TRY(storeUsers(*config, isKept));
   node.broker = *std::move(bound);

@@ -44,8 +44,8 @@ std::int32_t sumOfLeaderEpochs(const image::ClusterImage& image) {
   return static_cast<std::int32_t>(sum);
 }
 
-void Aging::catchUp(BrokerContext& broker) {
-  const std::size_t advances = board_.advances.count;
+void ExpirationRunner::catchUp(BrokerContext& broker) {
+  const std::size_t advances = faultTable_.advances.count;
   if (std::erase_if(newlyLed_, [&](auto& one) { return !isNewLeader(broker.replicas.find(one)); }))
     checkedAdvances_ = 0;
   if (advances == 0 || (advances == checkedAdvances_ && broker.image->offset() == seenImage_) ||
@@ -56,12 +56,12 @@ void Aging::catchUp(BrokerContext& broker) {
   if (advances != checkedAdvances_ || sumOfLeaderEpochs(*broker.image) != checkedEpochs_) startChecks(broker);
 }
 
-Presence Aging::presenceOf(std::int32_t nodeId) const {
-  const std::optional<Slot> slot = board_.slotOf(nodeId);
-  return slot ? board_.presence[*slot].load() : Presence::Away;
+Presence ExpirationRunner::presenceOf(std::int32_t nodeId) const {
+  const std::optional<Slot> slot = faultTable_.slotOf(nodeId);
+  return slot ? faultTable_.presence[*slot].load() : Presence::Away;
 }
 
-Status Aging::checkLeaders(BrokerContext& broker) const {
+Status ExpirationRunner::checkLeaders(BrokerContext& broker) const {
   const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
   for (const auto& topic : broker.image->topics()) {
     TopicPartition name{topic->name, 0};
@@ -77,7 +77,7 @@ Status Aging::checkLeaders(BrokerContext& broker) const {
   return isLoadingShards(broker) ? fail(kNotYet, "a coordinator is still loading") : Status();
 }
 
-bool Aging::waitsForNode(const BrokerContext& broker, const TopicPartition& name) const {
+bool ExpirationRunner::waitsForNode(const BrokerContext& broker, const TopicPartition& name) const {
   const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
   if (state == nullptr) return false;
   const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
@@ -88,7 +88,7 @@ bool Aging::waitsForNode(const BrokerContext& broker, const TopicPartition& name
   return std::ssize(state->isr) < minInSync && !std::ranges::all_of(state->replicas, serves);
 }
 
-Status Aging::endTransactions(BrokerContext& broker) const {
+Status ExpirationRunner::endTransactions(BrokerContext& broker) const {
   KLAMM_TRY(checkLeaders(broker));
   const auto serves = [this](std::int32_t id) { return presenceOf(id) == Presence::Serving; };
   const auto takesMarkers = [&](const TopicPartition& name) {
@@ -99,15 +99,16 @@ Status Aging::endTransactions(BrokerContext& broker) const {
   for (const auto& ending : resetTransactionTimers(broker)) {
     const TopicPartition log{"__transaction_state", coordinator::shardOf(ending.transactionalId, shards)};
     if (waitsForNode(broker, log)) continue;
-    if (ending.value->startMillis <= board_.advanceBegan && std::ranges::all_of(ending.value->partitions, takesMarkers))
+    if (ending.value->startMillis <= faultTable_.advanceBegan &&
+        std::ranges::all_of(ending.value->partitions, takesMarkers))
       return fail(kNotYet, fmt::format("the transaction of '{:.255}' has not ended", ending.transactionalId));
   }
   return {};
 }
 
-void Aging::startChecks(BrokerContext& broker) {
+void ExpirationRunner::startChecks(BrokerContext& broker) {
   if (!isLoadingShards(broker)) {  // otherwise catchUp() must repeat this
-    checkedAdvances_ = board_.advances.count;
+    checkedAdvances_ = faultTable_.advances.count;
     checkedEpochs_ = sumOfLeaderEpochs(*broker.image);
     resetTransactionTimers(broker);
   }
@@ -131,7 +132,7 @@ void Aging::startChecks(BrokerContext& broker) {
   }
 }
 
-Status Aging::finishChecks(BrokerContext& broker) const {
+Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
   for (const auto& seat : broker.groups.shards().seats())
     if (seat.runtime->shard().isExpiring()) return fail(kNotYet, "committed offsets are still expiring");
   for (const auto& [name, end] : dirtyEnds_) {

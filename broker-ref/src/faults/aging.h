@@ -22,9 +22,9 @@ namespace klamm::broker::faults {
 
 /// Runs the periodic checks ahead of their timers. No call waits: each fails with a retriable error until it is done.
 /// Threading: the loop.
-class Aging {
+class ExpirationRunner {
  public:
-  explicit Aging(const Board& board) : board_(board) {}
+  explicit ExpirationRunner(const FaultTable& faultTable) : faultTable_(faultTable) {}
 
   /// Runs the checks if this node has missed a jump, or may lead a partition whose former leader has.
   void catchUp(BrokerContext& broker);
@@ -51,7 +51,7 @@ class Aging {
   /// Returns true if a write with acks=all cannot succeed until a node returns.
   [[nodiscard]] bool waitsForNode(const BrokerContext& broker, const TopicPartition& name) const;
 
-  const Board& board_;
+  const FaultTable& faultTable_;
   std::size_t checkedAdvances_ = 0;
   std::int32_t checkedEpochs_ = 0;
   std::int64_t seenImage_ = -1;

@@ -16,10 +16,10 @@
 namespace klamm::broker::faults {
 namespace {
 
-constexpr std::size_t kSharedBytes = sizeof(Board) + sizeof(Journal);
+constexpr std::size_t kSharedBytes = sizeof(FaultTable) + sizeof(Journal);
 
-[[nodiscard]] Journal* journalAfter(Board* board) {
-  return board->hasSharedJournal ? reinterpret_cast<Journal*>(board + 1) : nullptr;
+[[nodiscard]] Journal* journalAfter(FaultTable* faultTable) {
+  return faultTable->hasSharedJournal ? reinterpret_cast<Journal*>(faultTable + 1) : nullptr;
 }
 
 [[nodiscard]] tl::unexpected<Error> sharedMemoryError() {
@@ -36,39 +36,39 @@ constexpr std::size_t kSharedBytes = sizeof(Board) + sizeof(Journal);
 
 std::uint64_t nameHash(std::string_view name) { return name.empty() ? 0 : std::hash<std::string_view>()(name) | 1U; }
 
-Board::Board(const std::vector<std::int32_t>& nodeIds) {
+FaultTable::FaultTable(const std::vector<std::int32_t>& nodeIds) {
   for (const std::int32_t id : nodeIds) ids.at(++nodes) = id;
 }
 
-std::optional<Slot> Board::slotOf(std::int32_t nodeId) const {
+std::optional<Slot> FaultTable::slotOf(std::int32_t nodeId) const {
   for (Slot slot = 1; slot <= nodes; ++slot)
     if (ids[slot] == nodeId) return slot;
   return std::nullopt;
 }
 
-Slot Board::senderOf(std::string_view clientId) const {
+Slot FaultTable::senderOf(std::string_view clientId) const {
   for (Slot slot = 1; slot <= nodes; ++slot)
     if (clientId == fmt::format("node-{}", ids[slot])) return slot;
   return kClientSlot;
 }
 
-Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds, bool hasJournal) {
+Result<SharedFaultTable> makeSharedFaultTable(const std::vector<std::int32_t>& nodeIds, bool hasJournal) {
   if (nodeIds.size() >= kSlots)
     return fail(ErrorCode::InvalidConfig, fmt::format("faults need a cluster of at most {} nodes", kSlots - 1));
   const int descriptor = platform::openAnonymousFile("klamm-faults");
   if (descriptor < 0 || ::ftruncate(descriptor, kSharedBytes) != 0) return sharedMemoryError();
   KLAMM_TRY_ASSIGN(void* memory, map(descriptor));
-  auto* board = new (memory) Board(nodeIds);
-  board->hasSharedJournal = hasJournal;
-  return SharedBoard{board, descriptor, journalAfter(board)};
+  auto* faultTable = new (memory) FaultTable(nodeIds);
+  faultTable->hasSharedJournal = hasJournal;
+  return SharedFaultTable{faultTable, descriptor, journalAfter(faultTable)};
 }
 
-Result<Attachment> attachToInheritedBoard(Slot slot) {
+Result<FaultContext> attachToInheritedFaultTable(Slot slot) {
   struct stat file = {};
-  if (slot >= kSlots || ::fstat(kBoardDescriptor, &file) != 0 || file.st_size != static_cast<off_t>(kSharedBytes))
+  if (slot >= kSlots || ::fstat(kFaultTableDescriptor, &file) != 0 || file.st_size != static_cast<off_t>(kSharedBytes))
     return fail(ErrorCode::InvalidConfig, "--fault-slot only works under 'klamm cluster start' of the same version");
-  KLAMM_TRY_ASSIGN(void* memory, map(kBoardDescriptor));
-  return Attachment{static_cast<Board*>(memory), slot, journalAfter(static_cast<Board*>(memory))};
+  KLAMM_TRY_ASSIGN(void* memory, map(kFaultTableDescriptor));
+  return FaultContext{static_cast<FaultTable*>(memory), slot, journalAfter(static_cast<FaultTable*>(memory))};
 }
 
 }  // namespace klamm::broker::faults

@@ -22,7 +22,7 @@ inline constexpr Slot kClientSlot = 0;
 inline constexpr Slot kAnySlot = 0;
 inline constexpr std::size_t kSlots = 10;
 
-/// How often an operation stalled by a fault rechecks the board.
+/// How often an operation stalled by a fault rechecks the fault table.
 inline constexpr Millis kPollInterval{2};
 /// The client id of the injector and the test kit. No link or request fault applies to them.
 inline constexpr std::string_view kInjectorClientId = "klamm-fault-injector";
@@ -51,14 +51,14 @@ enum class Action : std::uint8_t { FailRequest, FailResponse, HoldRequest, HoldR
 /// Exceeds every count, and leaves room to add the requests to skip.
 inline constexpr std::uint32_t kUnlimited = 0x80000000;
 
-/// A node reads `ticket`, then the other fields, and claims a request by compare-and-swap on `ticket`. The swap fails
-/// if another node got there first, or if the entry was reused in between.
+/// A node reads `countdown`, then the other fields, and claims a request by compare-and-swap on `countdown`. The swap
+/// fails if another node got there first, or if the entry was reused in between.
 struct RequestFault {
-  struct alignas(8) Ticket {
+  struct alignas(8) Countdown {
     std::uint32_t serial;     ///< rises with each fault; 0 once the fault has ended
     std::uint32_t remaining;  ///< requests are skipped while it exceeds `count`
   };
-  std::atomic<Ticket> ticket = Ticket{0, 0};
+  std::atomic<Countdown> countdown = Countdown{0, 0};
   std::atomic<Action> action = {};
   std::atomic<protocol::ApiKey> api = {};
   std::atomic<ErrorCode> error = {};
@@ -70,7 +70,7 @@ struct RequestFault {
   std::array<std::atomic<std::uint32_t>, kSlots> held = {};
   std::atomic<bool> dropsHeld = false;  ///< set when the fault ends
 };
-static_assert(std::atomic<RequestFault::Ticket>::is_always_lock_free);
+static_assert(std::atomic<RequestFault::Countdown>::is_always_lock_free);
 
 /// Returns 0 for an empty name, and an odd number for any other.
 [[nodiscard]] std::uint64_t nameHash(std::string_view name);
@@ -79,13 +79,13 @@ inline constexpr std::uint64_t kEveryClient = 2;
 /// What `advance` expects of a node. The others will soon replace a node that is FailingOver, but not one that is Away.
 enum class Presence : std::uint8_t { Serving, FailingOver, Away };
 
-/// The injector writes the board and the nodes read it. It contains no pointers or locks, so processes can share it,
-/// and a node that is killed or paused blocks nobody. A fault is in effect as soon as it is stored.
+/// The injector writes the fault table and the nodes read it. It contains no pointers or locks, so processes can share
+/// it, and a node that is killed or paused blocks nobody. A fault is in effect as soon as it is stored.
 ///
 /// Threading: any thread of any process.
-struct Board {
+struct FaultTable {
   /// Takes at most kSlots - 1 ids.
-  explicit Board(const std::vector<std::int32_t>& nodeIds);
+  explicit FaultTable(const std::vector<std::int32_t>& nodeIds);
 
   [[nodiscard]] std::optional<Slot> slotOf(std::int32_t nodeId) const;
   /// Returns the node that uses this client id, or kClientSlot.
@@ -111,23 +111,23 @@ struct Board {
 
 class Journal;
 
-/// Connects one node to a board. Without a board, the node runs no fault code.
-struct Attachment {
-  Board* board = nullptr;
+/// Connects one node to a fault table. Without a fault table, the node runs no fault code.
+struct FaultContext {
+  FaultTable* faultTable = nullptr;
   Slot slot = 0;
   Journal* journal = nullptr;  ///< null if requests are not recorded
 };
 
-/// The file descriptor on which a node's process inherits the board.
-inline constexpr int kBoardDescriptor = 3;
+/// The file descriptor on which a node's process inherits the fault table.
+inline constexpr int kFaultTableDescriptor = 3;
 
-/// A board in shared memory. The mapping and the descriptor last until the process ends.
-struct SharedBoard {
-  Board* board = nullptr;
+/// A fault table in shared memory. The mapping and the descriptor last until the process ends.
+struct SharedFaultTable {
+  FaultTable* faultTable = nullptr;
   int descriptor = -1;
   Journal* journal = nullptr;
 };
-[[nodiscard]] Result<SharedBoard> makeSharedBoard(const std::vector<std::int32_t>& nodeIds, bool hasJournal);
-[[nodiscard]] Result<Attachment> attachToInheritedBoard(Slot slot);
+[[nodiscard]] Result<SharedFaultTable> makeSharedFaultTable(const std::vector<std::int32_t>& nodeIds, bool hasJournal);
+[[nodiscard]] Result<FaultContext> attachToInheritedFaultTable(Slot slot);
 
 }  // namespace klamm::broker::faults

@@ -63,10 +63,10 @@ constexpr std::string_view kServedApis[] = {
   return expected(fmt::format("an integer, {} or more", minimum), word);
 }
 
-[[nodiscard]] Result<Slot> parseNode(std::string_view word, const Board& board, bool allowsClients) {
+[[nodiscard]] Result<Slot> parseNode(std::string_view word, const FaultTable& faultTable, bool allowsClients) {
   if (allowsClients && word == "clients") return kClientSlot;
-  if (const auto slot = board.slotOf(parseNumber(word).value_or(-1))) return *slot;
-  const auto ids = std::span(board.ids).subspan(1, board.nodes);
+  if (const auto slot = faultTable.slotOf(parseNumber(word).value_or(-1))) return *slot;
+  const auto ids = std::span(faultTable.ids).subspan(1, faultTable.nodes);
   return expected(fmt::format("a node ({}){}", fmt::join(ids, ", "), allowsClients ? " or 'clients'" : ""), word);
 }
 
@@ -109,11 +109,12 @@ template <class Field, class Value>
   return {};
 }
 
-[[nodiscard]] Status parseValue(std::string_view kind, std::string_view word, const Board& board, Command& command) {
-  if (kind == "NODE") return store(command.node, parseNode(word, board, false));
-  if (kind == "FROM") return store(command.from, parseNode(word, board, true));
+[[nodiscard]] Status parseValue(std::string_view kind, std::string_view word, const FaultTable& faultTable,
+                                Command& command) {
+  if (kind == "NODE") return store(command.node, parseNode(word, faultTable, false));
+  if (kind == "FROM") return store(command.from, parseNode(word, faultTable, true));
   if (kind == "TO") {
-    KLAMM_TRY(store(command.to, parseNode(word, board, true)));
+    KLAMM_TRY(store(command.to, parseNode(word, faultTable, true)));
     return command.to != command.from ? Status() : expected("a different node for the other end of the link", word);
   }
   if (kind == "TIME") return store(command.time, parseTime(word));
@@ -130,7 +131,7 @@ template <class Field, class Value>
   return store(command.count, parseNumber(word, 1));
 }
 
-[[nodiscard]] Result<Command> parseCommand(const Words& words, const Board& board) {
+[[nodiscard]] Result<Command> parseCommand(const Words& words, const FaultTable& faultTable) {
   const Row* row = std::find_if(std::begin(kRows), std::end(kRows), [&](const Row& r) { return r.verb() == words[0]; });
   if (row == std::end(kRows)) {
     Words verbs;
@@ -143,7 +144,7 @@ template <class Field, class Value>
   std::size_t at = 1;
   for (; at < syntax.size() && !syntax[at].starts_with('['); ++at) {
     if (at == words.size()) return misuse();
-    KLAMM_TRY(parseValue(syntax[at], words[at], board, command));
+    KLAMM_TRY(parseValue(syntax[at], words[at], faultTable, command));
   }
   for (; at < words.size(); ++at) {
     const std::size_t equals = words[at].find('=');
@@ -151,7 +152,7 @@ template <class Field, class Value>
     const auto option = std::find_if(syntax.begin(), syntax.end(), [&](auto part) { return part.starts_with(prefix); });
     if (equals == std::string_view::npos || option == syntax.end()) return misuse();
     const std::string_view kind = option->substr(prefix.size(), option->size() - prefix.size() - 1);
-    KLAMM_TRY(parseValue(kind, words[at].substr(equals + 1), board, command));
+    KLAMM_TRY(parseValue(kind, words[at].substr(equals + 1), faultTable, command));
     if ((kind == "TOPIC" && !namesTopics(command.api)) || (kind == "GROUP" && !namesGroups(command.api)))
       return expected(fmt::format("an API whose requests name a {}", words[at].substr(0, equals)), words[1]);
     syntax.erase(option);  // each option may appear once
@@ -161,7 +162,7 @@ template <class Field, class Value>
 
 }  // namespace
 
-Result<std::vector<Command>> parseScenario(std::string_view text, const Board& board) {
+Result<std::vector<Command>> parseScenario(std::string_view text, const FaultTable& faultTable) {
   if (text.size() > kMaxScenarioBytes) return fail(ErrorCode::IllegalArgument, "a scenario must not exceed 1 MiB");
   const bool isOneLine = text.find('\n') == std::string_view::npos;
   std::vector<Command> commands;
@@ -171,7 +172,7 @@ Result<std::vector<Command>> parseScenario(std::string_view text, const Board& b
     const Words words = wordsOf(line);
     if (words.empty()) continue;
     const std::string place = isOneLine ? "" : fmt::format("line {}: ", number);
-    auto command = parseCommand(words, board);
+    auto command = parseCommand(words, faultTable);
     if (!command) return fail(command.error().code(), place + command.error().context());
     command->place = place;
     command->text = fmt::to_string(fmt::join(words, " "));

@@ -32,8 +32,8 @@ struct Command {
   std::string group = {};
 };
 
-/// Parses commands for the cluster of `board`. Fails with IllegalArgument at the first invalid line.
-[[nodiscard]] Result<std::vector<Command>> parseScenario(std::string_view text, const Board& board);
+/// Parses commands for the cluster of `faultTable`. Fails with IllegalArgument at the first invalid line.
+[[nodiscard]] Result<std::vector<Command>> parseScenario(std::string_view text, const FaultTable& faultTable);
 /// Returns the text of a scenario file.
 [[nodiscard]] Result<std::string> readScenario(const std::string& path);
 /// Returns the syntax and summary of every command.

@@ -1,5 +1,6 @@
 #pragma once
-// Injects the board's faults into a node's links, disk and requests. Each function requires a node that has a board.
+// Injects the fault table's faults into a node's links, disk and requests. Each function requires a node that has a
+// fault table.
 
 #include <atomic>
 #include <memory>
@@ -13,13 +14,13 @@ namespace klamm::broker::faults {
 
 /// Adds link faults to the connections that `transport` accepts.
 [[nodiscard]] std::unique_ptr<net::Transport> withLinkFaults(std::unique_ptr<net::Transport> transport,
-                                                             Attachment node);
+                                                             FaultContext node);
 
 /// Adds disk faults. Delays end when `isEnding` is set.
-[[nodiscard]] std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, Attachment node,
+[[nodiscard]] std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, FaultContext node,
                                                         const std::atomic<bool>& isEnding);
 
 /// Returns the hook for request faults. Destroy it after the loop has stopped.
-[[nodiscard]] std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, Attachment node);
+[[nodiscard]] std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, FaultContext node);
 
 }  // namespace klamm::broker::faults

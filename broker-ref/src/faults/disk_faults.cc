@@ -140,9 +140,9 @@ class GatedDisk final : public log::Disk {
 
 }  // namespace
 
-std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, Attachment node,
+std::unique_ptr<log::Disk> withDiskFaults(std::unique_ptr<log::Disk> disk, FaultContext node,
                                           const std::atomic<bool>& isEnding) {
-  return std::make_unique<GatedDisk>(std::move(disk), node.board->disks[node.slot], isEnding);
+  return std::make_unique<GatedDisk>(std::move(disk), node.faultTable->disks[node.slot], isEnding);
 }
 
 }  // namespace klamm::broker::faults

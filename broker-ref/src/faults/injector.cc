@@ -18,7 +18,7 @@ namespace {
 constexpr Millis kMaxBackoff{20};
 /// A client's coarse clock must have passed a jump's instant, or its next record would count as old.
 constexpr Millis kClientClockLag{20};
-constexpr RequestFault::Ticket kEnded{0, 0};
+constexpr RequestFault::Countdown kEnded{0, 0};
 
 [[nodiscard]] tl::unexpected<Error> notYet(std::string reason) {
   return fail(ErrorCode::RequestTimedOut, std::move(reason));
@@ -31,10 +31,10 @@ constexpr RequestFault::Ticket kEnded{0, 0};
 }
 
 [[nodiscard]] bool isFree(const RequestFault& fault) {
-  const RequestFault::Ticket ticket = fault.ticket;
+  const RequestFault::Countdown countdown = fault.countdown;
   const bool isExhausted =
-      ticket.remaining == 0 && fault.action != Action::HoldRequest && fault.action != Action::HoldResponse;
-  return (ticket.serial == 0 || isExhausted) &&
+      countdown.remaining == 0 && fault.action != Action::HoldRequest && fault.action != Action::HoldResponse;
+  return (countdown.serial == 0 || isExhausted) &&
          std::all_of(fault.held.begin(), fault.held.end(), [](const auto& count) { return count == 0; });
 }
 
@@ -46,7 +46,7 @@ Result<std::string> Injector::run(std::string_view scenario) {
 #include "faults/commands.def"
 #undef KLAMM_COMMAND
   };
-  KLAMM_TRY_ASSIGN(const auto commands, parseScenario(scenario, board_));
+  KLAMM_TRY_ASSIGN(const auto commands, parseScenario(scenario, faultTable_));
   std::string printed;
   for (const Command& command : commands) {
     if (isCancelled_) return cancelled();
@@ -87,7 +87,7 @@ Injector::Output Injector::stop(const Command& command) {
 
 /// Resets the node's counts of held requests. A killed process cannot do that itself.
 void Injector::forgetHeld(Slot node) {
-  for (RequestFault& fault : board_.requests) fault.held[node] = 0;
+  for (RequestFault& fault : faultTable_.requests) fault.held[node] = 0;
 }
 
 Injector::Output Injector::start(const Command& command) {
@@ -100,7 +100,7 @@ Injector::Output Injector::start(const Command& command) {
 Injector::Output Injector::restart(const Command& command) {
   KLAMM_TRY(stop(command));
   KLAMM_TRY(nodes_.start(command.node));
-  const std::int32_t id = board_.ids[command.node];
+  const std::int32_t id = faultTable_.ids[command.node];
   return retry(command.time, [&]() -> Output {
     const NodeState state = nodes_.state(command.node);
     if (state == NodeState::Serving) return {};
@@ -121,83 +121,83 @@ Injector::Output Injector::resume(const Command& command) {
 }
 
 Injector::Output Injector::cut(const Command& command) {
-  board_.links[command.to][command.from].isCut = true;
+  faultTable_.links[command.to][command.from].isCut = true;
   return cutOneWay(command);
 }
 
 Injector::Output Injector::cutOneWay(const Command& command) {
-  board_.links[command.from][command.to].isCut = true;
+  faultTable_.links[command.from][command.to].isCut = true;
   return {};
 }
 
 Injector::Output Injector::delay(const Command& command) {
-  board_.links[command.to][command.from].delayMs = command.time.count();
+  faultTable_.links[command.to][command.from].delayMs = command.time.count();
   return delayOneWay(command);
 }
 
 Injector::Output Injector::delayOneWay(const Command& command) {
-  board_.links[command.from][command.to].delayMs = command.time.count();
+  faultTable_.links[command.from][command.to].delayMs = command.time.count();
   return {};
 }
 
 Injector::Output Injector::healLink(const Command& command) {
-  board_.links[command.from][command.to].heal();
-  board_.links[command.to][command.from].heal();
+  faultTable_.links[command.from][command.to].heal();
+  faultTable_.links[command.to][command.from].heal();
   return {};
 }
 
 Injector::Output Injector::dropConnections(const Command& command) {
-  for (Slot slot = 1; slot <= board_.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
     if (command.node != kAnySlot && command.node != slot) continue;
-    KLAMM_TRY(retry(command.time, [&] { return noOutput(tryDropConnections(board_, nodes_, slot, command)); }));
+    KLAMM_TRY(retry(command.time, [&] { return noOutput(tryDropConnections(faultTable_, nodes_, slot, command)); }));
   }
   return {};
 }
 
 Injector::Output Injector::slowDisk(const Command& command) {
-  board_.disks[command.node].delayMs = command.time.count();
+  faultTable_.disks[command.node].delayMs = command.time.count();
   return {};
 }
 
 Injector::Output Injector::fillDisk(const Command& command) {
-  board_.disks[command.node].isFull = true;
+  faultTable_.disks[command.node].isFull = true;
   return {};
 }
 
 Injector::Output Injector::failDisk(const Command& command) {
-  board_.disks[command.node].isFailing = true;
+  faultTable_.disks[command.node].isFailing = true;
   return {};
 }
 
 Injector::Output Injector::healDisk(const Command& command) {
-  board_.disks[command.node].heal();
+  faultTable_.disks[command.node].heal();
   return {};
 }
 
 Injector::Output Injector::leader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findLeader(board_, nodes_, command, deadline)); });
+  return retry(command.time, [&] { return Output(findLeader(faultTable_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::coordinator(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findCoordinator(board_, nodes_, command, deadline)); });
+  return retry(command.time, [&] { return Output(findCoordinator(faultTable_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::controller(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return Output(findController(board_, nodes_, deadline)); });
+  return retry(command.time, [&] { return Output(findController(faultTable_, nodes_, deadline)); });
 }
 
 Injector::Output Injector::moveLeader(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
-  return retry(command.time, [&] { return noOutput(tryMoveLeader(board_, nodes_, command, deadline)); });
+  return retry(command.time, [&] { return noOutput(tryMoveLeader(faultTable_, nodes_, command, deadline)); });
 }
 
 Injector::Output Injector::expireMembers(const Command& command) {
   const TimePoint deadline = requestDeadline(command);
   const std::uint64_t id = systemRandom().next();
-  return retry(command.time, [&] { return noOutput(tryExpireMembers(board_, nodes_, command, id, deadline)); });
+  return retry(command.time, [&] { return noOutput(tryExpireMembers(faultTable_, nodes_, command, id, deadline)); });
 }
 
 Injector::Output Injector::advance(const Command& command) {
@@ -205,9 +205,11 @@ Injector::Output Injector::advance(const Command& command) {
   // With real waiting, the work that is due now would be done at the start, and its results would age too.
   KLAMM_TRY(settle(command, deadline, command.duration > Millis(0)));
   if (command.duration == Millis(0)) return {};
-  // The jump must be on the board before any later timestamp exists, or that record would keep an old segment alive.
-  if (const MutexLock lock(mutex_); !board_.advances.add(systemClock().wallMillis() + 1, command.duration.count()))
-    return fail(ErrorCode::IllegalState, fmt::format("time can advance only {} times", board_.advances.list.size()));
+  // The jump must be on the fault table before any later timestamp exists, or that record would keep an old segment
+  // alive.
+  if (const MutexLock lock(mutex_); !faultTable_.advances.add(systemClock().wallMillis() + 1, command.duration.count()))
+    return fail(ErrorCode::IllegalState,
+                fmt::format("time can advance only {} times", faultTable_.advances.list.size()));
   std::this_thread::sleep_for(kClientClockLag);
   if (const Status settled = settle(command, deadline, true); !settled)
     return fail(settled.error().code(), "the time has advanced, but " + settled.error().context());
@@ -215,9 +217,9 @@ Injector::Output Injector::advance(const Command& command) {
 }
 
 Status Injector::settle(const Command& command, TimePoint deadline, bool runsChecks) {
-  board_.advanceBegan = systemClock().wallMillis();
+  faultTable_.advanceBegan = systemClock().wallMillis();
   for (const Task task : {Task::EndTransactions, Task::StartChecks, Task::FinishChecks}) {
-    const auto attempt = [&] { return noOutput(tryOnAllBrokers(board_, nodes_, task, requestDeadline(command))); };
+    const auto attempt = [&] { return noOutput(tryOnAllBrokers(faultTable_, nodes_, task, requestDeadline(command))); };
     KLAMM_TRY(retry(std::max(std::chrono::ceil<Millis>(deadline - systemClock().now()), Millis(0)), attempt));
     if (!runsChecks) break;
   }
@@ -245,10 +247,10 @@ Injector::Output Injector::holdResponses(const Command& command) {
 
 Injector::Output Injector::addRequestFault(Action action, const Command& command) {
   const MutexLock lock(mutex_);
-  const auto fault = std::find_if(board_.requests.begin(), board_.requests.end(), isFree);
-  if (fault == board_.requests.end())
+  const auto fault = std::find_if(faultTable_.requests.begin(), faultTable_.requests.end(), isFree);
+  if (fault == faultTable_.requests.end())
     return fail(ErrorCode::IllegalState,
-                fmt::format("{} request faults are already active: release some first", board_.requests.size()));
+                fmt::format("{} request faults are already active: release some first", faultTable_.requests.size()));
   fault->action = action;
   fault->api = command.api;
   fault->error = command.error;
@@ -257,19 +259,19 @@ Injector::Output Injector::addRequestFault(Action action, const Command& command
   fault->topic = nameHash(command.topic);
   fault->group = nameHash(command.group);
   fault->count = command.count;
-  fault->ticket = RequestFault::Ticket{++lastSerial_, command.skip + command.count};
-  board_.hasRequestFaults = true;
+  fault->countdown = RequestFault::Countdown{++lastSerial_, command.skip + command.count};
+  faultTable_.hasRequestFaults = true;
   return {};
 }
 
 Injector::Output Injector::awaitHeld(const Command& command) {
   return retry(command.time, [&]() -> Output {
     std::uint32_t held = 0;
-    for (const RequestFault& fault : board_.requests) {
-      if (fault.api != command.api || fault.ticket.load().serial == 0) continue;
-      for (Slot slot = 1; slot <= board_.nodes; ++slot) {
+    for (const RequestFault& fault : faultTable_.requests) {
+      if (fault.api != command.api || fault.countdown.load().serial == 0) continue;
+      for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
         if (nodes_.state(slot) != NodeState::Stopped) held += fault.held[slot];
-        if (held >= command.count) return board_.ids[slot];
+        if (held >= command.count) return faultTable_.ids[slot];
       }
     }
     return notYet(
@@ -291,18 +293,18 @@ Injector::Output Injector::release(const Command& command) { return endRequestFa
 Injector::Output Injector::endRequestFaults(std::optional<protocol::ApiKey> api, Millis timeout, bool dropsHeld) {
   {
     const MutexLock lock(mutex_);
-    for (RequestFault& fault : board_.requests) {
-      if ((api && fault.api != *api) || fault.ticket.load().serial == 0) continue;
+    for (RequestFault& fault : faultTable_.requests) {
+      if ((api && fault.api != *api) || fault.countdown.load().serial == 0) continue;
       fault.dropsHeld = dropsHeld;
-      fault.ticket = kEnded;
+      fault.countdown = kEnded;
     }
-    if (!api) board_.hasRequestFaults = false;
+    if (!api) faultTable_.hasRequestFaults = false;
   }
   return retry(timeout, [&]() -> Output {
-    for (const RequestFault& fault : board_.requests) {
-      for (Slot slot = 1; slot <= board_.nodes; ++slot) {
-        if (fault.held[slot] != 0 && fault.ticket.load().serial == 0 && nodes_.state(slot) == NodeState::Serving)
-          return notYet(fmt::format("node {} still holds requests", board_.ids[slot]));
+    for (const RequestFault& fault : faultTable_.requests) {
+      for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) {
+        if (fault.held[slot] != 0 && fault.countdown.load().serial == 0 && nodes_.state(slot) == NodeState::Serving)
+          return notYet(fmt::format("node {} still holds requests", faultTable_.ids[slot]));
       }
     }
     return {};
@@ -310,10 +312,10 @@ Injector::Output Injector::endRequestFaults(std::optional<protocol::ApiKey> api,
 }
 
 Injector::Output Injector::heal(const Command& command) {
-  for (auto& links : board_.links)
+  for (auto& links : faultTable_.links)
     for (LinkFault& link : links) link.heal();
-  for (DiskFault& disk : board_.disks) disk.heal();
-  for (Slot slot = 1; slot <= board_.nodes; ++slot) nodes_.resume(slot);
+  for (DiskFault& disk : faultTable_.disks) disk.heal();
+  for (Slot slot = 1; slot <= faultTable_.nodes; ++slot) nodes_.resume(slot);
   return endRequestFaults(std::nullopt, command.time);
 }
 

@@ -21,9 +21,13 @@ class Injector {
   using Listener = std::function<void(std::string_view command, std::int64_t time)>;
 
   /// Setting `isCancelled` ends all waits and fails the remaining commands.
-  Injector(Board& board, Nodes& nodes, const std::atomic<bool>& isCancelled, Journal* journal = nullptr,
+  Injector(FaultTable& faultTable, Nodes& nodes, const std::atomic<bool>& isCancelled, Journal* journal = nullptr,
            Listener listener = {})
-      : board_(board), nodes_(nodes), isCancelled_(isCancelled), journal_(journal), listener_(std::move(listener)) {}
+      : faultTable_(faultTable),
+        nodes_(nodes),
+        isCancelled_(isCancelled),
+        journal_(journal),
+        listener_(std::move(listener)) {}
 
   /// Parses the whole scenario, runs it up to the first failure, and returns its output.
   [[nodiscard]] Result<std::string> run(std::string_view scenario);
@@ -45,7 +49,7 @@ class Injector {
   Status settle(const Command& command, TimePoint deadline, bool runsChecks);
   void forgetHeld(Slot node);
 
-  Board& board_;
+  FaultTable& faultTable_;
   Nodes& nodes_;
   const std::atomic<bool>& isCancelled_;
   const Journal* journal_;

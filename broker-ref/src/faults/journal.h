@@ -13,7 +13,7 @@
 
 namespace klamm::broker::faults {
 
-/// A ring that all nodes write. Like the Board, it has no pointers or locks, so it survives the kill of a node.
+/// A ring that all nodes write. Like the FaultTable, it has no pointers or locks, so it survives the kill of a node.
 /// It lives in zeroed memory without being constructed, so that unused entries occupy no pages.
 ///
 /// Threading: any thread of any process.

@@ -117,51 +117,53 @@ template <class Request>
   return address ? std::optional(Peer{*address, deadline, nodes.settings(slot)}) : std::nullopt;
 }
 
-[[nodiscard]] bool hasCutLink(const Board& board, Slot slot) {
-  for (Slot other = 1; other <= board.nodes; ++other)
-    if (board.links[slot][other].isCut || board.links[other][slot].isCut) return true;
+[[nodiscard]] bool hasCutLink(const FaultTable& faultTable, Slot slot) {
+  for (Slot other = 1; other <= faultTable.nodes; ++other)
+    if (faultTable.links[slot][other].isCut || faultTable.links[other][slot].isCut) return true;
   return false;
 }
 
 /// Returns the node's sumOfLeaderEpochs().
-[[nodiscard]] Result<std::int32_t> sendOrder(Board& board, Slot slot, const Peer& broker, Order order) {
+[[nodiscard]] Result<std::int32_t> sendOrder(FaultTable& faultTable, Slot slot, const Peer& broker, Order order) {
   order.memberId = std::to_string(systemRandom().next());
   std::uint64_t key = nameHash(order.memberId);
-  if (std::uint64_t none = 0; !board.orders[slot].compare_exchange_strong(none, key))
-    return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", board.ids[slot]));
+  if (std::uint64_t none = 0; !faultTable.orders[slot].compare_exchange_strong(none, key))
+    return fail(ErrorCode::NetworkException, fmt::format("node {} is busy with another command", faultTable.ids[slot]));
   const auto response = sendRequest(broker, order);
-  board.orders[slot].compare_exchange_strong(key, 0);  // the node must ignore an order that arrives late
+  faultTable.orders[slot].compare_exchange_strong(key, 0);  // the node must ignore an order that arrives late
   if (response) return response->memberEpoch;
-  return fail(response.error().code(), fmt::format("node {}: {}", board.ids[slot], response.error().context()));
+  return fail(response.error().code(), fmt::format("node {}: {}", faultTable.ids[slot], response.error().context()));
 }
 
 }  // namespace
 
-Result<std::int32_t> findLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
+Result<std::int32_t> findLeader(const FaultTable& faultTable, Nodes& nodes, const Command& command,
+                                TimePoint deadline) {
   Result<Partition> newest = notReady(command, "has no running broker");
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const auto broker = servingBroker(nodes, slot, deadline);
     if (!broker) continue;
     auto known = describe(*broker, command);
     if (!newest || (known && known->leaderEpoch > newest->leaderEpoch)) newest = std::move(known);
   }
   if (!newest) return fail(newest.error());
-  const auto slot = board.slotOf(newest->leaderId);
+  const auto slot = faultTable.slotOf(newest->leaderId);
   if (newest->leaderId < 0 || (slot && nodes.state(*slot) == NodeState::Stopped))
     return notReady(command, "has no running leader");
   return newest->leaderId;
 }
 
-Result<std::int32_t> findCoordinator(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
-  return findLeader(board, nodes, {.topic = "__consumer_offsets", .group = command.group}, deadline);
+Result<std::int32_t> findCoordinator(const FaultTable& faultTable, Nodes& nodes, const Command& command,
+                                     TimePoint deadline) {
+  return findLeader(faultTable, nodes, {.topic = "__consumer_offsets", .group = command.group}, deadline);
 }
 
-Result<std::int32_t> findController(const Board& board, Nodes& nodes, TimePoint deadline) {
+Result<std::int32_t> findController(const FaultTable& faultTable, Nodes& nodes, TimePoint deadline) {
   const protocol::DescribeQuorumRequest request{
       .topics = {{.topicName = "__cluster_metadata", .partitions = {{.partitionIndex = 0}}}}};
   Result<std::int32_t> newest = fail(ErrorCode::LeaderNotAvailable, "no broker can reach an active controller");
   std::int32_t epoch = -1;
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const auto broker = servingBroker(nodes, slot, deadline);
     if (!broker) continue;
     const auto response = sendRequest(*broker, request);
@@ -176,51 +178,53 @@ Result<std::int32_t> findController(const Board& board, Nodes& nodes, TimePoint 
   return newest;
 }
 
-Status tryDropConnections(Board& board, Nodes& nodes, Slot slot, const Command& command) {
+Status tryDropConnections(FaultTable& faultTable, Nodes& nodes, Slot slot, const Command& command) {
   const auto broker = servingBroker(nodes, slot, TimePoint::max());
   if (!broker && command.node == kAnySlot) return {};
-  if (!broker) return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", board.ids[slot]));
+  if (!broker)
+    return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", faultTable.ids[slot]));
   std::uint64_t none = 0;
   std::uint64_t client = command.clientId.empty() ? kEveryClient : nameHash(command.clientId);
-  if (board.drops[slot].compare_exchange_strong(none, client)) {
+  if (faultTable.drops[slot].compare_exchange_strong(none, client)) {
     (void)sendRequest(*broker, protocol::MetadataRequest());
-    if (!board.drops[slot].compare_exchange_strong(client, 0)) return {};  // the node has taken the value
+    if (!faultTable.drops[slot].compare_exchange_strong(client, 0)) return {};  // the node has taken the value
   }
-  return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", board.ids[slot]));
+  return fail(ErrorCode::NetworkException, fmt::format("node {} does not respond", faultTable.ids[slot]));
 }
 
-Status tryExpireMembers(Board& board, Nodes& nodes, const Command& command, std::uint64_t commandId,
+Status tryExpireMembers(FaultTable& faultTable, Nodes& nodes, const Command& command, std::uint64_t commandId,
                         TimePoint deadline) {
-  KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(board, nodes, command, deadline));
-  const auto slot = board.slotOf(id);
+  KLAMM_TRY_ASSIGN(const std::int32_t id, findCoordinator(faultTable, nodes, command, deadline));
+  const auto slot = faultTable.slotOf(id);
   const auto broker = slot ? servingBroker(nodes, *slot, deadline) : std::nullopt;
   if (!broker) return fail(ErrorCode::NotCoordinator, fmt::format("the coordinator, node {}, does not respond", id));
   Order order{.groupId = command.group, .memberEpoch = static_cast<std::int32_t>(Task::ExpireMembers)};
   order.rackId = std::to_string(commandId);
   if (!command.clientId.empty()) order.instanceId = command.clientId;
-  return sendOrder(board, *slot, *broker, order).map([](std::int32_t) {});
+  return sendOrder(faultTable, *slot, *broker, order).map([](std::int32_t) {});
 }
 
-Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline) {
+Status tryOnAllBrokers(FaultTable& faultTable, Nodes& nodes, Task task, TimePoint deadline) {
   std::size_t running = 0;
   bool isCut = false;
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     running += nodes.state(slot) == NodeState::Serving || nodes.state(slot) == NodeState::Starting ? 1 : 0;
-    isCut |= hasCutLink(board, slot);
+    isCut |= hasCutLink(faultTable, slot);
   }
-  const bool canElect = !isCut && running > board.nodes / 2;
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  const bool canElect = !isCut && running > faultTable.nodes / 2;
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const NodeState state = nodes.state(slot);
     if (state == NodeState::Starting && canElect)
-      return fail(ErrorCode::NetworkException, fmt::format("node {} has not joined the cluster", board.ids[slot]));
+      return fail(ErrorCode::NetworkException, fmt::format("node {} has not joined the cluster", faultTable.ids[slot]));
     const Presence absence = state == NodeState::Stopped && canElect ? Presence::FailingOver : Presence::Away;
-    board.presence[slot] = state == NodeState::Serving ? Presence::Serving : absence;
+    faultTable.presence[slot] = state == NodeState::Serving ? Presence::Serving : absence;
   }
   std::optional<std::int32_t> previous;
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const auto broker = servingBroker(nodes, slot, deadline);
     if (!broker) continue;
-    KLAMM_TRY_ASSIGN(const auto sum, sendOrder(board, slot, *broker, {.memberEpoch = static_cast<std::int32_t>(task)}));
+    KLAMM_TRY_ASSIGN(const auto sum,
+                     sendOrder(faultTable, slot, *broker, {.memberEpoch = static_cast<std::int32_t>(task)}));
     // Otherwise each of two brokers might leave a partition to the other.
     if (canElect && std::exchange(previous, sum).value_or(sum) != sum)
       return fail(ErrorCode::LeaderNotAvailable, "the brokers do not agree on the leaders");
@@ -228,8 +232,8 @@ Status tryOnAllBrokers(Board& board, Nodes& nodes, Task task, TimePoint deadline
   return {};
 }
 
-Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, TimePoint deadline) {
-  const std::int32_t id = board.ids[command.node];
+Status tryMoveLeader(const FaultTable& faultTable, Nodes& nodes, const Command& command, TimePoint deadline) {
+  const std::int32_t id = faultTable.ids[command.node];
   const auto target = servingBroker(nodes, command.node, deadline);
   if (!target) return fail(ErrorCode::IllegalState, fmt::format("node {} does not serve clients", id));
   KLAMM_TRY_ASSIGN(Partition partition, describe(*target, command));
@@ -246,12 +250,12 @@ Status tryMoveLeader(const Board& board, Nodes& nodes, const Command& command, T
     KLAMM_TRY(reorderReplicas(*target, command, replicas));
   }
   KLAMM_TRY(electPreferredLeader(*target, command));
-  for (Slot slot = 1; slot <= board.nodes; ++slot) {
+  for (Slot slot = 1; slot <= faultTable.nodes; ++slot) {
     const auto broker = servingBroker(nodes, slot, deadline);
-    if (!broker || (slot != command.node && hasCutLink(board, slot))) continue;
+    if (!broker || (slot != command.node && hasCutLink(faultTable, slot))) continue;
     KLAMM_TRY_ASSIGN(const Partition known, describe(*broker, command));
     if (known.leaderId != id)
-      return notReady(command, fmt::format("still has leader {} on node {}", known.leaderId, board.ids[slot]));
+      return notReady(command, fmt::format("still has leader {} on node {}", known.leaderId, faultTable.ids[slot]));
   }
   return {};
 }

@@ -59,7 +59,7 @@ using Links = std::map<const Link*, std::weak_ptr<Link>>;
 /// Sits between a socket and its handler. The socket owns it until it closes. Threading: as net::Connection.
 class Link final : public net::Connection, public net::ConnectionHandler, public std::enable_shared_from_this<Link> {
  public:
-  Link(std::shared_ptr<net::Connection> socket, net::Loop& loop, Attachment node, std::shared_ptr<Links> links)
+  Link(std::shared_ptr<net::Connection> socket, net::Loop& loop, FaultContext node, std::shared_ptr<Links> links)
       : socket_(std::move(socket)), loop_(loop), node_(node), links_(std::move(links)) {}
 
   /// Returns the handler for the socket, or null if `accept` refuses the connection.
@@ -129,16 +129,16 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
     const auto request = protocol::parseRequest(frame);
     const std::string clientId = request ? request->header.clientId.value_or("") : "";
     if (clientId == kInjectorClientId) {
-      dropLinksOf(node_.board->drops[node_.slot].exchange(0));
+      dropLinksOf(node_.faultTable->drops[node_.slot].exchange(0));
       return;
     }
-    const Slot peer = node_.board->senderOf(clientId);
+    const Slot peer = node_.faultTable->senderOf(clientId);
     client_ = nameHash(clientId);
     isFromNode_ = peer != kClientSlot;
     links_->emplace(this, weak_from_this());
-    in_.obey(node_.board->links[peer][node_.slot]);
+    in_.obey(node_.faultTable->links[peer][node_.slot]);
     const MutexLock lock(mutex_);
-    out_.obey(node_.board->links[node_.slot][peer]);
+    out_.obey(node_.faultTable->links[node_.slot][peer]);
   }
 
   void dropLinksOf(std::uint64_t client) {
@@ -191,7 +191,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
 
   const std::shared_ptr<net::Connection> socket_;
   net::Loop& loop_;
-  const Attachment node_;
+  const FaultContext node_;
   const std::shared_ptr<Links> links_;
   std::shared_ptr<net::ConnectionHandler> handler_;
   Lane<Buffer> in_;
@@ -208,7 +208,7 @@ class Link final : public net::Connection, public net::ConnectionHandler, public
 
 class FaultyTransport final : public net::Transport {
  public:
-  FaultyTransport(std::unique_ptr<net::Transport> real, Attachment node) : real_(std::move(real)), node_(node) {}
+  FaultyTransport(std::unique_ptr<net::Transport> real, FaultContext node) : real_(std::move(real)), node_(node) {}
 
   net::Loop& loop() override { return real_->loop(); }
   std::shared_ptr<net::Connection> connect(const net::Endpoint& to, const net::ConnectionOptions& options,
@@ -226,13 +226,13 @@ class FaultyTransport final : public net::Transport {
 
  private:
   std::unique_ptr<net::Transport> real_;
-  Attachment node_;
+  FaultContext node_;
   std::shared_ptr<Links> links_ = std::make_shared<Links>();
 };
 
 }  // namespace
 
-std::unique_ptr<net::Transport> withLinkFaults(std::unique_ptr<net::Transport> transport, Attachment node) {
+std::unique_ptr<net::Transport> withLinkFaults(std::unique_ptr<net::Transport> transport, FaultContext node) {
   return std::make_unique<FaultyTransport>(std::move(transport), node);
 }
 

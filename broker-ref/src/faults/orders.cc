@@ -31,7 +31,7 @@ using OrderDone = std::function<void(ErrorCode, std::string)>;
 }
 
 /// Leaving removes members with the same code as a session timeout, but does not spare those with a parked request.
-void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, const OrderDone& done) {
+void expireMembers(BrokerContext& broker, const Order& order, ExpirationRunner& expiration, const OrderDone& done) {
   const auto finish = [done = done, group = order.groupId](const protocol::LeaveGroupResponse& response) {
     done(response.errorCode, fmt::format("cannot change group {}: {}", group, errorName(response.errorCode)));
   };
@@ -42,36 +42,37 @@ void expireMembers(BrokerContext& broker, const Order& order, Aging& aging, cons
     return;
   }
   broker.groups.shards().run(*runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
-    if (aging.lastExpiry.first != order.rackId) aging.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
+    if (expiration.lastExpiry.first != order.rackId)
+      expiration.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
     const auto share = shard.shares().find(order.groupId);
-    if (!share) return shard.leave(aging.lastExpiry.second, finish, now);
+    if (!share) return shard.leave(expiration.lastExpiry.second, finish, now);
     coordinator::Step step;
-    for (const auto& member : aging.lastExpiry.second.members)
+    for (const auto& member : expiration.lastExpiry.second.members)
       shard.shares().remove(**share, member.memberId, *member.reason, step);
     step.reply<protocol::LeaveGroupResponse>(finish, {});
     return step;
   });
 }
 
-void carryOut(const Order& order, BrokerContext& broker, Aging& aging, const OrderDone& done) {
+void carryOut(const Order& order, BrokerContext& broker, ExpirationRunner& expiration, const OrderDone& done) {
   const auto task = static_cast<Task>(order.memberEpoch);
   if (task == Task::ExpireMembers) {
-    expireMembers(broker, order, aging, done);
+    expireMembers(broker, order, expiration, done);
     return;
   }
   Status status;
-  if (task == Task::EndTransactions) status = aging.endTransactions(broker);
-  if (task == Task::StartChecks) aging.startChecks(broker);
-  if (task == Task::FinishChecks) status = aging.finishChecks(broker);
+  if (task == Task::EndTransactions) status = expiration.endTransactions(broker);
+  if (task == Task::StartChecks) expiration.startChecks(broker);
+  if (task == Task::FinishChecks) status = expiration.finishChecks(broker);
   status ? done(ErrorCode::None, "") : done(status.error().code(), status.error().context());
 }
 
 }  // namespace
 
-bool serveOrder(const server::Dispatch& dispatch, Attachment node, Aging& aging) {
+bool serveOrder(const server::Dispatch& dispatch, FaultContext node, ExpirationRunner& expiration) {
   if (dispatch.broker.retention == nullptr) return false;  // a controller listener
   if (dispatch.request.api != Order::kApiKey || dispatch.request.clientId != kInjectorClientId) {
-    aging.catchUp(dispatch.broker);
+    expiration.catchUp(dispatch.broker);
     return false;
   }
   const OrderDone done = [dispatch](ErrorCode error, std::string reason) {
@@ -82,10 +83,10 @@ bool serveOrder(const server::Dispatch& dispatch, Attachment node, Aging& aging)
   };
   const Order order = protocol::decode<Order>(dispatch.body, dispatch.request.apiVersion).value_or(Order());
   std::uint64_t key = nameHash(order.memberId);
-  if (key == 0 || !node.board->orders[node.slot].compare_exchange_strong(key, 0))
+  if (key == 0 || !node.faultTable->orders[node.slot].compare_exchange_strong(key, 0))
     done(ErrorCode::InvalidRequest, "this client id is reserved for fault commands");
   else
-    carryOut(order, dispatch.broker, aging, done);
+    carryOut(order, dispatch.broker, expiration, done);
   return true;
 }
 

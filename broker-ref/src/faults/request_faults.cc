@@ -83,35 +83,35 @@ void respond(const Dispatch& dispatch, const Result<BufferChain>& frame) {
 void drop(const Dispatch& dispatch) { dispatch.target->close(Error(ErrorCode::NetworkException, "injected fault")); }
 
 /// Returns the subjects of a request, with the sorted names of all its topics.
-[[nodiscard]] Subjects resolvedSubjects(const Dispatch& dispatch) {
+[[nodiscard]] RequestSummary resolvedSummary(const Dispatch& dispatch) {
   const protocol::MessageInfo* type = protocol::apiInfo(dispatch.request.api).request;
   const std::shared_ptr<void> request(type->create(), type->destroy);
   if (!protocol::decodeInto({request.get(), type}, dispatch.body, dispatch.request.apiVersion)) return {};
-  Subjects subjects = subjectsOf({request.get(), type});
+  RequestSummary summary = summarize({request.get(), type});
   if (const auto session = continuedSession(dispatch)) {
     for (const SessionPartitionKey& key : dispatch.broker.fetches.sessions().keysOf(*session)) {
-      subjects.topics.push_back(key.topic);
-      subjects.topicIds.push_back(key.topicId);
+      summary.topics.push_back(key.topic);
+      summary.topicIds.push_back(key.topicId);
     }
   }
-  for (const share::PartitionId& id : sharePartitionsOf(dispatch)) subjects.topicIds.push_back(id.topic);
-  for (const Uuid& id : subjects.topicIds)
-    if (const image::TopicImage* topic = dispatch.broker.image->topic(id)) subjects.topics.push_back(topic->name);
-  std::erase(subjects.topics, "");
-  std::sort(subjects.topics.begin(), subjects.topics.end());
-  subjects.topics.erase(std::unique(subjects.topics.begin(), subjects.topics.end()), subjects.topics.end());
-  return subjects;
+  for (const share::PartitionId& id : sharePartitionsOf(dispatch)) summary.topicIds.push_back(id.topic);
+  for (const Uuid& id : summary.topicIds)
+    if (const image::TopicImage* topic = dispatch.broker.image->topic(id)) summary.topics.push_back(topic->name);
+  std::erase(summary.topics, "");
+  std::sort(summary.topics.begin(), summary.topics.end());
+  summary.topics.erase(std::unique(summary.topics.begin(), summary.topics.end()), summary.topics.end());
+  return summary;
 }
 
 /// Returns whether a request concerns the topic and the group of a fault.
-[[nodiscard]] bool hasSubjectsOf(const RequestFault& fault, const Dispatch& dispatch) {
+[[nodiscard]] bool matchesTopicAndGroup(const RequestFault& fault, const Dispatch& dispatch) {
   if (fault.topic == 0 && fault.group == 0) return true;
-  const Subjects subjects = resolvedSubjects(dispatch);
+  const RequestSummary summary = resolvedSummary(dispatch);
   const auto contains = [](const std::vector<std::string>& names, std::uint64_t hash) {
     return hash == 0 ||
            std::any_of(names.begin(), names.end(), [hash](const auto& name) { return nameHash(name) == hash; });
   };
-  return contains(subjects.topics, fault.topic) && contains(subjects.groups, fault.group);
+  return contains(summary.topics, fault.topic) && contains(summary.groups, fault.group);
 }
 
 /// Passes a handler's response to a callback on the loop instead of sending it. Threading: any thread.
@@ -148,17 +148,18 @@ class Capture final : public server::ResponseTarget, public std::enable_shared_f
 
 class RequestFaults final : public server::RequestHook {
  public:
-  RequestFaults(net::Loop& loop, Attachment node)
-      : board_(*node.board), slot_(node.slot), journal_(node.journal), timer_(loop, [this] { poll(); }) {}
+  RequestFaults(net::Loop& loop, FaultContext node)
+      : faultTable_(*node.faultTable), slot_(node.slot), journal_(node.journal), timer_(loop, [this] { poll(); }) {}
   ~RequestFaults() override { dropHeld(); }
 
   bool intercept(const Dispatch& dispatch) override {
-    if (serveOrder(dispatch, {&board_, slot_}, aging_)) return true;
+    if (serveOrder(dispatch, {&faultTable_, slot_}, expiration_)) return true;
     if (dispatch.request.clientId == kInjectorClientId) return false;
     std::uint32_t skipped = 0;  // the serial of the last fault that skipped this request
-    while (const std::optional<Match> match = board_.hasRequestFaults ? oldestMatch(dispatch, skipped) : std::nullopt) {
+    while (const std::optional<Match> match =
+               faultTable_.hasRequestFaults ? oldestMatch(dispatch, skipped) : std::nullopt) {
       if (match->skips()) {
-        if (claim(*match)) skipped = match->ticket.serial;
+        if (claim(*match)) skipped = match->countdown.serial;
         continue;
       }
       // An incremental fetch omits unchanged partitions, so the error could not be reported for them. End the session,
@@ -183,13 +184,13 @@ class RequestFaults final : public server::RequestHook {
   /// A copy of a fault. It is guaranteed to be consistent only if claim() succeeds.
   struct Match {
     RequestFault* fault;
-    RequestFault::Ticket ticket;
+    RequestFault::Countdown countdown;
     Action action;
     ErrorCode error;
     std::uint32_t count;
     ApiKey api;
-    [[nodiscard]] bool skips() const { return ticket.remaining > count; }
-    [[nodiscard]] bool isReleased() const { return fault->ticket.load().serial != ticket.serial; }
+    [[nodiscard]] bool skips() const { return countdown.remaining > count; }
+    [[nodiscard]] bool isReleased() const { return fault->countdown.load().serial != countdown.serial; }
   };
   struct Held {
     Match match;
@@ -198,11 +199,11 @@ class RequestFaults final : public server::RequestHook {
   };
 
   void record(const Dispatch& dispatch, const char* fault, ErrorCode injected) {
-    if (journal_ == nullptr || board_.senderOf(dispatch.request.clientId) != kClientSlot) return;
-    auto [texts, ids, groups, detail] = resolvedSubjects(dispatch);
+    if (journal_ == nullptr || faultTable_.senderOf(dispatch.request.clientId) != kClientSlot) return;
+    auto [texts, ids, groups, detail] = resolvedSummary(dispatch);
     const bool hasGroup = namesGroups(dispatch.request.api) && !groups.empty();
     texts.insert(texts.begin(), {dispatch.request.clientId, hasGroup ? groups.front() : "", detail, fault});
-    const std::uint64_t number = journal_->add(dispatch.request.api, board_.ids[slot_], texts);
+    const std::uint64_t number = journal_->add(dispatch.request.api, faultTable_.ids[slot_], texts);
     journal_->setError(number, injected);
     if (injected != ErrorCode::None) return;
     dispatch.target->onError = [journal = journal_, number](ErrorCode error) { journal->setError(number, error); };
@@ -215,18 +216,19 @@ class RequestFaults final : public server::RequestHook {
     if (!isApi || (fault.node != kAnySlot && fault.node != slot_)) return false;
     if (fault.client != 0) return fault.client == nameHash(request.clientId);
     const bool isForControllers = (protocol::apiInfo(request.api).listeners & protocol::kBrokerListener) == 0;
-    return isForControllers || board_.senderOf(request.clientId) == kClientSlot;
+    return isForControllers || faultTable_.senderOf(request.clientId) == kClientSlot;
   }
 
   [[nodiscard]] std::optional<Match> oldestMatch(const Dispatch& dispatch, std::uint32_t after) const {
     std::optional<Match> oldest;
-    for (RequestFault& fault : board_.requests) {
-      const RequestFault::Ticket ticket = fault.ticket;
-      if (ticket.remaining == 0 || ticket.serial <= after || (oldest && oldest->ticket.serial < ticket.serial))
+    for (RequestFault& fault : faultTable_.requests) {
+      const RequestFault::Countdown countdown = fault.countdown;
+      if (countdown.remaining == 0 || countdown.serial <= after ||
+          (oldest && oldest->countdown.serial < countdown.serial))
         continue;
-      if (selects(fault, dispatch) && hasSubjectsOf(fault, dispatch))
+      if (selects(fault, dispatch) && matchesTopicAndGroup(fault, dispatch))
         oldest = Match{.fault = &fault,
-                       .ticket = ticket,
+                       .countdown = countdown,
                        .action = fault.action,
                        .error = fault.error,
                        .count = fault.count,
@@ -236,9 +238,9 @@ class RequestFaults final : public server::RequestHook {
   }
 
   [[nodiscard]] static bool claim(Match match) {
-    RequestFault::Ticket next = match.ticket;
+    RequestFault::Countdown next = match.countdown;
     if (match.skips() || match.count != kUnlimited) --next.remaining;
-    return match.fault->ticket.compare_exchange_strong(match.ticket, next);
+    return match.fault->countdown.compare_exchange_strong(match.countdown, next);
   }
 
   /// After an error in a partition, the client uses the session's next epoch. So the broker must see the request.
@@ -313,17 +315,17 @@ class RequestFaults final : public server::RequestHook {
     held_.clear();
   }
 
-  Board& board_;
+  FaultTable& faultTable_;
   Slot slot_;
   Journal* journal_;
-  Aging aging_{board_};
+  ExpirationRunner expiration_{faultTable_};
   std::list<Held> held_;
   Timer timer_;
 };
 
 }  // namespace
 
-std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, Attachment node) {
+std::unique_ptr<server::RequestHook> makeRequestFaults(net::Loop& loop, FaultContext node) {
   return std::make_unique<RequestFaults>(loop, node);
 }
 

@@ -16,9 +16,9 @@ template <class T>
 }
 
 /// Recognises a topic or group by the name of its field and of the enclosing list.
-class SubjectReader final : public protocol::ConstVisitor {
+class SummaryReader final : public protocol::ConstVisitor {
  public:
-  [[nodiscard]] Subjects read(protocol::ConstMessage request) {
+  [[nodiscard]] RequestSummary read(protocol::ConstMessage request) {
     request.info->ops->read(request.object, *this);
     if (!isKeyAGroup_) found_.groups.clear();
     if (isTransactional_ && found_.detail.empty()) found_.detail = "transactional";
@@ -75,7 +75,7 @@ class SubjectReader final : public protocol::ConstVisitor {
   void bytes(const Field&, const Buffer*) override {}
   void records(const Field&, const BufferChain*) override {}
 
-  Subjects found_;
+  RequestSummary found_;
   std::string_view list_;
   Resource resource_ = Resource::Broker;
   bool isKeyAGroup_ = true;
@@ -93,7 +93,7 @@ class SubjectReader final : public protocol::ConstVisitor {
 
 }  // namespace
 
-Subjects subjectsOf(protocol::ConstMessage request) { return SubjectReader().read(request); }
+RequestSummary summarize(protocol::ConstMessage request) { return SummaryReader().read(request); }
 
 bool namesTopics(protocol::ApiKey api) {
   using enum protocol::ApiKey;

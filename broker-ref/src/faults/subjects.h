@@ -10,14 +10,14 @@
 
 namespace klamm::broker::faults {
 
-struct Subjects {
+struct RequestSummary {
   std::vector<std::string> topics;
   std::vector<Uuid> topicIds;
   std::vector<std::string> groups;
   std::string detail;  ///< see RecordedRequest
 };
 
-[[nodiscard]] Subjects subjectsOf(protocol::ConstMessage request);
+[[nodiscard]] RequestSummary summarize(protocol::ConstMessage request);
 
 /// Return whether a fault for this API can be limited to a topic, or to a group.
 [[nodiscard]] bool namesTopics(protocol::ApiKey api);

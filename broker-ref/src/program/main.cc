@@ -254,7 +254,7 @@ void announceAsKafka(bool isBroker) {
   options.clusterId = arguments.clusterId;
   options.failed = onFailed;
   if (arguments.faultSlot != 0) {
-    KLAMM_TRY_ASSIGN(options.faults, klamm::broker::faults::attachToInheritedBoard(arguments.faultSlot));
+    KLAMM_TRY_ASSIGN(options.faults, klamm::broker::faults::attachToInheritedFaultTable(arguments.faultSlot));
   }
   klamm::broker::server::RequestMetrics requests;
   if (arguments.servesMetrics) options.metrics = &requests;

@@ -22,9 +22,9 @@ class HungNode : public testing::Test, public Nodes {
   std::unique_ptr<net::Loop> loop = net::makeLoop();
   std::unique_ptr<net::Transport> transport = net::makeTransport(*loop);
   std::unique_ptr<net::Listener> listener = transport->listen({"127.0.0.1", 0}, {}, {}).value();
-  Board board{{1}};
+  FaultTable faultTable{{1}};
   std::atomic<bool> isCancelled = false;
-  Injector injector{board, *this, isCancelled};
+  Injector injector{faultTable, *this, isCancelled};
 };
 
 TEST_F(HungNode, LeaderCommandsRespectAShortTimeout) {
@@ -39,7 +39,7 @@ TEST_F(HungNode, LeaderCommandsRespectAShortTimeout) {
 
 TEST_F(HungNode, RequestsOfADeadNodeDoNotCountAsHeld) {
   ASSERT_TRUE(injector.run("hold-requests Produce"));
-  board.requests[0].held[1] = 1;
+  faultTable.requests[0].held[1] = 1;
   EXPECT_TRUE(injector.run("await-held Produce timeout=0ms"));
   nodeState = NodeState::Stopped;
   EXPECT_FALSE(injector.run("await-held Produce timeout=0ms"));

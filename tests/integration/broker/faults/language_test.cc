@@ -17,11 +17,12 @@ namespace {
 
 using testing::HasSubstr;
 
-const Board kBoard({0, 7});
+const FaultTable kFaultTable({0, 7});
 
 TEST(Parser, MapsNodeIdsToSlotsAndSkipsComments) {
   const auto commands =
-      parseScenario("# one\r\n\tdelay  7 clients 2s # two\r\n\nhold-requests Fetch client=a#=b node=0", kBoard).value();
+      parseScenario("# one\r\n\tdelay  7 clients 2s # two\r\n\nhold-requests Fetch client=a#=b node=0", kFaultTable)
+          .value();
   ASSERT_EQ(commands.size(), 2U);
   EXPECT_EQ(commands[0].from, 2U);
   EXPECT_EQ(commands[0].to, kClientSlot);
@@ -58,7 +59,7 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
       {"await-held Fetch count=all", "an integer"},
       {std::string(kMaxScenarioBytes + 1, ' '), "1 MiB"}};
   for (const auto& [text, message] : cases) {
-    const auto parsed = parseScenario(text, kBoard);
+    const auto parsed = parseScenario(text, kFaultTable);
     ASSERT_FALSE(parsed) << message;
     EXPECT_THAT(parsed.error().context(), HasSubstr(message));
   }
@@ -67,7 +68,7 @@ TEST(Parser, ErrorsStateWhatWasExpected) {
   EXPECT_FALSE(readScenario("/no/such/file"));
 }
 
-TEST(Subjects, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
+TEST(RequestSummary, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
   for (const protocol::ApiInfo& api : protocol::allApis()) {
     if (api.name.ends_with("Configs") || api.name == "FindCoordinator") continue;  // see the next test
     if (!namesTopics(api.key) && !namesGroups(api.key)) continue;
@@ -75,7 +76,7 @@ TEST(Subjects, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
       SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
       protocol::test::AnyMessage request(*api.request);
       hostile::Filled(version, *api.request).fill({request.get().object, api.request->ops});
-      const Subjects found = subjectsOf(std::as_const(request).get());
+      const RequestSummary found = summarize(std::as_const(request).get());
       EXPECT_EQ(found.groups.size(), namesGroups(api.key) ? 1U : 0U);
       EXPECT_LE(found.topics.size(), 1U);
       EXPECT_TRUE(!namesTopics(api.key) || !found.topics.empty() || !found.topicIds.empty());
@@ -83,13 +84,13 @@ TEST(Subjects, AreFoundInEveryVersionOfTheApisThatAcceptAFilter) {
   }
 }
 
-TEST(Subjects, DependOnTheTypeOfAKeyOrResource) {
+TEST(RequestSummary, DependOnTheTypeOfAKeyOrResource) {
   using Find = protocol::FindCoordinatorRequest;
   using testing::ElementsAre;
-  const auto of = [](const auto& request) { return subjectsOf(protocol::asMessage(request)); };
+  const auto of = [](const auto& request) { return summarize(protocol::asMessage(request)); };
   EXPECT_THAT(of(Find{.key = "old", .coordinatorKeys = {"new"}}).groups, ElementsAre("old", "new"));
   EXPECT_THAT(of(Find{.key = "old", .keyType = 1, .coordinatorKeys = {"new"}}).groups, ElementsAre());
-  const Subjects configs =
+  const RequestSummary configs =
       of(protocol::AlterConfigsRequest{.resources = {{2, "t", {{"k", "v"}}}, {4, "1"}, {32, "g"}}});
   EXPECT_THAT(configs.topics, ElementsAre("t"));
   EXPECT_THAT(configs.groups, ElementsAre("g"));
@@ -109,7 +110,7 @@ std::string errorResponseAsJson(const protocol::ApiInfo& api, std::int16_t versi
 TEST(ErrorResponse, WorksForEveryVersionOfEveryServedApi) {
   int served = 0;
   for (const protocol::ApiInfo& api : protocol::allApis()) {
-    if (!parseScenario(fmt::format("release {}", api.name), kBoard)) continue;
+    if (!parseScenario(fmt::format("release {}", api.name), kFaultTable)) continue;
     ++served;
     for (std::int16_t version = api.stableVersions.first; version <= api.stableVersions.last; ++version) {
       SCOPED_TRACE(fmt::format("{} v{}", api.name, version));
