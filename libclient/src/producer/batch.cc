@@ -32,7 +32,7 @@ Error errorOf(const Completion& completion, std::int32_t index) noexcept {
 bool Completion::run(const Log& log) noexcept {
   std::int32_t callbacks = 0;
   RecordMetadata sent{.topic = std::string_view(queue->topic.name), .partition = queue->partition};
-  pending.forEach([&](const PendingRecords::Record& record, PendingRecords::Callback callback) {
+  pending.forEach([&](const RecordCallbacks::Record& record, RecordCallbacks::Callback callback) {
     ++callbacks;
     sent.timestamp = logAppendTime != record::kNoTimestamp ? logAppendTime : record.timestamp;
     sent.serializedKeySize = record.keySize;

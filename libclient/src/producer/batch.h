@@ -20,7 +20,7 @@
 
 namespace klamm::producer {
 
-struct OpenBatches;
+struct BatchQueue;
 
 /// Producer id and epoch from InitProducerId. Threading: value type.
 struct ProducerIdentity {
@@ -80,15 +80,15 @@ struct Batch {
   std::atomic<BatchState> state_ = BatchState::Open;  // first, to share a cache line with what an append needs
 
  public:
-  Batch(OpenBatches& inQueue, record::BatchMemory memory, TimePoint now)
+  Batch(BatchQueue& inQueue, record::BatchMemory memory, TimePoint now)
       : queue(inQueue), builder(std::move(memory)), createdAt(now) {}
 
-  OpenBatches& queue;
+  BatchQueue& queue;
   record::BatchBuilder builder;
   std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
   bool isFilled = false;      ///< it has reached batch.size
   std::uint32_t waiters = 0;  ///< threads that blocked on the futures of its records while it was open
-  PendingRecords pending = {};
+  RecordCallbacks pending = {};
   TimePoint createdAt;
   std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting
   std::uint64_t orderSpan = 1;
@@ -134,8 +134,8 @@ struct Batch {
 
 /// A batch's result, to be passed to its callbacks with no locks held. Threading: one thread.
 struct Completion {
-  const OpenBatches* queue = nullptr;
-  PendingRecords pending = {};
+  const BatchQueue* queue = nullptr;
+  RecordCallbacks pending = {};
   std::uint64_t generation = 0;
   std::int32_t records = 0;  ///< with or without a callback; set if the batch failed
   std::uint64_t order = 0;   ///< Batch::order, if the batch was acknowledged

@@ -13,7 +13,7 @@ constexpr Millis kPollInterval{1};
 
 }  // namespace
 
-void BrokerFlow::onResponse(std::size_t bytes) {
+void BrokerBackpressure::onResponse(std::size_t bytes) {
   const MutexLock lock(mutex_);
   acknowledged_ += bytes;
   isFlowing_ = true;
@@ -22,7 +22,7 @@ void BrokerFlow::onResponse(std::size_t bytes) {
   responded_.notifyAll();
 }
 
-bool BrokerFlow::awaitResponses() {
+bool BrokerBackpressure::awaitResponses() {
   const MutexLock lock(mutex_);
   if (!isFlowing_) return false;
   const std::uint64_t enough = acknowledged_ + kWakeupBytes;

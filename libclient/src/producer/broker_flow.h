@@ -17,7 +17,7 @@ namespace klamm::producer {
 ///
 /// An unresponsive broker causes only one wait. After that, buffer.memory fills up as usual.
 /// Threading: any thread.
-class BrokerFlow {
+class BrokerBackpressure {
  public:
   /// Maximum time awaitResponses() blocks.
   static constexpr Millis kMaxWait{20};

@@ -14,7 +14,7 @@ constexpr int kPromptResponsesPerStep = 32;
 
 void MarkerPause::onProduced(TimePoint sentAt, TimePoint now) noexcept {
   const std::optional<Ended> ended = std::exchange(ended_, std::nullopt);
-  if (!ended || now < restsUntil_) return;
+  if (!ended || now < disabledUntil_) return;
   // The first Produce waits for two writes, the coordinator's and its own. EndTxn waited for one.
   const bool isSlow = now - sentAt > 2 * ended->roundTrip + kBrokerHold / 2;
   const bool isHeld = isSlow && sentAt - ended->at < kBrokerHold;
@@ -26,7 +26,7 @@ void MarkerPause::onProduced(TimePoint sentAt, TimePoint now) noexcept {
   if (pause_ <= kLongest) return;
   pause_ = {};
   wasHeld_ = false;
-  restsUntil_ = now + kRest;
+  disabledUntil_ = now + kDisabledTime;
 }
 
 }  // namespace klamm::producer

@@ -21,9 +21,10 @@ namespace klamm::producer {
 class MarkerPause {
  public:
   static constexpr Duration kStep = std::chrono::microseconds(500);
-  /// If even this pause does not prevent the holds, Produce is slow for another reason. Pausing then stops for kRest.
+  /// If even this pause does not prevent the holds, Produce is slow for another reason. Pausing then stops for
+  /// kDisabledTime.
   static constexpr Duration kLongest = std::chrono::milliseconds(10);
-  static constexpr Duration kRest = std::chrono::seconds(10);
+  static constexpr Duration kDisabledTime = std::chrono::seconds(10);
 
   /// Handles a successful EndTxn.
   void onEnded(TimePoint sentAt, TimePoint now) noexcept { ended_ = {now, now - sentAt}; }
@@ -41,7 +42,7 @@ class MarkerPause {
   std::optional<Ended> ended_;
   Duration pause_ = {};
   bool wasHeld_ = false;
-  TimePoint restsUntil_ = TimePoint::min();
+  TimePoint disabledUntil_ = TimePoint::min();
 };
 
 }  // namespace klamm::producer

@@ -36,7 +36,8 @@ MemoryPool::~MemoryPool() {
   KLAMM_CHECK(waiters_.empty());
 }
 
-MemoryPool::Claim::Claim(MemoryPool& pool, std::size_t bytes) : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
+MemoryPool::Reservation::Reservation(MemoryPool& pool, std::size_t bytes)
+    : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
   KLAMM_CHECK(bytes <= pool_.capacity_);
   const MutexLock lock(pool_.mutex_);
   waiter_.since = systemClock().now();
@@ -44,7 +45,7 @@ MemoryPool::Claim::Claim(MemoryPool& pool, std::size_t bytes) : pool_(pool), wai
   pool_.grantInOrder();
 }
 
-MemoryPool::Claim::~Claim() {
+MemoryPool::Reservation::~Reservation() {
   const MutexLock lock(pool_.mutex_);
   if (!waiter_.granted) {
     pool_.withdraw(waiter_);
@@ -54,7 +55,7 @@ MemoryPool::Claim::~Claim() {
   pool_.grantInOrder();
 }
 
-bool MemoryPool::Claim::isGranted() {
+bool MemoryPool::Reservation::isGranted() {
   const MutexLock lock(pool_.mutex_);
   pool_.grantInOrder();
   return waiter_.granted;

@@ -27,7 +27,7 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   struct Waiter {
     std::int64_t bytes;
     bool granted = false;
-    CondVar* wake = nullptr;  ///< null for a Claim
+    CondVar* wake = nullptr;  ///< null for a Reservation
     TimePoint since = {};     ///< when it joined the line
   };
 
@@ -37,12 +37,12 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
 
   /// A place in the line of waiters that blocks no thread. Once it is granted, its bytes count as used until it is
   /// destroyed. It must not outlive the pool.
-  class Claim {
+  class Reservation {
    public:
-    Claim(MemoryPool& pool, std::size_t bytes);
-    ~Claim();
-    Claim(const Claim&) = delete;
-    Claim& operator=(const Claim&) = delete;
+    Reservation(MemoryPool& pool, std::size_t bytes);
+    ~Reservation();
+    Reservation(const Reservation&) = delete;
+    Reservation& operator=(const Reservation&) = delete;
 
     [[nodiscard]] bool isGranted();
     [[nodiscard]] std::size_t bytes() const noexcept { return static_cast<std::size_t>(waiter_.bytes); }
@@ -58,11 +58,11 @@ class MemoryPool : public std::enable_shared_from_this<MemoryPool> {
   /// with BufferExhausted on timeout, MessageTooLarge if `bytes` exceeds the capacity, and Closed after close().
   [[nodiscard]] Result<record::BatchMemory> take(std::size_t bytes, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
   /// Like take(), but exceeds the capacity instead of waiting. Use it only to replace memory that is about to be
-  /// freed: a batch's or a Claim's.
+  /// freed: a batch's or a Reservation's.
   [[nodiscard]] record::BatchMemory overdraw(std::size_t bytes) KLAMM_EXCLUDES(mutex_);
   /// Frees the chunks kept for reuse. Until memory is taken again, it also frees each chunk that comes back.
   void freeSpares() noexcept KLAMM_EXCLUDES(mutex_);
-  /// Fails all current and future waits of threads. Claims are still granted.
+  /// Fails all current and future waits of threads. Reservations are still granted.
   void endWaits() KLAMM_EXCLUDES(mutex_);
   /// Also fails every later take().
   void close() KLAMM_EXCLUDES(mutex_);

@@ -127,7 +127,7 @@ NetworkProducer::~NetworkProducer() {
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take only this path.
 [[gnu::flatten]] Error NetworkProducer::send(const detail::BytesRecord& record, SendCallback&& callback) {
-  const RecordAccumulator::Appended appended = appendToOpen(record, callback);
+  const RecordAccumulator::AppendResult appended = appendToOpen(record, callback);
   if (appended.queue == nullptr) [[unlikely]]
     return sendSlowPath(record, callback, SendMode::Block);
   if (appended.readyNow) [[unlikely]]
@@ -141,7 +141,8 @@ Error NetworkProducer::sendForFuture(const detail::BytesRecord& record, SendCall
   return sendSlowPath(record, callback, SendMode::Block);
 }
 
-RecordAccumulator::Appended NetworkProducer::appendToOpen(const detail::BytesRecord& record, SendCallback& callback) {
+RecordAccumulator::AppendResult NetworkProducer::appendToOpen(const detail::BytesRecord& record,
+                                                              SendCallback& callback) {
   if (partitioner_ != nullptr || closing_.load(std::memory_order_acquire) || !home_.isHere()) return {};
   if (record.timestamp && *record.timestamp < 0) return {};
   Topic* topic = accumulator_.topics().find(record.topic);
@@ -177,7 +178,7 @@ Error NetworkProducer::checkSend(const detail::BytesRecord& record) const {
 Error NetworkProducer::admit(const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                              SendMode mode) {
   const bool mayBlock = mode == SendMode::Block;
-  const Result<RecordAccumulator::Appended> appended = append(record, callback, pauses, mayBlock);
+  const Result<RecordAccumulator::AppendResult> appended = append(record, callback, pauses, mayBlock);
   if (appended) {
     if (appended->newBatch || appended->readyNow) afterAppend(*appended);
     const bool isFilling = appended->grew || (appended->newBatch && appended->readyNow);
@@ -244,9 +245,9 @@ Error NetworkProducer::checkUsable(std::string_view call) const {
   return failure();
 }
 
-Result<RecordAccumulator::Appended> NetworkProducer::append(const detail::BytesRecord& record, SendCallback& callback,
-                                                            unsigned pauses, bool mayBlock,
-                                                            const QueuedRecord* queued) {
+Result<RecordAccumulator::AppendResult> NetworkProducer::append(const detail::BytesRecord& record,
+                                                                SendCallback& callback, unsigned pauses, bool mayBlock,
+                                                                const QueuedRecord* queued) {
   if (record.topic.empty()) return fail(ErrorCode::InvalidTopicException, "the record has no topic");
   TimePoint deadline = RecordAccumulator::kNoDeadlineYet;   // read the clock only if we have to wait
   if (client_->loop().runsHere()) deadline = clock_.now();  // only this thread frees memory, so it must not wait
@@ -369,15 +370,16 @@ void NetworkProducer::touch(Topic& topic) {
   client_->metadata().touch(topic.name);
 }
 
-void NetworkProducer::applyBackpressure(const OpenBatches& queue) {
-  BrokerFlow* const flow = queue.hints.broker.load();
-  if (flow == nullptr || !flow->isFull() || settings_.maxBlock < BrokerFlow::kMaxWait || client_->loop().runsHere())
+void NetworkProducer::applyBackpressure(const BatchQueue& queue) {
+  BrokerBackpressure* const flow = queue.hints.broker.load();
+  if (flow == nullptr || !flow->isFull() || settings_.maxBlock < BrokerBackpressure::kMaxWait ||
+      client_->loop().runsHere())
     return;
   const auto used = static_cast<std::int64_t>(settings_.bufferMemory) - accumulator_.pool().available();
   if (used > backpressureBytes(settings_, sender_.brokerCount())) static_cast<void>(flow->awaitResponses());
 }
 
-[[gnu::noinline]] void NetworkProducer::afterAppend(const RecordAccumulator::Appended& appended) noexcept {
+[[gnu::noinline]] void NetworkProducer::afterAppend(const RecordAccumulator::AppendResult& appended) noexcept {
   try {
     wakeSender(appended);
   } catch (const std::bad_alloc&) {  // the record is already queued, so send() must succeed
@@ -403,7 +405,7 @@ void NetworkProducer::deferDrive() noexcept {
 /// Runs the sender now if the batch is full or must not linger (linger.ms=0, flush, close, or a wait for memory).
 /// Otherwise sets the timer. If the broker is at its in-flight limit, its next response drives the sender instead. That
 /// does not apply to a partition whose leader has moved.
-void NetworkProducer::wakeSender(const RecordAccumulator::Appended& appended) {
+void NetworkProducer::wakeSender(const RecordAccumulator::AppendResult& appended) {
   if (appended.newBatch) touch(appended.queue->topic);
   if (!appended.readyNow) {
     alarm_.ringAt(appended.queue->readyTime());
@@ -425,7 +427,7 @@ Error NetworkProducer::flush(Millis timeout) {
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
   const RecordAccumulator::LingerSuspension hurry(accumulator_);
-  const std::uint64_t next = accumulator_.outstanding().cut();
+  const std::uint64_t next = accumulator_.outstanding().nextGeneration();
   driveOrDefer();
   if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();
   return flushTimedOut(timeout);
@@ -498,14 +500,14 @@ Error NetworkProducer::close(Millis timeout) {
   }
   accumulator_.suspendLinger();
   const TimePoint deadline = after(clock_.now(), timeout);
-  const std::uint64_t next = accumulator_.outstanding().cut();
+  const std::uint64_t next = accumulator_.outstanding().nextGeneration();
   driveOrDefer();
   // Wait without the lock, so that the shortest timeout among concurrent close() calls ends the wait for all.
   accumulator_.outstanding().waitForOlderThan(next, deadline);
   const TimePoint lastDeadline = std::min(deadline, clock_.now() + lastRequestTimeout());
   if (transactions_ != nullptr) transactions_->close(lastDeadline);
   sender_.sendLastRequests(lastDeadline);
-  sender_.lastRequests().waitForOlderThan(sender_.lastRequests().cut(), lastDeadline);
+  sender_.lastRequests().waitForOlderThan(sender_.lastRequests().nextGeneration(), lastDeadline);
   const MutexLock lock(closeMutex_);
   if (!std::exchange(closed_, true)) end();
   return {};
@@ -536,7 +538,7 @@ void NetworkProducer::end() {
   accumulator_.close();
   // Abort even if nothing is queued, because a concurrent send() may be adding a record.
   client_->loop().post([this] { abortRecords(); });
-  accumulator_.outstanding().waitForOlderThan(accumulator_.outstanding().cut(), TimePoint::max());
+  accumulator_.outstanding().waitForOlderThan(accumulator_.outstanding().nextGeneration(), TimePoint::max());
   client_->loop().post([this] {
     waits_.run();  // a commit must report that its outcome is unknown
     callbacks_.failAll(ErrorCode::Closed);

@@ -66,7 +66,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   using SendMode = detail::SendMode;
 
   /// What a refused record needs before it can be appended.
-  struct Need {
+  struct RefusedSend {
     std::string topic = {};
     std::int32_t partition = -1;
     std::size_t bytes = 0;  ///< 0 for tryPartitionCount()
@@ -75,7 +75,7 @@ class NetworkProducer final : public detail::ProducerBackend {
 
   /// The fast path of send(). If the record needs a wait, a new batch or further checks, does nothing and returns a
   /// null queue.
-  [[nodiscard]] RecordAccumulator::Appended appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
+  [[nodiscard]] RecordAccumulator::AppendResult appendToOpen(const detail::BytesRecord& record, SendCallback& callback);
   [[nodiscard]] Error sendSlowPath(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
   /// Returns why a send is invalid.
   [[nodiscard]] Error checkSend(const detail::BytesRecord& record) const;
@@ -98,18 +98,18 @@ class NetworkProducer final : public detail::ProducerBackend {
   [[nodiscard]] Result<std::int32_t> choosePartition(const Topic& topic, const detail::BytesRecord& record) const;
   [[nodiscard]] bool isSmall(const detail::BytesRecord& record) const noexcept;
   [[nodiscard]] Status checkSize(const detail::BytesRecord& record) const;
-  [[nodiscard]] Result<RecordAccumulator::Appended> append(const detail::BytesRecord& record, SendCallback& callback,
-                                                           unsigned pauses, bool mayBlock,
-                                                           const QueuedRecord* queued = nullptr);
+  [[nodiscard]] Result<RecordAccumulator::AppendResult> append(const detail::BytesRecord& record,
+                                                               SendCallback& callback, unsigned pauses, bool mayBlock,
+                                                               const QueuedRecord* queued = nullptr);
   /// Schedules the sender after an append. This is the only place that decides when it runs for a new record.
-  void afterAppend(const RecordAccumulator::Appended& appended) noexcept;
+  void afterAppend(const RecordAccumulator::AppendResult& appended) noexcept;
   /// Drives the sender. If memory runs out, leaves the work to the I/O thread.
   void driveOrDefer() noexcept;
   void deferDrive() noexcept;
-  void wakeSender(const RecordAccumulator::Appended& appended);
+  void wakeSender(const RecordAccumulator::AppendResult& appended);
   void touch(Topic& topic);
   /// Blocks briefly if batches fill faster than their broker accepts them.
-  void applyBackpressure(const OpenBatches& queue);
+  void applyBackpressure(const BatchQueue& queue);
   [[nodiscard]] std::unique_ptr<TransactionDriver> makeTransactions(Random& random);
   [[nodiscard]] Error transact(TransactionCall call, std::shared_ptr<const GroupOffsets> offsets = {});
   [[nodiscard]] Error checkTransactional(TransactionCall call) const;
@@ -127,11 +127,11 @@ class NetworkProducer final : public detail::ProducerBackend {
 
   // The calls that never block: network_producer_async.cc. Their continuations run on the I/O thread.
   [[nodiscard]] Error sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode);
-  [[nodiscard]] Need needOf(const detail::BytesRecord& record) const;
+  [[nodiscard]] RefusedSend needOf(const detail::BytesRecord& record) const;
   /// Returns the topic's denial if it has arrived since this thread's last send for that topic was refused.
   [[nodiscard]] Error takeDenial(std::string_view topic);
   /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
-  void whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then);
+  void whenSatisfied(const RefusedSend& need, TimePoint deadline, const DoneCallback& then);
   void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
   /// Schedules appendQueued(), unless no record is queued.
   void wakeQueued();
@@ -175,11 +175,12 @@ class NetworkProducer final : public detail::ProducerBackend {
   net::SpareTimer spareTimer_{client_->loop(), [this] { accumulator_.freeSpares(); }};
   client::StallLog partitionLog_{client_->log(), {.activity = "send to", .advice = "send() fails after max.block.ms"}};
   /// Set while a queued record waits for memory. I/O thread only.
-  std::optional<RecordAccumulator::LingerSuspension> queuedHurry_;
+  std::optional<RecordAccumulator::LingerSuspension> noLinger_;
   LoopWaits waits_;
   client::PendingCallbacks callbacks_;
   Mutex refusedMutex_;
-  std::map<std::thread::id, Need> refused_ KLAMM_GUARDED_BY(refusedMutex_);  ///< for each thread's whenWritable()
+  std::map<std::thread::id, RefusedSend> refused_
+      KLAMM_GUARDED_BY(refusedMutex_);  ///< for each thread's whenWritable()
   const std::shared_ptr<FutureLink> futures_ = std::make_shared<FutureLink>(
       client_->log(), settings_.adaptsLinger ? [this] { deferDrive(); } : std::function<void()>());
   std::uint64_t listener_ = 0;

@@ -44,7 +44,7 @@ Error NetworkProducer::sendWhenRoom(const detail::BytesRecord& record, SendCallb
 }
 
 Error NetworkProducer::sendWithoutBlocking(const detail::BytesRecord& record, SendCallback& callback, SendMode mode) {
-  if (const RecordAccumulator::Appended appended = appendToOpen(record, callback); appended.queue != nullptr) {
+  if (const RecordAccumulator::AppendResult appended = appendToOpen(record, callback); appended.queue != nullptr) {
     if (appended.readyNow) afterAppend(appended);
     return {};
   }
@@ -75,7 +75,7 @@ Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& co
 
 Error NetworkProducer::whenWritable(DoneCallback callback) {
   if (Error error = checkUsable("whenWritable()")) return error;
-  Need need;
+  RefusedSend need;
   {
     const MutexLock lock(refusedMutex_);
     if (const auto refused = refused_.extract(std::this_thread::get_id())) need = std::move(refused.mapped());
@@ -91,7 +91,7 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
   });
 }
 
-NetworkProducer::Need NetworkProducer::needOf(const detail::BytesRecord& record) const {
+NetworkProducer::RefusedSend NetworkProducer::needOf(const detail::BytesRecord& record) const {
   return {.topic = std::string(record.topic),
           .partition = record.partition.value_or(-1),
           .bytes = accumulator_.memoryFor(record),
@@ -109,7 +109,7 @@ Error NetworkProducer::takeDenial(std::string_view topic) {
   return client::topicError(known->error, topic);
 }
 
-void NetworkProducer::whenSatisfied(const Need& need, TimePoint deadline, const DoneCallback& then) {
+void NetworkProducer::whenSatisfied(const RefusedSend& need, TimePoint deadline, const DoneCallback& then) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
   const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
   if (!topic) {
@@ -177,13 +177,13 @@ void NetworkProducer::appendQueued() {
   bool needsMemory = false;
   for (Topic* topic = queued.nextTopic(nullptr); topic != nullptr; topic = queued.nextTopic(topic))
     needsMemory |= !appendQueued(*topic);
-  const bool beginsToWait = needsMemory && !queuedHurry_;
-  if (beginsToWait) queuedHurry_.emplace(accumulator_);
+  const bool beginsToWait = needsMemory && !noLinger_;
+  if (beginsToWait) noLinger_.emplace(accumulator_);
   if (needsMemory) bufferWatch_.start();
   if (needsMemory)
     queuedAlarm_.ringAt(clock_.now() + kMemoryPollInterval);
   else
-    queuedHurry_.reset();
+    noLinger_.reset();
   if (beginsToWait || queued.removed() != removed) sender_.drive();  // a flush or a transaction may be done
 }
 
@@ -303,9 +303,9 @@ void NetworkProducer::reportQueued(QueuedRecord& queued, const Error& error) noe
 
 void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)> then) {
   const auto hurry = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
-  Outstanding& records = accumulator_.outstanding();
-  waits_.add(
-      {[&records, hurry, next = records.cut()] { return records.hasFinished(next); }, deadline, std::move(then)});
+  OutstandingWork& records = accumulator_.outstanding();
+  waits_.add({[&records, hurry, next = records.nextGeneration()] { return records.hasFinished(next); }, deadline,
+              std::move(then)});
   driveOrDefer();
 }
 

@@ -6,18 +6,18 @@
 
 namespace klamm::producer {
 
-std::uint64_t Outstanding::begin() {
+std::uint64_t OutstandingWork::begin() {
   const MutexLock lock(mutex_);
   ++counts_[current_];
   return current_;
 }
 
-void Outstanding::addParts(std::uint64_t generation, std::size_t more) {
+void OutstandingWork::addParts(std::uint64_t generation, std::size_t more) {
   const MutexLock lock(mutex_);
   counts_[generation] += more;
 }
 
-void Outstanding::end(std::uint64_t generation) {
+void OutstandingWork::end(std::uint64_t generation) {
   const MutexLock lock(mutex_);
   const auto at = counts_.find(generation);
   KLAMM_CHECK(at != counts_.end() && at->second != 0);
@@ -27,18 +27,18 @@ void Outstanding::end(std::uint64_t generation) {
   if (waiting_ != 0) changed_.notifyAll();
 }
 
-void Outstanding::backdate(std::uint64_t& generation, std::uint64_t older) {
+void OutstandingWork::backdate(std::uint64_t& generation, std::uint64_t older) {
   if (generation <= older) return;
   addParts(older, 1);
   end(std::exchange(generation, older));
 }
 
-std::uint64_t Outstanding::cut() {
+std::uint64_t OutstandingWork::nextGeneration() {
   const MutexLock lock(mutex_);
   return ++current_;
 }
 
-bool Outstanding::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
+bool OutstandingWork::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
   const MutexLock lock(mutex_);
   ++waiting_;
   const bool done =
@@ -47,25 +47,25 @@ bool Outstanding::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
   return done;
 }
 
-bool Outstanding::hasFinished(std::uint64_t before) {
+bool OutstandingWork::hasFinished(std::uint64_t before) {
   const MutexLock lock(mutex_);
   return noneOlderThan(before);
 }
 
-bool Outstanding::noneOlderThan(std::uint64_t before) {
+bool OutstandingWork::noneOlderThan(std::uint64_t before) {
   if (abandoned_) return true;
   while (!counts_.empty() && counts_.begin()->second == 0 && counts_.begin()->first < before)
     counts_.erase(counts_.begin());
   return counts_.empty() || counts_.begin()->first >= before;
 }
 
-void Outstanding::abandon() {
+void OutstandingWork::abandon() {
   const MutexLock lock(mutex_);
   abandoned_ = true;
   changed_.notifyAll();
 }
 
-bool Outstanding::empty() const {
+bool OutstandingWork::empty() const {
   const MutexLock lock(mutex_);
   for (const auto& [generation, count] : counts_) {
     if (count != 0) return false;

@@ -13,7 +13,7 @@ namespace klamm::producer {
 /// Each batch belongs to the generation in which it was created. A flush starts a new generation, drives the sender,
 /// and then waits for all older batches. This order ensures that none of those batches waits for linger.ms.
 /// Threading: any thread.
-class Outstanding {
+class OutstandingWork {
  public:
   /// Counts a new batch and returns its generation.
   [[nodiscard]] std::uint64_t begin() KLAMM_EXCLUDES(mutex_);
@@ -24,7 +24,7 @@ class Outstanding {
   /// Moves a batch to an older generation that is still outstanding, because it now holds one of its records.
   void backdate(std::uint64_t& generation, std::uint64_t older) KLAMM_EXCLUDES(mutex_);
   /// Begins the next generation and returns it.
-  [[nodiscard]] std::uint64_t cut() KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] std::uint64_t nextGeneration() KLAMM_EXCLUDES(mutex_);
   /// Waits for all batches of earlier generations. Returns false on timeout.
   bool waitForOlderThan(std::uint64_t generation, TimePoint deadline) KLAMM_EXCLUDES(mutex_);
   /// Returns true if waitForOlderThan() would not wait.

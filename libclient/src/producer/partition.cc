@@ -4,7 +4,7 @@
 
 namespace klamm::producer {
 
-void OpenBatches::updateReady(const ProducerSettings& settings) {
+void BatchQueue::updateReady(const ProducerSettings& settings) {
   const float ratio = topic.ratio.load(std::memory_order_relaxed);
   std::size_t backlog = batches.size();
   std::int64_t at = kNever;
@@ -24,19 +24,19 @@ void OpenBatches::updateReady(const ProducerSettings& settings) {
   }
   isAwaited.store(!batches.empty() && batches.front()->waiters > 0);
   length.store(static_cast<std::uint32_t>(backlog), std::memory_order_relaxed);
-  // Sequentially consistent with BrokerFlow::isFull(), so a thread that fills a batch and one that frees a slot cannot
-  // both miss each other.
+  // Sequentially consistent with BrokerBackpressure::isFull(), so a thread that fills a batch and one that frees a slot
+  // cannot both miss each other.
   readyAt.store(at);
 }
 
-bool OpenBatches::addWaiter(std::uint64_t order) {
+bool BatchQueue::addWaiter(std::uint64_t order) {
   const SpinGuard guard(lock);
   if (batches.empty() || batches.back()->order != order || !batches.back()->is(BatchState::Open)) return false;
   if (batches.size() == 1) isAwaited.store(true);
   return ++batches.back()->waiters == 1;
 }
 
-void OpenBatches::insertInOrder(std::unique_ptr<Batch>&& batch) {
+void BatchQueue::insertInOrder(std::unique_ptr<Batch>&& batch) {
   const auto at =
       std::find_if(batches.begin(), batches.end(), [&](const auto& other) { return other->order > batch->order; });
   *batches.insert(at, nullptr) = std::move(batch);

@@ -33,14 +33,14 @@ struct LeaderHints {
   std::atomic<bool> hasLeader = false;
   std::atomic<bool> isNear = false;  ///< rack awareness is on and the leader is in our rack
   std::atomic<bool> slow = false;    ///< its broker has accepted nothing for partitioner.availability.timeout.ms
-  std::atomic<BrokerFlow*> broker = nullptr;  ///< null until the sender examines the queue
+  std::atomic<BrokerBackpressure*> broker = nullptr;  ///< null until the sender examines the queue
 };
 
 /// A partition's unsent batches, oldest first. The last one may be open.
 ///
 /// Threading: `lock` guards the batches. Atomics need no lock.
-struct OpenBatches {
-  OpenBatches(Topic& ofTopic, std::int32_t number) : topic(ofTopic), partition(number) {}
+struct BatchQueue {
+  BatchQueue(Topic& ofTopic, std::int32_t number) : topic(ofTopic), partition(number) {}
 
   Topic& topic;
   const std::int32_t partition;
@@ -49,10 +49,11 @@ struct OpenBatches {
   std::deque<std::unique_ptr<Batch>> batches KLAMM_GUARDED_BY(lock);
   std::size_t stickyBytes KLAMM_GUARDED_BY(lock) = 0;  ///< bytes appended since this became the sticky partition
   std::uint64_t nextOrder KLAMM_GUARDED_BY(lock) = 0;
-  std::size_t lastPending KLAMM_GUARDED_BY(lock) = 0;  ///< size of the last batch's callbacks, as a hint for the next
-  std::size_t lastSize KLAMM_GUARDED_BY(lock) = 0;     ///< size of the last batch, as a hint for the next
-  bool listed KLAMM_GUARDED_BY(lock) = false;          ///< known to the sender
-  OpenBatches* nextListed = nullptr;                   ///< link in the accumulator's inbox; guarded by the inbox lock
+  std::size_t lastCallbackBytes KLAMM_GUARDED_BY(lock) =
+      0;                                            ///< size of the last batch's callbacks, as a hint for the next
+  std::size_t lastSize KLAMM_GUARDED_BY(lock) = 0;  ///< size of the last batch, as a hint for the next
+  bool listed KLAMM_GUARDED_BY(lock) = false;       ///< known to the sender
+  BatchQueue* nextListed = nullptr;                 ///< link in the accumulator's inbox; guarded by the inbox lock
 
   static constexpr std::int64_t kNever = INT64_MAX;
   /// When the first batch may be sent, in steady clock nanoseconds. kNever if the queue is empty.
@@ -64,7 +65,7 @@ struct OpenBatches {
   [[nodiscard]] TimePoint readyTime() const noexcept { return TimePoint(Duration(readyAt.load())); }
   /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
   [[nodiscard]] bool awaitsResponse() const noexcept {
-    const BrokerFlow* flow = hints.broker.load();
+    const BrokerBackpressure* flow = hints.broker.load();
     return flow != nullptr && flow->isFull();
   }
   /// Counts a thread that blocks on the batch with this order, if that is open. Returns true for its first waiter.

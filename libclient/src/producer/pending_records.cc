@@ -5,8 +5,8 @@
 
 namespace klamm::producer {
 
-std::vector<PendingRecords> PendingRecords::split(std::span<const std::int32_t> ends) {
-  std::vector<PendingRecords> parts(ends.size());
+std::vector<RecordCallbacks> RecordCallbacks::split(std::span<const std::int32_t> ends) {
+  std::vector<RecordCallbacks> parts(ends.size());
   const auto toEachPart = [&](auto&& give) {
     std::size_t part = 0;
     forEach([&](const Record& record, Callback callback) {
@@ -25,10 +25,10 @@ std::vector<PendingRecords> PendingRecords::split(std::span<const std::int32_t> 
   return parts;
 }
 
-void PendingRecords::grow(std::size_t expected) {
+void RecordCallbacks::grow(std::size_t expected) {
   constexpr std::size_t smallest = 2 * kLargest;
   const std::size_t capacity = std::max({expected + kLargest, 2 * capacity_, smallest});
-  PendingRecords larger;
+  RecordCallbacks larger;
   larger.bytes_.reset(new std::byte[capacity]);
   larger.capacity_ = capacity;
   if (areTrivial_) {
@@ -44,21 +44,21 @@ void PendingRecords::grow(std::size_t expected) {
   swap(larger);
 }
 
-void PendingRecords::relocate(Callback from, std::byte* to) noexcept {
+void RecordCallbacks::relocate(Callback from, std::byte* to) noexcept {
   if (from.table_->isTrivial)
     std::memcpy(to, from.at_, from.table_->size);
   else
     from.table_->relocate(from.at_, to);
 }
 
-void PendingRecords::destroyAll() noexcept {
+void RecordCallbacks::destroyAll() noexcept {
   if (areTrivial_) return;
   forEach([](const Record&, Callback callback) {
     if (!callback.table_->isTrivial) callback.table_->relocate(callback.at_, nullptr);
   });
 }
 
-void PendingRecords::swap(PendingRecords& other) noexcept {
+void RecordCallbacks::swap(RecordCallbacks& other) noexcept {
   std::swap(bytes_, other.bytes_);
   std::swap(capacity_, other.capacity_);
   std::swap(size_, other.size_);

@@ -23,7 +23,7 @@ namespace klamm::producer {
 ///             relative to the first record's; kWide: 8 bytes follow with the timestamp itself
 ///
 /// Threading: one thread at a time.
-class PendingRecords {
+class RecordCallbacks {
  public:
   struct Record {
     std::int64_t timestamp;
@@ -38,20 +38,20 @@ class PendingRecords {
     void operator()(const RecordMetadata& metadata, const Error& error) const { table_->call(at_, metadata, error); }
 
    private:
-    friend PendingRecords;
+    friend RecordCallbacks;
     Callback(const SendCallback::Table* table, void* at) noexcept : table_(table), at_(at) {}
     const SendCallback::Table* table_;
     void* at_;
   };
 
-  PendingRecords() noexcept = default;
-  PendingRecords(PendingRecords&& other) noexcept { swap(other); }
-  PendingRecords& operator=(PendingRecords&& other) noexcept {
-    PendingRecords taken(std::move(other));
+  RecordCallbacks() noexcept = default;
+  RecordCallbacks(RecordCallbacks&& other) noexcept { swap(other); }
+  RecordCallbacks& operator=(RecordCallbacks&& other) noexcept {
+    RecordCallbacks taken(std::move(other));
     swap(taken);
     return *this;
   }
-  ~PendingRecords() { destroyAll(); }
+  ~RecordCallbacks() { destroyAll(); }
 
   [[nodiscard]] bool empty() const noexcept { return size_ == 0; }
   [[nodiscard]] std::size_t sizeInBytes() const noexcept { return size_; }
@@ -90,7 +90,7 @@ class PendingRecords {
   }
   /// Splits the entries into parts. Part n gets the indexes in [ends[n-1], ends[n]), renumbered from 0. Changes nothing
   /// if it runs out of memory.
-  [[nodiscard]] std::vector<PendingRecords> split(std::span<const std::int32_t> ends);
+  [[nodiscard]] std::vector<RecordCallbacks> split(std::span<const std::int32_t> ends);
 
  private:
   struct Header {
@@ -135,7 +135,7 @@ class PendingRecords {
   /// Moves a callable and destroys the source.
   static void relocate(Callback from, std::byte* to) noexcept;
   void destroyAll() noexcept;
-  void swap(PendingRecords& other) noexcept;
+  void swap(RecordCallbacks& other) noexcept;
 
   std::unique_ptr<std::byte[]> bytes_ = {};
   std::size_t capacity_ = 0;

@@ -24,26 +24,26 @@ void copyInto(QueuedRecord& queued, const Topic& topic, const detail::BytesRecor
 }  // namespace
 
 Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,
-                           const Terms& terms) {
+                           const EnqueueOptions& options) {
   Queues added;  // allocates in advance, so that nothing can throw once the record is outstanding
   Queue& own = added[topic.name];
   own.topic = &topic;
   QueuedRecord& queued = own.records.emplace_back();
   const MutexLock lock(mutex_);
-  if (Error error = terms.gate()) return fail(std::move(error));
-  queued.hadRoom = takeRoom(topic, queued, terms.batchBytes);
-  if (!queued.hadRoom && !terms.waitsForRoom)
+  if (Error error = options.gate()) return fail(std::move(error));
+  queued.hadRoom = takeRoom(topic, queued, options.batchBytes);
+  if (!queued.hadRoom && !options.waitsForRoom)
     return fail(ErrorCode::WouldBlock, "buffer.memory has no room for a record that has to wait");
   copyInto(queued, topic, record);
   if (onPush_) onPush_();
   queued.generation = outstanding_.begin();
   // Either a concurrent commit waits for this record, or we see that the commit has closed the gate.
-  if (Error error = terms.gate()) {
+  if (Error error = options.gate()) {
     outstanding_.end(queued.generation);
     return fail(std::move(error));
   }
   queued.callback = std::move(callback);
-  queued.deadline = terms.deadline;
+  queued.deadline = options.deadline;
   queued.number = ++pushed_;
   bytes_ += queued.share;
   topic.heldFrom = std::min(topic.heldFrom.load(), queued.partitionsNeeded());

@@ -35,11 +35,11 @@ struct QueuedRecord {
   SendCallback callback = {};
   TimePoint deadline = {};
   std::uint64_t number = 0;      ///< its position among all queued records
-  std::uint64_t generation = 0;  ///< see Outstanding
+  std::uint64_t generation = 0;  ///< see OutstandingWork
   bool hadRoom = false;          ///< it was queued with a granted claim; constant
   std::size_t share = 0;         ///< the bytes that it takes of the queues' quarter
   /// Once this is granted, the record can enter a batch even if the pool is empty.
-  std::optional<MemoryPool::Claim> claim = {};
+  std::optional<MemoryPool::Reservation> claim = {};
 };
 
 /// One queue for each topic. A record in it counts as outstanding, like a batch, so flushes, commits and close() wait
@@ -51,18 +51,18 @@ struct QueuedRecord {
 /// Threading: any thread. Only the I/O thread calls visit() and releaseRoom().
 class QueuedRecords {
  public:
-  QueuedRecords(MemoryPool& pool, Outstanding& outstanding, std::size_t bufferMemory)
+  QueuedRecords(MemoryPool& pool, OutstandingWork& outstanding, std::size_t bufferMemory)
       : pool_(pool), outstanding_(outstanding), bufferMemory_(bufferMemory) {}
 
-  struct Terms {
+  struct EnqueueOptions {
     std::size_t batchBytes;  ///< the size of a batch with only this record; at most buffer.memory
     TimePoint deadline;
     bool waitsForRoom;            ///< if there is no room, the record gets its place in the queue but no memory
     std::function<Error()> gate;  ///< returns why the producer accepts no records
   };
   /// Adds a copy of the record, and moves from `callback` only on success. Fails with WouldBlock if there is no room.
-  [[nodiscard]] Status push(Topic& topic, const detail::BytesRecord& record, SendCallback& callback, const Terms& terms)
-      KLAMM_EXCLUDES(mutex_);
+  [[nodiscard]] Status push(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,
+                            const EnqueueOptions& options) KLAMM_EXCLUDES(mutex_);
   /// Sets a hook that push() runs under the lock. It must lead to a visit(). Set it before first use.
   void onPush(std::function<void()> hook) { onPush_ = std::move(hook); }
 
@@ -90,13 +90,13 @@ class QueuedRecords {
   };
   using Queues = std::map<std::string_view, Queue>;
 
-  /// Claims memory for a new record, if there is room for it now.
+  /// Reservations memory for a new record, if there is room for it now.
   [[nodiscard]] bool takeRoom(const Topic& topic, QueuedRecord& record, std::size_t batchBytes) KLAMM_REQUIRES(mutex_);
   /// Returns true if a record up to number `last` holds the topic back.
   [[nodiscard]] bool holdsBack(const Topic& topic, std::uint64_t last) const KLAMM_REQUIRES(mutex_);
 
   MemoryPool& pool_;
-  Outstanding& outstanding_;
+  OutstandingWork& outstanding_;
   const std::size_t bufferMemory_;
   std::function<void()> onPush_;
   mutable Mutex mutex_;

@@ -30,7 +30,7 @@ std::size_t upperSize(const detail::BytesRecord& record) noexcept {
 }
 
 /// Returns null if the queue's last batch accepts no records, e.g. because it awaits a retry.
-Batch* openBatchOf(OpenBatches& queue) noexcept KLAMM_REQUIRES(queue.lock) {
+Batch* openBatchOf(BatchQueue& queue) noexcept KLAMM_REQUIRES(queue.lock) {
   return !queue.batches.empty() && queue.batches.back()->is(BatchState::Open) ? queue.batches.back().get() : nullptr;
 }
 
@@ -48,7 +48,7 @@ RecordAccumulator::RecordAccumulator(const ProducerSettings& settings, const Clo
       pool_(std::make_shared<MemoryPool>(settings.bufferMemory)),
       queued_(*pool_, outstanding_, settings.bufferMemory) {}
 
-OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
+BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
   // The topic may have been recreated with fewer partitions since this one was chosen.
   if (partition >= 0)
     return static_cast<std::size_t>(partition) < table.queues.size() ? table.queues[static_cast<std::size_t>(partition)]
@@ -65,17 +65,17 @@ OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table
 }
 
 /// All calls are inlined (gnu::flatten), because about 90% of records take this path.
-[[gnu::flatten]] RecordAccumulator::Appended RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
-                                                                             const detail::BytesRecord& record,
-                                                                             SendCallback& callback) {
+[[gnu::flatten]] RecordAccumulator::AppendResult RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
+                                                                                 const detail::BytesRecord& record,
+                                                                                 SendCallback& callback) {
   const Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
     return {};
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
-  OpenBatches* const chosen = choose(topic, table, partition);
+  BatchQueue* const chosen = choose(topic, table, partition);
   if (chosen == nullptr || topic.isHeld(table.queues.size())) [[unlikely]]
     return {};
-  OpenBatches& queue = *chosen;
+  BatchQueue& queue = *chosen;
   const SpinGuard guard(queue.lock);
   if (!acceptsRecords() || (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition))
       [[unlikely]]
@@ -87,22 +87,23 @@ OpenBatches* RecordAccumulator::choose(Topic& topic, const PartitionTable& table
   return appended(queue, *batch, partition < 0, size.record, Memory::Same);
 }
 
-Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std::int32_t partition,
-                                                              const detail::BytesRecord& record, SendCallback& callback,
-                                                              TimePoint& deadline, std::optional<unsigned> pauses,
-                                                              const QueuedRecord* queued) {
+Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, std::int32_t partition,
+                                                                  const detail::BytesRecord& record,
+                                                                  SendCallback& callback, TimePoint& deadline,
+                                                                  std::optional<unsigned> pauses,
+                                                                  const QueuedRecord* queued) {
   Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
   if (queued == nullptr && topic.isHeld(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
   record::BatchMemory spare;
   for (;;) {
     const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
-    OpenBatches* const chosen = choose(topic, table, partition);
+    BatchQueue* const chosen = choose(topic, table, partition);
     if (chosen == nullptr) {
       return fail(ErrorCode::UnknownTopicOrPartition,
                   "topic '" + topic.name + "' was recreated without partition " + std::to_string(partition));
     }
-    OpenBatches& queue = *chosen;
+    BatchQueue& queue = *chosen;
     std::size_t wanted = 0;
     {
       const SpinGuard guard(queue.lock);
@@ -127,7 +128,7 @@ Result<RecordAccumulator::Appended> RecordAccumulator::append(Topic& topic, std:
         if (queued != nullptr) outstanding_.backdate(batch->generation, queued->generation);
         return appended(queue, *batch, partition < 0, size.record, memory);
       }
-      wanted = std::max(needed, besideQueued(chunkSize(queue, batch)));
+      wanted = std::max(needed, limitChunk(chunkSize(queue, batch)));
     }
     KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline, queued));
   }
@@ -173,7 +174,7 @@ bool RecordAccumulator::hasRoom(const Batch& batch, std::size_t recordSize) cons
          size <= std::max(settings_.batchSize, kMaxBytesToCompress);
 }
 
-std::size_t RecordAccumulator::sizeLimit(const OpenBatches& queue, const Batch& batch) const {
+std::size_t RecordAccumulator::sizeLimit(const BatchQueue& queue, const Batch& batch) const {
   const std::size_t ceiling = std::min(settings_.maxBatchSize(), queue.topic.limit.ceiling());
   if (ceiling <= settings_.batchSize) return ceiling;
   // A batch expires as a whole, so its last record loses the time since its first.
@@ -192,14 +193,14 @@ std::size_t RecordAccumulator::sizeLimit(const OpenBatches& queue, const Batch& 
   return std::clamp(settings_.bufferMemory / (4 * partitions), settings_.batchSize, ceiling);
 }
 
-bool RecordAccumulator::write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
+bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
                               SendCallback& callback) {
   record::BatchBuilder& builder = batch.builder;
   // The coarse clock may lag the precise clock that timestamped the first record.
   const std::int64_t timestamp =
       record.timestamp || builder.empty() ? size.timestamp : std::max(size.timestamp, builder.baseTimestamp());
   const std::int32_t index = builder.count();
-  if (callback) batch.pending.makeRoom(queue.lastPending);
+  if (callback) batch.pending.makeRoom(queue.lastCallbackBytes);
   if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
     return false;
   builder.prefetch();
@@ -211,17 +212,17 @@ bool RecordAccumulator::write(OpenBatches& queue, Batch& batch, const detail::By
   return true;
 }
 
-Batch* RecordAccumulator::addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
                                    std::optional<unsigned> pauses, const QueuedRecord* queued) {
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
     KLAMM_CHECK(full.order < queue.nextOrder);
-    queue.lastPending = full.pending.sizeInBytes();
+    queue.lastCallbackBytes = full.pending.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
   auto batch = std::make_unique<Batch>(queue, std::move(memory), clock_.now());
-  if (hasCallback) batch->pending.makeRoom(queue.lastPending);  // may throw, so do it before queuing the batch
-  queue.batches.push_back(nullptr);                             // allocate first, since it may throw
+  if (hasCallback) batch->pending.makeRoom(queue.lastCallbackBytes);  // may throw, so do it before queuing the batch
+  queue.batches.push_back(nullptr);                                   // allocate first, since it may throw
   try {
     batch->generation = outstanding_.begin();
   } catch (...) {
@@ -243,10 +244,10 @@ Batch* RecordAccumulator::addBatch(OpenBatches& queue, record::BatchMemory memor
   return queue.batches.back().get();
 }
 
-RecordAccumulator::Appended RecordAccumulator::appended(OpenBatches& queue, Batch& batch, bool sticky,
-                                                        std::size_t bytes, Memory memory) {
+RecordAccumulator::AppendResult RecordAccumulator::appended(BatchQueue& queue, Batch& batch, bool sticky,
+                                                            std::size_t bytes, Memory memory) {
   const bool newBatch = memory == Memory::NewBatch;
-  Appended result{.newBatch = newBatch, .queue = &queue};
+  AppendResult result{.newBatch = newBatch, .queue = &queue};
   const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
   if (fills || memory != Memory::Same) [[unlikely]] {
     result.grew = batch.isFilled;
@@ -260,7 +261,7 @@ RecordAccumulator::Appended RecordAccumulator::appended(OpenBatches& queue, Batc
   return result;
 }
 
-bool RecordAccumulator::compressFilled(OpenBatches& queue) {
+bool RecordAccumulator::compressFilled(BatchQueue& queue) {
   // Leave one waiting batch to the I/O thread. Help only when a second one is waiting.
   if (waiting_.load(std::memory_order_relaxed) < 2) return false;
   record::BatchBuilder builder;
@@ -314,7 +315,7 @@ void RecordAccumulator::freeSpares() noexcept {
   }
 }
 
-void RecordAccumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) {
+void RecordAccumulator::noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) {
   queue.stickyBytes += bytes;
   // Switch at a batch boundary to avoid a half-full batch, but no later than at twice batch.size.
   if (queue.stickyBytes < settings_.batchSize || (!batchEnds && queue.stickyBytes < 2 * settings_.batchSize)) return;
@@ -327,7 +328,7 @@ void RecordAccumulator::noteSticky(Topic& topic, OpenBatches& queue, std::size_t
 
 /// Doubles a batch's memory up to 16 KiB, and then adds that much at a time. While there is plenty of memory, a
 /// new batch starts with as much as the last one needed.
-std::size_t RecordAccumulator::chunkSize(const OpenBatches& queue, const Batch* batch) const {
+std::size_t RecordAccumulator::chunkSize(const BatchQueue& queue, const Batch* batch) const {
   if (!settings_.reservesIncrementally) return settings_.batchSize;
   std::size_t size = batch != nullptr ? batch->builder.sizeInBytes() : queue.lastSize;
   if (batch == nullptr && size > kMinChunkSize &&
@@ -338,11 +339,11 @@ std::size_t RecordAccumulator::chunkSize(const OpenBatches& queue, const Batch* 
 }
 
 std::size_t RecordAccumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
-  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), besideQueued(settings_.batchSize)),
+  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), limitChunk(settings_.batchSize)),
                   settings_.bufferMemory);
 }
 
-std::size_t RecordAccumulator::besideQueued(std::size_t chunk) const noexcept {
+std::size_t RecordAccumulator::limitChunk(std::size_t chunk) const noexcept {
   const std::size_t taken = std::min(queued_.bytes(), settings_.bufferMemory);
   return taken == 0 ? chunk : std::min(chunk, settings_.bufferMemory - taken);
 }
@@ -364,12 +365,12 @@ void RecordAccumulator::resumeLinger() noexcept {
   KLAMM_CHECK(suspensions > 0);
 }
 
-void RecordAccumulator::markChanged(OpenBatches& queue) {
+void RecordAccumulator::markChanged(BatchQueue& queue) {
   queue.updateReady(settings_);
   if (!queue.listed && !queue.batches.empty()) list(queue);
 }
 
-void RecordAccumulator::list(OpenBatches& queue) noexcept {
+void RecordAccumulator::list(BatchQueue& queue) noexcept {
   const MutexLock lock(inboxMutex_);
   KLAMM_CHECK(inboxLast_ != &queue);
   (inboxLast_ != nullptr ? inboxLast_->nextListed : inboxFirst_) = &queue;
@@ -379,11 +380,11 @@ void RecordAccumulator::list(OpenBatches& queue) noexcept {
   queue.listed = true;
 }
 
-void RecordAccumulator::takeInbox(std::vector<OpenBatches*>& into) {
+void RecordAccumulator::takeInbox(std::vector<BatchQueue*>& into) {
   const MutexLock lock(inboxMutex_);
   makeRoom(into, inboxSize_);
   const std::size_t expected = into.size() + inboxSize_;
-  for (OpenBatches* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
+  for (BatchQueue* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
   KLAMM_CHECK(into.size() == expected);
   inboxFirst_ = inboxLast_ = nullptr;
   inboxSize_ = 0;

@@ -36,11 +36,11 @@ class RecordAccumulator {
  public:
   RecordAccumulator(const ProducerSettings& settings, const Clock& clock, Random& random);
 
-  struct Appended {
+  struct AppendResult {
     bool newBatch = false;  ///< a batch was opened
     bool readyNow = false;  ///< a batch can be sent without lingering
     bool grew = false;      ///< a batch that was already ready took more memory
-    OpenBatches* queue = nullptr;
+    BatchQueue* queue = nullptr;
   };
   /// Appends a record. A `partition` of -1 selects the topic's sticky partition. Moves from `callback` only on success.
   /// Waits for memory until `deadline`. If that is kNoDeadlineYet, sets it to max.block.ms after the wait starts.
@@ -49,9 +49,9 @@ class RecordAccumulator {
   ///
   /// First waits for the topic's queued records, unless `queued` is set. That record has already passed the gate, so a
   /// pause does not stop it. Its claim, if any, must have been granted.
-  [[nodiscard]] Result<Appended> append(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
-                                        SendCallback& callback, TimePoint& deadline,
-                                        std::optional<unsigned> pauses = {}, const QueuedRecord* queued = nullptr);
+  [[nodiscard]] Result<AppendResult> append(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
+                                            SendCallback& callback, TimePoint& deadline,
+                                            std::optional<unsigned> pauses = {}, const QueuedRecord* queued = nullptr);
   /// Adds a record to its topic's queue, for up to max.block.ms. Passes the same gate as append(). See QueuedRecords.
   [[nodiscard]] Status enqueue(Topic& topic, const detail::BytesRecord& record, SendCallback& callback, unsigned pauses,
                                bool waitsForRoom);
@@ -61,18 +61,18 @@ class RecordAccumulator {
   /// Returns the most memory that append() asks the pool for.
   [[nodiscard]] std::size_t memoryFor(const detail::BytesRecord& record) const noexcept;
   /// The fast path of append(). If the record needs more memory, does nothing and returns a null queue.
-  [[nodiscard]] Appended appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
-                                      SendCallback& callback);
+  [[nodiscard]] AppendResult appendToOpen(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
+                                          SendCallback& callback);
 
   /// Compresses the queue's newest full batch if the I/O thread is falling behind. Returns true if it is ready to send.
-  bool compressFilled(OpenBatches& queue);
+  bool compressFilled(BatchQueue& queue);
   /// Compresses a builder's records into pool memory. Only one thread at a time may use a builder.
   [[nodiscard]] Status compress(record::BatchBuilder& builder);
   /// Frees the memory that is kept for later batches.
   void freeSpares() noexcept KLAMM_EXCLUDES(scratchMutex_);
 
   /// Takes the queues that became non-empty since the last call. If it throws std::bad_alloc, it has taken none.
-  void takeInbox(std::vector<OpenBatches*>& into) KLAMM_EXCLUDES(inboxMutex_);
+  void takeInbox(std::vector<BatchQueue*>& into) KLAMM_EXCLUDES(inboxMutex_);
 
   /// Sets a hook that runs, with no locks held, when a thread starts waiting for memory. Queued batches must then be
   /// sent immediately. Set it before first use.
@@ -108,14 +108,14 @@ class RecordAccumulator {
   [[nodiscard]] unsigned pauseCount() const noexcept { return gate_.load(std::memory_order_acquire) / kOnePause; }
 
   [[nodiscard]] TopicTable& topics() noexcept { return topics_; }
-  [[nodiscard]] Outstanding& outstanding() noexcept { return outstanding_; }
+  [[nodiscard]] OutstandingWork& outstanding() noexcept { return outstanding_; }
   [[nodiscard]] QueuedRecords& queued() noexcept { return queued_; }
   [[nodiscard]] MemoryPool& pool() const noexcept { return *pool_; }
   [[nodiscard]] const ProducerSettings& settings() const noexcept { return settings_; }
   /// Call this after each change of a queue's batches. The sender visits a queue from then until it is empty.
-  void markChanged(OpenBatches& queue) KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
+  void markChanged(BatchQueue& queue) KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
   /// Adds the queue to the sender's inbox. It must not be there yet.
-  void list(OpenBatches& queue) noexcept KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
+  void list(BatchQueue& queue) noexcept KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
 
  private:
   struct Size {
@@ -125,22 +125,22 @@ class RecordAccumulator {
   /// Returns true if the record does not make the batch too large. The batch may need more memory for it.
   [[nodiscard]] bool hasRoom(const Batch& batch, std::size_t recordSize) const noexcept;
   /// Returns how large the queue's open batch may grow now, in bytes before compression.
-  [[nodiscard]] std::size_t sizeLimit(const OpenBatches& queue, const Batch& batch) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] std::size_t sizeLimit(const BatchQueue& queue, const Batch& batch) const KLAMM_REQUIRES(queue.lock);
   /// Encodes the record into a batch that has the memory. Returns false if the record is too large for any batch.
-  [[nodiscard]] static bool write(OpenBatches& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
+  [[nodiscard]] static bool write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
                                   SendCallback& callback) KLAMM_REQUIRES(queue.lock);
   [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
   /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
-  [[nodiscard]] Batch* addBatch(OpenBatches& queue, record::BatchMemory memory, bool hasCallback,
+  [[nodiscard]] Batch* addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
                                 std::optional<unsigned> pauses, const QueuedRecord* queued) KLAMM_REQUIRES(queue.lock);
   enum class Memory : std::uint8_t { Same, Extended, NewBatch };
-  [[nodiscard]] Appended appended(OpenBatches& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
+  [[nodiscard]] AppendResult appended(BatchQueue& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
       KLAMM_REQUIRES(queue.lock);
-  void noteSticky(Topic& topic, OpenBatches& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
+  void noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
   /// Returns how much memory to take for `batch`, or for a new batch if that is null.
-  [[nodiscard]] std::size_t chunkSize(const OpenBatches& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] std::size_t chunkSize(const BatchQueue& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);
   /// Limits a chunk to what the queued records leave of buffer.memory, so that no batch has to wait for their topics.
-  [[nodiscard]] std::size_t besideQueued(std::size_t chunk) const noexcept;
+  [[nodiscard]] std::size_t limitChunk(std::size_t chunk) const noexcept;
   [[nodiscard]] Result<record::BatchMemory> takeMemory(std::size_t bytes, TimePoint& deadline,
                                                        const QueuedRecord* queued);
   /// Waits until the records that are in the topic's queue have left it.
@@ -151,7 +151,7 @@ class RecordAccumulator {
   }
   [[nodiscard]] Error refusal() const;
   /// Returns null if the partition no longer exists.
-  [[nodiscard]] OpenBatches* choose(Topic& topic, const PartitionTable& table, std::int32_t partition);
+  [[nodiscard]] BatchQueue* choose(Topic& topic, const PartitionTable& table, std::int32_t partition);
 
   const ProducerSettings& settings_;
   const Clock& clock_;
@@ -159,7 +159,7 @@ class RecordAccumulator {
   const bool isCompressing_;
   std::atomic<int> waiting_ = 0;  ///< full batches waiting for compression
   TopicTable topics_;
-  Outstanding outstanding_;
+  OutstandingWork outstanding_;
   std::shared_ptr<MemoryPool> pool_;
   QueuedRecords queued_;
   std::function<void()> onExhausted_;
@@ -171,8 +171,8 @@ class RecordAccumulator {
   std::array<record::CompressionScratch, 8> scratch_ KLAMM_GUARDED_BY(scratchMutex_);
   Mutex inboxMutex_;
   /// An intrusive list, so that adding a queue cannot fail. Once a record is in a batch, it must be sent.
-  OpenBatches* inboxFirst_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;
-  OpenBatches* inboxLast_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;
+  BatchQueue* inboxFirst_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;
+  BatchQueue* inboxLast_ KLAMM_GUARDED_BY(inboxMutex_) = nullptr;
   std::size_t inboxSize_ KLAMM_GUARDED_BY(inboxMutex_) = 0;
 };
 

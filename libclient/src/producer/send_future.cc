@@ -13,7 +13,7 @@
 
 namespace klamm::producer {
 
-void FutureLink::awaitBatch(OpenBatches& queue, std::uint64_t order) {
+void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t order) {
   if (!home_.isHere()) return;
   const MutexLock lock(mutex_);
   if (wakeSender_ && queue.addWaiter(order)) wakeSender_();

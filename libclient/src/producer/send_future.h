@@ -16,7 +16,7 @@
 
 namespace klamm::producer {
 
-struct OpenBatches;
+struct BatchQueue;
 
 /// Connects futures to their producer, which they may outlive. Does nothing in a forked child. Threading: any thread.
 class FutureLink {
@@ -28,7 +28,7 @@ class FutureLink {
   FutureLink(Log log, std::function<void()> wakeSender) : log_(std::move(log)), wakeSender_(std::move(wakeSender)) {}
 
   /// Notes that a thread waits for the batch with this Batch::order, if that is still open.
-  void awaitBatch(OpenBatches& queue, std::uint64_t order) KLAMM_EXCLUDES(mutex_);
+  void awaitBatch(BatchQueue& queue, std::uint64_t order) KLAMM_EXCLUDES(mutex_);
   void logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept KLAMM_EXCLUDES(mutex_);
   /// After this returns, nothing uses the producer's queues, `wakeSender` or the log sink.
   void detach() noexcept KLAMM_EXCLUDES(mutex_);
@@ -56,7 +56,7 @@ class SendState {
   ~SendState();
 
   void setProducer(std::shared_ptr<producer::FutureLink> link) noexcept { link_ = std::move(link); }
-  void setBatch(producer::OpenBatches& queue, std::uint64_t order) noexcept {
+  void setBatch(producer::BatchQueue& queue, std::uint64_t order) noexcept {
     queue_ = &queue;
     order_ = order;
   }
@@ -72,7 +72,7 @@ class SendState {
 
  private:
   std::shared_ptr<producer::FutureLink> link_;  ///< null with a mock
-  producer::OpenBatches* queue_ = nullptr;
+  producer::BatchQueue* queue_ = nullptr;
   std::uint64_t order_ = 0;
   std::atomic<bool> wasAwaited_ = false;
   std::atomic<bool> isReady_ = false;

@@ -61,23 +61,23 @@ class Sender {
     std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
     RequestWindow window;
     RequestLimit limit = {};
-    BrokerFlow flow = {};
+    BrokerBackpressure flow = {};
     TimePoint lastDrained;
     TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
     Error connectFailure = {};  ///< of the last attempt
     TimePoint burstEnds = TimePoint::min();  ///< a request before this time belongs to the same burst as the last
-    std::vector<OpenBatches*> ready = {};
-    std::vector<OpenBatches*> lingering = {};  ///< the other queues that it leads, unless they are empty or blocked
-    std::size_t turn = 0;                      ///< the index in `ready` at which the next request starts
-    std::size_t waiters = 0;                   ///< threads that wait for the requests in flight
+    std::vector<BatchQueue*> ready = {};
+    std::vector<BatchQueue*> lingering = {};  ///< the other queues that it leads, unless they are empty or blocked
+    std::size_t turn = 0;                     ///< the index in `ready` at which the next request starts
+    std::size_t waiters = 0;                  ///< threads that wait for the requests in flight
     bool isSlowAndShared = false;  ///< the last request with waiters had a crowd, and took longer than linger.ms
 
     /// With a request each, more threads than this would take all slots, and the rest would wait a whole round trip.
-    static constexpr std::size_t kCrowd = 4;
+    static constexpr std::size_t kManyWaiters = 4;
 
     /// Returns true if a batch with waiters may stop lingering. Only a crowd of threads has to share requests. A slow
     /// broker also serves one request for all of them sooner than two for half of them each.
-    [[nodiscard]] bool servesWaiters() const noexcept { return waiters < kCrowd && !isSlowAndShared; }
+    [[nodiscard]] bool servesWaiters() const noexcept { return waiters < kManyWaiters && !isSlowAndShared; }
   };
   /// Batches in flight to one broker.
   struct Request {
@@ -100,7 +100,7 @@ class Sender {
   };
   /// A request for a ReplicationWait.
   struct Lookup {
-    OpenBatches* queue = nullptr;
+    BatchQueue* queue = nullptr;
     client::NodeId leader = -1;
     std::variant<protocol::ListOffsetsRequest, protocol::OffsetForLeaderEpochRequest,
                  protocol::DescribeProducersRequest>
@@ -131,9 +131,9 @@ class Sender {
   void onResponse(Request& request, const Result<protocol::ProduceResponse>& result, Actions& actions);
   void onConnectEnded(client::NodeId id, const Error& error, Actions& actions);
   void onProducerId(const Result<protocol::InitProducerIdResponse>& result, Actions& actions);
-  void onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
-  void onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result, Actions& actions);
-  void onLookup(OpenBatches& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions);
+  void onLookup(BatchQueue& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions);
+  void onLookup(BatchQueue& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result, Actions& actions);
+  void onLookup(BatchQueue& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions);
   /// Removes the batches with the given indexes from the request. The next tick() fails them.
   void onEncodingFailed(Request& request, std::vector<std::pair<std::size_t, Error>> failures);
   /// Records that there was no memory to send the request. Any response to it is ignored.
@@ -160,16 +160,16 @@ class Sender {
   [[nodiscard]] SendReport metrics() const;
 
  private:
-  [[nodiscard]] static PartitionSendState& stateOf(const OpenBatches& queue) noexcept {
+  [[nodiscard]] static PartitionSendState& stateOf(const BatchQueue& queue) noexcept {
     return queue.topic.sendStates[static_cast<std::size_t>(queue.partition)];
   }
 
-  [[nodiscard]] static client::StallLog::Subject subjectOf(const OpenBatches& queue) noexcept {
+  [[nodiscard]] static client::StallLog::Subject subjectOf(const BatchQueue& queue) noexcept {
     return client::StallLog::Subject(queue.topic.name, queue.partition);
   }
 
   /// The size of a request and its limits.
-  struct Room {
+  struct Capacity {
     std::size_t limit;
     std::size_t grownLimit;  ///< applies instead once the request has a grown batch
     std::size_t used = kRequestOverhead;
@@ -182,24 +182,24 @@ class Sender {
   void refreshActive();
   /// Checks with a full scan that no queue has changed without RecordAccumulator::markChanged().
   void checkIdleQueues();
-  [[nodiscard]] bool isInTransaction(OpenBatches& queue);
-  TimePoint examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions);
+  [[nodiscard]] bool isInTransaction(BatchQueue& queue);
+  TimePoint examine(BatchQueue& queue, TimePoint now, bool hurry, Actions& actions);
   /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
-  [[nodiscard]] bool leavesLine(OpenBatches& queue);
+  [[nodiscard]] bool leavesActiveList(BatchQueue& queue);
   TimePoint fillRequests(Node& node, TimePoint now, Actions& actions);
   /// Returns when the next of the broker's remaining batches becomes ready.
   [[nodiscard]] TimePoint nextReadyAt(const Node& node, TimePoint now) const;
   [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now, TimePoint& next);
-  void fill(Request& request, std::span<OpenBatches* const> along, TimePoint now);
+  void fill(Request& request, std::span<BatchQueue* const> along, TimePoint now);
   enum class Linger : bool { Respect, Skip };
   /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `room` prevents that.
-  [[nodiscard]] bool drainFirst(OpenBatches& queue, Request& request, Room& room, TimePoint now, Linger linger);
-  [[nodiscard]] bool mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] bool drainFirst(BatchQueue& queue, Request& request, Capacity& room, TimePoint now, Linger linger);
+  [[nodiscard]] bool mayDrainFirst(BatchQueue& queue, TimePoint now, Linger linger) const KLAMM_REQUIRES(queue.lock);
   void onDrained(Batch& batch, TimePoint now);
   /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
   /// requests is full, and briefly after another request. Lowers `next` to the end of such a brief wait.
-  [[nodiscard]] bool mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const;
-  [[nodiscard]] bool isMuted(const OpenBatches& queue) const;
+  [[nodiscard]] bool mayStartRequest(const Node& node, BatchQueue& queue, TimePoint now, TimePoint& next) const;
+  [[nodiscard]] bool isMuted(const BatchQueue& queue) const;
   /// Asks for a connection, unless an attempt is under way or must wait. Returns when to ask again.
   [[nodiscard]] TimePoint connect(Node& node, const client::ConnectionStatus& status, TimePoint now, Actions& actions);
   void markSlow(Node& node, bool sent, TimePoint now);
@@ -207,13 +207,13 @@ class Sender {
 
   // sender_responses.cc: turns responses and timeouts into batch results.
   [[nodiscard]] std::set<client::NodeId> nearNodes(const client::ClusterSnapshot& snapshot) const;
-  void endFlight(const Request& request);
+  void endRequest(const Request& request);
   void retryUnsent(Actions& actions);
   void measure(const Request& request, const Result<protocol::ProduceResponse>& result);
   void readResponse(Request& request, const protocol::ProduceResponse& response, Actions& actions);
-  void settleBatch(std::unique_ptr<Batch>&& batch,
-                   const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
-                   Actions& actions);
+  void endAttempt(std::unique_ptr<Batch>&& batch,
+                  const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                  Actions& actions);
   /// Completes or requeues `batch`.
   void decide(std::unique_ptr<Batch>& batch,
               const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
@@ -228,13 +228,13 @@ class Sender {
   [[nodiscard]] static bool hasNewerLeader(const Batch& batch) noexcept;
   void requeue(std::unique_ptr<Batch>&& batch);
   void expire(TimePoint now, Actions& actions);
-  void expireQueue(OpenBatches& queue, TimePoint now, Actions& actions);
+  void expireQueue(BatchQueue& queue, TimePoint now, Actions& actions);
   [[nodiscard]] Error expiredError(const Batch& batch) const;
   /// Fails the first batch and takes it out of the queue.
-  std::unique_ptr<Batch> failFirst(OpenBatches& queue, Error error, Actions& actions) KLAMM_REQUIRES(queue.lock);
+  std::unique_ptr<Batch> failFirst(BatchQueue& queue, Error error, Actions& actions) KLAMM_REQUIRES(queue.lock);
   void dropAborted(Actions& actions);
   /// Returns true if the queue's first batch must fail, because its transaction will be aborted.
-  [[nodiscard]] bool dropsFirst(const OpenBatches& queue) const KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] bool dropsFirst(const BatchQueue& queue) const KLAMM_REQUIRES(queue.lock);
   [[nodiscard]] bool dropsAny() const;
   /// Fails the batches of the active queues.
   void failQueued(const Error& error, Actions& actions);
@@ -244,15 +244,15 @@ class Sender {
 
   // sender_splits.cc: keeps large batches from failing, duplicating or reordering records.
   /// Sets the size fields of a batch that has never been sent.
-  void weigh(Batch& batch) const noexcept;
+  void setSizes(Batch& batch) const noexcept;
   [[nodiscard]] bool goesAlone(const Batch& batch, TimePoint now) const noexcept;
   /// Tells the broker's RequestLimit how the request ended. `error` is that of the connection, if any.
   void learnLimit(Request& request, ErrorCode error);
   /// Returns the size before compression up to which a grown batch is sent whole.
   [[nodiscard]] std::size_t allowedSize(const Topic& topic, const Node& node) const noexcept;
-  [[nodiscard]] bool needsCut(const Batch& first, const Node& node) const noexcept;
+  [[nodiscard]] bool needsSplit(const Batch& first, const Node& node) const noexcept;
   /// Splits the queue's first batch to the size that its topic and its broker allow.
-  void cutFirst(OpenBatches& queue, Batch& first, const Node& node);
+  void splitFirst(BatchQueue& queue, Batch& first, const Node& node);
   /// Splits a rejected batch if smaller ones may be accepted. Returns true if it took the batch.
   [[nodiscard]] bool splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actions& actions);
   /// Queues the parts of `whole`. Returns their number, or 0 if it cannot be split.
@@ -260,12 +260,12 @@ class Sender {
   /// Handles OutOfOrderSequenceNumber for a part whose whole may be stored. Returns true if it did.
   [[nodiscard]] bool resolveWhole(std::unique_ptr<Batch>& part, const Error& error, Actions& actions);
   void beginWait(std::unique_ptr<Batch>&& part, const Error& error, Actions& actions);
-  TimePoint continueWait(OpenBatches& queue, TimePoint now, Actions& actions);
+  TimePoint continueWait(BatchQueue& queue, TimePoint now, Actions& actions);
   /// Returns the part that the queue's ReplicationWait is for, or null if it has expired.
-  [[nodiscard]] Batch* waitingPart(OpenBatches& queue);
-  void succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& actions);
+  [[nodiscard]] Batch* waitingPart(BatchQueue& queue);
+  void succeedParts(BatchQueue& queue, std::int32_t wholeEnd, Actions& actions);
   /// Fails the queued parts of a batch that may or may not be stored.
-  void failParts(OpenBatches& queue, std::int32_t wholeEnd, const Error& error, Actions& actions);
+  void failParts(BatchQueue& queue, std::int32_t wholeEnd, const Error& error, Actions& actions);
 
   RecordAccumulator& accumulator_;
   const ProducerSettings& settings_;
@@ -277,7 +277,7 @@ class Sender {
   client::StallLog ids_{log_, {.activity = "get", .advice = "enable.idempotence needs one"}};
   TransactionDriver* const transactions_;  ///< null without transactional.id
 
-  std::vector<OpenBatches*> active_;  ///< non-empty queues; those that have waited longest come first
+  std::vector<BatchQueue*> active_;  ///< non-empty queues; those that have waited longest come first
   std::unordered_map<client::NodeId, std::unique_ptr<Node>> nodes_;
   std::vector<Node*> activeNodes_;  ///< those with ready or lingering queues
   std::vector<std::shared_ptr<Request>> inFlight_;

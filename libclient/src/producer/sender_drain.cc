@@ -24,7 +24,7 @@ constexpr std::int16_t kFirstVersionOfV2 = 12;
 
 /// Returns true if a request that this queue starts takes the lingering batches along. A batch that has lingered to its
 /// end does so even in a burst. That happens only once in linger.ms, because no other batch is then left to linger.
-bool takesAlong(const Sender::Node& node, const OpenBatches& first, TimePoint now) {
+bool takesAlong(const Sender::Node& node, const BatchQueue& first, TimePoint now) {
   const TimePoint readyAt = first.readyTime();
   const bool isFull = readyAt == TimePoint();
   return now >= node.burstEnds || (!isFull && readyAt <= now);
@@ -56,7 +56,7 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
   if (!fatal_ && !isPaused_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
     const bool hurry = accumulator_.skipsLinger();
-    for (OpenBatches* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
+    for (BatchQueue* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
     for (Node* node : activeNodes_) {
       if (!node->ready.empty()) next = std::min(next, fillRequests(*node, now, actions));
       next = std::min(next, nextReadyAt(*node, now));
@@ -71,7 +71,7 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
 
 void Sender::refreshActive() {
   accumulator_.takeInbox(active_);
-  if (std::erase_if(active_, [this](OpenBatches* queue) { return leavesLine(*queue); }) > 0)
+  if (std::erase_if(active_, [this](BatchQueue* queue) { return leavesActiveList(*queue); }) > 0)
     accumulator_.takeInbox(active_);
   if (transactions_ == nullptr || active_.empty()) return;
   // The transaction cannot end while we hold the lock, because its queued batches cannot complete.
@@ -84,13 +84,13 @@ void Sender::checkIdleQueues() {
   for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     for (const auto& queue : topic->queues) {
       const SpinGuard guard(queue->lock);
-      KLAMM_CHECK(queue->batches.empty() == (queue->readyAt.load() == OpenBatches::kNever));
+      KLAMM_CHECK(queue->batches.empty() == (queue->readyAt.load() == BatchQueue::kNever));
       KLAMM_CHECK(queue->batches.empty() || queue->listed);
     }
   }
 }
 
-bool Sender::isInTransaction(OpenBatches& queue) {
+bool Sender::isInTransaction(BatchQueue& queue) {
   if (!permit_.identity.valid()) return false;
   if (permit_.v2 || stateOf(queue).transaction == permit_.transaction) return true;
   if (permit_.dropWith || !transactions_->addPartition({queue.topic.name, queue.partition})) return false;
@@ -98,9 +98,9 @@ bool Sender::isInTransaction(OpenBatches& queue) {
   return true;
 }
 
-bool Sender::leavesLine(OpenBatches& queue) {
+bool Sender::leavesActiveList(BatchQueue& queue) {
   const bool hadTurn = std::exchange(stateOf(queue).wasDrained, false);
-  if (!hadTurn && queue.readyAt.load() != OpenBatches::kNever) return false;
+  if (!hadTurn && queue.readyAt.load() != BatchQueue::kNever) return false;
   const SpinGuard guard(queue.lock);
   if (!queue.batches.empty()) {
     accumulator_.list(queue);
@@ -111,7 +111,7 @@ bool Sender::leavesLine(OpenBatches& queue) {
   return true;
 }
 
-TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions& actions) {
+TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool hurry, Actions& actions) {
   if (stateOf(queue).leader < 0) {
     sends_.fail(subjectOf(queue), ErrorCode::LeaderNotAvailable, now);
     actions.topicsInUse.insert(&queue.topic);
@@ -135,14 +135,14 @@ TimePoint Sender::examine(OpenBatches& queue, TimePoint now, bool hurry, Actions
 TimePoint Sender::nextReadyAt(const Node& node, TimePoint now) const {
   TimePoint next = TimePoint::max();
   if (node.inFlight >= settings_.maxInFlight) return next;  // the next response will drive again
-  for (const OpenBatches* queue : node.lingering) next = std::min(next, queue->readyTime());
-  for (const OpenBatches* queue : node.ready) {  // the batch after a drained one, or one in backoff during a flush
+  for (const BatchQueue* queue : node.lingering) next = std::min(next, queue->readyTime());
+  for (const BatchQueue* queue : node.ready) {  // the batch after a drained one, or one in backoff during a flush
     if (const TimePoint readyAt = queue->readyTime(); readyAt > now) next = std::min(next, readyAt);
   }
   return next;
 }
 
-bool Sender::isMuted(const OpenBatches& queue) const {
+bool Sender::isMuted(const BatchQueue& queue) const {
   const PartitionSendState& state = stateOf(queue);
   return state.inFlight > 0 && (settings_.maxInFlight == 1 || state.isLastAlone);
 }
@@ -162,7 +162,7 @@ void Sender::onConnectEnded(client::NodeId id, const Error& error, Actions& acti
   if (!error || error.code() == ErrorCode::Closed) return;
   node.connectFailure = error;
   actions.metadataUpdate = "a leader cannot be reached";
-  for (OpenBatches* queue : node.ready) {
+  for (BatchQueue* queue : node.ready) {
     actions.topicsInUse.insert(&queue->topic);
     sends_.fail(subjectOf(*queue), error, now, {.node = id});
   }
@@ -207,7 +207,7 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
 void Sender::markSlow(Node& node, bool sent, TimePoint now) {
   if (settings_.availabilityTimeout == Duration::zero() || !settings_.adaptivePartitioning) return;
   const bool slow = !sent && now - node.lastDrained > settings_.availabilityTimeout;
-  for (OpenBatches* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
+  for (BatchQueue* queue : node.ready) queue->hints.slow.store(slow, std::memory_order_relaxed);
 }
 
 std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, TimePoint& next) {
@@ -218,7 +218,7 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
   }
   auto request = std::make_shared<Request>();
   request->node = &node;
-  std::span<OpenBatches* const> along;
+  std::span<BatchQueue* const> along;
   if (takesAlong(node, *node.ready[node.turn % count], now)) along = node.lingering;
   fill(*request, along, now);
   if (request->batches.empty()) return nullptr;
@@ -235,29 +235,29 @@ std::shared_ptr<Sender::Request> Sender::nextRequest(Node& node, TimePoint now, 
 }
 
 /// Adds the first batch of each ready queue, and then of each queue in `along`, while they fit.
-void Sender::fill(Request& request, std::span<OpenBatches* const> along, TimePoint now) {
+void Sender::fill(Request& request, std::span<BatchQueue* const> along, TimePoint now) {
   Node& node = *request.node;
   const std::size_t count = node.ready.size();
   request.batches.reserve(count + along.size());
   if (settings_.idempotent) {  // nothing may throw once `request` is the only owner of a batch
-    for (OpenBatches* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
-    for (OpenBatches* queue : along) makeRoom(stateOf(*queue).sequences.inFlight, 1);
+    for (BatchQueue* queue : node.ready) makeRoom(stateOf(*queue).sequences.inFlight, 1);
+    for (BatchQueue* queue : along) makeRoom(stateOf(*queue).sequences.inFlight, 1);
   }
   // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
   const std::size_t grown = kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize);
-  Room room{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
+  Capacity room{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
   const Linger linger = accumulator_.skipsLinger() ? Linger::Skip : Linger::Respect;
   // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
   for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
     if (!drainFirst(*node.ready[node.turn % count], request, room, now, linger)) return;
   }
   if (request.batches.empty()) return;
-  for (OpenBatches* queue : along) {
+  for (BatchQueue* queue : along) {
     if (!drainFirst(*queue, request, room, now, Linger::Skip)) return;
   }
 }
 
-bool Sender::Room::take(const Batch& batch) noexcept {
+bool Sender::Capacity::take(const Batch& batch) noexcept {
   const std::size_t allowed = batch.isGrown ? grownLimit : limit;
   if (used > kRequestOverhead && used + batch.size > allowed) return false;
   limit = allowed;
@@ -265,7 +265,7 @@ bool Sender::Room::take(const Batch& batch) noexcept {
   return true;
 }
 
-bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now, TimePoint& next) const {
+bool Sender::mayStartRequest(const Node& node, BatchQueue& queue, TimePoint now, TimePoint& next) const {
   const bool isWindowFull = node.smallInFlight >= node.window.size();
   const bool pauses = settings_.growsBatches() && node.inFlight > 0 && now < node.lastDrained + kGrowthPause;
   if ((!isWindowFull && !pauses) || accumulator_.skipsLinger()) return true;
@@ -281,7 +281,7 @@ bool Sender::mayStartRequest(const Node& node, OpenBatches& queue, TimePoint now
                               std::min(settings_.batchSize, RequestWindow::kSmall);
 }
 
-bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) const {
+bool Sender::mayDrainFirst(BatchQueue& queue, TimePoint now, Linger linger) const {
   if (queue.batches.empty() || dropsFirst(queue)) return false;
   const Batch& first = *queue.batches.front();
   if (first.is(BatchState::Compressing)) return false;  // the compressing thread will drive again
@@ -290,30 +290,30 @@ bool Sender::mayDrainFirst(OpenBatches& queue, TimePoint now, Linger linger) con
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
 }
 
-bool Sender::drainFirst(OpenBatches& queue, Request& request, Room& room, TimePoint now, Linger linger) {
+bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& room, TimePoint now, Linger linger) {
   if (isMuted(queue)) return true;
-  for (bool mayCut = settings_.growsBatches();; mayCut = false) {
+  for (bool maySplit = settings_.growsBatches();; maySplit = false) {
     Batch* first = nullptr;
     {
       const SpinGuard guard(queue.lock);
       if (!mayDrainFirst(queue, now, linger)) return true;
       first = queue.batches.front().get();
-      if (first->encoded.empty()) weigh(*first);
-      if (!mayCut || !needsCut(*first, *request.node)) {
+      if (first->encoded.empty()) setSizes(*first);
+      if (!maySplit || !needsSplit(*first, *request.node)) {
         if (!room.take(*first)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
         request.waiters += first->waiters;
         first->count = first->recordCount();
         first->moveTo(BatchState::InFlight);
-        queue.lastPending = std::max(first->pending.sizeInBytes(), queue.lastPending / 2);
+        queue.lastCallbackBytes = std::max(first->pending.sizeInBytes(), queue.lastCallbackBytes / 2);
         queue.lastSize = first->plainSize;
         accumulator_.markChanged(queue);
         break;
       }
       if (first->is(BatchState::Open)) first->moveTo(BatchState::Queued);
     }
-    cutFirst(queue, *first, *request.node);
+    splitFirst(queue, *first, *request.node);
   }
   onDrained(*request.batches.back(), now);
   return true;
@@ -336,7 +336,7 @@ void Sender::onEncodingFailed(Request& request, std::vector<std::pair<std::size_
   makeRoom(broken_, failures.size());
   for (auto& [index, error] : failures) broken_.emplace_back(std::move(request.batches[index]), std::move(error));
   std::erase(request.batches, nullptr);
-  if (request.batches.empty()) endFlight(request);
+  if (request.batches.empty()) endRequest(request);
 }
 
 bool Sender::wantsProducerId(TimePoint now, TimePoint& next) {

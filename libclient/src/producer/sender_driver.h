@@ -45,7 +45,7 @@ class SenderDriver {
   /// arrived after close() would reset the connection, and the kernel would drop the records that it still held.
   /// Only the first call has an effect. The requests end by `deadline`.
   void sendLastRequests(TimePoint deadline) noexcept;
-  [[nodiscard]] Outstanding& lastRequests() noexcept { return lastRequests_; }
+  [[nodiscard]] OutstandingWork& lastRequests() noexcept { return lastRequests_; }
 
   // See Sender.
   void tick();
@@ -86,7 +86,7 @@ class SenderDriver {
   std::atomic<std::size_t> brokerCount_ = 0;
   std::atomic<bool> loggedUnobserved_ = false;
   std::atomic<bool> hasSentLastRequests_ = false;
-  Outstanding lastRequests_;
+  OutstandingWork lastRequests_;
 
   mutable Mutex mutex_;
   Sender sender_ KLAMM_GUARDED_BY(mutex_);

@@ -65,7 +65,7 @@ class BatchIndex {
   BatchIndex(Sender::Request& request, bool byId) {
     entries_.reserve(request.batches.size());
     for (auto& batch : request.batches) {
-      const OpenBatches& queue = batch->queue;
+      const BatchQueue& queue = batch->queue;
       entries_.emplace_back(
           Key{queue.partition, byId ? batch->topicId : Uuid(), byId ? "" : std::string_view(queue.topic.name)}, &batch);
     }
@@ -106,10 +106,10 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
       // An attempt that was never written is free. But retries=0 promises order, and a later batch may have passed it.
       if ((!request.isWritten && settings_.retries > 0) || client::isAuthenticationFailure(error))
         ++batch->unsentAttempts;
-      settleBatch(std::move(batch), {}, error, actions);
+      endAttempt(std::move(batch), {}, error, actions);
     }
   }
-  endFlight(request);
+  endRequest(request);
   releaseHeld(actions);
 }
 
@@ -143,12 +143,13 @@ SendReport Sender::metrics() const {
   return report;
 }
 
-void Sender::endFlight(const Request& request) {
+void Sender::endRequest(const Request& request) {
   KLAMM_CHECK(request.node->inFlight > 0 && request.node->smallInFlight <= request.node->inFlight);
   --request.node->inFlight;
   request.node->waiters -= request.waiters;
   if (request.waiters > 0)
-    request.node->isSlowAndShared = request.waiters >= Node::kCrowd && clock_.now() - request.sentAt > settings_.linger;
+    request.node->isSlowAndShared =
+        request.waiters >= Node::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
   request.node->flow.setFull(false);
   std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });
@@ -162,14 +163,14 @@ void Sender::retryUnsent(Actions& actions) {
       continue;
     }
     const Error error(ErrorCode::NetworkException, "out of memory while sending a request");
-    for (auto& batch : request->batches) settleBatch(std::move(batch), {}, error, actions);
-    endFlight(*request);
+    for (auto& batch : request->batches) endAttempt(std::move(batch), {}, error, actions);
+    endRequest(*request);
   }
 }
 
 void Sender::readResponse(Request& request, const ProduceResponse& response, Actions& actions) {
   if (settings_.acks == Acks::None) {
-    for (auto& batch : request.batches) settleBatch(std::move(batch), {.baseOffset = -1}, {}, actions);
+    for (auto& batch : request.batches) endAttempt(std::move(batch), {.baseOffset = -1}, {}, actions);
     return;
   }
   const BatchIndex index(request, !response.responses.empty() && response.responses.front().name.empty());
@@ -184,26 +185,26 @@ void Sender::readResponse(Request& request, const ProduceResponse& response, Act
       const Error error = partitionResponse.errorCode == ErrorCode::None
                               ? Error()
                               : Error(partitionResponse.errorCode, partitionResponse.errorMessage.value_or(""));
-      settleBatch(std::move(*batch), partitionResponse, error, actions);
+      endAttempt(std::move(*batch), partitionResponse, error, actions);
     }
   }
   for (auto& batch : request.batches) {
     if (batch == nullptr) continue;
     if (batch->is(BatchState::Recalled)) {  // the batch was omitted from the request
-      OpenBatches& queue = batch->queue;
+      BatchQueue& queue = batch->queue;
       requeue(std::move(batch));
       --stateOf(queue).inFlight;
       continue;
     }
-    settleBatch(std::move(batch), {}, Error(ErrorCode::NetworkException, "the partition is missing from the response"),
-                actions);
+    endAttempt(std::move(batch), {}, Error(ErrorCode::NetworkException, "the partition is missing from the response"),
+               actions);
   }
 }
 
-void Sender::settleBatch(std::unique_ptr<Batch>&& batch,
-                         const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
-                         Actions& actions) {
-  OpenBatches& queue = batch->queue;
+void Sender::endAttempt(std::unique_ptr<Batch>&& batch,
+                        const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                        Actions& actions) {
+  BatchQueue& queue = batch->queue;
   KLAMM_CHECK(stateOf(queue).inFlight > 0);
   if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
   if (!batch->is(BatchState::Done))
@@ -214,7 +215,7 @@ void Sender::settleBatch(std::unique_ptr<Batch>&& batch,
 
 void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::PartitionProduceResponse& partitionResponse,
                     const Error& error, Actions& actions) {
-  OpenBatches& queue = batch->queue;
+  BatchQueue& queue = batch->queue;
   const ErrorCode code = error.code();
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
   if (reaction == client::Reaction::Accept) {
@@ -353,7 +354,7 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
 }
 
 void Sender::requeue(std::unique_ptr<Batch>&& batch) {
-  OpenBatches& queue = batch->queue;
+  BatchQueue& queue = batch->queue;
   const SpinGuard guard(queue.lock);
   Batch& returned = *batch;
   queue.insertInOrder(std::move(batch));
@@ -389,7 +390,7 @@ void Sender::expire(TimePoint now, Actions& actions) {
       failBatch(*batch, expiredError(*batch), true, actions);
     }
   }
-  for (OpenBatches* queue : active_) expireQueue(*queue, now, actions);
+  for (BatchQueue* queue : active_) expireQueue(*queue, now, actions);
 }
 
 Error Sender::expiredError(const Batch& batch) const {
@@ -407,7 +408,7 @@ Error Sender::expiredError(const Batch& batch) const {
   return {ErrorCode::RequestTimedOut, std::move(context)};
 }
 
-void Sender::expireQueue(OpenBatches& queue, TimePoint now, Actions& actions) {
+void Sender::expireQueue(BatchQueue& queue, TimePoint now, Actions& actions) {
   std::vector<std::unique_ptr<Batch>> expired;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
   while (!queue.batches.empty()) {
@@ -420,7 +421,7 @@ void Sender::expireQueue(OpenBatches& queue, TimePoint now, Actions& actions) {
   }
 }
 
-std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Actions& actions) {
+std::unique_ptr<Batch> Sender::failFirst(BatchQueue& queue, Error error, Actions& actions) {
   failBatch(*queue.batches.front(), std::move(error), queue.batches.front()->hasSequence(), actions);
   std::unique_ptr<Batch> failed = std::move(queue.batches.front());
   queue.batches.pop_front();
@@ -431,26 +432,26 @@ std::unique_ptr<Batch> Sender::failFirst(OpenBatches& queue, Error error, Action
 void Sender::dropAborted(Actions& actions) {
   refreshActive();
   if (!permit_.dropWith) return;
-  for (OpenBatches* queue : active_) {
+  for (BatchQueue* queue : active_) {
     const SpinGuard guard(queue->lock);
     while (dropsFirst(*queue)) failFirst(*queue, permit_.dropWith, actions);
   }
 }
 
-bool Sender::dropsFirst(const OpenBatches& queue) const {
+bool Sender::dropsFirst(const BatchQueue& queue) const {
   if (!permit_.dropWith || queue.batches.empty()) return false;
   return !permit_.identity.valid() || !queue.batches.front()->hasSequence();
 }
 
 bool Sender::dropsAny() const {
-  return permit_.dropWith && std::ranges::any_of(active_, [this](OpenBatches* queue) {
+  return permit_.dropWith && std::ranges::any_of(active_, [this](BatchQueue* queue) {
            const SpinGuard guard(queue->lock);
            return dropsFirst(*queue);
          });
 }
 
 void Sender::failQueued(const Error& error, Actions& actions) {
-  for (OpenBatches* queue : active_) {
+  for (BatchQueue* queue : active_) {
     const SpinGuard guard(queue->lock);
     while (!queue->batches.empty()) failFirst(*queue, error, actions);
   }

@@ -72,7 +72,7 @@ Error unknownOutcome() {
 
 }  // namespace
 
-void Sender::weigh(Batch& batch) const noexcept {
+void Sender::setSizes(Batch& batch) const noexcept {
   batch.size = batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed));
   batch.plainSize = batch.builder.plainSize();
   batch.isGrown = settings_.growsBatches() && batch.builder.count() > 1 &&
@@ -135,7 +135,7 @@ std::size_t Sender::allowedSize(const Topic& topic, const Node& node) const noex
 
 /// Only an unchanged retry gets a certain result with offsets, so a batch that was sent needs a setback to be split. A
 /// new leader or an abandoned batch would make the parts' result less certain still; the whole then gets another try.
-bool Sender::needsCut(const Batch& first, const Node& node) const noexcept {
+bool Sender::needsSplit(const Batch& first, const Node& node) const noexcept {
   if (!first.isGrown) return false;
   if (first.encoded.empty()) return first.plainSize > allowedSize(first.queue.topic, node);
   const PartitionSendState& state = stateOf(first.queue);
@@ -146,7 +146,7 @@ bool Sender::needsCut(const Batch& first, const Node& node) const noexcept {
   return node.limit.hadSetbackSince(since) && first.size > std::max(node.limit.allowed(), settings_.batchSize);
 }
 
-void Sender::cutFirst(OpenBatches& queue, Batch& first, const Node& node) {
+void Sender::splitFirst(BatchQueue& queue, Batch& first, const Node& node) {
   if (split(first, allowedSize(queue.topic, node)) == 0) return;
   std::unique_ptr<Batch> whole;  // freed after the lock is released
   const SpinGuard guard(queue.lock);
@@ -162,7 +162,7 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
   const bool isInvalid = batch->isGrown && (error == ErrorCode::InvalidRecord || error == ErrorCode::InvalidTimestamp ||
                                             error == ErrorCode::CorruptMessage);
   if ((!isTooLarge && !isInvalid) || batch->count < 2) return false;
-  OpenBatches& queue = batch->queue;
+  BatchQueue& queue = batch->queue;
   std::size_t limit = settings_.batchSize;
   // A batch that is larger than batch.size but not grown compressed worse than expected. That says nothing new.
   if (isTooLarge && settings_.growsBatches() && (batch->isGrown || batch->plainSize <= settings_.batchSize)) {
@@ -190,7 +190,7 @@ bool Sender::splitRejected(std::unique_ptr<Batch>& batch, ErrorCode error, Actio
 }
 
 bool Sender::resolveWhole(std::unique_ptr<Batch>& part, const Error& error, Actions& actions) {
-  OpenBatches& queue = part->queue;
+  BatchQueue& queue = part->queue;
   if (IdempotentState::isStoredInWhole(stateOf(queue).sequences, *part)) {
     beginWait(std::move(part), error, actions);
     return true;
@@ -218,7 +218,7 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
   retry(std::move(part), error, actions);
 }
 
-TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actions) {
+TimePoint Sender::continueWait(BatchQueue& queue, TimePoint now, Actions& actions) {
   sends_.fail(subjectOf(queue), {ErrorCode::None, "the leader must first replicate an earlier batch"}, now,
               {.node = stateOf(queue).leader});
   ReplicationWait& wait = *stateOf(queue).wait;
@@ -245,7 +245,7 @@ TimePoint Sender::continueWait(OpenBatches& queue, TimePoint now, Actions& actio
   return wait.lookUpAt = TimePoint::max();  // the response will drive again
 }
 
-Batch* Sender::waitingPart(OpenBatches& queue) {
+Batch* Sender::waitingPart(BatchQueue& queue) {
   if (stateOf(queue).sequences.isRecreated) return nullptr;  // the lookup may have reached another log
   const SpinGuard guard(queue.lock);
   Batch* const first = queue.batches.empty() ? nullptr : queue.batches.front().get();
@@ -253,7 +253,7 @@ Batch* Sender::waitingPart(OpenBatches& queue) {
 }
 
 /// As for a consumer, a record has survived if its leader epoch is still in the log and ends after it.
-void Sender::onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result,
+void Sender::onLookup(BatchQueue& queue, const Result<protocol::OffsetForLeaderEpochResponse>& result,
                       Actions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
@@ -276,7 +276,7 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::OffsetForLeader
 
 /// The record was lost, or it was acknowledged in a later epoch than we knew. No offset or epoch tells which. This
 /// lookup does, but it needs the permission to read the topic, so it comes last.
-void Sender::onLookup(OpenBatches& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions) {
+void Sender::onLookup(BatchQueue& queue, const Result<protocol::DescribeProducersResponse>& result, Actions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
   const Batch* const part = waitingPart(queue);
@@ -295,7 +295,7 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::DescribeProduce
   }
 }
 
-void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions) {
+void Sender::onLookup(BatchQueue& queue, const Result<protocol::ListOffsetsResponse>& result, Actions& actions) {
   PartitionSendState& state = stateOf(queue);
   if (!state.wait) return;
   const std::int64_t offset = offsetIn(result);
@@ -316,7 +316,7 @@ void Sender::onLookup(OpenBatches& queue, const Result<protocol::ListOffsetsResp
   }
 }
 
-void Sender::succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& actions) {
+void Sender::succeedParts(BatchQueue& queue, std::int32_t wholeEnd, Actions& actions) {
   log_.debug("{}-{}: the broker already has the batch that was split", queue.topic.name, queue.partition);
   const SpinGuard guard(queue.lock);
   for (bool isLast = false; !isLast && !queue.batches.empty() && queue.batches.front()->wholeEnd;) {
@@ -332,7 +332,7 @@ void Sender::succeedParts(OpenBatches& queue, std::int32_t wholeEnd, Actions& ac
   accumulator_.markChanged(queue);
 }
 
-void Sender::failParts(OpenBatches& queue, std::int32_t wholeEnd, const Error& error, Actions& actions) {
+void Sender::failParts(BatchQueue& queue, std::int32_t wholeEnd, const Error& error, Actions& actions) {
   const SpinGuard guard(queue.lock);
   while (!queue.batches.empty() && queue.batches.front()->wholeEnd == wholeEnd) failFirst(queue, error, actions);
 }

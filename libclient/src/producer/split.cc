@@ -51,7 +51,7 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
 std::vector<Batch*> enqueue(Batch& whole, std::vector<std::unique_ptr<Batch>> owned) {
   std::vector<Batch*> parts;
   for (const auto& part : owned) parts.push_back(part.get());
-  OpenBatches& queue = whole.queue;
+  BatchQueue& queue = whole.queue;
   const SpinGuard guard(queue.lock);
   const auto isNewer = [&whole](const auto& other) { return other->order > whole.order; };
   const auto at = queue.batches.insert(std::find_if(queue.batches.begin(), queue.batches.end(), isNewer),

@@ -12,13 +12,13 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
   id = metadata.id;
   if (sendStates.size() < metadata.partitions.size()) sendStates.resize(metadata.partitions.size());
   while (queues.size() < metadata.partitions.size()) {
-    queues.push_back(std::make_unique<OpenBatches>(*this, static_cast<std::int32_t>(queues.size())));
+    queues.push_back(std::make_unique<BatchQueue>(*this, static_cast<std::int32_t>(queues.size())));
   }
   bool allLed = true;
   bool anyNear = false;
   for (std::size_t i = 0; i < metadata.partitions.size(); ++i) {
     const client::PartitionMetadata& partition = metadata.partitions[i];
-    OpenBatches& queue = *queues[i];
+    BatchQueue& queue = *queues[i];
     PartitionSendState& state = sendStates[i];
     // Do not wait for a response from the old leader, which may never arrive.
     if (state.leader != partition.leader) queue.hints.broker.store(nullptr);
@@ -44,7 +44,7 @@ void Topic::apply(const client::TopicMetadata& metadata, std::uint64_t version,
 }
 
 bool Topic::hasBatches() const noexcept {
-  return std::ranges::any_of(queues, [](const auto& queue) { return queue->readyAt.load() != OpenBatches::kNever; });
+  return std::ranges::any_of(queues, [](const auto& queue) { return queue->readyAt.load() != BatchQueue::kNever; });
 }
 
 void Topic::withdraw(std::uint64_t version, bool forgetsLeaders) noexcept {
@@ -59,7 +59,7 @@ void Topic::withdraw(std::uint64_t version, bool forgetsLeaders) noexcept {
 std::span<const std::int32_t> Topic::available(const PartitionTable& current, std::vector<std::int32_t>& spare) const {
   if (hasAllLeaders.load(std::memory_order_relaxed)) return current.partitions;
   spare.clear();
-  for (const OpenBatches* queue : current.queues) {
+  for (const BatchQueue* queue : current.queues) {
     if (queue->hints.hasLeader.load(std::memory_order_relaxed)) spare.push_back(queue->partition);
   }
   return spare;
@@ -96,28 +96,28 @@ namespace {
 constexpr std::size_t kStickySample = 32;
 
 /// Picks one of the queues whose leader accepts records, if there is any.
-std::optional<std::int32_t> pickAmong(std::span<OpenBatches* const> queues, bool onlyNear, bool adaptive,
+std::optional<std::int32_t> pickAmong(std::span<BatchQueue* const> queues, bool onlyNear, bool adaptive,
                                       Random& random) {
-  const auto isCandidate = [onlyNear](const OpenBatches& queue) {
+  const auto isCandidate = [onlyNear](const BatchQueue& queue) {
     return queue.hints.hasLeader.load(std::memory_order_relaxed) && !queue.hints.slow.load(std::memory_order_relaxed) &&
            (!onlyNear || queue.hints.isNear.load(std::memory_order_relaxed));
   };
   std::uint64_t longest = 0;
-  for (const OpenBatches* queue : queues) {
+  for (const BatchQueue* queue : queues) {
     if (isCandidate(*queue)) longest = std::max<std::uint64_t>(longest, queue->length.load(std::memory_order_relaxed));
   }
-  const auto weightOf = [&](const OpenBatches& queue) -> std::uint64_t {
+  const auto weightOf = [&](const BatchQueue& queue) -> std::uint64_t {
     if (!isCandidate(queue)) return 0;
     if (!adaptive) return 1;
     const std::uint64_t length = queue.length.load(std::memory_order_relaxed);
     return length >= longest ? 1 : longest + 1 - length;  // the queue may have grown since we computed `longest`
   };
   std::uint64_t sum = 0;
-  for (const OpenBatches* queue : queues) sum += weightOf(*queue);
+  for (const BatchQueue* queue : queues) sum += weightOf(*queue);
   if (sum == 0) return std::nullopt;
   std::uint64_t at = random.below(sum);
   std::optional<std::int32_t> last;  // the weights may have shrunk meanwhile
-  for (const OpenBatches* queue : queues) {
+  for (const BatchQueue* queue : queues) {
     const std::uint64_t weight = weightOf(*queue);
     if (weight > 0) last = queue->partition;
     if (at < weight) break;
@@ -133,8 +133,8 @@ std::int32_t nextStickyPartition(const PartitionTable& table, bool adaptive, Ran
   const bool onlyNear = all.front()->topic.hasNearLeader.load(std::memory_order_relaxed);
   std::optional<std::int32_t> picked;
   if (all.size() > kStickySample) {
-    std::array<OpenBatches*, kStickySample> sample;
-    for (OpenBatches*& queue : sample) queue = all[random.below(all.size())];
+    std::array<BatchQueue*, kStickySample> sample;
+    for (BatchQueue*& queue : sample) queue = all[random.below(all.size())];
     picked = pickAmong(sample, onlyNear, adaptive, random);
   }
   if (!picked) picked = pickAmong(all, onlyNear, adaptive, random);

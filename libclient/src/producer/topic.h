@@ -29,7 +29,7 @@ namespace klamm::producer {
 
 /// A topic's current queues. The count shrinks only if the topic is recreated. Threading: immutable.
 struct PartitionTable {
-  std::vector<OpenBatches*> queues = {};
+  std::vector<BatchQueue*> queues = {};
   std::vector<std::int32_t> partitions = {};  ///< 0, 1, 2 and so on; one for each queue
 };
 
@@ -92,7 +92,7 @@ struct Topic {
   std::uint64_t metadataVersion = 0;
   std::shared_ptr<const client::TopicMetadata> applied = {};  ///< its entry in that snapshot, or null
   record::CompressionRatio compressionRatio = {};             ///< owned by the thread that drives the sender
-  std::vector<std::unique_ptr<OpenBatches>> queues = {};
+  std::vector<std::unique_ptr<BatchQueue>> queues = {};
   std::deque<PartitionSendState> sendStates = {};  ///< by partition; a deque keeps their addresses stable
   /// Old tables are kept because other threads may still be reading them.
   std::vector<std::unique_ptr<const PartitionTable>> tables = {};

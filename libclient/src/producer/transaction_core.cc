@@ -19,17 +19,17 @@ using Kind = TransactionRequest::Kind;
 
 constexpr Duration kFeaturesMaxAge = std::chrono::minutes(5);
 
-struct CallRow {
+struct CallInfo {
   std::string_view name;
   State target;
 };
 
 /// In the order of TransactionCall.
-constexpr CallRow kCalls[] = {{"initTransactions()", State::Initializing},
-                              {"beginTransaction()", State::Open},
-                              {"sendOffsetsToTransaction()", State::Open},
-                              {"commitTransaction()", State::Committing},
-                              {"abortTransaction()", State::Aborting}};
+constexpr CallInfo kCalls[] = {{"initTransactions()", State::Initializing},
+                               {"beginTransaction()", State::Open},
+                               {"sendOffsetsToTransaction()", State::Open},
+                               {"commitTransaction()", State::Committing},
+                               {"abortTransaction()", State::Aborting}};
 
 State targetOf(TransactionCall call) noexcept { return kCalls[static_cast<std::size_t>(call)].target; }
 
@@ -254,7 +254,7 @@ TimePoint TransactionCore::nextPoll() const noexcept {
   return attempt_.request != nullptr && !attempt_.inFlight ? attempt_.retryAt : TimePoint::max();
 }
 
-Error TransactionCore::outlast(const Error& error) {
+Error TransactionCore::retriableIfTransient(const Error& error) {
   if (state_ == State::Initializing) return error;  // the application hears of it at once
   const Kind kind = attempt_.request->kind;
   const bool isDenied = isUnauthorized(error) && (kind == Kind::Features || kind == Kind::InitProducerId);
@@ -265,7 +265,7 @@ Error TransactionCore::outlast(const Error& error) {
 
 void TransactionCore::onResponse(const TransactionResponse& response, TimePoint now) {
   if (!attempt_.inFlight) return;  // the producer has failed in the meantime
-  const Error error = outlast(response.error);
+  const Error error = retriableIfTransient(response.error);
   const Kind kind = attempt_.request->kind;
   if (kind != Kind::Features && kind != Kind::InitProducerId) {
     transaction_.taintsEpoch |=

@@ -178,7 +178,7 @@ class TransactionCore {
   [[nodiscard]] Error checkCall(TransactionCall call) const;
   [[nodiscard]] std::optional<Kind> nextRequest(bool flushed) const;
   /// Returns a retriable error for a refusal that the current request waits out, and any other error as it is.
-  [[nodiscard]] Error outlast(const Error& error);
+  [[nodiscard]] Error retriableIfTransient(const Error& error);
   void onSuccess(const TransactionRequest& request, const TransactionResponse& response, TimePoint now);
   void onFailure(Kind kind, const Error& error);
   void requireAbort(const Error& cause);

@@ -67,7 +67,7 @@ std::optional<Error> TransactionDriver::beginCall(TransactionCall call, std::sha
   publish();
   if (core_.hasResult()) return core_.takeResult();
   inCall_ = true;
-  if (call == TransactionCall::Commit || call == TransactionCall::Abort) hurry_.emplace(accumulator_);
+  if (call == TransactionCall::Commit || call == TransactionCall::Abort) noLinger_.emplace(accumulator_);
   return std::nullopt;
 }
 
@@ -79,7 +79,7 @@ bool TransactionDriver::hasResult() const {
 Error TransactionDriver::endCall(TransactionCall call) {
   const MutexLock lock(mutex_);
   inCall_ = false;
-  hurry_.reset();
+  noLinger_.reset();
   return core_.hasResult() ? core_.takeResult() : core_.timeoutError(call);
 }
 

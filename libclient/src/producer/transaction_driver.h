@@ -80,7 +80,8 @@ class TransactionDriver {
   std::uint64_t attempt_ KLAMM_GUARDED_BY(mutex_) = 0;  ///< numbers the attempts, so that each gets one response
   TransactionState loggedState_ KLAMM_GUARDED_BY(mutex_) = TransactionState::Uninitialized;
   bool inCall_ KLAMM_GUARDED_BY(mutex_) = false;
-  std::optional<RecordAccumulator::LingerSuspension> hurry_ KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
+  std::optional<RecordAccumulator::LingerSuspension> noLinger_
+      KLAMM_GUARDED_BY(mutex_);  ///< during a commit or an abort
 };
 
 }  // namespace klamm::producer

@@ -13,9 +13,9 @@ TEST(BatchLimit, RemembersTheLargestAcceptedSizeUntilItForgetsTheRejection) {
   limit.onAccepted(limit.allowed(), kNow);
   ASSERT_EQ(limit.allowed(), 256 * kKiB);
   limit.onRejected(256 * kKiB, kNow);
-  limit.onAccepted(64 * kKiB, kNow + BatchLimit::kMemory / 2);
+  limit.onAccepted(64 * kKiB, kNow + BatchLimit::kForgetAfter / 2);
   EXPECT_EQ(limit.allowed(), 64 * kKiB);
-  limit.onAccepted(100, kNow + BatchLimit::kMemory);
+  limit.onAccepted(100, kNow + BatchLimit::kForgetAfter);
   EXPECT_EQ(limit.allowed(), 256 * kKiB);
 }
 

@@ -11,12 +11,12 @@ namespace {
 constexpr std::size_t kBatch = 1'000'000;
 
 TEST(BrokerFlow, DoesNotWaitWhenBrokerHasCapacity) {
-  BrokerFlow flow;
+  BrokerBackpressure flow;
   EXPECT_TRUE(flow.awaitResponses());
 }
 
 TEST(BrokerFlow, WaitsForResponsesWhenFullButOnlyOnceIfNoneArrive) {
-  BrokerFlow flow;
+  BrokerBackpressure flow;
   flow.setFull(true);
   EXPECT_FALSE(flow.awaitResponses());
   EXPECT_FALSE(flow.awaitResponses()) << "should not wait at all";

@@ -54,7 +54,7 @@ TEST_F(MarkerPauseTest, IgnoresOneStallADistantBrokerAndASlowApplication) {
 
 TEST_F(MarkerPauseTest, RestsIfPausingDoesNotHelp) {
   EXPECT_LT(run(1000, {.produce = 30ms}), 400us);
-  now_ += MarkerPause::kRest;
+  now_ += MarkerPause::kDisabledTime;
   EXPECT_LT(run(1000, {.markers = 2ms}), 3400us);
 }
 

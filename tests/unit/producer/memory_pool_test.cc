@@ -45,8 +45,8 @@ TEST(MemoryPool, MemoryCountsUntilItsLastOwnerReleasesIt) {
 
 TEST(MemoryPool, AClaimWaitsInLineAndCountsUntilItIsDestroyed) {
   const auto pool = std::make_shared<MemoryPool>(100);
-  std::optional<MemoryPool::Claim> first(std::in_place, *pool, 60), second(std::in_place, *pool, 50);
-  MemoryPool::Claim third(*pool, 10);
+  std::optional<MemoryPool::Reservation> first(std::in_place, *pool, 60), second(std::in_place, *pool, 50);
+  MemoryPool::Reservation third(*pool, 10);
   EXPECT_TRUE(first->isGranted());
   EXPECT_FALSE(second->isGranted() || third.isGranted() || pool->take(1, MemoryPool::kNoWait));
   second.reset();

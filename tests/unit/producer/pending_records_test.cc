@@ -10,17 +10,17 @@
 namespace klamm::producer {
 namespace {
 
-using Record = PendingRecords::Record;
+using Record = RecordCallbacks::Record;
 
-void add(PendingRecords& to, SendCallback&& callback, const Record& record) {
+void add(RecordCallbacks& to, SendCallback&& callback, const Record& record) {
   to.makeRoom(0);
   to.add(std::move(callback), record);
 }
 
 /// Returns the records in order, and calls each callback with its index as the offset.
-std::vector<Record> callAll(PendingRecords& pending) {
+std::vector<Record> callAll(RecordCallbacks& pending) {
   std::vector<Record> seen;
-  pending.forEach([&](const Record& record, PendingRecords::Callback callback) {
+  pending.forEach([&](const Record& record, RecordCallbacks::Callback callback) {
     seen.push_back(record);
     callback({.offset = record.index}, {});
   });
@@ -32,7 +32,7 @@ TEST(PendingRecords, KeepsCallablesOfEverySizeAndTheirResultsInOrder) {
   const auto owned = std::make_shared<int>(0);
   std::vector<Record> records;
   {
-    PendingRecords pending;
+    RecordCallbacks pending;
     EXPECT_TRUE(pending.empty());
     for (std::int32_t n = 0; n < 300; ++n) {
       const Record record{1'700'000'000'000 + n, 2 * n, n % 3 - 1, n};
@@ -52,7 +52,7 @@ TEST(PendingRecords, KeepsCallablesOfEverySizeAndTheirResultsInOrder) {
             pending, [&called, owned](const RecordMetadata& sent, const Error&) { called.push_back(sent.offset); },
             record);
     }
-    PendingRecords moved = std::move(pending);
+    RecordCallbacks moved = std::move(pending);
     EXPECT_TRUE(pending.empty());  // NOLINT(bugprone-use-after-move): a batch is still used after its callbacks move
     EXPECT_TRUE(callAll(moved) == records);
     EXPECT_EQ(owned.use_count(), 101);
@@ -67,7 +67,7 @@ TEST(PendingRecords, PreservesWidelySpacedTimestamps) {
   constexpr std::int64_t base = 1LL << 40;
   constexpr std::int64_t int32 = std::numeric_limits<std::int32_t>::max();
   for (const std::int64_t first : {base, farthest, std::int64_t{0}}) {
-    PendingRecords pending;
+    RecordCallbacks pending;
     std::vector<Record> records;
     for (const std::int64_t at : {first, base, base + int32, base + int32 + 1, base - int32, base - int32 - 1,
                                   base - int32 - 2, std::int64_t{0}, std::int64_t{5}, farthest}) {
@@ -80,12 +80,12 @@ TEST(PendingRecords, PreservesWidelySpacedTimestamps) {
 
 TEST(PendingRecords, SplitRenumbersEachPartFromZero) {
   const auto owned = std::make_shared<int>(0);
-  PendingRecords whole;
+  RecordCallbacks whole;
   std::vector<std::int64_t> called;
   for (const std::int32_t index : {0, 1, 4, 5, 9})
     add(whole, [&called, owned](const RecordMetadata& sent, const Error&) { called.push_back(sent.offset); },
         {100 + index, index, 0, 0});
-  std::vector<PendingRecords> parts = whole.split(std::array{2, 4, 10});
+  std::vector<RecordCallbacks> parts = whole.split(std::array{2, 4, 10});
   EXPECT_TRUE(whole.empty());
   EXPECT_EQ(owned.use_count(), 6) << "each callback should be held once";
   ASSERT_EQ(parts.size(), 3U);

@@ -26,9 +26,9 @@ TEST(RequestLimit, StaysBelowASizeThatFailedUntilItForgets) {
   limit.onSetback(kStart);
   limit.onLost(1'000'000, kStart);
   EXPECT_EQ(limit.allowed(), 0U);
-  limit.onResponse(250'000, kAtOnce, kStart + RequestLimit::kMemory / 2);
+  limit.onResponse(250'000, kAtOnce, kStart + RequestLimit::kForgetAfter / 2);
   EXPECT_EQ(limit.allowed(), 250'000U);
-  limit.onResponse(100, kAtOnce, kStart + RequestLimit::kMemory);
+  limit.onResponse(100, kAtOnce, kStart + RequestLimit::kForgetAfter);
   EXPECT_EQ(limit.allowed(), 1'000'000U);
 }
 

@@ -106,7 +106,7 @@ class AwaitedBatches : public SenderHarness {
   }
   void sendAndWait(const std::string& value, int threads = 1) {
     send(value);
-    OpenBatches& queue = *lastAppended.queue;
+    BatchQueue& queue = *lastAppended.queue;
     const auto lastOrder = [&] {
       const SpinGuard guard(queue.lock);
       return queue.batches.back()->order;

@@ -81,9 +81,9 @@ TEST_F(LingeringBatches, DoNotIncludeARetryDuringItsBackoff) {
 
 TEST_F(LingeringBatches, AreFoundWithTheNextMetadataIfTheirMarkWasMissed) {
   send("a", 0);
-  std::vector<OpenBatches*> lost;
+  std::vector<BatchQueue*> lost;
   accumulator->takeInbox(lost);
-  for (OpenBatches* queue : lost) {
+  for (BatchQueue* queue : lost) {
     const SpinGuard guard(queue->lock);
     queue->listed = false;
   }

@@ -190,7 +190,7 @@ class SenderHarness : public ::testing::Test {
   [[nodiscard]] Taken take() { return network.take<ProduceRequest>(); }
   [[nodiscard]] std::size_t waiting() const { return network.pending().size(); }
 
-  RecordAccumulator::Appended lastAppended;
+  RecordAccumulator::AppendResult lastAppended;
 
  private:
   std::vector<Taken> lookedAt_;

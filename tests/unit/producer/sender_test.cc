@@ -84,7 +84,7 @@ TEST_F(Sender, StopsWaitingForOldLeadersResponseAfterLeaderChange) {
   EXPECT_EQ(next().values, Strings{"a"});
   send("b", 1);
   EXPECT_EQ(waiting(), 0U) << "the batch should wait for the first response";
-  const OpenBatches& queue = *lastAppended.queue;
+  const BatchQueue& queue = *lastAppended.queue;
   EXPECT_TRUE(queue.awaitsResponse());
   metadata.setTopic("t", {1, 2});
   EXPECT_EQ(next().values, Strings{"b"});
