@@ -10,7 +10,7 @@
 
 #include "base/text.h"
 #include "consumer/group/consumer_protocol.h"
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 #include "log/offset_index.h"
 #include "log/producer_state.h"
 #include "log/transaction_index.h"

@@ -11,8 +11,8 @@
 #include "base/logging.h"
 #include "base/random.h"
 #include "base/state_table.h"
+#include "coordinator/common/coordinator_result.h"
 #include "coordinator/partition_writer.h"
-#include "coordinator/step.h"
 
 namespace klamm::broker::coordinator {
 

@@ -5,7 +5,7 @@
 #include <memory>
 #include <utility>
 
-#include "coordinator/respond.h"
+#include "coordinator/common/respond.h"
 
 namespace klamm::broker::handlers {
 

@@ -2,7 +2,7 @@
 
 #include <algorithm>
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 
 namespace klamm::cluster_sim {
 

@@ -1,6 +1,6 @@
 // Records as Apache Kafka 4.3.1 writes them. The bytes were read from a __consumer_offsets partition of a real broker.
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 
 #include <gtest/gtest.h>
 

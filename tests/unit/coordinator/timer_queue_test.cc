@@ -1,4 +1,4 @@
-#include "coordinator/timer_queue.h"
+#include "coordinator/common/timer_queue.h"
 
 #include <gtest/gtest.h>
 

@@ -11,10 +11,10 @@
 
 #include "base/logging.h"
 #include "coordinator/group/consumer/consumer_protocol.h"
-#include "coordinator/group/group_list.h"
+#include "coordinator/group/group_filter.h"
 #include "coordinator/group/offsets/offset_store.h"
 #include "coordinator/group/offsets/pending_offsets.h"
-#include "coordinator/group/offsets/topic_ledger.h"
+#include "coordinator/group/offsets/topic_tracker.h"
 #include "coordinator/group/share/share_protocol.h"
 
 namespace klamm::broker::coordinator {

@@ -5,7 +5,7 @@
 #include <string>
 #include <vector>
 
-#include "coordinator/group/consumer/consumer_records.h"
+#include "coordinator/group/common/consumer_records.h"
 #include "protocol/records/share_snapshot_value.h"
 
 namespace klamm::broker::coordinator {

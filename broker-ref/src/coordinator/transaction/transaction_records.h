@@ -10,7 +10,7 @@
 
 #include "base/result.h"
 #include "base/state_table.h"
-#include "coordinator/step.h"
+#include "coordinator/common/coordinator_result.h"
 
 namespace klamm::broker::coordinator {
 

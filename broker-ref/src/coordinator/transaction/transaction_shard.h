@@ -12,7 +12,7 @@
 #include "base/logging.h"
 #include "base/random.h"
 #include "config/broker_config.h"
-#include "coordinator/timer_queue.h"
+#include "coordinator/common/timer_queue.h"
 #include "coordinator/transaction/transaction_records.h"
 #include "work/ages.h"
 

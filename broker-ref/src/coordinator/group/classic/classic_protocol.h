@@ -7,11 +7,11 @@
 
 #include "base/logging.h"
 #include "base/random.h"
-#include "coordinator/group/classic/classic_group.h"
-#include "coordinator/group/group_config.h"
-#include "coordinator/group/group_records.h"
-#include "coordinator/group/request_info.h"
-#include "coordinator/timer_queue.h"
+#include "coordinator/common/timer_queue.h"
+#include "coordinator/group/common/group_config.h"
+#include "coordinator/group/common/group_records.h"
+#include "coordinator/group/common/request_info.h"
+#include "coordinator/group/state/classic_group.h"
 
 namespace klamm::broker::coordinator {
 

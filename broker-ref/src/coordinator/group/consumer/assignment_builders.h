@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "coordinator/group/consumer/assignors.h"
-#include "coordinator/group/consumer/consumer_group.h"
+#include "coordinator/group/state/consumer_group.h"
 
 namespace klamm::broker::coordinator {
 

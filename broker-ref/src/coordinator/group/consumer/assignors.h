@@ -4,7 +4,7 @@
 #include <cstddef>
 #include <vector>
 
-#include "coordinator/group/consumer/consumer_records.h"
+#include "coordinator/group/common/consumer_records.h"
 
 namespace klamm::broker::coordinator {
 

@@ -9,8 +9,8 @@
 
 #include "coordinator/group/classic/classic_protocol.h"
 #include "coordinator/group/consumer/assignment_builders.h"
-#include "coordinator/group/consumer/consumer_group.h"
-#include "coordinator/group/share/share_group.h"
+#include "coordinator/group/state/consumer_group.h"
+#include "coordinator/group/state/share_group.h"
 
 namespace klamm::broker::coordinator {
 

@@ -8,7 +8,7 @@
 #include <string>
 
 #include "base/lifetime.h"
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 #include "image/cluster_image.h"
 #include "work/executor.h"
 #include "work/slices.h"

@@ -5,7 +5,7 @@
 #include <string>
 #include <unordered_map>
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 
 namespace klamm::broker::coordinator {
 

@@ -8,7 +8,7 @@
 #include <tuple>
 #include <vector>
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 
 namespace klamm::broker::coordinator {
 

@@ -3,7 +3,7 @@
 
 #include <vector>
 
-#include "coordinator/group/share/share_group.h"
+#include "coordinator/group/state/share_group.h"
 
 namespace klamm::broker::coordinator {
 

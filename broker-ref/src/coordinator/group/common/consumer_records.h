@@ -14,9 +14,9 @@
 
 #include "base/result.h"
 #include "base/uuid.h"
-#include "coordinator/group/classic/classic_member.h"
-#include "coordinator/group/shared_id.h"
-#include "coordinator/step.h"
+#include "coordinator/common/coordinator_result.h"
+#include "coordinator/common/shared_id.h"
+#include "coordinator/group/state/classic_member.h"
 #include "protocol/records/share_group_current_member_assignment_value.h"
 #include "protocol/records/share_group_member_metadata_value.h"
 #include "protocol/records/share_group_metadata_value.h"

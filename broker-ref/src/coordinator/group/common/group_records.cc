@@ -1,4 +1,4 @@
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 
 #include "protocol/field_versions.h"
 #include "protocol/records/group_metadata_key.h"

@@ -1,10 +1,10 @@
-#include "coordinator/group/classic/classic_group.h"
+#include "coordinator/group/state/classic_group.h"
 
 #include <fmt/format.h>
 
 #include <algorithm>
 
-#include "coordinator/group/subscription.h"
+#include "coordinator/group/state/subscription.h"
 
 namespace klamm::broker::coordinator {
 namespace {

@@ -6,8 +6,8 @@
 #include <string_view>
 #include <vector>
 
-#include "coordinator/group/classic/classic_group.h"
-#include "coordinator/group/consumer/consumer_group.h"
+#include "coordinator/group/state/classic_group.h"
+#include "coordinator/group/state/consumer_group.h"
 #include "protocol/16_list_groups.h"
 
 namespace klamm::broker::coordinator {

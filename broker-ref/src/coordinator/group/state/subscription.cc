@@ -1,4 +1,4 @@
-#include "coordinator/group/subscription.h"
+#include "coordinator/group/state/subscription.h"
 
 #include <algorithm>
 

@@ -1,4 +1,4 @@
-#include "coordinator/group/group_config.h"
+#include "coordinator/group/common/group_config.h"
 
 #include <algorithm>
 

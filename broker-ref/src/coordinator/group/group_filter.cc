@@ -1,4 +1,4 @@
-#include "coordinator/group/group_list.h"
+#include "coordinator/group/group_filter.h"
 
 #include <algorithm>
 

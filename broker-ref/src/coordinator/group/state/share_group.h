@@ -4,7 +4,7 @@
 #include <map>
 #include <string>
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 #include "image/cluster_image.h"
 
 namespace klamm::broker::coordinator {

@@ -1,4 +1,4 @@
-#include "coordinator/group/share/share_group.h"
+#include "coordinator/group/state/share_group.h"
 
 #include "base/check.h"
 

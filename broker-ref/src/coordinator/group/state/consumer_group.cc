@@ -1,4 +1,4 @@
-#include "coordinator/group/consumer/consumer_group.h"
+#include "coordinator/group/state/consumer_group.h"
 
 #include <fmt/format.h>
 

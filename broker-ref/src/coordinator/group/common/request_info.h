@@ -4,7 +4,7 @@
 #include <cstdint>
 #include <string>
 
-#include "coordinator/step.h"
+#include "coordinator/common/coordinator_result.h"
 
 namespace klamm::broker::coordinator {
 

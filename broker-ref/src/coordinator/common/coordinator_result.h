@@ -7,8 +7,8 @@
 #include <variant>
 #include <vector>
 
-#include "coordinator/moment.h"
-#include "coordinator/respond.h"
+#include "coordinator/common/moment.h"
+#include "coordinator/common/respond.h"
 
 namespace klamm::broker::coordinator {
 

@@ -1,4 +1,4 @@
-#include "coordinator/group/offsets/topic_ledger.h"
+#include "coordinator/group/offsets/topic_tracker.h"
 
 #include <algorithm>
 

@@ -9,7 +9,7 @@
 
 #include "base/inline_function.h"
 #include "base/make_derived.h"
-#include "coordinator/responses.h"
+#include "coordinator/common/responses.h"
 
 namespace klamm::broker::coordinator {
 

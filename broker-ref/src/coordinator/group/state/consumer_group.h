@@ -7,7 +7,7 @@
 #include <string_view>
 #include <vector>
 
-#include "coordinator/group/group_records.h"
+#include "coordinator/group/common/group_records.h"
 #include "image/cluster_image.h"
 
 namespace klamm::broker::coordinator {

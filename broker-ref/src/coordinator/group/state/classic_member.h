@@ -10,7 +10,7 @@
 #include <vector>
 
 #include "base/buffer.h"
-#include "coordinator/respond.h"
+#include "coordinator/common/respond.h"
 #include "protocol/11_join_group.h"
 #include "protocol/14_sync_group.h"
 

@@ -262,7 +262,7 @@ TEST_F(Join, SanitizesClientStringsForLogging) {
 }
 
 TEST(GroupStates, MatchTheChart) {
-  EXPECT_TRUE(klamm::test::chartMatches(kGroupStates, "broker-ref/src/coordinator/group/classic/classic_group.h"));
+  EXPECT_TRUE(klamm::test::chartMatches(kGroupStates, "broker-ref/src/coordinator/group/state/classic_group.h"));
 }
 
 }  // namespace

@@ -12,8 +12,8 @@
 #include "base/buffer.h"
 #include "base/result.h"
 #include "base/uuid.h"
-#include "coordinator/group/consumer/consumer_records.h"
-#include "coordinator/step.h"
+#include "coordinator/common/coordinator_result.h"
+#include "coordinator/group/common/consumer_records.h"
 #include "protocol/records/group_metadata_value.h"
 
 namespace klamm::broker::coordinator {

@@ -1,4 +1,4 @@
-#include "coordinator/responses.h"
+#include "coordinator/common/responses.h"
 
 namespace klamm::broker::coordinator {
 

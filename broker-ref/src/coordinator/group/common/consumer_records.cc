@@ -1,4 +1,4 @@
-#include "coordinator/group/consumer/consumer_records.h"
+#include "coordinator/group/common/consumer_records.h"
 
 #include "protocol/records/consumer_group_current_member_assignment_key.h"
 #include "protocol/records/consumer_group_current_member_assignment_value.h"

@@ -12,8 +12,8 @@
 #include "base/random.h"
 #include "base/state_table.h"
 #include "base/uuid.h"
-#include "coordinator/group/classic/classic_member.h"
-#include "coordinator/moment.h"
+#include "coordinator/common/moment.h"
+#include "coordinator/group/state/classic_member.h"
 #include "protocol/records/group_metadata_value.h"
 
 namespace klamm::broker::coordinator {
