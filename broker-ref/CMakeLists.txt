@@ -59,7 +59,7 @@ klamm_public_target(klamm_embedded klamm::broker "${public};${explore}/include;$
 
 # Each batch of the top layers includes most headers of the layers below, which is a third of its time.
 if(KLAMM_PRECOMPILE AND CMAKE_CXX_COMPILER_ID MATCHES "Clang")
-  klamm_add_precompiled(klamm_precompiled_broker <node/node_parts.h>)
+  klamm_add_precompiled(klamm_precompiled_broker <node/node_components.h>)
   target_include_directories(klamm_precompiled_broker PRIVATE ${src} ${public})
   foreach(layer share handlers replication node broker)
     klamm_use_precompiled(klamm_${layer} klamm_precompiled_broker)

@@ -14,7 +14,7 @@
 #include "base/random.h"
 #include "base/thread.h"
 #include "config/broker_config.h"
-#include "faults/board.h"
+#include "faults/fault_table.h"
 #include "net/transport.h"
 #include "raft/quorum_messages.h"
 

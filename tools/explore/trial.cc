@@ -11,7 +11,7 @@
 
 #include "base/process.h"
 #include "explore/report.h"
-#include "faults/board.h"
+#include "faults/fault_table.h"
 
 namespace klamm::explore {
 namespace {

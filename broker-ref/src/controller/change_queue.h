@@ -14,7 +14,7 @@
 #include "controller/controller_client.h"
 #include "controller/image_pipeline.h"
 #include "protocol/records/no_op_record.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 
 namespace klamm::broker::controller {
 

@@ -10,7 +10,7 @@
 #include <thread>
 
 #include "base/time_limit.h"
-#include "faults/board.h"
+#include "faults/fault_table.h"
 
 namespace klamm::broker {
 namespace {

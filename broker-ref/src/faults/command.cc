@@ -13,7 +13,7 @@
 #include "base/read_file.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "faults/subjects.h"
+#include "faults/request_summary.h"
 #include "protocol/api_table.h"
 
 namespace klamm::broker::faults {

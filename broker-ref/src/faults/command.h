@@ -5,7 +5,7 @@
 #include <string_view>
 #include <vector>
 
-#include "faults/board.h"
+#include "faults/fault_table.h"
 
 namespace klamm::broker::faults {
 

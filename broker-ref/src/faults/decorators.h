@@ -5,7 +5,7 @@
 #include <atomic>
 #include <memory>
 
-#include "faults/board.h"
+#include "faults/fault_table.h"
 #include "log/disk.h"
 #include "net/transport.h"
 #include "server/request_hook.h"

@@ -8,8 +8,8 @@
 
 #include "base/backoff.h"
 #include "base/random.h"
+#include "faults/broker_commands.h"
 #include "faults/journal.h"
-#include "faults/leaders.h"
 #include "protocol/api_table.h"
 
 namespace klamm::broker::faults {

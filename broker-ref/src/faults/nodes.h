@@ -4,7 +4,7 @@
 #include <optional>
 
 #include "config/broker_config.h"
-#include "faults/board.h"
+#include "faults/fault_table.h"
 #include "net/transport.h"
 
 namespace klamm::broker::faults {

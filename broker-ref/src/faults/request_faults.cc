@@ -7,10 +7,10 @@
 
 #include "faults/decorators.h"
 #include "faults/error_response.h"
+#include "faults/fault_request_handler.h"
 #include "faults/journal.h"
-#include "faults/orders.h"
+#include "faults/request_summary.h"
 #include "faults/share_requests.h"
-#include "faults/subjects.h"
 #include "handlers/broker_context.h"
 #include "protocol/00_produce.h"
 #include "protocol/01_fetch.h"

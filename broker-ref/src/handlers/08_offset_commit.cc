@@ -10,7 +10,7 @@
 
 #include "protocol/08_offset_commit.h"
 
-#include "handlers/offset_committing.h"
+#include "handlers/offset_commit_operation.h"
 #include "protocol/field_versions.h"
 
 namespace klamm::broker::handlers {

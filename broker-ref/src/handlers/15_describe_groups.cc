@@ -11,8 +11,8 @@
 #include <functional>
 #include <iterator>
 
-#include "handlers/collected.h"
 #include "handlers/group_request.h"
+#include "handlers/pending_response.h"
 #include "handlers/repeated_entries.h"
 
 namespace klamm::broker::handlers {

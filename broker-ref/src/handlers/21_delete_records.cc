@@ -8,8 +8,8 @@
 #include "protocol/21_delete_records.h"
 
 #include "controller/effective_config.h"
-#include "handlers/collected.h"
 #include "handlers/handler.h"
+#include "handlers/pending_response.h"
 #include "handlers/repeated_entries.h"
 #include "replica/replica_manager.h"
 

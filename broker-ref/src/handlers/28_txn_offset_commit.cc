@@ -8,7 +8,7 @@
 
 #include "protocol/28_txn_offset_commit.h"
 
-#include "handlers/offset_committing.h"
+#include "handlers/offset_commit_operation.h"
 #include "handlers/transaction_request.h"
 #include "protocol/field_versions.h"
 #include "replica/transaction_gate.h"

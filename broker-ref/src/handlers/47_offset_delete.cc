@@ -6,8 +6,8 @@
 
 #include <utility>
 
-#include "handlers/collected.h"
 #include "handlers/group_request.h"
+#include "handlers/pending_response.h"
 
 namespace klamm::broker::handlers {
 namespace {

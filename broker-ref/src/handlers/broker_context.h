@@ -16,8 +16,8 @@
 #include "image/cluster_image.h"
 #include "net/loop.h"
 #include "net/transport.h"
-#include "work/ages.h"
-#include "work/slices.h"
+#include "work/age_calculator.h"
+#include "work/time_slicer.h"
 
 namespace klamm::broker {
 

@@ -1,9 +1,9 @@
 #pragma once
 // Helpers for the handlers of share groups.
 
-#include "handlers/collected.h"
 #include "handlers/group_request.h"
 #include "handlers/leader_hint.h"
+#include "handlers/pending_response.h"
 #include "share/share_services.h"
 
 namespace klamm::broker::handlers {

@@ -6,7 +6,7 @@
 #include <map>
 #include <vector>
 
-#include "handlers/collected.h"
+#include "handlers/pending_response.h"
 #include "handlers/repeated_entries.h"
 #include "handlers/share_request.h"
 

@@ -8,7 +8,7 @@
 
 #include "coordinator/transaction_coordinator.h"
 #include "handlers/authorization.h"
-#include "handlers/collected.h"
+#include "handlers/pending_response.h"
 
 namespace klamm::broker::handlers {
 

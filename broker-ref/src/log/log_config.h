@@ -6,7 +6,7 @@
 #include <optional>
 
 #include "record/batch_header.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::log {
 

@@ -16,7 +16,7 @@
 #include "log/offset_index.h"
 #include "log/transaction_index.h"
 #include "record/batch.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::log {
 

@@ -6,7 +6,7 @@
 
 #include "controller/configs_control.h"
 #include "controller/scram_control.h"
-#include "node/node_parts.h"
+#include "node/node_components.h"
 #include "raft/scram_record.h"
 #include "server/certificate_reloader.h"
 

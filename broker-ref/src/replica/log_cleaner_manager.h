@@ -10,7 +10,7 @@
 
 #include "base/random.h"
 #include "replica/cleaning_pass.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 
 namespace klamm::broker {
 

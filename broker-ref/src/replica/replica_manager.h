@@ -28,7 +28,7 @@
 #include "replica/producer_ids.h"
 #include "replica/purgatory.h"
 #include "replica/replication_throttle.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 #include "work/timer.h"
 
 namespace klamm::broker {

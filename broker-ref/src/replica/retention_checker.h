@@ -3,7 +3,7 @@
 
 #include "log/log_manager.h"
 #include "replica/replica_manager.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 #include "work/timer.h"
 
 namespace klamm::broker {

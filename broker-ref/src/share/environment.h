@@ -8,7 +8,7 @@
 #include "protocol/19_create_topics.h"
 #include "replica/replica_manager.h"
 #include "replication/peer_client.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::share {
 

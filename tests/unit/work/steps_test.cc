@@ -8,7 +8,7 @@
 
 #include "support/fakes/inline_executor.h"
 #include "support/fakes/virtual_loop.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 
 namespace klamm::broker {
 namespace {

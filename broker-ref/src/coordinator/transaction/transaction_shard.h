@@ -14,7 +14,7 @@
 #include "config/broker_config.h"
 #include "coordinator/common/timer_queue.h"
 #include "coordinator/transaction/transaction_records.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::coordinator {
 

@@ -7,7 +7,7 @@
 #include "protocol/02_list_offsets.h"
 #include "protocol/03_metadata.h"
 #include "protocol/55_describe_quorum.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker {
 namespace {

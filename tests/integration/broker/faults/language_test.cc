@@ -4,7 +4,7 @@
 
 #include "faults/command.h"
 #include "faults/error_response.h"
-#include "faults/subjects.h"
+#include "faults/request_summary.h"
 #include "protocol/00_produce.h"
 #include "protocol/10_find_coordinator.h"
 #include "protocol/33_alter_configs.h"

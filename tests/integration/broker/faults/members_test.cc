@@ -1,5 +1,5 @@
 // Checks expire-members with raw requests, which never join again by themselves.
-#include "faults/board.h"
+#include "faults/fault_table.h"
 #include "fixture.h"
 #include "protocol/11_join_group.h"
 #include "protocol/14_sync_group.h"

@@ -10,7 +10,7 @@
 #include "base/clock.h"
 #include "config/broker_config.h"
 #include "image/cluster_image.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::coordinator {
 

@@ -11,7 +11,7 @@
 #include "coordinator/group/common/group_records.h"
 #include "image/cluster_image.h"
 #include "work/executor.h"
-#include "work/slices.h"
+#include "work/time_slicer.h"
 
 namespace klamm::broker::coordinator {
 

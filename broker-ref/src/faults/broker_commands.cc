@@ -1,4 +1,4 @@
-#include "faults/leaders.h"
+#include "faults/broker_commands.h"
 
 #include <fmt/format.h>
 #include <fmt/ranges.h>

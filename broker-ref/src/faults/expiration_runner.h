@@ -9,7 +9,7 @@
 #include <utility>
 #include <vector>
 
-#include "faults/board.h"
+#include "faults/fault_table.h"
 #include "handlers/broker_context.h"
 #include "protocol/13_leave_group.h"
 #include "replica/partition.h"

@@ -1,4 +1,4 @@
-#include "node/node_parts.h"
+#include "node/node_components.h"
 
 #include <fmt/format.h>
 

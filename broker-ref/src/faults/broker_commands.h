@@ -3,8 +3,8 @@
 // retriable error if the caller should try again. Requests time out at `deadline`, but each gets at least 100 ms.
 
 #include "faults/command.h"
+#include "faults/fault_request_handler.h"
 #include "faults/nodes.h"
-#include "faults/orders.h"
 
 namespace klamm::broker::faults {
 

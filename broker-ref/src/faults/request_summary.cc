@@ -1,4 +1,4 @@
-#include "faults/subjects.h"
+#include "faults/request_summary.h"
 
 #include <algorithm>
 #include <initializer_list>

@@ -1,4 +1,4 @@
-#include "faults/orders.h"
+#include "faults/fault_request_handler.h"
 
 #include "coordinator/group_coordinator.h"
 #include "handlers/broker_context.h"

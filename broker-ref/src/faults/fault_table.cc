@@ -1,4 +1,4 @@
-#include "faults/board.h"
+#include "faults/fault_table.h"
 
 #include <fmt/format.h>
 #include <sys/mman.h>

@@ -1,4 +1,4 @@
-#include "work/slices.h"
+#include "work/time_slicer.h"
 
 #include <gmock/gmock.h>
 

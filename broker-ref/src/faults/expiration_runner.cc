@@ -1,4 +1,4 @@
-#include "faults/aging.h"
+#include "faults/expiration_runner.h"
 
 #include <algorithm>
 

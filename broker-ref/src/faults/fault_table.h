@@ -12,7 +12,7 @@
 #include "base/clock.h"
 #include "base/result.h"
 #include "protocol/api_key.h"
-#include "work/ages.h"
+#include "work/age_calculator.h"
 
 namespace klamm::broker::faults {
 

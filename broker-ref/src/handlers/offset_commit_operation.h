@@ -5,9 +5,9 @@
 #include <utility>
 #include <vector>
 
-#include "handlers/collected.h"
 #include "handlers/destroy_on_worker.h"
 #include "handlers/group_request.h"
+#include "handlers/pending_response.h"
 #include "work/topic_cursor.h"
 
 namespace klamm::broker::handlers {

@@ -1,7 +1,7 @@
 #pragma once
 // Work that the injector asks a node to do on its loop. See "Orders" in README.md.
 
-#include "faults/aging.h"
+#include "faults/expiration_runner.h"
 #include "protocol/68_consumer_group_heartbeat.h"
 #include "server/request_hook.h"
 
