@@ -30,10 +30,10 @@ Error errorOf(const Completion& completion, std::int32_t index) noexcept {
 }  // namespace
 
 bool Completion::run(const Log& log) noexcept {
-  std::int32_t callbacks = 0;
+  std::int32_t callbackCount = 0;
   RecordMetadata sent{.topic = std::string_view(queue->topic.name), .partition = queue->partition};
-  pending.forEach([&](const RecordCallbacks::Record& record, RecordCallbacks::Callback callback) {
-    ++callbacks;
+  callbacks.forEach([&](const RecordCallbacks::Record& record, RecordCallbacks::Callback callback) {
+    ++callbackCount;
     sent.timestamp = logAppendTime != record::kNoTimestamp ? logAppendTime : record.timestamp;
     sent.serializedKeySize = record.keySize;
     sent.serializedValueSize = record.valueSize;
@@ -49,7 +49,7 @@ bool Completion::run(const Log& log) noexcept {
       log.error("{}-{}: a send callback threw an object that is not a std::exception", sent.topic, sent.partition);
     }
   });
-  return error && callbacks < records;
+  return error && callbackCount < records;
 }
 
 }  // namespace klamm::producer

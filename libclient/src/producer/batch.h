@@ -72,7 +72,7 @@ inline constexpr auto kBatchStates = [] {
 
 /// Only an Open batch accepts records.
 ///
-/// Threading: the queue's lock guards a batch until it is drained. After that, the sender's lock guards `pending` and
+/// Threading: the queue's lock guards a batch until it is drained. After that, the sender's lock guards `callbacks` and
 /// the sequence fields. `builder` and `encoded` belong to the thread that drives the sender. Any thread may read the
 /// state.
 struct Batch {
@@ -88,7 +88,7 @@ struct Batch {
   std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
   bool isFilled = false;      ///< it has reached batch.size
   std::uint32_t waiters = 0;  ///< threads that blocked on the futures of its records while it was open
-  RecordCallbacks pending = {};
+  RecordCallbacks callbacks = {};
   TimePoint createdAt;
   std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting
   std::uint64_t orderSpan = 1;
@@ -135,7 +135,7 @@ struct Batch {
 /// A batch's result, to be passed to its callbacks with no locks held. Threading: one thread.
 struct Completion {
   const BatchQueue* queue = nullptr;
-  RecordCallbacks pending = {};
+  RecordCallbacks callbacks = {};
   std::uint64_t generation = 0;
   std::int32_t records = 0;  ///< with or without a callback; set if the batch failed
   std::uint64_t order = 0;   ///< Batch::order, if the batch was acknowledged

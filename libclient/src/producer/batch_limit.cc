@@ -24,7 +24,7 @@ void BatchLimit::onRejected(std::size_t size, TimePoint now) noexcept {
   if (isProven(size)) accepted_ = 0;  // the limit was lowered
   const std::size_t safe = std::max(accepted_, size > kBase ? kBase : size / 2);
   ceiling_.store(std::min(ceiling(), safe), std::memory_order_relaxed);
-  forgetAt_ = now + kMemory;
+  forgetAt_ = now + kForgetAfter;
 }
 
 }  // namespace klamm::producer

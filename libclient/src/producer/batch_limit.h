@@ -20,7 +20,7 @@ namespace klamm::producer {
 class BatchLimit {
  public:
   /// How long a rejection is remembered. The topic's limit may be raised meanwhile.
-  static constexpr Duration kMemory = std::chrono::minutes(10);
+  static constexpr Duration kForgetAfter = std::chrono::minutes(10);
 
   /// Returns the size above which the topic is expected to reject a batch.
   [[nodiscard]] std::size_t ceiling() const noexcept { return ceiling_.load(std::memory_order_relaxed); }

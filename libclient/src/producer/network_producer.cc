@@ -371,12 +371,12 @@ void NetworkProducer::touch(Topic& topic) {
 }
 
 void NetworkProducer::applyBackpressure(const BatchQueue& queue) {
-  BrokerBackpressure* const flow = queue.hints.broker.load();
-  if (flow == nullptr || !flow->isFull() || settings_.maxBlock < BrokerBackpressure::kMaxWait ||
+  BrokerBackpressure* const backpressure = queue.hints.broker.load();
+  if (backpressure == nullptr || !backpressure->isFull() || settings_.maxBlock < BrokerBackpressure::kMaxWait ||
       client_->loop().runsHere())
     return;
   const auto used = static_cast<std::int64_t>(settings_.bufferMemory) - accumulator_.pool().available();
-  if (used > backpressureBytes(settings_, sender_.brokerCount())) static_cast<void>(flow->awaitResponses());
+  if (used > backpressureBytes(settings_, sender_.brokerCount())) static_cast<void>(backpressure->awaitResponses());
 }
 
 [[gnu::noinline]] void NetworkProducer::afterAppend(const RecordAccumulator::AppendResult& appended) noexcept {
@@ -426,7 +426,7 @@ Error NetworkProducer::flush(Millis timeout) {
   if (client_->loop().runsHere()) return {ErrorCode::IllegalState, "cannot call flush() from a callback"};
   if (Error error = checkTimeout(timeout)) return error;
   const TimePoint deadline = timeout == Millis::max() ? TimePoint::max() : after(clock_.now(), timeout);
-  const RecordAccumulator::LingerSuspension hurry(accumulator_);
+  const RecordAccumulator::LingerSuspension noLinger(accumulator_);
   const std::uint64_t next = accumulator_.outstanding().nextGeneration();
   driveOrDefer();
   if (accumulator_.outstanding().waitForOlderThan(next, deadline)) return failure();

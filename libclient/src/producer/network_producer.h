@@ -131,7 +131,7 @@ class NetworkProducer final : public detail::ProducerBackend {
   /// Returns the topic's denial if it has arrived since this thread's last send for that topic was refused.
   [[nodiscard]] Error takeDenial(std::string_view topic);
   /// Waits for the topic's metadata, and then for memory and its queued records. Call it on the I/O thread.
-  void whenSatisfied(const RefusedSend& need, TimePoint deadline, const DoneCallback& then);
+  void whenSatisfied(const RefusedSend& refused, TimePoint deadline, const DoneCallback& then);
   void whenMemoryIsFree(const Topic& topic, std::size_t bytes, TimePoint deadline, const DoneCallback& then);
   /// Schedules appendQueued(), unless no record is queued.
   void wakeQueued();

@@ -75,10 +75,10 @@ Error NetworkProducer::tryPartitionCount(std::string_view name, std::int32_t& co
 
 Error NetworkProducer::whenWritable(DoneCallback callback) {
   if (Error error = checkUsable("whenWritable()")) return error;
-  RefusedSend need;
+  RefusedSend refused;
   {
     const MutexLock lock(refusedMutex_);
-    if (const auto refused = refused_.extract(std::this_thread::get_id())) need = std::move(refused.mapped());
+    if (const auto refused = refused_.extract(std::this_thread::get_id())) refused = std::move(refused.mapped());
   }
   const TimePoint deadline = clock_.now() + settings_.maxBlock;
   return callbacks_.track(std::move(callback), client_->log(), [&](const DoneCallback& done) {
@@ -86,7 +86,7 @@ Error NetworkProducer::whenWritable(DoneCallback callback) {
       if (error) ++unbatchedErrors_;  // where send() would have failed the record
       done(error);
     };
-    const auto start = [=, this](bool) { need.topic.empty() ? done({}) : whenSatisfied(need, deadline, report); };
+    const auto start = [=, this](bool) { refused.topic.empty() ? done({}) : whenSatisfied(refused, deadline, report); };
     waits_.add({[] { return true; }, deadline, start});  // moves to the I/O thread
   });
 }
@@ -109,15 +109,15 @@ Error NetworkProducer::takeDenial(std::string_view topic) {
   return client::topicError(known->error, topic);
 }
 
-void NetworkProducer::whenSatisfied(const RefusedSend& need, TimePoint deadline, const DoneCallback& then) {
+void NetworkProducer::whenSatisfied(const RefusedSend& refused, TimePoint deadline, const DoneCallback& then) {
   const client::Snapshot snapshot = client_->metadata().snapshot();
-  const Result<Topic*> topic = findTopic(need.topic, need.partition, *snapshot, deadline - settings_.maxBlock);
+  const Result<Topic*> topic = findTopic(refused.topic, refused.partition, *snapshot, deadline - settings_.maxBlock);
   if (!topic) {
     then(topic.error());
     return;
   }
-  if (*topic != nullptr && need.bytes > 0) {
-    whenMemoryIsFree(**topic, need.bytes, deadline, then);
+  if (*topic != nullptr && refused.bytes > 0) {
+    whenMemoryIsFree(**topic, refused.bytes, deadline, then);
     return;
   }
   if (*topic != nullptr) {
@@ -126,14 +126,14 @@ void NetworkProducer::whenSatisfied(const RefusedSend& need, TimePoint deadline,
   }
   client_->metadata().await(snapshot->version, deadline, [=, this](const Result<client::Snapshot>& next) {
     if (next) {
-      whenSatisfied(need, deadline, then);
+      whenSatisfied(refused, deadline, then);
       return;
     }
     if (next.error().code() != ErrorCode::RequestTimedOut) {
       then(next.error());
       return;
     }
-    then({ErrorCode::RequestTimedOut, describeMissingTopic(need.topic, need.partition, next.error())});
+    then({ErrorCode::RequestTimedOut, describeMissingTopic(refused.topic, refused.partition, next.error())});
   });
 }
 
@@ -143,11 +143,11 @@ void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, Ti
     return pool.waiting() == 0 && pool.available() >= static_cast<std::int64_t>(bytes);
   };
   const auto isFree = [hasMemory, &topic] { return hasMemory() && !topic.isHeld(topic.partitionCount()); };
-  const auto hurry = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
+  const auto noLinger = isFree() ? nullptr : std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   const auto since = hasMemory() ? std::nullopt : std::optional(clock_.now());
   const client::StallLog::Subject subject(topic.name);
   // This wait takes no place in the pool's line, so BufferWatch does not see it.
-  const auto check = [this, isFree, hasMemory, hurry, since, subject] {
+  const auto check = [this, isFree, hasMemory, noLinger, since, subject] {
     if (isFree()) return true;
     if (const TimePoint now = clock_.now(); since && now - *since >= kLongMemoryWait && !hasMemory()) {
       partitionLog_.fail(subject, {ErrorCode::None, "buffer.memory is full, because the brokers do not keep up"}, now,
@@ -162,7 +162,7 @@ void NetworkProducer::whenMemoryIsFree(const Topic& topic, std::size_t bytes, Ti
   };
   // Polled, because the socket may release a batch's memory after its response.
   waits_.add({.condition = check, .deadline = deadline, .then = report, /*isPolled=*/.isPolled = true});
-  if (hurry) sender_.drive();
+  if (noLinger) sender_.drive();
 }
 
 // ---- queued records -------------------------------------------------------------------------------------------------
@@ -210,7 +210,7 @@ bool NetworkProducer::appendQueued(Topic& topic) {
 }
 
 bool NetworkProducer::appendQueued(QueuedRecord& queued) {
-  if (!queued.claim || queued.claim->isGranted()) {
+  if (!queued.reservation || queued.reservation->isGranted()) {
     Error error;
     try {
       const auto appended = append(queued.record, queued.callback, 0, /*mayBlock=*/false, &queued);
@@ -220,16 +220,16 @@ bool NetworkProducer::appendQueued(QueuedRecord& queued) {
     } catch (...) {  // from the partitioner, or for lack of memory: send() would have thrown it to its caller
       error = detail::currentExceptionAsError();
     }
-    if (error.code() != ErrorCode::WouldBlock || queued.claim) {
+    if (error.code() != ErrorCode::WouldBlock || queued.reservation) {
       failQueued(queued, error);
       return true;
     }
     // Wait in the same line as blocked threads and other topics, so that none of them starves.
-    if (queued.claim.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record)).isGranted())
+    if (queued.reservation.emplace(accumulator_.pool(), accumulator_.memoryFor(queued.record)).isGranted())
       return appendQueued(queued);
   }
   if (clock_.now() < queued.deadline) return false;
-  failQueued(queued, noMemoryFor(queued.claim->bytes()));
+  failQueued(queued, noMemoryFor(queued.reservation->bytes()));
   return true;
 }
 
@@ -302,9 +302,9 @@ void NetworkProducer::reportQueued(QueuedRecord& queued, const Error& error) noe
 // ---- flush and close ------------------------------------------------------------------------------------------------
 
 void NetworkProducer::afterRecords(TimePoint deadline, std::function<void(bool)> then) {
-  const auto hurry = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
+  const auto noLinger = std::make_shared<RecordAccumulator::LingerSuspension>(accumulator_);
   OutstandingWork& records = accumulator_.outstanding();
-  waits_.add({[&records, hurry, next = records.nextGeneration()] { return records.hasFinished(next); }, deadline,
+  waits_.add({[&records, noLinger, next = records.nextGeneration()] { return records.hasFinished(next); }, deadline,
               std::move(then)});
   driveOrDefer();
 }

@@ -65,8 +65,8 @@ struct BatchQueue {
   [[nodiscard]] TimePoint readyTime() const noexcept { return TimePoint(Duration(readyAt.load())); }
   /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
   [[nodiscard]] bool awaitsResponse() const noexcept {
-    const BrokerBackpressure* flow = hints.broker.load();
-    return flow != nullptr && flow->isFull();
+    const BrokerBackpressure* backpressure = hints.broker.load();
+    return backpressure != nullptr && backpressure->isFull();
   }
   /// Counts a thread that blocks on the batch with this order, if that is open. Returns true for its first waiter.
   [[nodiscard]] bool addWaiter(std::uint64_t order) KLAMM_EXCLUDES(lock);

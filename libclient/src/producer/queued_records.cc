@@ -60,16 +60,16 @@ bool QueuedRecords::takeRoom(const Topic& topic, QueuedRecord& record, std::size
   if (at != queues_.end() && !at->second.records.back().hadRoom) return false;
   const std::size_t share = std::min(batchBytes + sizeof(QueuedRecord), bufferMemory_);
   if (bytes() != 0 && bytes() + share > bufferMemory_ / 4) return false;
-  if (record.claim.emplace(pool_, share).isGranted())
+  if (record.reservation.emplace(pool_, share).isGranted())
     record.share = share;
   else
-    record.claim.reset();
+    record.reservation.reset();
   return record.share != 0;
 }
 
 void QueuedRecords::releaseRoom(QueuedRecord& record) noexcept {
   KLAMM_CHECK(record.share <= bytes());
-  record.claim.reset();
+  record.reservation.reset();
   bytes_ -= std::exchange(record.share, 0);
 }
 

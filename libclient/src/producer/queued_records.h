@@ -36,10 +36,10 @@ struct QueuedRecord {
   TimePoint deadline = {};
   std::uint64_t number = 0;      ///< its position among all queued records
   std::uint64_t generation = 0;  ///< see OutstandingWork
-  bool hadRoom = false;          ///< it was queued with a granted claim; constant
+  bool hadRoom = false;          ///< it was queued with a granted reservation; constant
   std::size_t share = 0;         ///< the bytes that it takes of the queues' quarter
   /// Once this is granted, the record can enter a batch even if the pool is empty.
-  std::optional<MemoryPool::Reservation> claim = {};
+  std::optional<MemoryPool::Reservation> reservation = {};
 };
 
 /// One queue for each topic. A record in it counts as outstanding, like a batch, so flushes, commits and close() wait
@@ -90,7 +90,7 @@ class QueuedRecords {
   };
   using Queues = std::map<std::string_view, Queue>;
 
-  /// Reservations memory for a new record, if there is room for it now.
+  /// Reserves memory for a new record, if there is room for it now.
   [[nodiscard]] bool takeRoom(const Topic& topic, QueuedRecord& record, std::size_t batchBytes) KLAMM_REQUIRES(mutex_);
   /// Returns true if a record up to number `last` holds the topic back.
   [[nodiscard]] bool holdsBack(const Topic& topic, std::uint64_t last) const KLAMM_REQUIRES(mutex_);

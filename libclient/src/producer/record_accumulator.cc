@@ -68,7 +68,7 @@ BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table,
 [[gnu::flatten]] RecordAccumulator::AppendResult RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
                                                                                  const detail::BytesRecord& record,
                                                                                  SendCallback& callback) {
-  const Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
     return {};
   const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
@@ -84,7 +84,7 @@ BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table,
   if (batch == nullptr || !hasRoom(*batch, size.record) || !batch->builder.hasMemoryFor(size.record) ||
       !write(queue, *batch, record, size, callback)) [[unlikely]]
     return {};
-  return appended(queue, *batch, partition < 0, size.record, Memory::Same);
+  return appended(queue, *batch, partition < 0, size.record, MemoryChange::Same);
 }
 
 Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, std::int32_t partition,
@@ -92,7 +92,7 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
                                                                   SendCallback& callback, TimePoint& deadline,
                                                                   std::optional<unsigned> pauses,
                                                                   const QueuedRecord* queued) {
-  Size size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
   const std::size_t needed = record::BatchHeader::kSize + size.record;
   if (queued == nullptr && topic.isHeld(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
   record::BatchMemory spare;
@@ -115,9 +115,11 @@ Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, 
       if (batch != nullptr && !hasRoom(*batch, size.record)) batch = nullptr;
       const bool fits = batch != nullptr && batch->builder.hasMemoryFor(size.record);
       if (fits || spare.capacity >= needed) {
-        const Memory memory = fits ? Memory::Same : batch != nullptr ? Memory::Extended : Memory::NewBatch;
-        if (memory == Memory::Extended) batch->builder.extend(std::move(spare));
-        if (memory == Memory::NewBatch) {
+        const MemoryChange memory = fits               ? MemoryChange::Same
+                                    : batch != nullptr ? MemoryChange::Extended
+                                                       : MemoryChange::NewBatch;
+        if (memory == MemoryChange::Extended) batch->builder.extend(std::move(spare));
+        if (memory == MemoryChange::NewBatch) {
           if (!record.timestamp) size.timestamp = clock_.wallMillis();
           batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses, queued);
           if (batch == nullptr) return fail(refusal());
@@ -193,22 +195,22 @@ std::size_t RecordAccumulator::sizeLimit(const BatchQueue& queue, const Batch& b
   return std::clamp(settings_.bufferMemory / (4 * partitions), settings_.batchSize, ceiling);
 }
 
-bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
-                              SendCallback& callback) {
+bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record,
+                              const TimestampAndSize& size, SendCallback& callback) {
   record::BatchBuilder& builder = batch.builder;
   // The coarse clock may lag the precise clock that timestamped the first record.
   const std::int64_t timestamp =
       record.timestamp || builder.empty() ? size.timestamp : std::max(size.timestamp, builder.baseTimestamp());
   const std::int32_t index = builder.count();
-  if (callback) batch.pending.makeRoom(queue.lastCallbackBytes);
+  if (callback) batch.callbacks.makeRoom(queue.lastCallbackBytes);
   if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
     return false;
   builder.prefetch();
   if (callback)
-    batch.pending.add(std::move(callback), {.timestamp = timestamp,
-                                            .index = index,
-                                            .keySize = sizeOrNull(record.key),
-                                            .valueSize = sizeOrNull(record.value)});
+    batch.callbacks.add(std::move(callback), {.timestamp = timestamp,
+                                              .index = index,
+                                              .keySize = sizeOrNull(record.key),
+                                              .valueSize = sizeOrNull(record.value)});
   return true;
 }
 
@@ -217,12 +219,12 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
   if (!queue.batches.empty()) {
     Batch& full = *queue.batches.back();
     KLAMM_CHECK(full.order < queue.nextOrder);
-    queue.lastCallbackBytes = full.pending.sizeInBytes();
+    queue.lastCallbackBytes = full.callbacks.sizeInBytes();
     if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
   }
   auto batch = std::make_unique<Batch>(queue, std::move(memory), clock_.now());
-  if (hasCallback) batch->pending.makeRoom(queue.lastCallbackBytes);  // may throw, so do it before queuing the batch
-  queue.batches.push_back(nullptr);                                   // allocate first, since it may throw
+  if (hasCallback) batch->callbacks.makeRoom(queue.lastCallbackBytes);  // may throw, so do it before queuing the batch
+  queue.batches.push_back(nullptr);                                     // allocate first, since it may throw
   try {
     batch->generation = outstanding_.begin();
   } catch (...) {
@@ -245,11 +247,11 @@ Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory
 }
 
 RecordAccumulator::AppendResult RecordAccumulator::appended(BatchQueue& queue, Batch& batch, bool sticky,
-                                                            std::size_t bytes, Memory memory) {
-  const bool newBatch = memory == Memory::NewBatch;
+                                                            std::size_t bytes, MemoryChange memory) {
+  const bool newBatch = memory == MemoryChange::NewBatch;
   AppendResult result{.newBatch = newBatch, .queue = &queue};
   const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
-  if (fills || memory != Memory::Same) [[unlikely]] {
+  if (fills || memory != MemoryChange::Same) [[unlikely]] {
     result.grew = batch.isFilled;
     batch.isFilled = batch.isFilled || fills;
     markChanged(queue);
@@ -352,10 +354,10 @@ Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, Tim
                                                           const QueuedRecord* queued) {
   Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
   if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
-  if (queued != nullptr && queued->claim) return pool_->overdraw(std::min(bytes, queued->claim->bytes()));
+  if (queued != nullptr && queued->reservation) return pool_->overdraw(std::min(bytes, queued->reservation->bytes()));
   if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "buffer.memory is full");
   if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
-  const LingerSuspension hurry(*this);
+  const LingerSuspension noLinger(*this);
   if (onExhausted_) onExhausted_();
   return pool_->take(bytes, deadline);
 }

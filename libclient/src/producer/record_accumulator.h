@@ -48,7 +48,7 @@ class RecordAccumulator {
   /// fewer partitions. Fails with IllegalState if `pauses` is set and no longer equals pauseCount().
   ///
   /// First waits for the topic's queued records, unless `queued` is set. That record has already passed the gate, so a
-  /// pause does not stop it. Its claim, if any, must have been granted.
+  /// pause does not stop it. Its reservation, if any, must have been granted.
   [[nodiscard]] Result<AppendResult> append(Topic& topic, std::int32_t partition, const detail::BytesRecord& record,
                                             SendCallback& callback, TimePoint& deadline,
                                             std::optional<unsigned> pauses = {}, const QueuedRecord* queued = nullptr);
@@ -118,7 +118,7 @@ class RecordAccumulator {
   void list(BatchQueue& queue) noexcept KLAMM_REQUIRES(queue.lock) KLAMM_EXCLUDES(inboxMutex_);
 
  private:
-  struct Size {
+  struct TimestampAndSize {
     std::int64_t timestamp;
     std::size_t record;
   };
@@ -127,15 +127,15 @@ class RecordAccumulator {
   /// Returns how large the queue's open batch may grow now, in bytes before compression.
   [[nodiscard]] std::size_t sizeLimit(const BatchQueue& queue, const Batch& batch) const KLAMM_REQUIRES(queue.lock);
   /// Encodes the record into a batch that has the memory. Returns false if the record is too large for any batch.
-  [[nodiscard]] static bool write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record, const Size& size,
-                                  SendCallback& callback) KLAMM_REQUIRES(queue.lock);
+  [[nodiscard]] static bool write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record,
+                                  const TimestampAndSize& size, SendCallback& callback) KLAMM_REQUIRES(queue.lock);
   [[nodiscard]] std::size_t estimatedSize(const Batch& batch) const noexcept;
   /// Adds an empty batch to the queue. Returns null if the accumulator no longer accepts records.
   [[nodiscard]] Batch* addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
                                 std::optional<unsigned> pauses, const QueuedRecord* queued) KLAMM_REQUIRES(queue.lock);
-  enum class Memory : std::uint8_t { Same, Extended, NewBatch };
-  [[nodiscard]] AppendResult appended(BatchQueue& queue, Batch& batch, bool sticky, std::size_t bytes, Memory memory)
-      KLAMM_REQUIRES(queue.lock);
+  enum class MemoryChange : std::uint8_t { Same, Extended, NewBatch };
+  [[nodiscard]] AppendResult appended(BatchQueue& queue, Batch& batch, bool sticky, std::size_t bytes,
+                                      MemoryChange memory) KLAMM_REQUIRES(queue.lock);
   void noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) KLAMM_REQUIRES(queue.lock);
   /// Returns how much memory to take for `batch`, or for a new batch if that is null.
   [[nodiscard]] std::size_t chunkSize(const BatchQueue& queue, const Batch* batch) const KLAMM_REQUIRES(queue.lock);

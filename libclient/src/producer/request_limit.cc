@@ -24,7 +24,7 @@ void RequestLimit::onResponse(std::size_t size, double share, TimePoint now) noe
 void RequestLimit::onLost(std::size_t size, TimePoint now) noexcept {
   if (size <= 2 * prompt_) return;  // requests of about this size get through
   ceiling_ = std::min(ceiling_, std::max(prompt_, size / kRequestGrowth));
-  forgetAt_ = now + kMemory;
+  forgetAt_ = now + kForgetAfter;
 }
 
 void RequestLimit::onSetback(TimePoint now) noexcept {

@@ -19,7 +19,7 @@ namespace klamm::producer {
 class RequestLimit {
  public:
   /// How long a size that failed is remembered. Its cause may have been an outage.
-  static constexpr Duration kMemory = std::chrono::minutes(1);
+  static constexpr Duration kForgetAfter = std::chrono::minutes(1);
 
   /// Returns the size of the largest request that may be sent now. Batches that have not grown ignore it.
   [[nodiscard]] std::size_t allowed() const noexcept;

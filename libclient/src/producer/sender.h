@@ -61,7 +61,7 @@ class Sender {
     std::size_t smallInFlight = 0;  ///< small requests in flight; limited by `window`
     RequestWindow window;
     RequestLimit limit = {};
-    BrokerBackpressure flow = {};
+    BrokerBackpressure backpressure = {};
     TimePoint lastDrained;
     TimePoint connectAt = {};   ///< the earliest time to ask for a connection; TimePoint::max() during an attempt
     Error connectFailure = {};  ///< of the last attempt
@@ -183,7 +183,7 @@ class Sender {
   /// Checks with a full scan that no queue has changed without RecordAccumulator::markChanged().
   void checkIdleQueues();
   [[nodiscard]] bool isInTransaction(BatchQueue& queue);
-  TimePoint examine(BatchQueue& queue, TimePoint now, bool hurry, Actions& actions);
+  TimePoint examine(BatchQueue& queue, TimePoint now, bool noLinger, Actions& actions);
   /// Returns true if the queue leaves `active_`, because it is empty or has had its turn.
   [[nodiscard]] bool leavesActiveList(BatchQueue& queue);
   TimePoint fillRequests(Node& node, TimePoint now, Actions& actions);
@@ -192,8 +192,8 @@ class Sender {
   [[nodiscard]] std::shared_ptr<Request> nextRequest(Node& node, TimePoint now, TimePoint& next);
   void fill(Request& request, std::span<BatchQueue* const> along, TimePoint now);
   enum class Linger : bool { Respect, Skip };
-  /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `room` prevents that.
-  [[nodiscard]] bool drainFirst(BatchQueue& queue, Request& request, Capacity& room, TimePoint now, Linger linger);
+  /// Moves the queue's first batch to `request` if it may be sent. Returns false if only `capacity` prevents that.
+  [[nodiscard]] bool drainFirst(BatchQueue& queue, Request& request, Capacity& capacity, TimePoint now, Linger linger);
   [[nodiscard]] bool mayDrainFirst(BatchQueue& queue, TimePoint now, Linger linger) const KLAMM_REQUIRES(queue.lock);
   void onDrained(Batch& batch, TimePoint now);
   /// Returns true if the queue may start a request. A batch that can still grow waits while the window of small
@@ -215,9 +215,9 @@ class Sender {
                   const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
                   Actions& actions);
   /// Completes or requeues `batch`.
-  void decide(std::unique_ptr<Batch>& batch,
-              const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
-              Actions& actions);
+  void completeOrRetry(std::unique_ptr<Batch>& batch,
+                       const protocol::ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                       Actions& actions);
   void noteAccepted(const Batch& batch, std::int64_t baseOffset);
   void succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions);
   void releaseHeld(Actions& actions);
@@ -273,7 +273,7 @@ class Sender {
   const Clock& clock_;
   Random& random_;
   const Log log_;
-  client::StallLog sends_{log_, {.activity = "send to", .advice = "records fail after delivery.timeout.ms"}};
+  client::StallLog stalls_{log_, {.activity = "send to", .advice = "records fail after delivery.timeout.ms"}};
   client::StallLog ids_{log_, {.activity = "get", .advice = "enable.idempotence needs one"}};
   TransactionDriver* const transactions_;  ///< null without transactional.id
 

@@ -51,12 +51,12 @@ TimePoint Sender::drain(TimePoint now, Actions& actions) {
     node->turn = 0;
   }
   activeNodes_.clear();
-  if (settings_.idempotent && !fatal_) idempotence_.settle();
+  if (settings_.idempotent && !fatal_) idempotence_.applyEpochBumps();
   refreshActive();
   if (!fatal_ && !isPaused_) {
     if (wantsProducerId(now, next)) actions.needsProducerId = awaitsProducerId_ = true;
-    const bool hurry = accumulator_.skipsLinger();
-    for (BatchQueue* queue : active_) next = std::min(next, examine(*queue, now, hurry, actions));
+    const bool noLinger = accumulator_.skipsLinger();
+    for (BatchQueue* queue : active_) next = std::min(next, examine(*queue, now, noLinger, actions));
     for (Node* node : activeNodes_) {
       if (!node->ready.empty()) next = std::min(next, fillRequests(*node, now, actions));
       next = std::min(next, nextReadyAt(*node, now));
@@ -111,9 +111,9 @@ bool Sender::leavesActiveList(BatchQueue& queue) {
   return true;
 }
 
-TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool hurry, Actions& actions) {
+TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool noLinger, Actions& actions) {
   if (stateOf(queue).leader < 0) {
-    sends_.fail(subjectOf(queue), ErrorCode::LeaderNotAvailable, now);
+    stalls_.fail(subjectOf(queue), ErrorCode::LeaderNotAvailable, now);
     actions.topicsInUse.insert(&queue.topic);
     actions.metadataUpdate = "a partition with records to send has no leader";
     return TimePoint::max();  // a metadata update will drive again
@@ -125,9 +125,9 @@ TimePoint Sender::examine(BatchQueue& queue, TimePoint now, bool hurry, Actions&
     return TimePoint::max();  // the coordinator's response will drive again
   std::unique_ptr<Node>& node = nodes_[stateOf(queue).leader];
   if (node == nullptr) node = std::make_unique<Node>(stateOf(queue).leader, settings_.maxInFlight, now);
-  if (queue.hints.broker.load() != &node->flow) queue.hints.broker.store(&node->flow);
+  if (queue.hints.broker.load() != &node->backpressure) queue.hints.broker.store(&node->backpressure);
   if (node->ready.empty() && node->lingering.empty()) activeNodes_.push_back(node.get());
-  const bool isReady = queue.readyTime() <= now || hurry || (queue.isAwaited.load() && node->servesWaiters());
+  const bool isReady = queue.readyTime() <= now || noLinger || (queue.isAwaited.load() && node->servesWaiters());
   (isReady ? node->ready : node->lingering).push_back(&queue);
   return TimePoint::max();
 }
@@ -164,7 +164,7 @@ void Sender::onConnectEnded(client::NodeId id, const Error& error, Actions& acti
   actions.metadataUpdate = "a leader cannot be reached";
   for (BatchQueue* queue : node.ready) {
     actions.topicsInUse.insert(&queue->topic);
-    sends_.fail(subjectOf(*queue), error, now, {.node = id});
+    stalls_.fail(subjectOf(*queue), error, now, {.node = id});
   }
 }
 
@@ -199,7 +199,7 @@ TimePoint Sender::fillRequests(Node& node, TimePoint now, Actions& actions) {
     inFlight_.push_back(request);
     actions.requests.push_back(std::move(request));
   }
-  node.flow.setFull(node.inFlight > 0 && node.inFlight >= limit);
+  node.backpressure.setFull(node.inFlight > 0 && node.inFlight >= limit);
   markSlow(node, sent, now);
   return next;
 }
@@ -245,15 +245,15 @@ void Sender::fill(Request& request, std::span<BatchQueue* const> along, TimePoin
   }
   // Growth may make a request larger than batches of batch.size would only if the link has shown that it can carry it.
   const std::size_t grown = kRequestOverhead + std::max(node.limit.allowed(), count * settings_.batchSize);
-  Capacity room{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
+  Capacity capacity{.limit = settings_.maxRequestSize, .grownLimit = std::min(settings_.maxRequestSize, grown)};
   const Linger linger = accumulator_.skipsLinger() ? Linger::Skip : Linger::Respect;
   // A batch that does not fit ends the request and starts the next. Looking further would favour the youngest batches.
   for (const std::size_t end = node.turn + count; node.turn < end; ++node.turn) {
-    if (!drainFirst(*node.ready[node.turn % count], request, room, now, linger)) return;
+    if (!drainFirst(*node.ready[node.turn % count], request, capacity, now, linger)) return;
   }
   if (request.batches.empty()) return;
   for (BatchQueue* queue : along) {
-    if (!drainFirst(*queue, request, room, now, Linger::Skip)) return;
+    if (!drainFirst(*queue, request, capacity, now, Linger::Skip)) return;
   }
 }
 
@@ -290,7 +290,7 @@ bool Sender::mayDrainFirst(BatchQueue& queue, TimePoint now, Linger linger) cons
   return !settings_.idempotent || idempotence_.mayDrain(stateOf(queue).sequences, first);
 }
 
-bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& room, TimePoint now, Linger linger) {
+bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& capacity, TimePoint now, Linger linger) {
   if (isMuted(queue)) return true;
   for (bool maySplit = settings_.growsBatches();; maySplit = false) {
     Batch* first = nullptr;
@@ -300,13 +300,13 @@ bool Sender::drainFirst(BatchQueue& queue, Request& request, Capacity& room, Tim
       first = queue.batches.front().get();
       if (first->encoded.empty()) setSizes(*first);
       if (!maySplit || !needsSplit(*first, *request.node)) {
-        if (!room.take(*first)) return false;
+        if (!capacity.take(*first)) return false;
         request.batches.push_back(std::move(queue.batches.front()));
         queue.batches.pop_front();
         request.waiters += first->waiters;
         first->count = first->recordCount();
         first->moveTo(BatchState::InFlight);
-        queue.lastCallbackBytes = std::max(first->pending.sizeInBytes(), queue.lastCallbackBytes / 2);
+        queue.lastCallbackBytes = std::max(first->callbacks.sizeInBytes(), queue.lastCallbackBytes / 2);
         queue.lastSize = first->plainSize;
         accumulator_.markChanged(queue);
         break;

@@ -93,7 +93,7 @@ void Sender::onResponse(Request& request, const Result<ProduceResponse>& result,
   measure(request, result);
   learnLimit(request, result ? ErrorCode::None : result.error().code());
   if (result) {
-    request.node->flow.onResponse(request.bytes());
+    request.node->backpressure.onResponse(request.bytes());
     if (request.smallInFlight > 0)
       request.node->window.onResponse(clock_.now() - request.sentAt, request.smallInFlight);
     if (transactions_ != nullptr) transactions_->onProduced(request.sentAt);
@@ -151,7 +151,7 @@ void Sender::endRequest(const Request& request) {
     request.node->isSlowAndShared =
         request.waiters >= Node::kManyWaiters && clock_.now() - request.sentAt > settings_.linger;
   if (request.smallInFlight > 0) --request.node->smallInFlight;
-  request.node->flow.setFull(false);
+  request.node->backpressure.setFull(false);
   std::erase_if(inFlight_, [&request](const auto& one) { return one.get() == &request; });
 }
 
@@ -208,13 +208,15 @@ void Sender::endAttempt(std::unique_ptr<Batch>&& batch,
   KLAMM_CHECK(stateOf(queue).inFlight > 0);
   if (settings_.idempotent) idempotence_.onReturn(*batch, error.code());
   if (!batch->is(BatchState::Done))
-    decide(batch, partitionResponse, error, actions);  // otherwise it expired in flight and was already reported
+    completeOrRetry(batch, partitionResponse, error,
+                    actions);  // otherwise it expired in flight and was already reported
   batch.reset();
   --stateOf(queue).inFlight;
 }
 
-void Sender::decide(std::unique_ptr<Batch>& batch, const ProduceResponse::PartitionProduceResponse& partitionResponse,
-                    const Error& error, Actions& actions) {
+void Sender::completeOrRetry(std::unique_ptr<Batch>& batch,
+                             const ProduceResponse::PartitionProduceResponse& partitionResponse, const Error& error,
+                             Actions& actions) {
   BatchQueue& queue = batch->queue;
   const ErrorCode code = error.code();
   const client::Reaction reaction = client::reactionTo(protocol::ApiKey::Produce, code);
@@ -262,7 +264,7 @@ void Sender::noteAccepted(const Batch& batch, std::int64_t baseOffset) {
 }
 
 void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppendTime, Actions& actions) {
-  if (!sends_.isEmpty()) sends_.succeed(subjectOf(batch.queue), clock_.now());
+  if (!stalls_.isEmpty()) stalls_.succeed(subjectOf(batch.queue), clock_.now());
   if (settings_.idempotent) {
     idempotence_.onSuccess(stateOf(batch.queue).sequences, batch, baseOffset);
     if (batch.topicId != batch.queue.topic.id) idempotence_.onNewTopic(stateOf(batch.queue).sequences);
@@ -271,7 +273,7 @@ void Sender::succeed(Batch& batch, std::int64_t baseOffset, std::int64_t logAppe
   Completion& one = list.emplace_back();
   batch.moveTo(BatchState::Done);
   one = {.queue = &batch.queue,
-         .pending = std::move(batch.pending),
+         .callbacks = std::move(batch.callbacks),
          .generation = batch.generation,
          .order = batch.order,
          .baseOffset = baseOffset,
@@ -308,7 +310,7 @@ Completion Sender::finishWith(Batch& batch, Error error) noexcept {
   if (error.code() != kDroppedRecord)
     batch.queue.topic.counts.errors += static_cast<std::uint64_t>(batch.recordCount());
   return {.queue = &batch.queue,
-          .pending = std::move(batch.pending),
+          .callbacks = std::move(batch.callbacks),
           .generation = batch.generation,
           .records = batch.recordCount(),
           .error = std::move(error)};
@@ -339,7 +341,7 @@ void Sender::retry(std::unique_ptr<Batch>&& batch, const Error& error, Actions& 
   batch->queue.topic.counts.retries += static_cast<std::uint64_t>(batch->count);
   batch->lastFailure = error;
   if (error.code() != ErrorCode::OutOfOrderSequenceNumber)  // that is only the result of an earlier batch's failure
-    sends_.fail(subjectOf(batch->queue), error, clock_.now(), {.node = stateOf(batch->queue).leader});
+    stalls_.fail(subjectOf(batch->queue), error, clock_.now(), {.node = stateOf(batch->queue).leader});
   batch->retryAt = hasNewerLeader(*batch) ? clock_.now() : clock_.now() + backoff(batch->attempts);
   // Retry quickly. ConcurrentTransactions means that the previous transaction is still ending, and the batches sent
   // after the rejected one then get OutOfOrderSequenceNumber.
@@ -458,14 +460,14 @@ void Sender::failQueued(const Error& error, Actions& actions) {
 }
 
 void Sender::failAll(const Error& error, Actions& actions) {
-  std::vector<Batch*> flying;
+  std::vector<Batch*> inFlight;
   for (const auto& request : inFlight_) {
     for (auto& batch : request->batches) {
-      if (batch != nullptr && !batch->is(BatchState::Done)) flying.push_back(batch.get());
+      if (batch != nullptr && !batch->is(BatchState::Done)) inFlight.push_back(batch.get());
     }
   }
-  std::sort(flying.begin(), flying.end(), [](const Batch* a, const Batch* b) { return a->order < b->order; });
-  for (Batch* batch : flying) failBatch(*batch, describe(*batch, error), true, actions);
+  std::sort(inFlight.begin(), inFlight.end(), [](const Batch* a, const Batch* b) { return a->order < b->order; });
+  for (Batch* batch : inFlight) failBatch(*batch, describe(*batch, error), true, actions);
   // Visit inactive queues too: an append that raced with close() may be adding a batch to one.
   for (const Topic* topic = accumulator_.topics().newest(); topic != nullptr; topic = topic->older) {
     for (const auto& queue : topic->queues) {
@@ -484,7 +486,7 @@ void Sender::abort(const Error& error, Actions& actions) {
 std::optional<Completion> Sender::takeRemaining(const Error& error) {
   fatal_ = error;
   for (Completion& held : held_) {
-    if (held.pending.empty()) continue;
+    if (held.callbacks.empty()) continue;
     return std::move(held);  // the broker has these records
   }
   for (const auto& request : inFlight_) {

@@ -219,8 +219,8 @@ void Sender::beginWait(std::unique_ptr<Batch>&& part, const Error& error, Action
 }
 
 TimePoint Sender::continueWait(BatchQueue& queue, TimePoint now, Actions& actions) {
-  sends_.fail(subjectOf(queue), {ErrorCode::None, "the leader must first replicate an earlier batch"}, now,
-              {.node = stateOf(queue).leader});
+  stalls_.fail(subjectOf(queue), {ErrorCode::None, "the leader must first replicate an earlier batch"}, now,
+               {.node = stateOf(queue).leader});
   ReplicationWait& wait = *stateOf(queue).wait;
   if (wait.lookUpAt > now) return wait.lookUpAt;
   if (wait.step == WaitStep::Epoch) {

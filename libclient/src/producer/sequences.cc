@@ -220,7 +220,7 @@ void IdempotentState::replace(PartitionSequences& partition, const Batch& whole,
   partition.inFlight.insert(partition.inFlight.erase(at), parts.begin(), parts.end());
 }
 
-void IdempotentState::settle() {
+void IdempotentState::applyEpochBumps() {
   std::erase_if(unresolved_, [this](PartitionSequences* partition) {
     if (!partition->unresolved) return true;
     if (!partition->inFlight.empty()) return false;

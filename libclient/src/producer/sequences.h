@@ -119,7 +119,7 @@ class IdempotentState {
   void replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts);
 
   /// Performs requested epoch bumps and resolves gaps where possible. Call it before draining.
-  void settle();
+  void applyEpochBumps();
   [[nodiscard]] bool needsProducerId() const noexcept { return !identity_.valid(); }
 
  private:

@@ -37,11 +37,11 @@ class KLAMM_CAPABILITY("mutex") SpinLock {
   }
   void sleep() const noexcept {
     const detail::CancellationGuard noCancel;
-    constexpr std::chrono::microseconds kNap{20};
+    constexpr std::chrono::microseconds kSleepTime{20};
     if (Simulation* simulation = Simulation::current())
-      simulation->wait(this, simulation->clock().now() + kNap);
+      simulation->wait(this, simulation->clock().now() + kSleepTime);
     else
-      std::this_thread::sleep_for(kNap);
+      std::this_thread::sleep_for(kSleepTime);
   }
   std::atomic<bool> isTaken_ = false;
 };

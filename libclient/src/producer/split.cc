@@ -28,8 +28,8 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
   std::int32_t sequence = whole.baseSequence;
   std::vector<std::int32_t> ends;
   for (const Batch* part : parts) ends.push_back(part->builder.count() + (ends.empty() ? 0 : ends.back()));
-  auto pending = whole.pending.split(ends);
-  auto next = pending.begin();
+  auto callbacks = whole.callbacks.split(ends);
+  auto next = callbacks.begin();
   for (Batch* part : parts) {
     part->count = part->builder.count();
     part->order = order;
@@ -43,7 +43,7 @@ void handOver(Batch& whole, const std::vector<Batch*>& parts) {
       part->baseSequence = sequence;
       sequence = record::incrementSequence(sequence, part->count);
     }
-    part->pending = std::move(*next++);
+    part->callbacks = std::move(*next++);
   }
 }
 
