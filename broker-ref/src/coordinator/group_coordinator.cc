@@ -106,9 +106,9 @@ void GroupCoordinator::onTopics(std::shared_ptr<const image::ClusterImage> image
   const DeletedTopics deleted =
       names.empty() ? nullptr : std::make_shared<const std::vector<std::string>>(std::move(names));
   topics_ = std::move(image);
-  for (const auto& seat : host_.seats())
-    seat.runtime->shard().onTopics(topics_, seat.led ? deleted : nullptr, seat.runtime->moment());
-  host_.arm();
+  for (const auto& hosted : host_.hostedShards())
+    hosted.runtime->shard().onTopics(topics_, hosted.isLeader ? deleted : nullptr, hosted.runtime->moment());
+  host_.updateTimer();
 }
 
 void GroupCoordinator::join(const RequestInfo& info, protocol::JoinGroupRequest request,
@@ -311,7 +311,7 @@ struct GroupCoordinator::Listing {
   Respond<protocol::ListGroupsResponse> respond;
   protocol::ListGroupsResponse whole = {};
   std::size_t missing = 1;  ///< outstanding parts, plus one while the scan is running
-  std::size_t seat = 0;
+  std::size_t partition = 0;
   std::string from = {};  ///< cursor within the shard
 
   void add(protocol::ListGroupsResponse part) {
@@ -330,26 +330,26 @@ void GroupCoordinator::list(const protocol::ListGroupsRequest& request, Respond<
 }
 
 bool GroupCoordinator::listMore(const std::shared_ptr<Listing>& listing) {
-  if (listing->seat >= host_.seats().size()) {
+  if (listing->partition >= host_.hostedShards().size()) {
     listing->add({});
     return false;
   }
-  const auto& seat = host_.seats()[listing->seat];
-  if (seat.led) {
+  const auto& hosted = host_.hostedShards()[listing->partition];
+  if (hosted.isLeader) {
     ++listing->missing;
     Respond<protocol::ListGroupsResponse> part = [listing](protocol::ListGroupsResponse response) {
       listing->add(std::move(response));
     };
-    if (const ErrorCode error = seat.runtime->availability(); error != ErrorCode::None) {
+    if (const ErrorCode error = hosted.runtime->availability(); error != ErrorCode::None) {
       respondWithError(part, {}, error);
       listing->from.clear();
     } else {
-      host_.run(*seat.runtime, [&](GroupShard& groups, Moment) {
+      host_.run(*hosted.runtime, [&](GroupShard& groups, Moment) {
         return groups.list(listing->filter, listing->from, std::move(part));
       });
     }
   }
-  if (listing->from.empty()) ++listing->seat;
+  if (listing->from.empty()) ++listing->partition;
   return true;
 }
 
@@ -364,7 +364,7 @@ void GroupCoordinator::deleteGroups(
 
 std::size_t GroupCoordinator::groupCount() const noexcept {
   std::size_t count = 0;
-  for (const auto& seat : host_.seats()) count += seat.runtime->shard().groups().size();
+  for (const auto& hosted : host_.hostedShards()) count += hosted.runtime->shard().groups().size();
   return count;
 }
 

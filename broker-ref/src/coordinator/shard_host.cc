@@ -30,39 +30,39 @@ ShardHost<Shard>::~ShardHost() = default;
 
 template <class Shard>
 void ShardHost<Shard>::close() {
-  for (Seat& seat : seats_) {
-    seat.led = false;
-    seat.runtime->resign();
+  for (HostedShard& hosted : shards_) {
+    hosted.isLeader = false;
+    hosted.runtime->resign();
   }
   timers_.cancelTimer();
 }
 
 template <class Shard>
 bool ShardHost<Shard>::isObsoleteIn(const image::ClusterImage& image) const {
-  return !seats_.empty() && image.topic(topicId_) == nullptr;
+  return !shards_.empty() && image.topic(topicId_) == nullptr;
 }
 
 template <class Shard>
 void ShardHost<Shard>::onImage(const image::ClusterImage& image) {
   if (isObsoleteIn(image)) {
-    for (Seat& seat : seats_) seat.runtime->resign();
-    seats_.clear();
+    for (HostedShard& hosted : shards_) hosted.runtime->resign();
+    shards_.clear();
   }
   if (const image::TopicImage* topic = image.topic(Shard::kTopic)) {
     topicId_ = topic->id;
-    KLAMM_CHECK(seats_.size() <= topic->partitions.size());
-    for (std::size_t i = seats_.size(); i < topic->partitions.size(); ++i) {
-      seats_.push_back({.runtime = std::make_unique<Runtime>(static_cast<std::int32_t>(i), *writer_, config_,
-                                                             loop_.clock(), random_, log_)});
-      prepare_(*seats_.back().runtime);
+    KLAMM_CHECK(shards_.size() <= topic->partitions.size());
+    for (std::size_t i = shards_.size(); i < topic->partitions.size(); ++i) {
+      shards_.push_back({.runtime = std::make_unique<Runtime>(static_cast<std::int32_t>(i), *writer_, config_,
+                                                              loop_.clock(), random_, log_)});
+      prepare_(*shards_.back().runtime);
     }
-    for (std::size_t i = 0; i < seats_.size(); ++i) {
-      Seat& seat = seats_[i];
-      seat.led = i < topic->partitions.size() && topic->partitions[i].leader == brokerId_;
-      if (!seat.led)
-        seat.runtime->resign();
+    for (std::size_t i = 0; i < shards_.size(); ++i) {
+      HostedShard& hosted = shards_[i];
+      hosted.isLeader = i < topic->partitions.size() && topic->partitions[i].leader == brokerId_;
+      if (!hosted.isLeader)
+        hosted.runtime->resign();
       else
-        seat.runtime->elect();
+        hosted.runtime->elect();
     }
   }
   loadNext();
@@ -72,14 +72,14 @@ template <class Shard>
 void ShardHost<Shard>::loadNext() {
   // Empty partitions load immediately. Long ones load in steps, yielding to the loop in between.
   const TimePoint end = loop_.now() + kTurn;
-  for (const Seat& seat : seats_) {
-    if (seat.runtime->state() != Runtime::State::Loading) continue;
-    const bool isLong = seat.runtime->load();
+  for (const HostedShard& hosted : shards_) {
+    if (hosted.runtime->state() != Runtime::State::Loading) continue;
+    const bool isLong = hosted.runtime->load();
     if (!isLong && loop_.now() < end) continue;
     loader_.post();
     break;
   }
-  arm();  // loaded shards need their timers while others are still loading
+  updateTimer();  // loaded shards need their timers while others are still loading
 }
 
 // --- time ------------------------------------------------------------------------------------------------------------
@@ -90,11 +90,11 @@ void ShardHost<Shard>::armFor(std::optional<TimePoint> due) {
 }
 
 template <class Shard>
-void ShardHost<Shard>::arm() {
+void ShardHost<Shard>::updateTimer() {
   std::optional<TimePoint> next;
-  for (const Seat& seat : seats_) {
-    std::optional<TimePoint> due = seat.runtime->nextDeadline();
-    if (seat.led && seat.runtime->state() == Runtime::State::Inactive) due = loop_.now() + kReloadDelay;
+  for (const HostedShard& hosted : shards_) {
+    std::optional<TimePoint> due = hosted.runtime->nextDeadline();
+    if (hosted.isLeader && hosted.runtime->state() == Runtime::State::Inactive) due = loop_.now() + kReloadDelay;
     if (due && (!next || *due < *next)) next = due;
   }
   armFor(next);
@@ -104,11 +104,11 @@ template <class Shard>
 void ShardHost<Shard>::onTimer() {
   const TimePoint now = loop_.now();
   const std::size_t first = firstServed_;
-  for (std::size_t i = 0; i < seats_.size() && loop_.now() < now + kTurn; ++i) {
-    const std::size_t index = (first + i) % seats_.size();
-    Seat& seat = seats_[index];
-    if (seat.led && seat.runtime->state() == Runtime::State::Inactive) seat.runtime->elect();
-    if (const auto due = seat.runtime->nextDeadline(); due && *due <= now) seat.runtime->runTimers();
+  for (std::size_t i = 0; i < shards_.size() && loop_.now() < now + kTurn; ++i) {
+    const std::size_t index = (first + i) % shards_.size();
+    HostedShard& hosted = shards_[index];
+    if (hosted.isLeader && hosted.runtime->state() == Runtime::State::Inactive) hosted.runtime->elect();
+    if (const auto due = hosted.runtime->nextDeadline(); due && *due <= now) hosted.runtime->runTimers();
     firstServed_ = index + 1;
   }
   loadNext();
@@ -124,12 +124,12 @@ void ShardHost<Shard>::run(Runtime& shard, const typename Runtime::Event& event)
 
 template <class Shard>
 ErrorCode ShardHost<Shard>::find(std::string_view key, Runtime*& shard) {
-  if (seats_.empty()) return ErrorCode::NotCoordinator;
-  const std::int32_t partition = shardOf(key, static_cast<std::int32_t>(seats_.size()));
-  const Seat& seat = seats_[static_cast<std::size_t>(partition)];
-  shard = seat.runtime.get();
+  if (shards_.empty()) return ErrorCode::NotCoordinator;
+  const std::int32_t partition = shardOf(key, static_cast<std::int32_t>(shards_.size()));
+  const HostedShard& hosted = shards_[static_cast<std::size_t>(partition)];
+  shard = hosted.runtime.get();
   // Make sure that the timer will reload a shard whose log failed.
-  if (seat.led && shard->state() == Runtime::State::Inactive) armFor(loop_.now() + kReloadDelay);
+  if (hosted.isLeader && shard->state() == Runtime::State::Inactive) armFor(loop_.now() + kReloadDelay);
   return shard->availability();
 }
 

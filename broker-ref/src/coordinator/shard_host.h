@@ -23,9 +23,9 @@ class ShardHost {
  public:
   using Runtime = ShardRuntime<Shard>;
   /// A shard and whether this broker leads its partition.
-  struct Seat {
+  struct HostedShard {
     std::unique_ptr<Runtime> runtime;
-    bool led = false;
+    bool isLeader = false;
   };
 
   /// Calls `prepare` for each new runtime, before it loads.
@@ -46,7 +46,7 @@ class ShardHost {
   [[nodiscard]] ErrorCode find(std::string_view key, Runtime*& shard);
   void run(Runtime& shard, const typename Runtime::Event& event);
   /// Sets the timer after a shard's deadlines have changed outside run().
-  void arm();
+  void updateTimer();
   /// Calls work() until it returns false, and yields to the loop every few milliseconds.
   template <class Work>
   void runInSlices(Work work) {
@@ -59,7 +59,7 @@ class ShardHost {
   }
 
   /// Returns the seats, indexed by partition. Empty until the topic exists.
-  [[nodiscard]] const std::vector<Seat>& seats() const noexcept { return seats_; }
+  [[nodiscard]] const std::vector<HostedShard>& hostedShards() const noexcept { return shards_; }
   [[nodiscard]] PartitionWriter& writer() noexcept { return *writer_; }
 
  private:
@@ -76,7 +76,7 @@ class ShardHost {
   Log log_;
   std::function<void(Runtime&)> prepare_;
   Uuid topicId_;  ///< of the topic that the seats belong to
-  std::vector<Seat> seats_;
+  std::vector<HostedShard> shards_;
   std::size_t firstServed_ = 0;  ///< rotates the seat that onTimer starts with, for fairness
   Deferred timers_{loop_, [this] { onTimer(); }};
   Deferred loader_{loop_, [this] { loadNext(); }};

@@ -100,7 +100,7 @@ struct TransactionCoordinator::Listing {
   TransactionShard::Filter filter;
   Respond<TransactionList> respond;
   TransactionList whole = {};
-  std::size_t seat = 0;
+  std::size_t partition = 0;
   std::string from = {};
 };
 
@@ -115,15 +115,15 @@ void TransactionCoordinator::list(TransactionShard::Filter filter, Respond<Trans
 
 /// Does not wait for commits, so that listing still works while a partition lacks replicas.
 bool TransactionCoordinator::listMore(Listing& listing) {
-  if (listing.seat >= host_.seats().size()) return false;
-  const auto& seat = host_.seats()[listing.seat];
-  if (seat.led && seat.runtime->availability() != ErrorCode::None) {
+  if (listing.partition >= host_.hostedShards().size()) return false;
+  const auto& hosted = host_.hostedShards()[listing.partition];
+  if (hosted.isLeader && hosted.runtime->availability() != ErrorCode::None) {
     listing.whole = {ErrorCode::CoordinatorLoadInProgress};
     return false;
   }
-  auto page = seat.runtime->shard().list(listing.filter, listing.from).transactions;
+  auto page = hosted.runtime->shard().list(listing.filter, listing.from).transactions;
   std::move(page.begin(), page.end(), std::back_inserter(listing.whole.transactions));
-  if (listing.from.empty()) ++listing.seat;
+  if (listing.from.empty()) ++listing.partition;
   return true;
 }
 

@@ -19,7 +19,7 @@ inline constexpr std::string_view kTransactionsTopic = TransactionShard::kTopic;
 /// operations. Each request gets one response, once all the state that it read is committed. Threading: the loop.
 class TransactionCoordinator {
  public:
-  using Done = Respond<TransactionResult>;
+  using Done = Respond<TransactionResponse>;
 
   TransactionCoordinator(std::int32_t brokerId, TransactionConfig config, std::unique_ptr<PartitionWriter> writer,
                          TransactionPeers& peers, net::Loop& loop, Random& random, const Log& log);

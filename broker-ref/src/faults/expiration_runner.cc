@@ -16,9 +16,11 @@ namespace {
 constexpr ErrorCode kNotYet = ErrorCode::RequestTimedOut;
 
 [[nodiscard]] bool isLoadingShards(BrokerContext& broker) {
-  const auto isLoading = [](const auto& seat) { return seat.led && seat.runtime->availability() != ErrorCode::None; };
-  return std::ranges::any_of(broker.groups.shards().seats(), isLoading) ||
-         std::ranges::any_of(broker.transactions.shards().seats(), isLoading);
+  const auto isLoading = [](const auto& hosted) {
+    return hosted.isLeader && hosted.runtime->availability() != ErrorCode::None;
+  };
+  return std::ranges::any_of(broker.groups.shards().hostedShards(), isLoading) ||
+         std::ranges::any_of(broker.transactions.shards().hostedShards(), isLoading);
 }
 
 /// Returns true while the high watermark may be lower than under the former leader. Nothing past it can expire.
@@ -29,9 +31,9 @@ constexpr ErrorCode kNotYet = ErrorCode::RequestTimedOut;
 /// Returns the transactions that are ending or have run out of time.
 std::vector<coordinator::TransactionRecord> resetTransactionTimers(BrokerContext& broker) {
   std::vector<coordinator::TransactionRecord> ending;
-  for (const auto& seat : broker.transactions.shards().seats())
-    seat.runtime->shard().resetTimers(seat.runtime->moment(), ending);
-  broker.transactions.shards().arm();
+  for (const auto& hosted : broker.transactions.shards().hostedShards())
+    hosted.runtime->shard().resetTimers(hosted.runtime->moment(), ending);
+  broker.transactions.shards().updateTimer();
   return ending;
 }
 
@@ -95,7 +97,7 @@ Status ExpirationRunner::endTransactions(BrokerContext& broker) const {
     const image::PartitionImage* state = broker.image->partition(name.topic, name.partition);
     return state == nullptr || serves(state->leader);
   };
-  const auto shards = static_cast<std::int32_t>(broker.transactions.shards().seats().size());
+  const auto shards = static_cast<std::int32_t>(broker.transactions.shards().hostedShards().size());
   for (const auto& ending : resetTransactionTimers(broker)) {
     const TopicPartition log{"__transaction_state", coordinator::shardOf(ending.transactionalId, shards)};
     if (waitsForNode(broker, log)) continue;
@@ -112,8 +114,8 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
     checkedEpochs_ = sumOfLeaderEpochs(*broker.image);
     resetTransactionTimers(broker);
   }
-  for (const auto& seat : broker.groups.shards().seats())
-    broker.groups.shards().run(*seat.runtime, &coordinator::GroupShard::restartExpiry);
+  for (const auto& hosted : broker.groups.shards().hostedShards())
+    broker.groups.shards().run(*hosted.runtime, &coordinator::GroupShard::restartExpiry);
   dueOutcomes_.clear();
   for (auto& [groupId, group] : broker.shares->sessions()) {
     group.refresh();
@@ -133,8 +135,8 @@ void ExpirationRunner::startChecks(BrokerContext& broker) {
 }
 
 Status ExpirationRunner::finishChecks(BrokerContext& broker) const {
-  for (const auto& seat : broker.groups.shards().seats())
-    if (seat.runtime->shard().isExpiring()) return fail(kNotYet, "committed offsets are still expiring");
+  for (const auto& hosted : broker.groups.shards().hostedShards())
+    if (hosted.runtime->shard().isExpiring()) return fail(kNotYet, "committed offsets are still expiring");
   for (const auto& [name, end] : dirtyEnds_) {
     auto* partition = broker.replicas.find(name);
     if (partition != nullptr && partition->log().firstDirtyOffset() < end && broker.cleaner->hurry(*partition))

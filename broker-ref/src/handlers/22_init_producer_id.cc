@@ -30,7 +30,7 @@ struct InitProducerId {
     Reply<Response> reply;
     std::optional<Timer> timeout = {};  ///< set while the call waits for the controller
 
-    void respond(const coordinator::TransactionResult& result) {
+    void respond(const coordinator::TransactionResponse& result) {
       Response response;
       response.errorCode = fencingError(result.error, context.version() >= kInitKnowsFenced);
       response.producerId = result.producer.id;
@@ -51,7 +51,7 @@ struct InitProducerId {
     }
     // Try the coordinator first. A known transactional id already has a producer id, so it does not have to wait for a
     // block of ids from the controller.
-    callCoordinator(*call, [call](const coordinator::TransactionResult& result) {
+    callCoordinator(*call, [call](const coordinator::TransactionResponse& result) {
       if (result.error == ErrorCode::CoordinatorLoadInProgress) {
         takeId(call);
         return;
@@ -90,7 +90,7 @@ struct InitProducerId {
       return;
     }
     call->context.broker.replicas.producerIds().giveBack(*id);  // for the coordinator to take
-    callCoordinator(*call, [call](const coordinator::TransactionResult& result) { call->respond(result); });
+    callCoordinator(*call, [call](const coordinator::TransactionResponse& result) { call->respond(result); });
   }
 
   static ErrorCode validate(const Context& context, const Request& request) {

@@ -124,7 +124,7 @@ class Adding {
   void submit(Call call) {
     ++collected_->open;
     auto done = [collected = collected_, entries = std::move(call.entries),
-                 version = context_.version()](const coordinator::TransactionResult& result) {
+                 version = context_.version()](const coordinator::TransactionResponse& result) {
       for (const std::size_t entry : entries) report(result, version, topicsOf(collected->response, version, entry));
       collected->finishOne();
     };
@@ -134,7 +134,7 @@ class Adding {
       context_.broker.transactions.addPartitions(call.caller, call.partitions, std::move(done));
   }
 
-  static void report(const coordinator::TransactionResult& result, std::int16_t version, Topics& topics) {
+  static void report(const coordinator::TransactionResponse& result, std::int16_t version, Topics& topics) {
     for (auto& topic : topics) {
       for (auto& out : topic.resultsByPartition) {
         const bool isMissing = result.missing.contains({topic.name, out.partitionIndex});

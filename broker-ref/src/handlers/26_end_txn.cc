@@ -21,7 +21,7 @@ struct EndTxn {
 
   static void handle(Context& context, const Request& request, Reply<Response> reply) {
     auto done = [reply = std::move(reply),
-                 version = context.version()](const coordinator::TransactionResult& result) mutable {
+                 version = context.version()](const coordinator::TransactionResponse& result) mutable {
       Response response;
       response.errorCode = fencingError(result.error, version >= kEndKnowsFenced);
       response.producerId = result.producer.id;

@@ -24,8 +24,8 @@ class TransactionShardTest : public ::testing::Test {
     clock_.advance(by);
     runtime_.runTimers();
   }
-  Call<TransactionResult> send(const auto& handler) {
-    Call<TransactionResult> call;
+  Call<TransactionResponse> send(const auto& handler) {
+    Call<TransactionResponse> call;
     runtime_.run([&](TransactionShard& shard, Moment now) {
       TransactionShard::Step step;
       step.reply(call.callback(), handler(shard, now, step));
@@ -33,16 +33,16 @@ class TransactionShardTest : public ::testing::Test {
     });
     return call;
   }
-  Call<TransactionResult> init(ProducerIdentity producer = {}) {
+  Call<TransactionResponse> init(ProducerIdentity producer = {}) {
     return send(
         [&](auto& shard, Moment now, auto& step) { return shard.initProducer({"t", producer}, 60'000, now, step); });
   }
-  Call<TransactionResult> add(ProducerIdentity producer, std::int32_t partition = 0) {
+  Call<TransactionResponse> add(ProducerIdentity producer, std::int32_t partition = 0) {
     return send([&](auto& shard, Moment now, auto& step) {
       return shard.addPartitions({"t", producer, isV2_}, PartitionSet{TopicPartition{"orders", partition}}, now, step);
     });
   }
-  Call<TransactionResult> end(ProducerIdentity producer, bool isCommit) {
+  Call<TransactionResponse> end(ProducerIdentity producer, bool isCommit) {
     return send([&](auto& shard, Moment now, auto& step) {
       return shard.endTransaction({"t", producer, isV2_}, isCommit, now, step);
     });

@@ -80,8 +80,8 @@ const Transaction* TransactionShard::find(const std::string& id) const {
 
 // --- requests --------------------------------------------------------------------------------------------------------
 
-TransactionResult TransactionShard::initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
-                                                 Step& step) {
+TransactionResponse TransactionShard::initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
+                                                   Step& step) {
   const Transaction* current = find(caller.transactionalId);
   if (current == nullptr) {
     if (size() >= config_.maxIds) return {ErrorCode::CoordinatorNotAvailable};
@@ -103,7 +103,7 @@ TransactionResult TransactionShard::initProducer(const TransactionCaller& caller
   return renew(caller, std::move(next), now, step);
 }
 
-TransactionResult TransactionShard::renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step) {
+TransactionResponse TransactionShard::renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step) {
   if (!repeatsInit(caller.producer, next)) {
     next.previousEpoch = caller.producer.epoch;
     if (next.producer.id >= 0 && next.producer.epoch < kLastProducerEpoch) {
@@ -129,9 +129,9 @@ ErrorCode TransactionShard::checkWriter(const TransactionCaller& caller) const {
   return isCurrent ? ErrorCode::None : ErrorCode::ProducerFenced;
 }
 
-TransactionResult TransactionShard::verifyPartitions(const TransactionCaller& caller,
-                                                     const PartitionSet& partitions) const {
-  TransactionResult result{checkWriter(caller)};
+TransactionResponse TransactionShard::verifyPartitions(const TransactionCaller& caller,
+                                                       const PartitionSet& partitions) const {
+  TransactionResponse result{checkWriter(caller)};
   if (result.error != ErrorCode::None) return result;
   const PartitionSet& added = find(caller.transactionalId)->partitions;
   for (const TopicPartition& partition : partitions)
@@ -139,9 +139,9 @@ TransactionResult TransactionShard::verifyPartitions(const TransactionCaller& ca
   return result;
 }
 
-TransactionResult TransactionShard::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
-                                                  Moment now, Step& step) {
-  TransactionResult verified = verifyPartitions(caller, partitions);
+TransactionResponse TransactionShard::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
+                                                    Moment now, Step& step) {
+  TransactionResponse verified = verifyPartitions(caller, partitions);
   if (verified.error != ErrorCode::None) return verified;
   const Transaction& current = *find(caller.transactionalId);
   if (current.state == State::Ongoing && verified.missing.empty()) return {};
@@ -154,8 +154,8 @@ TransactionResult TransactionShard::addPartitions(const TransactionCaller& calle
   return {};
 }
 
-TransactionResult TransactionShard::endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
-                                                   Step& step) {
+TransactionResponse TransactionShard::endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
+                                                     Step& step) {
   const Transaction* current = find(caller.transactionalId);
   if (current != nullptr && repeatsEnd(caller, *current)) {
     if (isCommit != current->isCommit()) return {ErrorCode::InvalidTxnState};
@@ -196,8 +196,8 @@ ErrorCode TransactionShard::fence(const std::string& id, Transaction next, Momen
   return prepare(id, std::move(next), false, now, step).error;
 }
 
-TransactionResult TransactionShard::prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
-                                            Step& step) {
+TransactionResponse TransactionShard::prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
+                                              Step& step) {
   if (next.isV2 && next.producer.epoch >= kLastProducerEpoch) {
     next.nextProducerId = config_.newProducerId().value_or(-1);
     if (next.nextProducerId < 0) return {ErrorCode::CoordinatorLoadInProgress};

@@ -41,12 +41,12 @@ struct TransactionCaller {
   bool isV2 = false;
 };
 
-struct TransactionResult {
+struct TransactionResponse {
   ErrorCode error = ErrorCode::None;
   ProducerIdentity producer = {};  ///< the identity to use for the next transaction
   PartitionSet missing = {};       ///< partitions that failed verification
 };
-inline void setFailure(TransactionResult& result, ErrorCode error) { result = {error}; }
+inline void setFailure(TransactionResponse& result, ErrorCode error) { result = {error}; }
 
 struct TransactionList {
   ErrorCode error = ErrorCode::None;
@@ -81,14 +81,14 @@ class TransactionShard {
 
   /// Fences all earlier producers with this id. The caller's identity is optional (KIP-360). If a transaction is open,
   /// aborts it and returns CONCURRENT_TRANSACTIONS.
-  [[nodiscard]] TransactionResult initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
-                                               Step& step);
-  [[nodiscard]] TransactionResult addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
-                                                Moment now, Step& step);
-  [[nodiscard]] TransactionResult verifyPartitions(const TransactionCaller& caller,
-                                                   const PartitionSet& partitions) const;
-  [[nodiscard]] TransactionResult endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
+  [[nodiscard]] TransactionResponse initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
                                                  Step& step);
+  [[nodiscard]] TransactionResponse addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
+                                                  Moment now, Step& step);
+  [[nodiscard]] TransactionResponse verifyPartitions(const TransactionCaller& caller,
+                                                     const PartitionSet& partitions) const;
+  [[nodiscard]] TransactionResponse endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
+                                                   Step& step);
   /// Lists one page of transactions, without their partitions, starting at `from`. Sets `from` to the next id, or
   /// clears it at the end.
   [[nodiscard]] TransactionList list(const Filter& filter, std::string& from) const;
@@ -110,10 +110,10 @@ class TransactionShard {
 
  private:
   [[nodiscard]] ErrorCode checkWriter(const TransactionCaller& caller) const;
-  [[nodiscard]] TransactionResult renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step);
+  [[nodiscard]] TransactionResponse renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step);
   /// Stores the decision and requests the markers.
-  [[nodiscard]] TransactionResult prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
-                                          Step& step);
+  [[nodiscard]] TransactionResponse prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
+                                            Step& step);
   /// Aborts with a new epoch, so that the producer cannot continue the transaction.
   [[nodiscard]] ErrorCode fence(const std::string& id, Transaction next, Moment now, Step& step);
   void store(const std::string& id, Transaction next, TransactionState state, Moment now, Step& step);
