@@ -31,7 +31,7 @@ set_property(TARGET klamm_admin PROPERTY UNITY_BUILD_BATCH_SIZE 7)  # as one fil
 klamm_layer(klamm_processing ${src}/processing DEPENDS klamm_producer klamm_consumer klamm_admin)
 
 # These run per record, and a unity build would change what is inlined.
-klamm_compile_alone(src/base/crc32c.cc src/consumer/fetch/fetched_partition.cc src/producer/network_producer.cc
+klamm_compile_alone(src/base/crc32c.cc src/consumer/fetch/fetched_partition.cc src/producer/application/network_producer.cc
                     src/protocol/decode.cc src/protocol/encode.cc src/protocol/frame.cc)
 klamm_compile_alone(src/base/check.cc)  # the test package.installed.quiet lets only this object abort
 

@@ -6,7 +6,7 @@
 
 #include "client/config/client_config.h"
 #include "integration/clients/client_test.h"
-#include "producer/network_producer.h"
+#include "producer/application/network_producer.h"
 
 namespace klamm::producer {
 namespace {

@@ -1,4 +1,4 @@
-#include "producer/alarm.h"
+#include "producer/application/alarm.h"
 
 #include <gtest/gtest.h>
 

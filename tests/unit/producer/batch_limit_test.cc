@@ -1,4 +1,4 @@
-#include "producer/batch_limit.h"
+#include "producer/accumulator/batch_limit.h"
 
 #include <gtest/gtest.h>
 

@@ -9,7 +9,7 @@
 
 #include "client/client.h"
 #include "net/transport.h"
-#include "producer/network_producer.h"
+#include "producer/application/network_producer.h"
 #include "protocol/00_produce.h"
 #include "protocol/22_init_producer_id.h"
 #include "support/fakes/fake_metadata.h"

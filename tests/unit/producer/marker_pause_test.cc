@@ -1,4 +1,4 @@
-#include "producer/marker_pause.h"
+#include "producer/transaction/marker_pause.h"
 
 #include <gtest/gtest.h>
 

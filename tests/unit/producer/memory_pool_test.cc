@@ -1,4 +1,4 @@
-#include "producer/memory_pool.h"
+#include "producer/accumulator/memory_pool.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "producer/network_producer.h"
+#include "producer/application/network_producer.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,4 +1,4 @@
-#include "producer/request_limit.h"
+#include "producer/sender/request_limit.h"
 
 #include <gtest/gtest.h>
 

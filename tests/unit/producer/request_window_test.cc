@@ -1,4 +1,4 @@
-#include "producer/request_window.h"
+#include "producer/sender/request_window.h"
 
 #include <gtest/gtest.h>
 

@@ -1,4 +1,4 @@
-#include "producer/send_future.h"
+#include "producer/accumulator/send_future.h"
 
 #include <gmock/gmock.h>
 #include <klamm/producer.h>

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "producer/sender_driver.h"
+#include "producer/sender/sender_driver.h"
 #include "record/batch.h"
 #include "support/fakes/fake_metadata.h"
 #include "support/fakes/manual_clock.h"

@@ -5,8 +5,8 @@
 #include <numeric>
 
 #include "base/murmur2.h"
-#include "producer/record_accumulator.h"
-#include "producer/topic.h"
+#include "producer/accumulator/record_accumulator.h"
+#include "producer/accumulator/topic.h"
 #include "support/fakes/manual_clock.h"
 
 namespace klamm::producer {

@@ -113,8 +113,8 @@ class Transactions : public SenderHarness {
 };
 
 TEST_F(Transactions, TheChartsMatchTheTables) {
-  EXPECT_TRUE(test::chartMatches(kBatchStates, "libclient/src/producer/batch.h"));
-  EXPECT_TRUE(test::chartMatches(kTransactionStates, "libclient/src/producer/transaction_core.h"));
+  EXPECT_TRUE(test::chartMatches(kBatchStates, "libclient/src/producer/accumulator/batch.h"));
+  EXPECT_TRUE(test::chartMatches(kTransactionStates, "libclient/src/producer/transaction/transaction_core.h"));
 }
 
 TEST_F(Transactions, V2CommitsWithTwoRequestsAndDoesNotLinger) {

@@ -1,0 +1,152 @@
+#pragma once
+// One batch of one partition, from the first record to the last callback.
+
+#include <klamm/detail/producer_backend.h>
+
+#include <atomic>
+#include <cstdint>
+#include <memory>
+#include <optional>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "base/logging.h"
+#include "base/state_table.h"
+#include "base/uuid.h"
+#include "producer/accumulator/record_callbacks.h"
+#include "record/batch_builder.h"
+
+namespace klamm::producer {
+
+struct BatchQueue;
+
+/// Producer id and epoch from InitProducerId. Threading: value type.
+struct ProducerIdentity {
+  std::int64_t id = record::kNoProducerId;
+  std::int16_t epoch = record::kNoProducerEpoch;
+  [[nodiscard]] bool valid() const noexcept { return id != record::kNoProducerId; }
+  friend bool operator==(const ProducerIdentity&, const ProducerIdentity&) = default;
+};
+
+/// Adds one to an atomic counter until destruction or reset(). Threading: value type.
+class ScopedCount {
+ public:
+  ScopedCount() noexcept = default;
+  explicit ScopedCount(std::atomic<int>& count) noexcept : count_(&count) {
+    count.fetch_add(1, std::memory_order_relaxed);
+  }
+  ScopedCount(ScopedCount&& other) noexcept : count_(std::exchange(other.count_, nullptr)) {}
+  ScopedCount& operator=(ScopedCount&& other) noexcept {
+    reset();
+    count_ = std::exchange(other.count_, nullptr);
+    return *this;
+  }
+  ~ScopedCount() { reset(); }
+  void reset() noexcept {
+    if (std::atomic<int>* count = std::exchange(count_, nullptr)) count->fetch_sub(1, std::memory_order_relaxed);
+  }
+
+ private:
+  std::atomic<int>* count_ = nullptr;
+};
+
+enum class BatchState : std::uint8_t { Open, Compressing, Queued, InFlight, Recalled, Done };
+
+///     Open               -> Compressing   an application thread borrows the builder of a full batch
+///     Open, Compressing  -> Queued        the batch is about to be split or is a part, or the builder is back
+///     Open, Queued       -> InFlight      the sender drains it
+///     InFlight           -> Recalled      an earlier batch is retried; if not yet written, this one is left out
+///     InFlight, Recalled -> Queued        it returns to its queue, ahead of newer batches
+///     Open, Compressing, Queued, InFlight, Recalled -> Done   it has a result; a connection may still hold its bytes
+inline constexpr auto kBatchStates = [] {
+  using S = BatchState;
+  return StateTable<S, 6>("Batch", {{S::Open, "Open", {S::Compressing, S::Queued, S::InFlight, S::Done}},
+                                    {S::Compressing, "Compressing", {S::Queued, S::Done}},
+                                    {S::Queued, "Queued", {S::InFlight, S::Done}},
+                                    {S::InFlight, "InFlight", {S::Recalled, S::Queued, S::Done}},
+                                    {S::Recalled, "Recalled", {S::Queued, S::Done}},
+                                    {S::Done, "Done", {}}});
+}();
+
+/// Only an Open batch accepts records.
+///
+/// Threading: the queue's lock guards a batch until it is drained. After that, the sender's lock guards `callbacks` and
+/// the sequence fields. `builder` and `encoded` belong to the thread that drives the sender. Any thread may read the
+/// state.
+struct Batch {
+ private:
+  std::atomic<BatchState> state_ = BatchState::Open;  // first, to share a cache line with what an append needs
+
+ public:
+  Batch(BatchQueue& inQueue, record::BatchMemory memory, TimePoint now)
+      : queue(inQueue), builder(std::move(memory)), createdAt(now) {}
+
+  BatchQueue& queue;
+  record::BatchBuilder builder;
+  std::size_t sizeLimit = 0;  ///< while it is open; reconsidered whenever a record does not fit
+  bool isFilled = false;      ///< it has reached batch.size
+  std::uint32_t waiters = 0;  ///< threads that blocked on the futures of its records while it was open
+  RecordCallbacks callbacks = {};
+  TimePoint createdAt;
+  std::uint64_t order = 0;  ///< position within the partition; gaps leave room for splitting
+  std::uint64_t orderSpan = 1;
+  std::uint64_t generation = 0;  ///< for flush()
+
+  BufferChain encoded = {};
+  std::int32_t count = 0;     ///< record count; set when drained
+  std::size_t size = 0;       ///< actual or estimated size of `encoded`; set when drained
+  std::size_t plainSize = 0;  ///< size without compression; set when drained
+  bool isGrown = false;       ///< it has more records than batch.size allows; set when drained
+  ProducerIdentity identity = {};
+  std::int32_t baseSequence = record::kNoSequence;
+  std::uint64_t number = 0;  ///< index among the partition's sequenced batches
+  ProducerIdentity encodedIdentity = {};
+  std::int32_t encodedSequence = record::kNoSequence;
+  bool maybeWritten = false;  ///< an earlier attempt of this sequence may have been stored
+  /// If this is a part of a grown batch that may have been stored, the last sequence of that batch.
+  std::optional<std::int32_t> wholeEnd = {};
+  std::int32_t shift = 0;   ///< how far this part's sequence was lowered, to take the place of a rejected part
+  std::int32_t losses = 0;  ///< attempts of this grown batch that were written and got no response
+  ScopedCount awaitsCompression = {};
+  std::int32_t attempts = 0;
+  std::int32_t markerWaits = 0;  ///< attempts that only waited for the previous transaction; not limited by `retries`
+  std::int32_t unsentAttempts = 0;  ///< attempts that were never sent; not limited by `retries` either
+  Error lastFailure = {};           ///< the reason for the last retry
+  TimePoint drainedAt = {};
+  TimePoint retryAt = {};
+  std::int32_t attemptedLeader = -1;
+  std::int32_t attemptedLeaderEpoch = -1;  ///< always -1 before Kafka 2.4
+  Uuid topicId = {};                       ///< the topic id used in the last attempt
+
+  [[nodiscard]] bool is(BatchState state) const noexcept { return state_.load(std::memory_order_relaxed) == state; }
+  void moveTo(BatchState state) noexcept { kBatchStates.check(state_.exchange(state), state); }
+  [[nodiscard]] bool onWire() const noexcept { return is(BatchState::InFlight) || is(BatchState::Recalled); }
+  /// Also works for an open batch. Does not touch a drained batch's builder, which another thread may be encoding.
+  [[nodiscard]] std::int32_t recordCount() const noexcept { return count != 0 ? count : builder.count(); }
+  [[nodiscard]] bool hasSequence() const noexcept { return baseSequence != record::kNoSequence; }
+  [[nodiscard]] bool inRetry() const noexcept { return attempts > 0; }
+  [[nodiscard]] std::int32_t lastSequence() const noexcept {
+    return record::incrementSequence(baseSequence, count - 1);
+  }
+};
+
+/// A batch's result, to be passed to its callbacks with no locks held. Threading: one thread.
+struct Completion {
+  const BatchQueue* queue = nullptr;
+  RecordCallbacks callbacks = {};
+  std::uint64_t generation = 0;
+  std::int32_t records = 0;  ///< with or without a callback; set if the batch failed
+  std::uint64_t order = 0;   ///< Batch::order, if the batch was acknowledged
+  Error error = {};
+  std::int64_t baseOffset = -1;
+  std::int64_t logAppendTime = record::kNoTimestamp;
+  /// Per-record errors (KIP-467), as index and message.
+  std::vector<std::pair<std::int32_t, std::string>> recordErrors = {};
+
+  /// Runs every callback, and logs those that throw. Returns true if the batch failed and a record had no callback.
+  [[nodiscard]] bool run(const Log& log) noexcept;
+};
+
+}  // namespace klamm::producer

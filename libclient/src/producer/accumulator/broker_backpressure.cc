@@ -1,0 +1,41 @@
+#include "producer/accumulator/broker_backpressure.h"
+
+#include <algorithm>
+
+namespace klamm::producer {
+namespace {
+
+/// A waiter sleeps until this many bytes are acknowledged, because a wakeup costs both threads more than filling a
+/// small batch does.
+constexpr std::uint64_t kWakeupBytes = std::uint64_t{512} * 1024;
+/// How often waiters check whether the broker has room again. They must poll, because setFull() does not notify them.
+constexpr Millis kPollInterval{1};
+
+}  // namespace
+
+void BrokerBackpressure::onResponse(std::size_t bytes) {
+  const MutexLock lock(mutex_);
+  acknowledged_ += bytes;
+  isFlowing_ = true;
+  if (acknowledged_ < wakeAt_) return;
+  wakeAt_ = UINT64_MAX;
+  responded_.notifyAll();
+}
+
+bool BrokerBackpressure::awaitResponses() {
+  const MutexLock lock(mutex_);
+  if (!isFlowing_) return false;
+  const std::uint64_t enough = acknowledged_ + kWakeupBytes;
+  const auto ended = [&]() KLAMM_REQUIRES(mutex_) {
+    if (acknowledged_ >= enough || !isFull()) return true;
+    wakeAt_ = std::min(wakeAt_, enough);
+    return false;
+  };
+  const TimePoint deadline = systemClock().now() + kMaxWait;
+  for (TimePoint now = systemClock().now(); now < deadline; now = systemClock().now()) {
+    if (responded_.waitUntil(mutex_, std::min<TimePoint>(deadline, now + kPollInterval), ended)) return true;
+  }
+  return isFlowing_ = ended();
+}
+
+}  // namespace klamm::producer

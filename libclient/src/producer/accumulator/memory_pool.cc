@@ -1,0 +1,246 @@
+#include "producer/accumulator/memory_pool.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <iterator>
+#include <new>
+
+#include "base/check.h"
+#include "base/platform/pages.h"
+
+namespace klamm::producer {
+namespace {
+
+/// Wake waiters once this many bytes, or a sixteenth of the pool, are free. A wakeup costs both threads more than
+/// filling a small batch does.
+constexpr std::size_t kFreeBytesToWake = std::size_t{512} * 1024;
+/// Waiters also poll at this interval, in case the wakeup threshold is never reached.
+constexpr Duration kRecheckInterval = Millis(5);
+/// How many of the newest free chunks to search for a fit.
+constexpr std::ptrdiff_t kMaxChunksSearched = 64;
+/// Unused chunks beyond this many bytes give way to chunks of other sizes.
+constexpr std::int64_t kSpareBytes = std::int64_t{2} << 20;
+
+}  // namespace
+
+/// Each chunk that was lent keeps the pool alive, so all bytes are back now.
+MemoryPool::~MemoryPool() {
+  std::size_t kept = 0;
+  for (const std::vector<Chunk>& similar : chunks_) {
+    for (const Chunk& chunk : similar) kept += chunk.capacity;
+  }
+  KLAMM_CHECK(kept == unused_);
+  KLAMM_CHECK(available_ == static_cast<std::int64_t>(capacity_));
+  KLAMM_CHECK(waiters_.empty());
+}
+
+MemoryPool::Reservation::Reservation(MemoryPool& pool, std::size_t bytes)
+    : pool_(pool), waiter_{static_cast<std::int64_t>(bytes)} {
+  KLAMM_CHECK(bytes <= pool_.capacity_);
+  const MutexLock lock(pool_.mutex_);
+  waiter_.since = systemClock().now();
+  pool_.waiters_.push_back(&waiter_);
+  pool_.grantInOrder();
+}
+
+MemoryPool::Reservation::~Reservation() {
+  const MutexLock lock(pool_.mutex_);
+  if (!waiter_.granted) {
+    pool_.withdraw(waiter_);
+    return;
+  }
+  pool_.available_ += waiter_.bytes;
+  pool_.grantInOrder();
+}
+
+bool MemoryPool::Reservation::isGranted() {
+  const MutexLock lock(pool_.mutex_);
+  pool_.grantInOrder();
+  return waiter_.granted;
+}
+
+Result<record::BatchMemory> MemoryPool::take(std::size_t bytes, TimePoint deadline) {
+  Chunk chunk;
+  {
+    const MutexLock lock(mutex_);
+    KLAMM_TRY(reserve(bytes, deadline));
+    chunk = reuse(bytes);
+  }
+  return lend(std::move(chunk));
+}
+
+record::BatchMemory MemoryPool::overdraw(std::size_t bytes) {
+  Chunk chunk;
+  {
+    const MutexLock lock(mutex_);
+    available_ -= static_cast<std::int64_t>(bytes);
+    chunk = reuse(bytes);
+  }
+  return lend(std::move(chunk));
+}
+
+Status MemoryPool::reserve(std::size_t bytes, TimePoint deadline) {
+  if (bytes > capacity_) {
+    return fail(ErrorCode::MessageTooLarge,
+                fmt::format("The record needs {} bytes; buffer.memory is {}.", bytes, capacity_));
+  }
+  Waiter self{static_cast<std::int64_t>(bytes)};
+  if (closed_) return fail(ErrorCode::Closed, "the producer was closed");
+  if (waiters_.empty() && available_ >= self.bytes) {
+    available_ -= self.bytes;
+    return {};
+  }
+  if (deadline == kNoWait) return fail(ErrorCode::BufferExhausted, "buffer.memory is full");
+  CondVar wake;
+  self.wake = &wake;
+  self.since = systemClock().now();
+  waiters_.push_back(&self);
+  const auto ended = [&]() KLAMM_REQUIRES(mutex_) { return self.granted || !mayWait_; };
+  for (TimePoint now = self.since; !ended() && now < deadline; now = systemClock().now()) {
+    if (!wake.waitUntil(mutex_, std::min(deadline, now + kRecheckInterval), ended)) grantInOrder();
+  }
+  if (!ended()) grantInOrder();  // earlier waiters may be queued only because nothing has woken them yet
+  if (self.granted) return {};
+  withdraw(self);
+  if (!mayWait_) return fail(ErrorCode::Closed, "the producer was closed while send() waited for memory");
+  return fail(ErrorCode::BufferExhausted,
+              fmt::format("buffer.memory is full: no room for {} bytes within max.block.ms", bytes));
+}
+
+void MemoryPool::withdraw(const Waiter& waiter) {
+  waitTime_ += systemClock().now() - waiter.since;
+  waiters_.erase(std::find(waiters_.begin(), waiters_.end(), &waiter));
+  grantInOrder();  // the next waiter may need less
+}
+
+MemoryPool::Chunk MemoryPool::reuse(std::size_t bytes) noexcept {
+  isIdle_ = false;
+  std::vector<Chunk>& similar = chunks_[static_cast<std::size_t>(std::bit_width(bytes))];
+  const auto end = std::next(similar.rbegin(), std::min(std::ssize(similar), kMaxChunksSearched));
+  const auto last = std::find_if(similar.rbegin(), end, [bytes](const Chunk& one) { return one.capacity >= bytes; });
+  if (last == end) {
+    makeRoom(bytes);
+    return {.capacity = bytes};
+  }
+  Chunk chunk = std::move(*last);
+  similar.erase(std::next(last).base());
+  KLAMM_CHECK(chunk.capacity <= unused_);
+  unused_ -= chunk.capacity;
+  available_ -= static_cast<std::int64_t>(chunk.capacity - bytes);
+  return chunk;
+}
+
+record::BatchMemory MemoryPool::lend(Chunk chunk) {
+  try {
+    if (chunk.bytes == nullptr) chunk.bytes.reset(new std::byte[chunk.capacity]);
+  } catch (const std::bad_alloc&) {
+    recycle(nullptr, chunk.capacity);
+    throw;
+  }
+  auto giveBack = [pool = shared_from_this(), capacity = chunk.capacity](std::byte* used) noexcept {
+    pool->recycle(used, capacity);
+  };
+  return {std::shared_ptr<std::byte>(chunk.bytes.release(), std::move(giveBack)), chunk.capacity};
+}
+
+void MemoryPool::freeSpares() noexcept {
+  decltype(chunks_) spares;
+  {
+    const MutexLock lock(mutex_);
+    isIdle_ = true;
+    spares.swap(chunks_);
+    unused_ = 0;
+  }
+  for (const std::vector<Chunk>& similar : spares) {
+    for (const Chunk& chunk : similar) platform::discardPages(chunk.bytes.get(), chunk.capacity);
+  }
+}
+
+void MemoryPool::close() {
+  {
+    const MutexLock lock(mutex_);
+    closed_ = true;
+  }
+  endWaits();
+}
+
+void MemoryPool::endWaits() {
+  const MutexLock lock(mutex_);
+  mayWait_ = false;
+  for (Waiter* waiter : waiters_) {
+    if (waiter->wake != nullptr) waiter->wake->notifyAll();
+  }
+}
+
+std::int64_t MemoryPool::available() const {
+  const MutexLock lock(mutex_);
+  return available_;
+}
+
+std::size_t MemoryPool::unused() const {
+  const MutexLock lock(mutex_);
+  return unused_;
+}
+
+std::size_t MemoryPool::waiting() const {
+  const MutexLock lock(mutex_);
+  return waiters_.size();
+}
+
+Duration MemoryPool::waitTime() const {
+  const MutexLock lock(mutex_);
+  const TimePoint now = systemClock().now();
+  Duration total = waitTime_;
+  for (const Waiter* waiter : waiters_) total += now - waiter->since;
+  return total;
+}
+
+void MemoryPool::addWaitTime(Duration time) {
+  const MutexLock lock(mutex_);
+  waitTime_ += time;
+}
+
+std::optional<TimePoint> MemoryPool::waitingSince() const {
+  const MutexLock lock(mutex_);
+  return waiters_.empty() ? std::nullopt : std::optional(waiters_.front()->since);
+}
+
+void MemoryPool::recycle(std::byte* bytes, std::size_t capacity) noexcept {
+  Chunk chunk{std::unique_ptr<std::byte[]>(bytes), capacity};
+  const MutexLock lock(mutex_);
+  available_ += static_cast<std::int64_t>(capacity);
+  KLAMM_CHECK(available_ <= static_cast<std::int64_t>(capacity_));
+  // Used and cached memory together must not exceed buffer.memory.
+  const bool keeps = bytes != nullptr && !closed_ && static_cast<std::int64_t>(unused_ + capacity) <= available_;
+  if (available_ >= static_cast<std::int64_t>(std::min(kFreeBytesToWake, capacity_ / 16))) grantInOrder();
+  if (!keeps || isIdle_) return;
+  try {
+    chunks_[static_cast<std::size_t>(std::bit_width(capacity))].push_back(std::move(chunk));
+    unused_ += capacity;
+  } catch (const std::bad_alloc&) {  // free the chunk instead
+  }
+}
+
+void MemoryPool::makeRoom(std::size_t bytes) noexcept {
+  const std::int64_t kept = std::min(
+      available_, std::max(kSpareBytes, static_cast<std::int64_t>(unused_) - static_cast<std::int64_t>(bytes)));
+  const auto isOver = [&]() KLAMM_REQUIRES(mutex_) { return static_cast<std::int64_t>(unused_) > kept; };
+  for (auto similar = chunks_.rbegin(); similar != chunks_.rend() && isOver(); ++similar) {
+    for (; !similar->empty() && isOver(); similar->pop_back()) unused_ -= similar->back().capacity;
+  }
+}
+
+void MemoryPool::grantInOrder() {
+  while (!waiters_.empty() && !closed_ && waiters_.front()->bytes <= available_) {
+    Waiter* first = waiters_.front();
+    waiters_.pop_front();
+    available_ -= first->bytes;
+    first->granted = true;
+    waitTime_ += systemClock().now() - first->since;
+    if (first->wake != nullptr) first->wake->notifyAll();
+  }
+}
+
+}  // namespace klamm::producer

@@ -1,0 +1,76 @@
+#include "producer/accumulator/outstanding_work.h"
+
+#include <utility>
+
+#include "base/check.h"
+
+namespace klamm::producer {
+
+std::uint64_t OutstandingWork::begin() {
+  const MutexLock lock(mutex_);
+  ++counts_[current_];
+  return current_;
+}
+
+void OutstandingWork::addParts(std::uint64_t generation, std::size_t more) {
+  const MutexLock lock(mutex_);
+  counts_[generation] += more;
+}
+
+void OutstandingWork::end(std::uint64_t generation) {
+  const MutexLock lock(mutex_);
+  const auto at = counts_.find(generation);
+  KLAMM_CHECK(at != counts_.end() && at->second != 0);
+  if (at == counts_.end() || --at->second != 0) return;
+  // Keep the current generation's entry, which will soon be needed again.
+  if (generation != current_) counts_.erase(at);
+  if (waiting_ != 0) changed_.notifyAll();
+}
+
+void OutstandingWork::backdate(std::uint64_t& generation, std::uint64_t older) {
+  if (generation <= older) return;
+  addParts(older, 1);
+  end(std::exchange(generation, older));
+}
+
+std::uint64_t OutstandingWork::nextGeneration() {
+  const MutexLock lock(mutex_);
+  return ++current_;
+}
+
+bool OutstandingWork::waitForOlderThan(std::uint64_t before, TimePoint deadline) {
+  const MutexLock lock(mutex_);
+  ++waiting_;
+  const bool done =
+      changed_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) { return noneOlderThan(before); });
+  --waiting_;
+  return done;
+}
+
+bool OutstandingWork::hasFinished(std::uint64_t before) {
+  const MutexLock lock(mutex_);
+  return noneOlderThan(before);
+}
+
+bool OutstandingWork::noneOlderThan(std::uint64_t before) {
+  if (abandoned_) return true;
+  while (!counts_.empty() && counts_.begin()->second == 0 && counts_.begin()->first < before)
+    counts_.erase(counts_.begin());
+  return counts_.empty() || counts_.begin()->first >= before;
+}
+
+void OutstandingWork::abandon() {
+  const MutexLock lock(mutex_);
+  abandoned_ = true;
+  changed_.notifyAll();
+}
+
+bool OutstandingWork::empty() const {
+  const MutexLock lock(mutex_);
+  for (const auto& [generation, count] : counts_) {
+    if (count != 0) return false;
+  }
+  return true;
+}
+
+}  // namespace klamm::producer

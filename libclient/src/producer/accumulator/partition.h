@@ -1,0 +1,134 @@
+#pragma once
+// The two halves of a partition: the batches that application threads fill, and the state that only the sender uses.
+
+#include <algorithm>
+#include <atomic>
+#include <cstdint>
+#include <deque>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "base/clock.h"
+#include "client/network/network_client.h"
+#include "producer/accumulator/batch.h"
+#include "producer/accumulator/broker_backpressure.h"
+#include "producer/accumulator/spin_lock.h"
+#include "producer/sender/idempotent_state.h"
+#include "producer/settings.h"
+
+namespace klamm::producer {
+
+struct Topic;
+
+/// Reserves space for `more` elements so that adding them cannot fail. Grows geometrically.
+template <class T>
+void makeRoom(std::vector<T>& vector, std::size_t more) {
+  if (vector.capacity() - vector.size() < more) vector.reserve(std::max(2 * vector.capacity(), vector.size() + more));
+}
+
+/// Facts about a partition's leader that the sender publishes to application threads. Threading: any thread.
+struct LeaderHints {
+  std::atomic<bool> hasLeader = false;
+  std::atomic<bool> isNear = false;  ///< rack awareness is on and the leader is in our rack
+  std::atomic<bool> slow = false;    ///< its broker has accepted nothing for partitioner.availability.timeout.ms
+  std::atomic<BrokerBackpressure*> broker = nullptr;  ///< null until the sender examines the queue
+};
+
+/// A partition's unsent batches, oldest first. The last one may be open.
+///
+/// Threading: `lock` guards the batches. Atomics need no lock.
+struct BatchQueue {
+  BatchQueue(Topic& ofTopic, std::int32_t number) : topic(ofTopic), partition(number) {}
+
+  Topic& topic;
+  const std::int32_t partition;
+
+  SpinLock lock;
+  std::deque<std::unique_ptr<Batch>> batches KLAMM_GUARDED_BY(lock);
+  std::size_t stickyBytes KLAMM_GUARDED_BY(lock) = 0;  ///< bytes appended since this became the sticky partition
+  std::uint64_t nextOrder KLAMM_GUARDED_BY(lock) = 0;
+  std::size_t lastCallbackBytes KLAMM_GUARDED_BY(lock) =
+      0;                                            ///< size of the last batch's callbacks, as a hint for the next
+  std::size_t lastSize KLAMM_GUARDED_BY(lock) = 0;  ///< size of the last batch, as a hint for the next
+  bool listed KLAMM_GUARDED_BY(lock) = false;       ///< known to the sender
+  BatchQueue* nextListed = nullptr;                 ///< link in the accumulator's inbox; guarded by the inbox lock
+
+  static constexpr std::int64_t kNever = INT64_MAX;
+  /// When the first batch may be sent, in steady clock nanoseconds. kNever if the queue is empty.
+  std::atomic<std::int64_t> readyAt = kNever;
+  std::atomic<std::uint32_t> length = 0;  ///< the backlog, in batches of batch.size
+  std::atomic<bool> isAwaited = false;    ///< the first batch has waiters
+  LeaderHints hints;
+
+  [[nodiscard]] TimePoint readyTime() const noexcept { return TimePoint(Duration(readyAt.load())); }
+  /// Returns true if the broker is at its in-flight limit. Its next response will drive the sender.
+  [[nodiscard]] bool awaitsResponse() const noexcept {
+    const BrokerBackpressure* backpressure = hints.broker.load();
+    return backpressure != nullptr && backpressure->isFull();
+  }
+  /// Counts a thread that blocks on the batch with this order, if that is open. Returns true for its first waiter.
+  [[nodiscard]] bool addWaiter(std::uint64_t order) KLAMM_EXCLUDES(lock);
+  /// Recomputes readyAt, length and isAwaited.
+  void updateReady(const ProducerSettings& settings) KLAMM_REQUIRES(lock);
+  /// Inserts a batch by its order, so a retry precedes newer batches. If this throws, the caller keeps the batch.
+  void insertInOrder(std::unique_ptr<Batch>&& batch) KLAMM_REQUIRES(lock);
+};
+
+/// A replicated part of the log that has the producer's earlier records. Threading: value type.
+struct AcknowledgedEnd {
+  std::int64_t offset = -1;  ///< the offset after it; -1 if unknown
+  client::NodeId leader = -1;
+  std::int32_t leaderEpoch = -1;  ///< a lower bound: a Produce response does not say that its leader has a new epoch
+  std::int64_t firstOffset = -1;  ///< the first value of `offset` with this epoch
+
+  void moveTo(std::int64_t end, client::NodeId node, std::int32_t epoch) noexcept {
+    if (epoch != leaderEpoch || firstOffset < 0) firstOffset = end;
+    offset = end;
+    leader = node;
+    leaderEpoch = epoch;
+  }
+};
+
+/// A wait until the leader has replicated its log up to `end`. Threading: value type.
+struct ReplicationWait {
+  enum class Step : std::uint8_t {
+    Epoch,     ///< after an election: does the leader still have the last acknowledged record?
+    Sequence,  ///< if that record is not in the epoch that we knew: what is the leader's last sequence?
+    Offsets,   ///< the log end offset, and then the high watermark
+  };
+  std::uint64_t order = 0;  ///< of the batch that waits
+  client::NodeId leader = -1;
+  std::int32_t leaderEpoch = -1;
+  Step step = Step::Offsets;
+  bool hasOlderRecord = false;  ///< the leader has kept one of the producer's records, so it has checked each sequence
+  std::int64_t end = -1;        ///< the leader's log end offset; -1 until known
+  TimePoint lookUpAt = {};      ///< max() while a lookup is in flight
+};
+
+/// A partition's leader and its in-flight batches. Threading: guarded by the sender's lock.
+struct PartitionSendState {
+  client::NodeId leader = -1;
+  std::int32_t leaderEpoch = -1;
+  std::size_t inFlight = 0;
+  bool isLastAlone = false;  ///< no batch may follow the last one until it has a response
+  bool wasDrained = false;   ///< the queue has had its turn, and goes to the end of the line
+  TimePoint acknowledgedAt = TimePoint::min();
+  AcknowledgedEnd acknowledgedEnd = {};
+  /// When the partition last got a new leader epoch, or a gap whose outcome is unknown.
+  TimePoint disturbedAt = TimePoint::min();
+  std::int32_t seenLeaderEpoch = -1;         ///< the one that `disturbedAt` accounts for
+  std::optional<ReplicationWait> wait = {};  ///< nothing is sent while this is set
+  PartitionSequences sequences = {};
+  std::uint64_t transaction = 0;  ///< the last v1 transaction that the partition was added to
+
+  /// Notices a new leader epoch, and ends a wait for a former leader. A lookup that is in flight must return first.
+  void followLeader(TimePoint now) noexcept {
+    if (std::exchange(seenLeaderEpoch, leaderEpoch) != leaderEpoch) disturbedAt = now;
+    if (wait && wait->lookUpAt != TimePoint::max() && (wait->leader != leader || wait->leaderEpoch != leaderEpoch))
+      wait.reset();
+  }
+};
+
+}  // namespace klamm::producer

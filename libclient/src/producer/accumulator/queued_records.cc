@@ -1,0 +1,131 @@
+#include "producer/accumulator/queued_records.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "base/check.h"
+
+namespace klamm::producer {
+namespace {
+
+void copyInto(QueuedRecord& queued, const Topic& topic, const detail::BytesRecord& original) {
+  const std::string_view key = original.key ? asText(*original.key) : std::string_view();
+  const std::string_view value = original.value ? asText(*original.value) : std::string_view();
+  queued.keyAndValue.reserve(key.size() + value.size());
+  const BytesView both = asBytes(queued.keyAndValue.append(key).append(value));
+  queued.headers = HeaderList(original.headers);
+  // Field by field, so that no pointer into the caller's memory survives.
+  queued.record = {.topic = topic.name, .partition = original.partition, .timestamp = original.timestamp};
+  if (original.key) queued.record.key = both.first(key.size());
+  if (original.value) queued.record.value = both.subspan(key.size());
+  queued.record.headers = {queued.headers.data(), queued.headers.size()};
+}
+
+}  // namespace
+
+Status QueuedRecords::push(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,
+                           const EnqueueOptions& options) {
+  Queues added;  // allocates in advance, so that nothing can throw once the record is outstanding
+  Queue& own = added[topic.name];
+  own.topic = &topic;
+  QueuedRecord& queued = own.records.emplace_back();
+  const MutexLock lock(mutex_);
+  if (Error error = options.gate()) return fail(std::move(error));
+  queued.hadRoom = takeRoom(topic, queued, options.batchBytes);
+  if (!queued.hadRoom && !options.waitsForRoom)
+    return fail(ErrorCode::WouldBlock, "buffer.memory has no room for a record that has to wait");
+  copyInto(queued, topic, record);
+  if (onPush_) onPush_();
+  queued.generation = outstanding_.begin();
+  // Either a concurrent commit waits for this record, or we see that the commit has closed the gate.
+  if (Error error = options.gate()) {
+    outstanding_.end(queued.generation);
+    return fail(std::move(error));
+  }
+  queued.callback = std::move(callback);
+  queued.deadline = options.deadline;
+  queued.number = ++pushed_;
+  bytes_ += queued.share;
+  topic.heldFrom = std::min(topic.heldFrom.load(), queued.partitionsNeeded());
+  if (const auto at = queues_.find(topic.name); at != queues_.end())
+    at->second.records.splice(at->second.records.end(), own.records);
+  else
+    queues_.merge(added);
+  return {};
+}
+
+bool QueuedRecords::takeRoom(const Topic& topic, QueuedRecord& record, std::size_t batchBytes) {
+  // An earlier record that has no memory yet might otherwise wait forever for the memory of those after it.
+  const auto at = queues_.find(topic.name);
+  if (at != queues_.end() && !at->second.records.back().hadRoom) return false;
+  const std::size_t share = std::min(batchBytes + sizeof(QueuedRecord), bufferMemory_);
+  if (bytes() != 0 && bytes() + share > bufferMemory_ / 4) return false;
+  if (record.reservation.emplace(pool_, share).isGranted())
+    record.share = share;
+  else
+    record.reservation.reset();
+  return record.share != 0;
+}
+
+void QueuedRecords::releaseRoom(QueuedRecord& record) noexcept {
+  KLAMM_CHECK(record.share <= bytes());
+  record.reservation.reset();
+  bytes_ -= std::exchange(record.share, 0);
+}
+
+void QueuedRecords::visit(Topic& topic, const std::function<Step(QueuedRecord&)>& visitor) {
+  std::list<QueuedRecord>* records = nullptr;
+  std::list<QueuedRecord>::iterator at;
+  std::uint64_t last = 0;
+  {
+    const MutexLock lock(mutex_);
+    const auto found = queues_.find(topic.name);
+    if (found == queues_.end()) return;
+    records = &found->second.records;
+    at = records->begin();
+    last = pushed_;
+  }
+  std::size_t heldFrom = Topic::kNotHeld;
+  for (bool isOver = false; !isOver;) {
+    const Step step = visitor(*at);
+    std::list<QueuedRecord> gone;  // destroys the callback without the lock
+    if (step == Step::Remove) releaseRoom(*at);
+    if (step == Step::Skip) heldFrom = std::min(heldFrom, at->partitionsNeeded());
+    const MutexLock lock(mutex_);
+    if (step == Step::Skip) ++at;
+    if (step == Step::Remove) {
+      gone.splice(gone.end(), *records, at++);
+      ++removed_;
+    }
+    if (at == records->end()) topic.heldFrom = heldFrom;  // otherwise it may stay too low until the next visit
+    isOver = step == Step::Stop || at == records->end() || at->number > last;
+    if (records->empty()) queues_.erase(topic.name);
+    if (!gone.empty()) outstanding_.end(gone.front().generation);
+    KLAMM_CHECK(!queues_.empty() || (empty() && bytes() == 0));
+  }
+  visited_.notifyAll();
+}
+
+Topic* QueuedRecords::nextTopic(const Topic* previous) const {
+  const MutexLock lock(mutex_);
+  const auto next = previous == nullptr ? queues_.begin() : queues_.upper_bound(previous->name);
+  return next == queues_.end() ? nullptr : next->second.topic;
+}
+
+bool QueuedRecords::awaitTurn(const Topic& topic, TimePoint deadline) {
+  const MutexLock lock(mutex_);
+  const std::uint64_t last = pushed_;
+  return visited_.waitUntil(mutex_, deadline, [&]() KLAMM_REQUIRES(mutex_) { return !holdsBack(topic, last); });
+}
+
+bool QueuedRecords::holdsBack(const Topic& topic, std::uint64_t last) const {
+  const auto at = queues_.find(topic.name);
+  if (at == queues_.end()) return false;
+  for (const QueuedRecord& record : at->second.records) {
+    if (record.number > last) break;
+    if (record.partitionsNeeded() <= topic.partitionCount()) return true;
+  }
+  return false;
+}
+
+}  // namespace klamm::producer

@@ -1,0 +1,414 @@
+#include "producer/accumulator/record_accumulator.h"
+
+#include <fmt/format.h>
+
+#include <algorithm>
+#include <bit>
+#include <string>
+
+#include "base/check.h"
+#include "base/platform/pages.h"
+#include "producer/accumulator/send_future.h"
+
+namespace klamm::producer {
+namespace {
+
+constexpr std::uint64_t kOrderSpan = 1U << 20;
+/// Maximum overhead of a record in bytes: length 5, attributes 1, timestamp 10, offset 5, key, value and header lengths
+/// 5 each.
+constexpr std::size_t kRecordOverhead = 36;
+/// The maximum size of a batch before compression, unless batch.size is larger. Bigger batches overflow the CPU caches
+/// and use more memory without compressing better.
+constexpr std::size_t kMaxBytesToCompress = 2'000'000;
+constexpr std::size_t kMinChunkSize = 256;
+/// A batch grows for one part in this many of delivery.timeout.ms.
+constexpr int kGrowthTimeDivisor = 100;
+
+std::size_t upperSize(const detail::BytesRecord& record) noexcept {
+  if (!record.headers.empty()) return record::maxRecordSize(record.key, record.value, record.headers);
+  return kRecordOverhead + (record.key ? record.key->size() : 0) + (record.value ? record.value->size() : 0);
+}
+
+/// Returns null if the queue's last batch accepts no records, e.g. because it awaits a retry.
+Batch* openBatchOf(BatchQueue& queue) noexcept KLAMM_REQUIRES(queue.lock) {
+  return !queue.batches.empty() && queue.batches.back()->is(BatchState::Open) ? queue.batches.back().get() : nullptr;
+}
+
+std::int32_t sizeOrNull(const std::optional<BytesView>& bytes) noexcept {
+  return bytes ? static_cast<std::int32_t>(bytes->size()) : -1;
+}
+
+}  // namespace
+
+RecordAccumulator::RecordAccumulator(const ProducerSettings& settings, const Clock& clock, Random& random)
+    : settings_(settings),
+      clock_(clock),
+      random_(random),
+      isCompressing_(settings.compression.type != compress::CompressionType::None),
+      pool_(std::make_shared<MemoryPool>(settings.bufferMemory)),
+      queued_(*pool_, outstanding_, settings.bufferMemory) {}
+
+BatchQueue* RecordAccumulator::choose(Topic& topic, const PartitionTable& table, std::int32_t partition) {
+  // The topic may have been recreated with fewer partitions since this one was chosen.
+  if (partition >= 0)
+    return static_cast<std::size_t>(partition) < table.queues.size() ? table.queues[static_cast<std::size_t>(partition)]
+                                                                     : nullptr;
+  std::int32_t sticky = topic.sticky.load(std::memory_order_relaxed);
+  if (sticky < 0 || static_cast<std::size_t>(sticky) >= table.queues.size()) [[unlikely]] {
+    std::int32_t expected = sticky;
+    sticky = nextStickyPartition(table, settings_.adaptivePartitioning, random_);
+    if (!topic.sticky.compare_exchange_strong(expected, sticky) &&
+        static_cast<std::size_t>(expected) < table.queues.size())
+      sticky = expected;
+  }
+  return table.queues[static_cast<std::size_t>(sticky)];
+}
+
+/// All calls are inlined (gnu::flatten), because about 90% of records take this path.
+[[gnu::flatten]] RecordAccumulator::AppendResult RecordAccumulator::appendToOpen(Topic& topic, std::int32_t partition,
+                                                                                 const detail::BytesRecord& record,
+                                                                                 SendCallback& callback) {
+  const TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  if (record::BatchHeader::kSize + size.record > settings_.maxRequestSize) [[unlikely]]
+    return {};
+  const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
+  BatchQueue* const chosen = choose(topic, table, partition);
+  if (chosen == nullptr || topic.isHeld(table.queues.size())) [[unlikely]]
+    return {};
+  BatchQueue& queue = *chosen;
+  const SpinGuard guard(queue.lock);
+  if (!acceptsRecords() || (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition))
+      [[unlikely]]
+    return {};
+  Batch* const batch = openBatchOf(queue);
+  if (batch == nullptr || !hasRoom(*batch, size.record) || !batch->builder.hasMemoryFor(size.record) ||
+      !write(queue, *batch, record, size, callback)) [[unlikely]]
+    return {};
+  return appended(queue, *batch, partition < 0, size.record, MemoryChange::Same);
+}
+
+Result<RecordAccumulator::AppendResult> RecordAccumulator::append(Topic& topic, std::int32_t partition,
+                                                                  const detail::BytesRecord& record,
+                                                                  SendCallback& callback, TimePoint& deadline,
+                                                                  std::optional<unsigned> pauses,
+                                                                  const QueuedRecord* queued) {
+  TimestampAndSize size{record.timestamp ? *record.timestamp : clock_.coarseWallMillis(), upperSize(record)};
+  const std::size_t needed = record::BatchHeader::kSize + size.record;
+  if (queued == nullptr && topic.isHeld(topic.partitionCount())) KLAMM_TRY(awaitTurn(topic, deadline));
+  record::BatchMemory spare;
+  for (;;) {
+    const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
+    BatchQueue* const chosen = choose(topic, table, partition);
+    if (chosen == nullptr) {
+      return fail(ErrorCode::UnknownTopicOrPartition,
+                  "topic '" + topic.name + "' was recreated without partition " + std::to_string(partition));
+    }
+    BatchQueue& queue = *chosen;
+    std::size_t wanted = 0;
+    {
+      const SpinGuard guard(queue.lock);
+      if (!admits(pauses, queued)) [[unlikely]]
+        return fail(refusal());
+      if (partition < 0 && topic.sticky.load(std::memory_order_relaxed) != queue.partition) continue;
+      Batch* batch = openBatchOf(queue);
+      if (batch != nullptr) batch->sizeLimit = sizeLimit(queue, *batch);
+      if (batch != nullptr && !hasRoom(*batch, size.record)) batch = nullptr;
+      const bool fits = batch != nullptr && batch->builder.hasMemoryFor(size.record);
+      if (fits || spare.capacity >= needed) {
+        const MemoryChange memory = fits               ? MemoryChange::Same
+                                    : batch != nullptr ? MemoryChange::Extended
+                                                       : MemoryChange::NewBatch;
+        if (memory == MemoryChange::Extended) batch->builder.extend(std::move(spare));
+        if (memory == MemoryChange::NewBatch) {
+          if (!record.timestamp) size.timestamp = clock_.wallMillis();
+          batch = addBatch(queue, std::move(spare), static_cast<bool>(callback), pauses, queued);
+          if (batch == nullptr) return fail(refusal());
+        }
+        if (!write(queue, *batch, record, size, callback))
+          return fail(ErrorCode::MessageTooLarge, "A record must be smaller than 2 GiB.");
+        if (record.future != nullptr) record.future->setBatch(queue, batch->order);
+        if (queued != nullptr) outstanding_.backdate(batch->generation, queued->generation);
+        return appended(queue, *batch, partition < 0, size.record, memory);
+      }
+      wanted = std::max(needed, limitChunk(chunkSize(queue, batch)));
+    }
+    KLAMM_TRY_ASSIGN(spare, takeMemory(wanted, deadline, queued));
+  }
+}
+
+Status RecordAccumulator::awaitTurn(const Topic& topic, TimePoint& deadline) {
+  if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "earlier records of the topic are still queued");
+  if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
+  if (deadline > clock_.now() && queued_.awaitTurn(topic, deadline)) return {};
+  return fail(ErrorCode::BufferExhausted, "earlier records of the topic got no memory within max.block.ms");
+}
+
+Status RecordAccumulator::enqueue(Topic& topic, const detail::BytesRecord& record, SendCallback& callback,
+                                  unsigned pauses, bool waitsForRoom) {
+  const std::size_t needed = record::BatchHeader::kSize + upperSize(record);
+  if (needed > settings_.bufferMemory) {
+    return fail(ErrorCode::MessageTooLarge,
+                fmt::format("The record needs {} bytes; buffer.memory is {}.", needed, settings_.bufferMemory));
+  }
+  // This error has no text, so the gate cannot throw. The caller knows the reason.
+  const auto gate = [this, pauses] {
+    return admits(pauses) ? Error() : Error(closed() ? ErrorCode::Closed : ErrorCode::IllegalState);
+  };
+  return queued_.push(topic, record, callback,
+                      {.batchBytes = needed,
+                       .deadline = clock_.now() + settings_.maxBlock,
+                       .waitsForRoom = waitsForRoom,
+                       .gate = gate});
+}
+
+/// Estimates the batch's size on the wire.
+std::size_t RecordAccumulator::estimatedSize(const Batch& batch) const noexcept {
+  return isCompressing_ ? batch.builder.estimatedSize(batch.queue.topic.ratio.load(std::memory_order_relaxed))
+                        : batch.builder.sizeInBytes();
+}
+
+bool RecordAccumulator::hasRoom(const Batch& batch, std::size_t recordSize) const noexcept {
+  const std::size_t size = batch.builder.sizeInBytes() + recordSize;
+  if (size <= batch.sizeLimit || batch.builder.empty()) [[likely]]
+    return true;
+  return isCompressing_ && batch.sizeLimit >= settings_.batchSize &&
+         estimatedSize(batch) + recordSize <= settings_.batchSize &&
+         size <= std::max(settings_.batchSize, kMaxBytesToCompress);
+}
+
+std::size_t RecordAccumulator::sizeLimit(const BatchQueue& queue, const Batch& batch) const {
+  const std::size_t ceiling = std::min(settings_.maxBatchSize(), queue.topic.limit.ceiling());
+  if (ceiling <= settings_.batchSize) return ceiling;
+  // A batch expires as a whole, so its last record loses the time since its first.
+  if (clock_.now() - batch.createdAt > settings_.deliveryTimeout / kGrowthTimeDivisor) return settings_.batchSize;
+  if (!settings_.idempotent) {
+    // A grown batch then travels alone, so it must carry more than the requests that it displaces.
+    const std::size_t usual = queue.topic.ungrownSize(settings_.batchSize);
+    const std::size_t window = settings_.maxInFlight * usual;
+    const bool isBehind =
+        queue.batches.size() >= settings_.maxInFlight || queue.lastSize > window || batch.builder.sizeInBytes() > usual;
+    if (ceiling <= window || !isBehind) return settings_.batchSize;
+  }
+  if (!isCompressing_) return ceiling;
+  // Only a closed batch can be compressed, so the open ones must leave most of the memory free.
+  const std::size_t partitions = queue.topic.table.load(std::memory_order_acquire)->queues.size();
+  return std::clamp(settings_.bufferMemory / (4 * partitions), settings_.batchSize, ceiling);
+}
+
+bool RecordAccumulator::write(BatchQueue& queue, Batch& batch, const detail::BytesRecord& record,
+                              const TimestampAndSize& size, SendCallback& callback) {
+  record::BatchBuilder& builder = batch.builder;
+  // The coarse clock may lag the precise clock that timestamped the first record.
+  const std::int64_t timestamp =
+      record.timestamp || builder.empty() ? size.timestamp : std::max(size.timestamp, builder.baseTimestamp());
+  const std::int32_t index = builder.count();
+  if (callback) batch.callbacks.makeRoom(queue.lastCallbackBytes);
+  if (!builder.append(timestamp, record.key, record.value, record.headers)) [[unlikely]]
+    return false;
+  builder.prefetch();
+  if (callback)
+    batch.callbacks.add(std::move(callback), {.timestamp = timestamp,
+                                              .index = index,
+                                              .keySize = sizeOrNull(record.key),
+                                              .valueSize = sizeOrNull(record.value)});
+  return true;
+}
+
+Batch* RecordAccumulator::addBatch(BatchQueue& queue, record::BatchMemory memory, bool hasCallback,
+                                   std::optional<unsigned> pauses, const QueuedRecord* queued) {
+  if (!queue.batches.empty()) {
+    Batch& full = *queue.batches.back();
+    KLAMM_CHECK(full.order < queue.nextOrder);
+    queue.lastCallbackBytes = full.callbacks.sizeInBytes();
+    if (isCompressing_ && full.is(BatchState::Open)) full.awaitsCompression = ScopedCount(waiting_);
+  }
+  auto batch = std::make_unique<Batch>(queue, std::move(memory), clock_.now());
+  if (hasCallback) batch->callbacks.makeRoom(queue.lastCallbackBytes);  // may throw, so do it before queuing the batch
+  queue.batches.push_back(nullptr);                                     // allocate first, since it may throw
+  try {
+    batch->generation = outstanding_.begin();
+  } catch (...) {
+    queue.batches.pop_back();
+    throw;
+  }
+  // Check again now that the batch is counted as outstanding. Either a concurrent commit waits for this batch, or we
+  // see that the commit has paused appends.
+  if (!admits(pauses, queued)) {
+    outstanding_.end(batch->generation);
+    queue.batches.pop_back();
+    return nullptr;
+  }
+  batch->sizeLimit = std::min(settings_.batchSize, queue.topic.limit.ceiling());
+  batch->order = queue.nextOrder;
+  batch->orderSpan = kOrderSpan;
+  queue.nextOrder += kOrderSpan;
+  queue.batches.back() = std::move(batch);
+  return queue.batches.back().get();
+}
+
+RecordAccumulator::AppendResult RecordAccumulator::appended(BatchQueue& queue, Batch& batch, bool sticky,
+                                                            std::size_t bytes, MemoryChange memory) {
+  const bool newBatch = memory == MemoryChange::NewBatch;
+  AppendResult result{.newBatch = newBatch, .queue = &queue};
+  const bool fills = !batch.isFilled && estimatedSize(batch) >= settings_.batchSize;
+  if (fills || memory != MemoryChange::Same) [[unlikely]] {
+    result.grew = batch.isFilled;
+    batch.isFilled = batch.isFilled || fills;
+    markChanged(queue);
+    // Order matters: either a concurrent flush finds the queue in the inbox, or we see the flush here.
+    result.readyNow =
+        fills || (newBatch && (queue.batches.size() > 1 || settings_.linger == Duration::zero() || skipsLinger()));
+  }
+  if (sticky) noteSticky(queue.topic, queue, bytes, batch.isFilled || newBatch);
+  return result;
+}
+
+bool RecordAccumulator::compressFilled(BatchQueue& queue) {
+  // Leave one waiting batch to the I/O thread. Help only when a second one is waiting.
+  if (waiting_.load(std::memory_order_relaxed) < 2) return false;
+  record::BatchBuilder builder;
+  std::uint64_t order = 0;
+  {
+    const SpinGuard guard(queue.lock);
+    if (queue.batches.size() < 2) return false;
+    Batch& batch = **std::prev(queue.batches.end(), 2);
+    if (!batch.is(BatchState::Open) || batch.builder.isCompressed()) return false;
+    batch.count = batch.builder.count();
+    batch.moveTo(BatchState::Compressing);
+    batch.awaitsCompression.reset();
+    order = batch.order;
+    builder = std::move(batch.builder);
+  }
+  try {  // on failure, return the batch unchanged; the I/O thread will hit and report the same error
+    static_cast<void>(compress(builder));
+  } catch (const std::bad_alloc&) {
+  }
+  const SpinGuard guard(queue.lock);
+  const auto at = std::find_if(queue.batches.begin(), queue.batches.end(),
+                               [order](const auto& one) { return one->order == order; });
+  if (at == queue.batches.end()) return false;  // it has expired, or the producer was closed
+  (*at)->builder = std::move(builder);
+  (*at)->moveTo(BatchState::Queued);
+  return true;
+}
+
+Status RecordAccumulator::compress(record::BatchBuilder& builder) {
+  record::CompressionScratch scratch;
+  const auto exchange = [&](bool isFull) {  // with the first slot that is full, or empty
+    const MutexLock lock(scratchMutex_);
+    const auto slot = std::find_if(scratch_.begin(), scratch_.end(),
+                                   [isFull](const auto& one) { return (one.output.capacity() != 0) == isFull; });
+    if (slot != scratch_.end()) std::swap(*slot, scratch);
+  };
+  exchange(true);
+  const auto source = [this](std::size_t bytes) { return pool_->overdraw(bytes); };
+  Status status = builder.compress(settings_.compression, source, scratch);
+  if (scratch.isWorthKeeping()) exchange(false);
+  return status;
+}
+
+void RecordAccumulator::freeSpares() noexcept {
+  pool_->freeSpares();
+  const MutexLock lock(scratchMutex_);
+  for (record::CompressionScratch& scratch : scratch_) {
+    platform::discardPages(scratch.input.data(), scratch.input.capacity());
+    platform::discardPages(scratch.output.data(), scratch.output.capacity());
+    scratch = {};
+  }
+}
+
+void RecordAccumulator::noteSticky(Topic& topic, BatchQueue& queue, std::size_t bytes, bool batchEnds) {
+  queue.stickyBytes += bytes;
+  // Switch at a batch boundary to avoid a half-full batch, but no later than at twice batch.size.
+  if (queue.stickyBytes < settings_.batchSize || (!batchEnds && queue.stickyBytes < 2 * settings_.batchSize)) return;
+  queue.stickyBytes = 0;
+  const PartitionTable& table = *topic.table.load(std::memory_order_acquire);
+  if (table.queues.size() > 1) {
+    topic.sticky.store(nextStickyPartition(table, settings_.adaptivePartitioning, random_), std::memory_order_relaxed);
+  }
+}
+
+/// Doubles a batch's memory up to 16 KiB, and then adds that much at a time. While there is plenty of memory, a
+/// new batch starts with as much as the last one needed.
+std::size_t RecordAccumulator::chunkSize(const BatchQueue& queue, const Batch* batch) const {
+  if (!settings_.reservesIncrementally) return settings_.batchSize;
+  std::size_t size = batch != nullptr ? batch->builder.sizeInBytes() : queue.lastSize;
+  if (batch == nullptr && size > kMinChunkSize &&
+      2 * pool_->available() < static_cast<std::int64_t>(settings_.bufferMemory))
+    size = 0;
+  return std::min({std::bit_ceil(std::max(size, kMinChunkSize)), settings_.batchSize,
+                   ProducerSettings::kDefaultBatchSize, settings_.bufferMemory});
+}
+
+std::size_t RecordAccumulator::memoryFor(const detail::BytesRecord& record) const noexcept {
+  return std::min(std::max(record::BatchHeader::kSize + upperSize(record), limitChunk(settings_.batchSize)),
+                  settings_.bufferMemory);
+}
+
+std::size_t RecordAccumulator::limitChunk(std::size_t chunk) const noexcept {
+  const std::size_t taken = std::min(queued_.bytes(), settings_.bufferMemory);
+  return taken == 0 ? chunk : std::min(chunk, settings_.bufferMemory - taken);
+}
+
+Result<record::BatchMemory> RecordAccumulator::takeMemory(std::size_t bytes, TimePoint& deadline,
+                                                          const QueuedRecord* queued) {
+  Result<record::BatchMemory> memory = pool_->take(bytes, MemoryPool::kNoWait);
+  if (memory || memory.error().code() != ErrorCode::BufferExhausted) return memory;
+  if (queued != nullptr && queued->reservation) return pool_->overdraw(std::min(bytes, queued->reservation->bytes()));
+  if (deadline == kNeverWait) return fail(ErrorCode::WouldBlock, "buffer.memory is full");
+  if (deadline == kNoDeadlineYet) deadline = clock_.now() + settings_.maxBlock;
+  const LingerSuspension noLinger(*this);
+  if (onExhausted_) onExhausted_();
+  return pool_->take(bytes, deadline);
+}
+
+void RecordAccumulator::resumeLinger() noexcept {
+  const int suspensions = lingerSuspensions_.fetch_sub(1, std::memory_order_acq_rel);
+  KLAMM_CHECK(suspensions > 0);
+}
+
+void RecordAccumulator::markChanged(BatchQueue& queue) {
+  queue.updateReady(settings_);
+  if (!queue.listed && !queue.batches.empty()) list(queue);
+}
+
+void RecordAccumulator::list(BatchQueue& queue) noexcept {
+  const MutexLock lock(inboxMutex_);
+  KLAMM_CHECK(inboxLast_ != &queue);
+  (inboxLast_ != nullptr ? inboxLast_->nextListed : inboxFirst_) = &queue;
+  inboxLast_ = &queue;
+  queue.nextListed = nullptr;
+  ++inboxSize_;
+  queue.listed = true;
+}
+
+void RecordAccumulator::takeInbox(std::vector<BatchQueue*>& into) {
+  const MutexLock lock(inboxMutex_);
+  makeRoom(into, inboxSize_);
+  const std::size_t expected = into.size() + inboxSize_;
+  for (BatchQueue* one = inboxFirst_; one != nullptr; one = one->nextListed) into.push_back(one);
+  KLAMM_CHECK(into.size() == expected);
+  inboxFirst_ = inboxLast_ = nullptr;
+  inboxSize_ = 0;
+}
+
+Error RecordAccumulator::refusal() const {
+  return closed() ? Error(ErrorCode::Closed, "the producer is closed") : Error(ErrorCode::IllegalState);
+}
+
+void RecordAccumulator::setPaused(bool paused) noexcept {
+  // Every append reads this cache line, so write only when the bit changes.
+  if (((gate_.load() & kPaused) != 0) == paused) return;
+  KLAMM_CHECK(paused || queued_.empty());  // no record may slip into the next transaction
+  if (paused)
+    gate_.fetch_add(kPaused + kOnePause);
+  else
+    gate_.fetch_and(~kPaused);
+}
+
+void RecordAccumulator::close() {
+  gate_.fetch_or(kClosed);
+  pool_->close();
+}
+
+}  // namespace klamm::producer

@@ -1,0 +1,158 @@
+#include "producer/accumulator/send_future.h"
+
+#include <klamm/exceptions.h>
+
+#include <algorithm>
+#include <new>
+#include <utility>
+
+#include "base/time_limit.h"
+#include "client/logging/stderr_log.h"
+#include "producer/accumulator/partition.h"
+#include "producer/transaction/transaction_core.h"
+
+namespace klamm::producer {
+
+void FutureLink::awaitBatch(BatchQueue& queue, std::uint64_t order) {
+  if (!home_.isHere()) return;
+  const MutexLock lock(mutex_);
+  if (wakeSender_ && queue.addWaiter(order)) wakeSender_();
+}
+
+void FutureLink::logUnread(std::string_view topic, const Error& error, TimePoint now) noexcept {
+  if (!home_.isHere() || error.code() == kDroppedRecord) return;  // an abort is meant to drop records
+  const MutexLock lock(mutex_);
+  if (now < quietUntil_) {
+    ++omitted_;
+    return;
+  }
+  try {
+    if (isDetached_) log_ = client::stderrLog();
+    logOmitted();
+    log_.error("a record was not delivered to '{}', and its future was not read: {}", topic, error.message());
+    quietUntil_ = now + kLogPause;
+  } catch (const std::bad_alloc&) {
+    ++omitted_;
+  }
+}
+
+void FutureLink::logOmitted() {
+  if (omitted_ > 0)
+    log_.error("failures of further records whose futures were not read: {}", std::exchange(omitted_, 0));
+}
+
+void FutureLink::detach() noexcept {
+  const MutexLock lock(mutex_);
+  logOmitted();
+  wakeSender_ = nullptr;
+  isDetached_ = true;
+  quietUntil_ = log_.enabled(LogLevel::Error) ? TimePoint::min() : TimePoint::max();
+  log_ = {};
+}
+
+}  // namespace klamm::producer
+
+namespace klamm::detail {
+
+SendState::~SendState() {
+  if (error_ && !isReported_ && link_) link_->logUnread(sent_.topic, error_, systemClock().now());
+}
+
+void SendState::complete(const RecordMetadata& sent, const Error& error) noexcept {
+  // If memory runs out, only the texts are missing.
+  sent_ = {.topic = {},
+           .partition = sent.partition,
+           .offset = sent.offset,
+           .timestamp = sent.timestamp,
+           .serializedKeySize = sent.serializedKeySize,
+           .serializedValueSize = sent.serializedValueSize};
+  error_ = error.code();
+  try {
+    if (error) error_ = error;
+    sent_.topic = sent.topic;
+  } catch (const std::bad_alloc&) {
+  }
+  CondVar* completed = nullptr;
+  {
+    const MutexLock lock(mutex_);
+    isReady_.store(true, std::memory_order_release);
+    if (completed_) completed = &*completed_;
+  }
+  if (completed != nullptr) completed->notifyAll();
+}
+
+void SendState::abandon() noexcept {
+  isReported_ = true;
+  complete({}, ErrorCode::Closed);
+}
+
+bool SendState::waitUntil(TimePoint deadline) {
+  if (isReady()) return true;
+  if (queue_ != nullptr && !wasAwaited_.exchange(true)) link_->awaitBatch(*queue_, order_);
+  const MutexLock lock(mutex_);
+  if (!completed_) completed_.emplace();
+  const auto ready = [this] { return isReady(); };
+  if (deadline != TimePoint::max()) return completed_->waitUntil(mutex_, deadline, ready);
+  completed_->wait(mutex_, ready);
+  return true;
+}
+
+RecordMetadata SendState::read() {
+  isReported_ = true;
+  if (error_) throwError(error_);
+  return sent_;
+}
+
+}  // namespace klamm::detail
+
+namespace klamm {
+namespace {
+
+/// The callback of a record with a future. Threading: one thread at a time.
+class Completer {
+ public:
+  explicit Completer(std::shared_ptr<detail::SendState> state) noexcept : state_(std::move(state)) {}
+  Completer(Completer&&) noexcept = default;
+  ~Completer() {
+    if (state_) state_->abandon();
+  }
+  /// Releases the state at once, so that a discarded future's failure is logged before flush() returns.
+  void operator()(const RecordMetadata& sent, const Error& error) noexcept {
+    if (const auto state = std::move(state_)) state->complete(sent, error);
+  }
+
+ private:
+  std::shared_ptr<detail::SendState> state_;
+};
+
+}  // namespace
+
+SendCallback SendFuture::start() {
+  state_ = std::make_shared<detail::SendState>();
+  return Completer(state_);
+}
+
+detail::SendState& SendFuture::state() const {
+  if (!valid())
+    throwError({ErrorCode::IllegalState, "this future is empty: it was read, moved from or never assigned"});
+  return *state_;
+}
+
+RecordMetadata SendFuture::get() {
+  wait();
+  return std::exchange(state_, nullptr)->read();
+}
+
+void SendFuture::wait() const { state().waitUntil(TimePoint::max()); }
+
+std::future_status SendFuture::waitForSeconds(double seconds) const {
+  using Seconds = std::chrono::duration<double>;
+  bool isReady = state().isReady();
+  if (!isReady && seconds > 0) {
+    const auto timeout = std::chrono::ceil<Duration>(std::min<Seconds>(Seconds(seconds), kNoLimit));
+    isReady = state().waitUntil(systemClock().now() + timeout);
+  }
+  return isReady ? std::future_status::ready : std::future_status::timeout;
+}
+
+}  // namespace klamm

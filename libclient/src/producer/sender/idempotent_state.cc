@@ -1,0 +1,281 @@
+#include "producer/sender/idempotent_state.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+
+#include "base/check.h"
+#include "client/errors/reaction.h"
+
+namespace klamm::producer {
+namespace {
+
+/// Batches per producer that a broker checks for duplicates (ProducerStateEntry.NUM_BATCHES_TO_RETAIN).
+constexpr std::uint64_t kBatchesRetained = 5;
+
+/// Returns true if no sequence is missing between two batches. A batch that has its result may lie between them.
+bool leavesNoGap(const Batch& earlier, const Batch& later) noexcept {
+  return later.number != earlier.number + 1 || later.shift != 0 ||
+         later.baseSequence == record::incrementSequence(earlier.lastSequence(), 1 + earlier.shift);
+}
+
+/// Returns true if the broker may lack an abandoned batch. It has that batch once it has accepted a later one.
+bool hasOpenGap(const PartitionSequences& partition) noexcept {
+  return partition.unresolved &&
+         (partition.lastAcked < 0 ||
+          !comesAfter(record::incrementSequence(partition.lastAcked, 1), *partition.unresolved));
+}
+
+}  // namespace
+
+bool comesAfter(std::int32_t sequence, std::int32_t other) noexcept {
+  const std::uint32_t distance =
+      (static_cast<std::uint32_t>(sequence) - static_cast<std::uint32_t>(other)) & 0x7FFFFFFFU;
+  return distance != 0 && distance < 0x40000000U;
+}
+
+bool PartitionSequences::isNext(std::int32_t sequence) const noexcept {
+  return sequence == (lastAcked < 0 ? 0 : record::incrementSequence(lastAcked, 1));
+}
+
+bool IdempotentState::mayDrain(const PartitionSequences& partition, const Batch& first) const noexcept {
+  if (!identity_.valid()) return false;
+  if (first.hasSequence()) {
+    if (partition.rewrite && !first.maybeWritten) return false;  // it gets a new sequence first
+    if (partition.inFlight.empty() || partition.inFlight.front()->baseSequence == first.baseSequence) return true;
+    // A retry waits until all earlier batches are answered. A part whose records were never stored is like a new batch.
+    if (first.maybeWritten || first.inRetry() || !first.encoded.empty()) return false;
+  }
+  if (partition.unresolved || partition.rewrite) return false;
+  if (partition.inFlight.empty()) return true;
+  const Batch& previous = **std::prev(std::find(partition.inFlight.begin(), partition.inFlight.end(), &first));
+  if (previous.is(BatchState::Recalled)) return false;  // with a new leader, this would overtake the held-back batch
+  const std::uint64_t number = first.hasSequence() ? first.number : partition.numbered;
+  if (number - partition.inFlight.front()->number >= kBatchesRetained) return false;
+  // Send a partition's first batch alone. A broker accepts any sequence from a new producer, so it could reject the
+  // first batch and still accept the second.
+  if (transactional_) return partition.ackedProducerId == identity_.id;
+  return partition.identity == identity_ && partition.lastAcked >= 0;
+}
+
+void IdempotentState::onDrain(PartitionSequences& partition, Batch& batch) {
+  if (batch.hasSequence()) return;  // it never left the list
+  if (partition.identity != identity_) {
+    partition.identity = identity_;
+    partition.next = 0;
+    partition.lastAcked = -1;
+  }
+  batch.identity = partition.identity;
+  batch.baseSequence = partition.next;
+  partition.next = record::incrementSequence(partition.next, batch.count);
+  batch.number = partition.numbered++;
+  KLAMM_CHECK(partition.inFlight.empty() || batch.baseSequence == 0 || leavesNoGap(*partition.inFlight.back(), batch));
+  partition.inFlight.push_back(&batch);
+}
+
+void IdempotentState::onReturn(Batch& batch, ErrorCode response) noexcept {
+  const client::Stored stored = client::storedAfter(response);
+  if (stored != client::Stored::NotThisTime) batch.maybeWritten = stored == client::Stored::Maybe;
+}
+
+void IdempotentState::onSuccess(PartitionSequences& partition, Batch& batch, std::int64_t baseOffset) {
+  remove(partition, batch);
+  constexpr std::int64_t kUnknown = std::numeric_limits<std::int64_t>::max();
+  partition.lastAckedOffset =
+      baseOffset < 0 || baseOffset > kUnknown - batch.count ? kUnknown : baseOffset + batch.count - 1;
+  if (batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence) {
+    requestBump(partition);  // written under an outdated sequence
+    return;
+  }
+  if (batch.identity != partition.identity) return;
+  partition.ackedProducerId = batch.identity.id;
+  if (partition.lastAcked < 0 || comesAfter(batch.lastSequence(), partition.lastAcked))
+    partition.lastAcked = batch.lastSequence();
+}
+
+bool IdempotentState::mayRetry(PartitionSequences& partition, const Batch& batch, ErrorCode error,
+                               std::int64_t logStartOffset) {
+  if (transactional_) {
+    if (error == ErrorCode::UnknownProducerId && logStartOffset == -1) return true;
+    if (error != ErrorCode::OutOfOrderSequenceNumber && error != ErrorCode::UnknownProducerId)
+      return client::isRetriableFailure(protocol::ApiKey::Produce, error);
+    if (partition.inFlight.front() != &batch || batch.is(BatchState::Recalled))
+      return true;  // the retry of an earlier batch closes the gap
+    // If our last record is not below the log start offset, the broker has lost it instead of deleting it.
+    if (error != ErrorCode::UnknownProducerId || partition.lastAckedOffset >= logStartOffset) return false;
+    requestBump(partition);
+    return true;
+  }
+  // False if the batch got a new sequence or epoch after this attempt was sent. Compare with the partition's epoch, not
+  // the producer's, which another partition may have bumped.
+  const bool current = batch.identity == partition.identity && batch.encodedIdentity == batch.identity &&
+                       batch.encodedSequence == batch.baseSequence;
+  if (error == ErrorCode::UnknownProducerId) {
+    // Retry without an epoch bump if the broker did not know its log start offset (-1) or the batch was already
+    // renumbered.
+    if (logStartOffset != -1 && current) requestBump(partition);
+    return true;
+  }
+  if (error == ErrorCode::OutOfOrderSequenceNumber) {
+    // If the broker has already accepted a later batch, the topic was recreated and its log starts with that batch. The
+    // broker will never accept this sequence.
+    const bool isOvertaken = partition.lastAcked >= 0 && !comesAfter(batch.baseSequence, partition.lastAcked);
+    if (isOvertaken) {
+      if (current) requestBump(partition);
+    } else if (!partition.unresolved) {
+      // If this is not the next sequence, an earlier batch failed and will be retried first.
+      if (!partition.isNext(batch.baseSequence)) return true;
+      if (current) requestBump(partition);
+    } else if (*partition.unresolved == batch.baseSequence && current) {
+      requestBump(partition);  // this batch directly follows the unresolved batch, which therefore was not written
+    }
+    return true;
+  }
+  return client::isRetriableFailure(protocol::ApiKey::Produce, error);
+}
+
+void IdempotentState::onFailure(PartitionSequences& partition, Batch& batch, ErrorCode error, bool maybeWritten) {
+  remove(partition, batch);
+  if (transactional_) return;
+  if (error == ErrorCode::UnknownProducerId) {
+    partition.next = 0;
+    partition.lastAcked = -1;
+    return;
+  }
+  // The failed batch leaves a sequence gap, so the broker would reject all later batches.
+  if (error == ErrorCode::OutOfOrderSequenceNumber || !maybeWritten) requestBump(partition);
+}
+
+void IdempotentState::markUnresolved(PartitionSequences& partition, const Batch& batch) {
+  if (transactional_) return;
+  const std::int32_t following = record::incrementSequence(batch.lastSequence(), 1);
+  if (!partition.unresolved || comesAfter(following, *partition.unresolved)) partition.unresolved = following;
+  if (std::find(unresolved_.begin(), unresolved_.end(), &partition) == unresolved_.end())
+    unresolved_.push_back(&partition);
+}
+
+void IdempotentState::recallLaterBatches(PartitionSequences& partition, const Batch& batch) noexcept {
+  const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &batch);
+  std::for_each(at, partition.inFlight.end(), [&batch](Batch* one) {
+    if (one != &batch && one->is(BatchState::InFlight)) one->moveTo(BatchState::Recalled);
+  });
+}
+
+void IdempotentState::onNewTopic(PartitionSequences& partition) {
+  partition.ackedProducerId = record::kNoProducerId;
+  if (transactional_) {  // a part that is out of order aborts the transaction
+    for (Batch* batch : partition.inFlight) batch->wholeEnd.reset();
+    return;
+  }
+  // The log may have survived under the new id, so the parts of a batch that may be stored stay in doubt.
+  if (!partition.identity.valid()) return;
+  requestBump(partition);
+  partition.isRecreated = true;
+}
+
+bool IdempotentState::isStoredInWhole(const PartitionSequences& partition, const Batch& part) noexcept {
+  if (!part.wholeEnd || hasOpenGap(partition) || partition.isRecreated || part.identity != partition.identity)
+    return false;
+  return partition.isNext(part.baseSequence) ||
+         (partition.lastAcked >= 0 && comesAfter(partition.lastAcked, *part.wholeEnd));
+}
+
+bool IdempotentState::isInDoubt(const PartitionSequences& partition, const Batch& part) noexcept {
+  return part.wholeEnd && (hasOpenGap(partition) || partition.isRecreated);
+}
+
+void IdempotentState::forgetWhole(PartitionSequences& partition, const Batch& part) noexcept {
+  const std::optional<std::int32_t> wholeEnd = part.wholeEnd;
+  for (Batch* other : partition.inFlight) {
+    if (other->wholeEnd != wholeEnd) continue;
+    other->wholeEnd.reset();
+    other->maybeWritten = false;
+  }
+}
+
+void IdempotentState::passOnSequence(PartitionSequences& partition, Batch& rejected) {
+  if (transactional_ || !isStoredInWhole(partition, rejected) || !partition.isNext(rejected.baseSequence)) return;
+  if (partition.inFlight.size() < 2 || partition.inFlight.front() != &rejected) return;
+  Batch& next = *partition.inFlight[1];
+  if (next.wholeEnd != rejected.wholeEnd) return;
+  // The broker would take a part with the same sequences for a duplicate of an earlier attempt.
+  if (rejected.inRetry() && next.count == rejected.count) return;
+  KLAMM_CHECK(leavesNoGap(rejected, next) && !next.onWire());
+  requestBump(partition);
+  next.shift = rejected.shift + rejected.count;
+  next.baseSequence = rejected.baseSequence;
+  rejected.maybeWritten = rejected.inRetry();  // other than in the whole
+}
+
+void IdempotentState::replace(PartitionSequences& partition, const Batch& whole, const std::vector<Batch*>& parts) {
+  const auto at = std::find(partition.inFlight.begin(), partition.inFlight.end(), &whole);
+  KLAMM_CHECK(at != partition.inFlight.end());
+  if (at == partition.inFlight.end()) return;
+  KLAMM_CHECK(parts.front()->baseSequence == whole.baseSequence &&
+              parts.back()->lastSequence() == whole.lastSequence());
+  std::uint64_t number = whole.number;
+  for (Batch* part : parts) part->number = number++;
+  std::for_each(at + 1, partition.inFlight.end(), [&parts](Batch* later) { later->number += parts.size() - 1; });
+  partition.numbered += parts.size() - 1;
+  partition.inFlight.insert(partition.inFlight.erase(at), parts.begin(), parts.end());
+}
+
+void IdempotentState::applyEpochBumps() {
+  std::erase_if(unresolved_, [this](PartitionSequences* partition) {
+    if (!partition->unresolved) return true;
+    if (!partition->inFlight.empty()) return false;
+    if (!partition->isNext(*partition->unresolved)) requestBump(*partition);
+    partition->unresolved.reset();
+    return true;
+  });
+  if (rewrites_.empty() || !identity_.valid()) return;
+  const auto firstReady =
+      std::partition(rewrites_.begin(), rewrites_.end(), [](const auto* p) { return !mayRestart(*p); });
+  if (firstReady == rewrites_.end()) return;
+  // Partitions that are still on an old epoch can use the current one without another bump.
+  const bool fresh = transactional_ || std::all_of(firstReady, rewrites_.end(),
+                                                   [this](const auto* p) { return p->identity != identity_; });
+  if (!fresh && identity_.epoch == std::numeric_limits<std::int16_t>::max()) {
+    identity_ = {};  // out of epochs; the partitions restart once we have a new id
+    return;
+  }
+  if (!fresh) ++identity_.epoch;
+  std::for_each(firstReady, rewrites_.end(), [this](PartitionSequences* partition) { restartSequences(*partition); });
+  rewrites_.erase(firstReady, rewrites_.end());
+}
+
+bool IdempotentState::mayRestart(const PartitionSequences& partition) noexcept {
+  const auto& batches = partition.inFlight;
+  if (std::any_of(batches.begin(), batches.end(), [](const Batch* batch) { return batch->onWire(); })) return false;
+  return batches.empty() || !batches.front()->maybeWritten;  // if the first is unwritten, so are the rest
+}
+
+void IdempotentState::requestBump(PartitionSequences& partition) {
+  if (partition.rewrite) return;
+  rewrites_.push_back(&partition);
+  partition.rewrite = true;
+}
+
+void IdempotentState::remove(PartitionSequences& partition, const Batch& batch) noexcept {
+  std::erase(partition.inFlight, &batch);
+}
+
+void IdempotentState::restartSequences(PartitionSequences& partition) noexcept {
+  partition.identity = identity_;
+  partition.next = 0;
+  partition.lastAcked = -1;
+  for (Batch* batch : partition.inFlight) {
+    KLAMM_CHECK(!batch->onWire());
+    batch->identity = identity_;
+    batch->baseSequence = partition.next;
+    batch->maybeWritten = false;
+    batch->wholeEnd.reset();
+    batch->shift = 0;
+    batch->number = partition.numbered++;
+    partition.next = record::incrementSequence(partition.next, batch->count);
+  }
+  partition.unresolved.reset();
+  partition.rewrite = partition.isRecreated = false;
+}
+
+}  // namespace klamm::producer

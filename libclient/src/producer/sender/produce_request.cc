@@ -1,0 +1,60 @@
+#include "producer/sender/produce_request.h"
+
+#include <map>
+
+namespace klamm::producer {
+
+Status encodeBatch(Batch& batch, RecordAccumulator& accumulator) {
+  const ProducerSettings& settings = accumulator.settings();
+  const bool rewrite = batch.encodedIdentity != batch.identity || batch.encodedSequence != batch.baseSequence;
+  if (batch.encoded.empty()) {
+    record::BatchFields fields;
+    fields.compression = settings.compression;
+    fields.transactional = settings.transactionalId.has_value();
+    fields.producerId = batch.identity.id;
+    fields.producerEpoch = batch.identity.epoch;
+    fields.baseSequence = batch.baseSequence;
+    Topic& topic = batch.queue.topic;
+    const bool compresses = settings.compression.type != compress::CompressionType::None;
+    batch.awaitsCompression.reset();
+    if (compresses && !batch.builder.isCompressed() && batch.count > 0) KLAMM_TRY(accumulator.compress(batch.builder));
+    if (topic.resetRatio.exchange(false, std::memory_order_relaxed)) topic.compressionRatio.reset();
+    KLAMM_TRY_ASSIGN(batch.encoded, batch.builder.closeAsChain(fields, compresses ? &topic.compressionRatio : nullptr));
+    if (compresses) topic.ratio.store(topic.compressionRatio.estimate(), std::memory_order_relaxed);
+  } else if (rewrite) {
+    batch.encoded =
+        record::withProducerState(batch.encoded, batch.identity.id, batch.identity.epoch, batch.baseSequence);
+  } else {
+    return {};
+  }
+  batch.encodedIdentity = batch.identity;
+  batch.encodedSequence = batch.baseSequence;
+  batch.size = batch.encoded.size();
+  return {};
+}
+
+protocol::ProduceRequest buildProduceRequest(std::span<const std::unique_ptr<Batch>> batches,
+                                             const ProducerSettings& settings) {
+  protocol::ProduceRequest produce;
+  produce.transactionalId = settings.transactionalId;
+  produce.acks = static_cast<std::int16_t>(settings.acks);
+  produce.timeoutMs = static_cast<std::int32_t>(std::chrono::duration_cast<Millis>(settings.requestTimeout).count());
+  std::map<const Topic*, std::size_t> places;
+  for (const auto& batch : batches) {
+    // Skip batches that failed or were held back (Recalled) while we were connecting.
+    if (!batch->is(BatchState::InFlight)) continue;
+    const Topic& topic = batch->queue.topic;
+    const auto [place, isNew] = places.try_emplace(&topic, produce.topicData.size());
+    if (isNew) {
+      produce.topicData.emplace_back();
+      produce.topicData.back().name = topic.name;
+      produce.topicData.back().topicId = batch->topicId;
+    }
+    auto& partition = produce.topicData[place->second].partitionData.emplace_back();
+    partition.index = batch->queue.partition;
+    partition.records = batch->encoded;
+  }
+  return produce;
+}
+
+}  // namespace klamm::producer

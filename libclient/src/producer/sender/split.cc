@@ -1,0 +1,100 @@
+#include "producer/sender/split.h"
+
+#include <algorithm>
+#include <iterator>
+#include <limits>
+
+#include "producer/accumulator/topic.h"
+#include "record/batch.h"
+
+namespace klamm::producer {
+namespace {
+
+/// Our own batches cannot be decompression bombs.
+constexpr std::size_t kUnlimitedSize = std::numeric_limits<std::int32_t>::max();
+
+std::unique_ptr<Batch> newPart(const Batch& whole) {
+  auto part = std::make_unique<Batch>(whole.queue, record::BatchMemory(), whole.createdAt);
+  part->generation = whole.generation;
+  part->moveTo(BatchState::Queued);
+  part->topicId = whole.topicId;
+  return part;
+}
+
+/// Numbers the parts and distributes the callbacks.
+void handOver(Batch& whole, const std::vector<Batch*>& parts) {
+  std::uint64_t order = whole.order;
+  const std::uint64_t span = std::max<std::uint64_t>(1, whole.orderSpan / parts.size());
+  std::int32_t sequence = whole.baseSequence;
+  std::vector<std::int32_t> ends;
+  for (const Batch* part : parts) ends.push_back(part->builder.count() + (ends.empty() ? 0 : ends.back()));
+  auto callbacks = whole.callbacks.split(ends);
+  auto next = callbacks.begin();
+  for (Batch* part : parts) {
+    part->count = part->builder.count();
+    part->order = order;
+    part->orderSpan = span;
+    order += span;
+    part->identity = whole.identity;
+    part->lastFailure = whole.lastFailure;
+    part->maybeWritten = whole.maybeWritten;
+    if (whole.maybeWritten && (whole.isGrown || whole.wholeEnd)) part->wholeEnd = whole.lastSequence();
+    if (whole.hasSequence()) {
+      part->baseSequence = sequence;
+      sequence = record::incrementSequence(sequence, part->count);
+    }
+    part->callbacks = std::move(*next++);
+  }
+}
+
+/// Queues the parts before moving the callbacks to them, because that move cannot be undone.
+std::vector<Batch*> enqueue(Batch& whole, std::vector<std::unique_ptr<Batch>> owned) {
+  std::vector<Batch*> parts;
+  for (const auto& part : owned) parts.push_back(part.get());
+  BatchQueue& queue = whole.queue;
+  const SpinGuard guard(queue.lock);
+  const auto isNewer = [&whole](const auto& other) { return other->order > whole.order; };
+  const auto at = queue.batches.insert(std::find_if(queue.batches.begin(), queue.batches.end(), isNewer),
+                                       std::make_move_iterator(owned.begin()), std::make_move_iterator(owned.end()));
+  try {
+    handOver(whole, parts);
+  } catch (...) {
+    queue.batches.erase(at, at + std::ssize(parts));
+    throw;
+  }
+  return parts;
+}
+
+}  // namespace
+
+std::vector<Batch*> splitBatch(Batch& whole, std::size_t limit, RecordAccumulator& accumulator) {
+  std::vector<std::unique_ptr<Batch>> parts;
+  const auto view =
+      record::RecordBatchView::parse(whole.encoded.empty() ? whole.builder.copy(accumulator.settings().compression.type)
+                                                           : record::joined(whole.encoded));
+  if (!view || view->header().count < 2) return {};
+  auto reader = view->records(kUnlimitedSize);
+  if (!reader) return {};
+  // Produce at least two parts, even if batch.size exceeds the broker's limit.
+  limit = std::min(limit, record::BatchHeader::kSize + (reader->bytes().size() + 1) / 2);
+  std::vector<record::RecordHeader> headers;
+  record::RecordView record;
+  while (reader->next(record)) {
+    headers.clear();
+    for (const record::RecordHeader& header : record.headers) headers.push_back(header);
+    const std::size_t size = record::maxRecordSize(record.key, record.value, headers);
+    if (parts.empty() || !parts.back()->builder.hasRoomFor(static_cast<std::size_t>(record.sizeInBytes), limit))
+      parts.push_back(newPart(whole));
+    record::BatchBuilder& builder = parts.back()->builder;
+    if (!builder.hasMemoryFor(size)) {
+      const std::size_t rest = limit - std::min(limit, builder.sizeInBytes());
+      const std::size_t chunk = std::min(record::BatchHeader::kSize + rest, ProducerSettings::kDefaultBatchSize);
+      builder.extend(accumulator.pool().overdraw(std::max(chunk, record::BatchHeader::kSize + size)));
+    }
+    if (!builder.append(record.timestamp, record.key, record.value, headers)) return {};
+  }
+  if (!reader->status() || parts.size() < 2) return {};
+  return enqueue(whole, std::move(parts));
+}
+
+}  // namespace klamm::producer
