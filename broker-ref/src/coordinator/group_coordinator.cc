@@ -70,10 +70,10 @@ void GroupCoordinator::prepare(Runtime& runtime) {
 }
 
 void GroupCoordinator::compute(PatternQuery query) {
-  resolver_.resolve(std::move(query), topics_, [this](const PatternQuery& resolved, const ResolvedPattern& result) {
+  resolver_.resolve(std::move(query), topics_, [this](const PatternQuery& finished, const ResolvedPattern& resolved) {
     Runtime* shard = nullptr;
-    if (host_.find(resolved.groupId, shard) != ErrorCode::None) return;
-    host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.onResolved(resolved, result); });
+    if (host_.find(finished.groupId, shard) != ErrorCode::None) return;
+    host_.run(*shard, [&](GroupShard& groups, Moment) { return groups.onResolved(finished, resolved); });
   });
 }
 

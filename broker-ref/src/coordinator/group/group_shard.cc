@@ -24,9 +24,9 @@ Step GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& cal
   return step;
 }
 
-Step GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& result) {
+Step GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& resolved) {
   Step step;
-  consumers_.onResolved(query, result, step);
+  consumers_.onResolved(query, resolved, step);
   return step;
 }
 

@@ -78,7 +78,7 @@ class GroupShard {
   /// topics deleted or recreated since the last call. May be called in any state, even before loading.
   void onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now);
   /// Takes the result of a PatternQuery among an earlier Step's effects.
-  [[nodiscard]] Step onResolved(const PatternQuery& query, const ResolvedPattern& result);
+  [[nodiscard]] Step onResolved(const PatternQuery& query, const ResolvedPattern& resolved);
   /// Takes an AssignmentQuery among an earlier Step's effects, after it has run.
   [[nodiscard]] Step onAssigned(const AssignmentQuery& query, Moment now);
   /// Starts the scan for expired offsets ahead of its timer. It continues in onTimer() while isExpiring().

@@ -131,12 +131,12 @@ ErrorCode TransactionShard::checkWriter(const TransactionCaller& caller) const {
 
 TransactionResponse TransactionShard::verifyPartitions(const TransactionCaller& caller,
                                                        const PartitionSet& partitions) const {
-  TransactionResponse result{checkWriter(caller)};
-  if (result.error != ErrorCode::None) return result;
+  TransactionResponse response{checkWriter(caller)};
+  if (response.error != ErrorCode::None) return response;
   const PartitionSet& added = find(caller.transactionalId)->partitions;
   for (const TopicPartition& partition : partitions)
-    if (!added.contains(partition)) result.missing.insert(result.missing.end(), partition);
-  return result;
+    if (!added.contains(partition)) response.missing.insert(response.missing.end(), partition);
+  return response;
 }
 
 TransactionResponse TransactionShard::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,

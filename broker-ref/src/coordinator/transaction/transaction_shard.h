@@ -46,7 +46,7 @@ struct TransactionResponse {
   ProducerIdentity producer = {};  ///< the identity to use for the next transaction
   PartitionSet missing = {};       ///< partitions that failed verification
 };
-inline void setFailure(TransactionResponse& result, ErrorCode error) { result = {error}; }
+inline void setFailure(TransactionResponse& response, ErrorCode error) { response = {error}; }
 
 struct TransactionList {
   ErrorCode error = ErrorCode::None;

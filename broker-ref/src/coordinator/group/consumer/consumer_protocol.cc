@@ -469,19 +469,19 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
   step.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
 }
 
-void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step) {
+void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& resolved, Step& step) {
   const TimerKey running{Kind::Pattern, query.groupId, query.pattern};
   timers_.cancel(running);
   const ConsumerGroup* group = find(query.groupId);
-  if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || result.version < patternsValidFrom_)
+  if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || resolved.version < patternsValidFrom_)
     return;
-  step.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, result));
+  step.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, resolved));
   step.ifRejected = [this, running](Step&, Moment later) { timers_.schedule(running, later.at + kResolveTimeout); };
   const TopicNames before = group->matchesOf(query.pattern);
-  if (before == result.topics) return;
+  if (before == resolved.topics) return;
   ConsumerGroup::TopicChanges changes;
   addChanges(changes, before, -1);
-  addChanges(changes, result.topics, 1);
+  addChanges(changes, resolved.topics, 1);
   const GroupEpoch next{group->epoch().epoch + 1, group->metadataHash(*image_, changes)};
   step.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
 }

@@ -60,7 +60,7 @@ class ConsumerProtocol {
   /// The request must have passed validateHeartbeat().
   void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
   /// Stores the result of a PatternQuery, unless it is out of date.
-  void onResolved(const PatternQuery& query, const ResolvedPattern& result, Step& step);
+  void onResolved(const PatternQuery& query, const ResolvedPattern& resolved, Step& step);
   /// Stores the result of an AssignmentQuery, unless it is out of date.
   void onAssigned(const AssignmentQuery& query, Moment now, Step& step);
   [[nodiscard]] protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(const ConsumerGroup& group) const;

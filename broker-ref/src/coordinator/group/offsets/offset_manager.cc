@@ -228,10 +228,10 @@ ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
 Step GroupShard::deleteGroup(const std::string& groupId,
                              Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
   Step step;
-  protocol::DeleteGroupsResponse::DeletableGroupResult result;
-  result.groupId = groupId;
-  result.errorCode = validateGroupDelete(groupId);
-  if (result.errorCode == ErrorCode::None) {
+  protocol::DeleteGroupsResponse::DeletableGroupResult response;
+  response.groupId = groupId;
+  response.errorCode = validateGroupDelete(groupId);
+  if (response.errorCode == ErrorCode::None) {
     step.atomic = false;
     offsets_.collectTombstones(groupId, step.records);
     pending_.collectTombstones(groupId, step.records);
@@ -240,7 +240,7 @@ Step GroupShard::deleteGroup(const std::string& groupId,
     else
       step.records.emplace_back(GroupRecord{.group = groupId});
   }
-  step.reply(std::move(respond), std::move(result));
+  step.reply(std::move(respond), std::move(response));
   return step;
 }
 
