@@ -24,7 +24,7 @@ QUICK_DELETION = "log.segment.delete.delay.ms=100\nlog.initial.task.delay.ms=100
 NO_REBALANCE_DELAY = {"group.initial.rebalance.delay.ms": 0}
 
 
-class Wrong(Exception):
+class VerificationError(Exception):
     """A client failed, or its count differs from the broker's."""
 
 
@@ -210,7 +210,7 @@ class Topic:
 
     def expect(self, sent, details=""):
         if (stored := self.records()) != sent:
-            raise Wrong(f"{sent} records sent, but {stored} in the topic{details}")
+            raise VerificationError(f"{sent} records sent, but {stored} in the topic{details}")
 
     def __exit__(self, kind, *_):
         if self.broker.closed:

@@ -16,7 +16,7 @@ from report import table
 
 DOCS = ROOT / "docs" / "bench"
 IDLE_WAIT = 30  # seconds
-ENDING = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+STOP_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
 SHARED_OPTIONS = {
     "--quick": {"action": "store_true", "help": "check the harness with a short run; implies --busy-ok"},
     "--busy-ok": {"action": "store_true", "help": "measure even if the machine is busy"},
@@ -38,7 +38,7 @@ def positive(kind):
 
 def terminated(number, _frame):
     """Stops all child processes. Ignores further signals, because timeout(1) sends two."""
-    for one in ENDING:
+    for one in STOP_SIGNALS:
         signal.signal(one, signal.SIG_IGN)
     sys.exit(128 + number)
 
@@ -61,7 +61,7 @@ class Parser(argparse.ArgumentParser):
 
     def start(self):
         """Returns the options. From now on a signal ends the program cleanly, unless it is ignored, as by nohup(1)."""
-        for one in ENDING:
+        for one in STOP_SIGNALS:
             if signal.getsignal(one) != signal.SIG_IGN:
                 signal.signal(one, terminated)
         return self.parse_args()
@@ -71,14 +71,14 @@ def progress(text):
     print(f"bench: {time.strftime('%X')} {text}", file=sys.stderr, flush=True)
 
 
-class OutOfTime(Exception):
+class TimeLimitExceeded(Exception):
     pass
 
 
 @contextlib.contextmanager
 def time_limit(seconds):
     def expire(*_):
-        raise OutOfTime(f"not finished after {seconds} s")
+        raise TimeLimitExceeded(f"not finished after {seconds} s")
 
     signal.signal(signal.SIGALRM, expire)
     signal.alarm(seconds)
@@ -98,7 +98,7 @@ def in_turns(rounds, subjects, sample):
     return samples
 
 
-class SideBySide:
+class ComparisonTable:
     """A table with a column for each kind of cluster. cell(figure) returns the text of a figure."""
 
     def __init__(self, kinds, cell):

@@ -30,7 +30,7 @@ import machine
 import startup
 from brokers import QUICK_DELETION, Topic, await_served
 from machine import ms_since
-from program import OutOfTime, Parser, SideBySide, progress, time_limit
+from program import TimeLimitExceeded, Parser, ComparisonTable, progress, time_limit
 
 SETTINGS = f"min.insync.replicas=2\n{QUICK_DELETION}\ngroup.initial.rebalance.delay.ms=0\n"
 RECORD_SIZES = (100, 1000)
@@ -215,11 +215,11 @@ def main():
         f"Data on {options.data or machine.disk_of_data()}; the machine was {machine.idle_percent():.0f} % idle.\n",
         flush=True,
     )
-    figures = SideBySide([KlammCluster] if options.ours else [KlammCluster, KafkaCluster], cell)
+    figures = ComparisonTable([KlammCluster] if options.ours else [KlammCluster, KafkaCluster], cell)
     try:
         with time_limit(options.limit):
             figures.fill(lambda kind: measure(kind, options))
-    except OutOfTime:
+    except TimeLimitExceeded:
         sys.exit(f"stopped after {options.limit} s; raise --limit to measure the rest")
     finally:
         print(figures.table("three nodes"), end="")

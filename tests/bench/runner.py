@@ -12,7 +12,7 @@ import everyday
 import machine
 import payload
 import startup
-from brokers import Brokers, Topic, Wrong
+from brokers import Brokers, Topic, VerificationError
 from clients import words
 
 MAX_BYTES = 2_400_000_000  # of one sample; a faster client gets a shorter window
@@ -27,15 +27,15 @@ LATENCY_FIELDS = ("p50_us", "p99_us")
 def check_stored(result, stored):
     """A producer exits with records in flight, so the topic may have more records than were acknowledged."""
     if not result["done"] <= stored <= result["sent"]:
-        raise Wrong(f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic")
+        raise VerificationError(f"{result['sent']} records sent and {result['done']} acknowledged, but {stored} in the topic")
 
 
 def check_timed(result, options, stored):
     if (result["records"], stored) != (options["count"], options["count"] + options["warmup"]):
-        raise Wrong(f"{result['records']} of {options['count']} records timed; {stored} stored, with the warm-up")
+        raise VerificationError(f"{result['records']} of {options['count']} records timed; {stored} stored, with the warm-up")
 
 
-def settled(topic):
+def final_record_count(topic):
     """Returns the number of records once the broker has appended the last requests of a client that has exited."""
     before, now = None, topic.records()
     while now != before:
@@ -151,7 +151,7 @@ class Runner:
         with broker.round_trip(case.round_trip) if case.round_trip else contextlib.nullcontext():
             finished = machine.run_measured(command, self.brokers.folder, 30 + 5 * self.seconds, warm=warm)
         if finished.code != 0:
-            raise Wrong(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
+            raise VerificationError(f"exit code {finished.code}: {finished.errors[-600:]} {finished.out[-300:]}")
         return {"memory_mb": finished.peak} | json.loads(finished.out.strip().splitlines()[-1])
 
     def throughput(self, case, client, topic):
@@ -164,7 +164,7 @@ class Runner:
     def produce(self, case, client, topic):
         before, cpu = topic.records(), machine.cluster_cpu(topic.broker)
         result, sample = self.throughput(case, client, topic)
-        cpu, stored = machine.cluster_cpu(topic.broker) - cpu, settled(topic) - before
+        cpu, stored = machine.cluster_cpu(topic.broker) - cpu, final_record_count(topic) - before
         check_stored(result, stored)
         if case.round_trip:  # the process that we started is only the node's parent
             return sample
@@ -173,7 +173,7 @@ class Runner:
     def consume(self, case, client, topic):
         result, sample = self.throughput(case, client, topic)
         if result["done"] > topic.records():
-            raise Wrong(f"{result['done']} records read, but only {topic.records()} in the topic")
+            raise VerificationError(f"{result['done']} records read, but only {topic.records()} in the topic")
         return sample
 
     def latency(self, case, client, topic):
@@ -189,5 +189,5 @@ class Runner:
         result, requests = everyday.run(self.command(case, client, topic, options), topic.broker)
         check_timed(result, options, topic.records())
         if requests <= 0 or result["cpu_us"] <= 0:
-            raise Wrong(f"impossible figures: {requests} Produce requests, and {result['cpu_us']} µs per record")
+            raise VerificationError(f"impossible figures: {requests} Produce requests, and {result['cpu_us']} µs per record")
         return everyday.sample(result, requests)

@@ -12,7 +12,7 @@ from klammtest.run import run
 import cases
 import clients
 import machine
-from brokers import Brokers, Topic, Wrong
+from brokers import Brokers, Topic, VerificationError
 from program import Page, Parser, in_turns, progress
 from report import judged, number, spread, table
 from runner import STRINGS_KEYS, STRINGS_PRODUCER
@@ -48,7 +48,7 @@ class Backlog:
         before = machine.cluster_cpu(self.broker)
         result = json.loads(next(line for line in run(*command).stdout.splitlines() if line.startswith(b"{")))
         if result["done"] > self.count:
-            raise Wrong(f"{result['done']} records read, but only {self.count} in the topic")
+            raise VerificationError(f"{result['done']} records read, but only {self.count} in the topic")
         return result | {"broker_ns": (machine.cluster_cpu(self.broker) - before) * 1e9 / result["done"]}
 
     def sample(self, client, mode="not set"):

@@ -131,7 +131,7 @@ class Figures(WithResults):
     def test_lost_and_surplus_records_are_detected(self):
         runner.check_stored({"done": 5, "sent": 5}, 5)
         for stored in (4, 8):
-            self.assertRaises(runner.Wrong, runner.check_stored, {"done": 5, "sent": 7}, stored)
+            self.assertRaises(runner.VerificationError, runner.check_stored, {"done": 5, "sent": 7}, stored)
 
     def test_cases_are_chosen_by_name_prefix_and_glob(self):
         self.assertEqual(cases.chosen(["keys/100B/p100"]), [cases.PARTITIONS[1]])

@@ -24,7 +24,7 @@ using Clock = std::chrono::steady_clock;
 using Nanos = std::chrono::nanoseconds;
 
 /// Ends the process at once, because other threads may be blocked in the client.
-[[noreturn]] inline void abandon(std::string_view reason) {
+[[noreturn]] inline void exitWithError(std::string_view reason) {
   std::fprintf(stderr, "%.*s\n", static_cast<int>(reason.size()), reason.data());
   std::_Exit(1);
 }
@@ -110,9 +110,9 @@ class Schedule {
 };
 
 /// Collects two latencies per record: from its due time and from its send call. Threading: one thread at a time.
-class Delays {
+class Latencies {
  public:
-  explicit Delays(std::int64_t count) {
+  explicit Latencies(std::int64_t count) {
     due_.reserve(static_cast<std::size_t>(count));
     sent_.reserve(static_cast<std::size_t>(count));
   }
@@ -125,18 +125,18 @@ class Delays {
   void print(const std::map<std::string, double>& otherFigures = {}) {
     std::printf("{\"records\": %zu", due_.size());
     for (const auto& [name, figure] : otherFigures) std::printf(", \"%s\": %.2f", name.c_str(), figure);
-    printOne("", due_);
-    printOne("call_", sent_);
+    printPercentiles("", due_);
+    printPercentiles("call_", sent_);
     std::printf("}\n");
   }
 
  private:
-  static void printOne(const char* prefix, std::vector<std::int64_t>& delays) {
-    std::sort(delays.begin(), delays.end());
-    const auto at = [&delays](double share) {
-      if (delays.empty()) return 0.0;
-      const auto index = static_cast<std::size_t>(share * static_cast<double>(delays.size()));
-      return static_cast<double>(delays[std::min(index, delays.size() - 1)]) / 1000.0;
+  static void printPercentiles(const char* prefix, std::vector<std::int64_t>& latencies) {
+    std::sort(latencies.begin(), latencies.end());
+    const auto at = [&latencies](double share) {
+      if (latencies.empty()) return 0.0;
+      const auto index = static_cast<std::size_t>(share * static_cast<double>(latencies.size()));
+      return static_cast<double>(latencies[std::min(index, latencies.size() - 1)]) / 1000.0;
     };
     std::printf(", \"%sp50_us\": %.1f, \"%sp99_us\": %.1f, \"%sp999_us\": %.1f, \"%smax_us\": %.1f", prefix, at(0.5),
                 prefix, at(0.99), prefix, at(0.999), prefix, at(1.0));

@@ -23,7 +23,7 @@ class EndToEnd {
     const auto sendRange = [&](std::int64_t first, std::int64_t end, std::int64_t rate) {
       const Schedule schedule(static_cast<double>(rate));
       for (std::int64_t n = first; n < end; ++n) {
-        Times& times = times_[static_cast<std::size_t>(n)];
+        SendTimes& times = times_[static_cast<std::size_t>(n)];
         times.due.store(schedule.await(n - first), std::memory_order_relaxed);
         times.sent.store(Clock::now(), std::memory_order_relaxed);
         send(std::string_view(reinterpret_cast<const char*>(&n), sizeof(n)), payload.next());
@@ -45,9 +45,9 @@ class EndToEnd {
   void read(const void* key, std::size_t size) {
     std::int64_t n = -1;
     if (size == sizeof(n)) std::memcpy(&n, key, size);
-    if (n < 0 || n >= std::ssize(times_)) abandon("the topic has records from another run; use an empty topic");
-    const Times& times = times_[static_cast<std::size_t>(n)];
-    if (n >= warmup_) delays_.add(times.due, times.sent);
+    if (n < 0 || n >= std::ssize(times_)) exitWithError("the topic has records from another run; use an empty topic");
+    const SendTimes& times = times_[static_cast<std::size_t>(n)];
+    if (n >= warmup_) latencies_.add(times.due, times.sent);
     ++read_;
   }
   [[nodiscard]] bool isAllRead() const noexcept { return read_ >= warmup_ + count_; }
@@ -59,11 +59,11 @@ class EndToEnd {
     schedule.await(0);
     const std::clock_t start = std::clock();
     for (std::int64_t n = 1; n <= steps; ++n) schedule.await(n);
-    delays_.print({{"cpu_us", cpuMicros_}, {"pacing_us", cpuMicrosSince(start) / static_cast<double>(steps)}});
+    latencies_.print({{"cpu_us", cpuMicros_}, {"pacing_us", cpuMicrosSince(start) / static_cast<double>(steps)}});
   }
 
  private:
-  struct Times {
+  struct SendTimes {
     std::atomic<Clock::time_point> due, sent;
   };
 
@@ -74,7 +74,7 @@ class EndToEnd {
   void awaitRead(std::int64_t records) const {
     const auto deadline = Clock::now() + std::chrono::seconds(60);
     while (read_ < records) {
-      if (Clock::now() > deadline) abandon("some records were not read within 60 s");
+      if (Clock::now() > deadline) exitWithError("some records were not read within 60 s");
       std::this_thread::sleep_for(std::chrono::milliseconds(5));
     }
   }
@@ -82,8 +82,8 @@ class EndToEnd {
   const Arguments& arguments_;
   const std::int64_t rate_ = arguments_.number("rate"), count_ = arguments_.number("count");
   const std::int64_t warmup_ = arguments_.numberOr("warmup", 0);
-  std::vector<Times> times_ = std::vector<Times>(static_cast<std::size_t>(warmup_ + count_));  // by key
-  Delays delays_{count_};
+  std::vector<SendTimes> times_ = std::vector<SendTimes>(static_cast<std::size_t>(warmup_ + count_));  // by key
+  Latencies latencies_{count_};
   std::atomic<std::int64_t> read_ = 0;
   double cpuMicros_ = 0;
 };

@@ -39,11 +39,11 @@ void assignAll(Consumer<BytesView, BytesView>& consumer, const Arguments& argume
 }
 
 void produce(const Arguments& arguments) {
-  Throughput throughput(arguments);
+  ThroughputMeter throughput(arguments);
   TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
   const auto onResult = [&throughput](const RecordMetadata&, const Error& error) {
-    if (error) abandon(error.message());
+    if (error) exitWithError(error.message());
     throughput.acknowledge();
   };
   const auto send = [&](std::string_view key, std::string_view value) {
@@ -56,7 +56,7 @@ void produce(const Arguments& arguments) {
 }
 
 void consume(const Arguments& arguments) {
-  Throughput throughput(arguments);
+  ThroughputMeter throughput(arguments);
   throughput.run([&] {
     Consumer<BytesView, BytesView> consumer(configOf(arguments));
     assignAll(consumer, arguments);
@@ -74,15 +74,15 @@ void consume(const Arguments& arguments) {
 /// Reads keys and values into strings, as the only member of the group --group.
 template <class Member>
 void readStrings(const Arguments& arguments, Config config) {
-  Throughput throughput(arguments);
+  ThroughputMeter throughput(arguments);
   throughput.run([&] {
     Member consumer(config.set("group.id", arguments.text("group")));
     consumer.subscribe({arguments.text("topic")});
     for (;;) {
       std::int64_t records = 0, bytes = 0;
       for (const auto& record : consumer.poll(Millis(100))) {
-        use(record.key.value());
-        use(record.value.value());
+        doNotOptimize(record.key.value());
+        doNotOptimize(record.value.value());
         ++records;
         bytes += std::ssize(*record.value);
       }
@@ -102,7 +102,7 @@ void share(const Arguments& arguments) {
 /// Calls commit(consumer, record) after each record.
 template <class Commit>
 void readAndCommit(const Arguments& arguments, Commit commit) {
-  Throughput throughput(arguments);
+  ThroughputMeter throughput(arguments);
   throughput.run([&] {
     Consumer<BytesView, BytesView> consumer(
         configOf(arguments).set("group.id", arguments.text("group")).set("enable.auto.commit", "false"));
@@ -130,7 +130,7 @@ void latency(const Arguments& arguments) {
   Payload payload(arguments.text("payload"));
   const std::int64_t count = arguments.number("count");
   const std::int64_t warmup = arguments.numberOr("warmup", 0);
-  Delays delays(count);
+  Latencies latencies(count);
   std::atomic<std::int64_t> failed = 0;
   TextProducer producer(configOf(arguments));
   const Schedule schedule(static_cast<double>(arguments.number("rate")));
@@ -138,16 +138,16 @@ void latency(const Arguments& arguments) {
     const auto due = schedule.await(n);
     const auto sent = Clock::now();
     producer.send({.topic = arguments.text("topic"), .value = payload.next()},
-                  [&delays, &failed, due, sent, counts = n >= warmup](const RecordMetadata&, const Error& error) {
+                  [&latencies, &failed, due, sent, counts = n >= warmup](const RecordMetadata&, const Error& error) {
                     if (error)
                       ++failed;
                     else if (counts)
-                      delays.add(due, sent);
+                      latencies.add(due, sent);
                   });
   }
   producer.close();
   requireSent(failed);
-  delays.print();
+  latencies.print();
 }
 
 void endToEnd(const Arguments& arguments) {
@@ -162,7 +162,7 @@ void endToEnd(const Arguments& arguments) {
   TextProducer producer(configOf(arguments));
   const std::string& topic = arguments.text("topic");
   const auto onResult = [](const RecordMetadata&, const Error& error) {
-    if (error) abandon(error.message());
+    if (error) exitWithError(error.message());
   };
   load.sendAll([&](std::string_view key,
                    std::string_view value) { producer.send({.topic = topic, .key = key, .value = value}, onResult); },

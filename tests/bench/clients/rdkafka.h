@@ -40,7 +40,7 @@ inline constexpr std::int32_t kAnyPartition = -1;
 inline constexpr int kCopy = 2;
 inline constexpr int kQueueFull = -184;
 
-using Delivered = void (*)(Client*, const Message*, void* opaque);
+using DeliveryCallback = void (*)(Client*, const Message*, void* opaque);
 
 /// A function of the library. It converts to a function pointer of any type.
 struct Symbol {
@@ -62,7 +62,7 @@ class Library {
   Configuration* (*newConfiguration)() = find("rd_kafka_conf_new");
   int (*set)(Configuration*, const char* name, const char* value, char* error,
              std::size_t size) = find("rd_kafka_conf_set");
-  void (*setDelivered)(Configuration*, Delivered) = find("rd_kafka_conf_set_dr_msg_cb");
+  void (*setDeliveryCallback)(Configuration*, DeliveryCallback) = find("rd_kafka_conf_set_dr_msg_cb");
   Client* (*newClient)(int type, Configuration*, char* error, std::size_t size) = find("rd_kafka_new");
   void (*destroy)(Client*) = find("rd_kafka_destroy");
   Topic* (*newTopic)(Client*, const char* name, void*) = find("rd_kafka_topic_new");

@@ -20,10 +20,10 @@ struct Deliveries {
   std::int64_t delivered = 0;
   std::int64_t failed = 0;
   int error = 0;
-  Delays* delays = nullptr;
+  Latencies* latencies = nullptr;
 };
 
-struct Pending {
+struct SendTimes {
   Clock::time_point due;
   Clock::time_point sent;
 };
@@ -31,22 +31,23 @@ struct Pending {
 using Settings = std::map<std::string, std::string>;
 
 /// A handle with its configuration. Threading: as librdkafka's.
-class Handle {
+class ClientHandle {
  public:
-  Handle(const Arguments& arguments, int type, rdkafka::Delivered delivered = nullptr, const Settings& more = {})
+  ClientHandle(const Arguments& arguments, int type, rdkafka::DeliveryCallback delivered = nullptr,
+               const Settings& more = {})
       : library_(arguments.text("library")) {
     auto* configuration = library_.newConfiguration();
     set(configuration, "bootstrap.servers", arguments.text("bootstrap"));
     for (const auto& [key, value] : arguments.settings()) set(configuration, key, value);
     for (const auto& [key, value] : more) set(configuration, key, value);
-    if (delivered != nullptr) library_.setDelivered(configuration, delivered);
+    if (delivered != nullptr) library_.setDeliveryCallback(configuration, delivered);
     char error[512];
     client_ = library_.newClient(type, configuration, error, sizeof(error));
     if (client_ == nullptr) throw std::runtime_error(error);
   }
-  ~Handle() { library_.destroy(client_); }
-  Handle(const Handle&) = delete;
-  Handle& operator=(const Handle&) = delete;
+  ~ClientHandle() { library_.destroy(client_); }
+  ClientHandle(const ClientHandle&) = delete;
+  ClientHandle& operator=(const ClientHandle&) = delete;
   [[nodiscard]] rdkafka::Library& library() noexcept { return library_; }
   [[nodiscard]] rdkafka::Client* get() noexcept { return client_; }
   [[noreturn]] void fail(int error) {
@@ -73,11 +74,11 @@ void onDelivered(rdkafka::Client*, const Message* message, void*) {
   }
   ++deliveries.delivered;
   if (message->opaque == nullptr) return;
-  const auto* pending = static_cast<const Pending*>(message->opaque);
-  deliveries.delays->add(pending->due, pending->sent);
+  const auto* pending = static_cast<const SendTimes*>(message->opaque);
+  deliveries.latencies->add(pending->due, pending->sent);
 }
 
-void send(Handle& handle, rdkafka::Topic* topic, std::int32_t partition, const std::string& value, void* opaque,
+void send(ClientHandle& handle, rdkafka::Topic* topic, std::int32_t partition, const std::string& value, void* opaque,
           const std::string_view key = {}) {
   auto& library = handle.library();
   while (library.produce(topic, partition, rdkafka::kCopy, const_cast<char*>(value.data()), value.size(), key.data(),
@@ -87,17 +88,17 @@ void send(Handle& handle, rdkafka::Topic* topic, std::int32_t partition, const s
   }
 }
 
-void finish(Handle& handle, std::int64_t count) {
+void finish(ClientHandle& handle, std::int64_t count) {
   handle.library().flush(handle.get(), 60'000);
   if (deliveries.failed > 0) handle.fail(deliveries.error);
   if (deliveries.delivered != count) throw std::runtime_error("librdkafka did not deliver all records");
 }
 
 void produce(const Arguments& arguments) {
-  Throughput throughput(arguments);
-  Handle handle(arguments, rdkafka::kProducer, [](rdkafka::Client*, const Message* message, void*) {
-    if (message->error != 0) abandon("librdkafka: delivery failed with error " + std::to_string(message->error));
-    static_cast<Throughput*>(message->opaque)->acknowledge();
+  ThroughputMeter throughput(arguments);
+  ClientHandle handle(arguments, rdkafka::kProducer, [](rdkafka::Client*, const Message* message, void*) {
+    if (message->error != 0) exitWithError("librdkafka: delivery failed with error " + std::to_string(message->error));
+    static_cast<ThroughputMeter*>(message->opaque)->acknowledge();
   });
   auto* topic = handle.library().newTopic(handle.get(), arguments.text("topic").c_str(), nullptr);
   const auto partition = static_cast<std::int32_t>(arguments.numberOr("partition", rdkafka::kAnyPartition));
@@ -109,7 +110,7 @@ void produce(const Arguments& arguments) {
   });
 }
 
-void assignAll(Handle& handle, const Arguments& arguments) {
+void assignAll(ClientHandle& handle, const Arguments& arguments) {
   auto& library = handle.library();
   const auto partitions = static_cast<std::int32_t>(arguments.numberOr("partitions", 1));
   auto* list = library.newPartitions(partitions);
@@ -121,8 +122,8 @@ void assignAll(Handle& handle, const Arguments& arguments) {
 
 /// Reads at full speed, and calls onMessage for each record.
 template <class OnMessage>
-void readBatches(const Arguments& arguments, Handle& handle, OnMessage onMessage) {
-  Throughput throughput(arguments);
+void readBatches(const Arguments& arguments, ClientHandle& handle, OnMessage onMessage) {
+  ThroughputMeter throughput(arguments);
   auto& library = handle.library();
   auto* queue = library.consumerQueue(handle.get());
   throughput.run([&] {
@@ -142,20 +143,20 @@ void readBatches(const Arguments& arguments, Handle& handle, OnMessage onMessage
 }
 
 /// librdkafka needs a group even for assigned partitions.
-Handle consumerWithoutAutoCommit(const Arguments& arguments) {
+ClientHandle consumerWithoutAutoCommit(const Arguments& arguments) {
   return {
       arguments, rdkafka::kConsumer, nullptr, {{"group.id", arguments.text("group")}, {"enable.auto.commit", "false"}}};
 }
 
 void consume(const Arguments& arguments) {
-  Handle handle = consumerWithoutAutoCommit(arguments);
+  ClientHandle handle = consumerWithoutAutoCommit(arguments);
   assignAll(handle, arguments);
   readBatches(arguments, handle, [](const Message&) {});
 }
 
 void strings(const Arguments& arguments) {
-  Handle handle(arguments, rdkafka::kConsumer, nullptr,
-                {{"group.id", arguments.text("group")}, {"auto.offset.reset", "earliest"}});
+  ClientHandle handle(arguments, rdkafka::kConsumer, nullptr,
+                      {{"group.id", arguments.text("group")}, {"auto.offset.reset", "earliest"}});
   auto& library = handle.library();
   library.pollSetConsumer(handle.get());
   auto* topics = library.newPartitions(1);
@@ -163,16 +164,16 @@ void strings(const Arguments& arguments) {
   if (const int error = library.subscribe(handle.get(), topics); error != 0) handle.fail(error);
   library.destroyPartitions(topics);
   readBatches(arguments, handle, [](const Message& message) {
-    use(std::string(static_cast<const char*>(message.key), message.keyLength));
-    use(std::string(static_cast<const char*>(message.payload), message.length));
+    doNotOptimize(std::string(static_cast<const char*>(message.key), message.keyLength));
+    doNotOptimize(std::string(static_cast<const char*>(message.payload), message.length));
   });
 }
 
 /// Calls commit(handle, message) after each record.
 template <class Commit>
 void readAndCommit(const Arguments& arguments, Commit commit) {
-  Throughput throughput(arguments);
-  Handle handle = consumerWithoutAutoCommit(arguments);
+  ThroughputMeter throughput(arguments);
+  ClientHandle handle = consumerWithoutAutoCommit(arguments);
   assignAll(handle, arguments);
   throughput.run([&] {
     for (;;) {
@@ -187,11 +188,12 @@ void readAndCommit(const Arguments& arguments, Commit commit) {
 }
 
 void commitAll(const Arguments& arguments) {
-  readAndCommit(arguments, [](Handle& handle, Message*) { return handle.library().commit(handle.get(), nullptr, 0); });
+  readAndCommit(arguments,
+                [](ClientHandle& handle, Message*) { return handle.library().commit(handle.get(), nullptr, 0); });
 }
 
 void commitRecord(const Arguments& arguments) {
-  readAndCommit(arguments, [](Handle& handle, Message* message) {
+  readAndCommit(arguments, [](ClientHandle& handle, Message* message) {
     return handle.library().commitMessage(handle.get(), message, 0);
   });
 }
@@ -201,11 +203,11 @@ void latency(const Arguments& arguments) {
   Payload payload(arguments.text("payload"));
   const std::int64_t count = arguments.number("count");
   const std::int64_t warmup = arguments.numberOr("warmup", 0);
-  Delays delays(count);
-  std::vector<Pending> pending(static_cast<std::size_t>(count + warmup));
-  Handle handle(arguments, rdkafka::kProducer, onDelivered);
+  Latencies latencies(count);
+  std::vector<SendTimes> pending(static_cast<std::size_t>(count + warmup));
+  ClientHandle handle(arguments, rdkafka::kProducer, onDelivered);
   auto* topic = handle.library().newTopic(handle.get(), arguments.text("topic").c_str(), nullptr);
-  deliveries.delays = &delays;
+  deliveries.latencies = &latencies;
   std::atomic<bool> done = false;
   std::thread poller([&] {
     while (!done) handle.library().poll(handle.get(), 100);
@@ -220,14 +222,15 @@ void latency(const Arguments& arguments) {
   done = true;
   poller.join();
   finish(handle, count + warmup);
-  delays.print();
+  latencies.print();
   handle.library().destroyTopic(topic);
 }
 
 /// The sending thread serves the delivery reports, which needs no thread and no wake-up of its own.
 void endToEnd(const Arguments& arguments) {
   EndToEnd load(arguments);
-  Handle consumer(arguments, rdkafka::kConsumer, nullptr, {{"group.id", "unused"}, {"enable.auto.commit", "false"}});
+  ClientHandle consumer(arguments, rdkafka::kConsumer, nullptr,
+                        {{"group.id", "unused"}, {"enable.auto.commit", "false"}});
   assignAll(consumer, arguments);
   std::thread reader([&] {
     while (!load.isAllRead()) {
@@ -237,7 +240,7 @@ void endToEnd(const Arguments& arguments) {
       consumer.library().destroyMessage(message);
     }
   });
-  Handle producer(arguments, rdkafka::kProducer, onDelivered);
+  ClientHandle producer(arguments, rdkafka::kProducer, onDelivered);
   auto* topic = producer.library().newTopic(producer.get(), arguments.text("topic").c_str(), nullptr);
   std::int64_t sent = 0;
   load.sendAll(

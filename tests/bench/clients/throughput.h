@@ -11,12 +11,12 @@
 namespace klamm::bench {
 
 /// Keeps the compiler from dropping the copy into `text`.
-inline void use(const std::string& text) { asm volatile("" : : "r"(text.data()) : "memory"); }
+inline void doNotOptimize(const std::string& text) { asm volatile("" : : "r"(text.data()) : "memory"); }
 
 /// Counts the records that are acknowledged or read, and times a window in the steady state. Threading: thread-safe.
-class Throughput {
+class ThroughputMeter {
  public:
-  explicit Throughput(const Arguments& arguments)
+  explicit ThroughputMeter(const Arguments& arguments)
       : arguments_(arguments), limit_(arguments.numberOr("count", std::numeric_limits<std::int64_t>::max())) {}
 
   /// Returns how many records a client handles at a time: about a megabyte at most.
@@ -37,27 +37,27 @@ class Throughput {
   void acknowledge() noexcept { done_.fetch_add(1, std::memory_order_relaxed); }
   /// Counts the records of one poll, whose values must have --size bytes each.
   void read(std::int64_t records, std::int64_t bytes) {
-    if (bytes != records * size_) abandon("a value does not have the size given by --size");
+    if (bytes != records * size_) exitWithError("a value does not have the size given by --size");
     done_.fetch_add(records, std::memory_order_relaxed);
   }
 
   /// Runs `work` on --threads threads, prints the window's figures, and exits without draining the client's buffer.
   template <class Work>
   [[noreturn]] void run(Work work) {
-    const Reading start = await(0, 0);
+    const Snapshot start = await(0, 0);
     for (std::int64_t n = 0; n < arguments_.numberOr("threads", 1); ++n) {
       std::thread([&work] {
         try {
           work();
         } catch (const std::exception& error) {
-          abandon(error.what());
+          exitWithError(error.what());
         }
       }).detach();
     }
-    const Reading first = await(1, kFirstRecordMillis);
-    if (first.records == 0) abandon("no record was acknowledged or read");
-    const Reading begin = await(limit_ / 4, arguments_.numberOr("warmup-millis", 300));
-    const Reading end = await(limit_, arguments_.numberOr("millis", 1000));
+    const Snapshot first = await(1, kFirstRecordMillis);
+    if (first.records == 0) exitWithError("no record was acknowledged or read");
+    const Snapshot begin = await(limit_ / 4, arguments_.numberOr("warmup-millis", 300));
+    const Snapshot end = await(limit_, arguments_.numberOr("millis", 1000));
     isOver_ = true;
     // A very short run may end during its warm-up.
     print(end.records > begin.records ? begin : start, end, first.at - start.at);
@@ -66,13 +66,13 @@ class Throughput {
 
  private:
   static constexpr std::int64_t kFirstRecordMillis = 20'000;
-  struct Reading {
+  struct Snapshot {
     std::int64_t records;
     Clock::time_point at;
     std::clock_t cpu;
   };
 
-  Reading await(std::int64_t records, std::int64_t millis) const {
+  Snapshot await(std::int64_t records, std::int64_t millis) const {
     const auto deadline = Clock::now() + std::chrono::milliseconds(millis);
     while (done_ < records && Clock::now() < deadline) std::this_thread::sleep_for(std::chrono::milliseconds(5));
     return {done_, Clock::now(), std::clock()};
@@ -87,7 +87,7 @@ class Throughput {
     return kibibytes * 1024 / 1e6;
   }
 
-  void print(const Reading& begin, const Reading& end, std::chrono::duration<double, std::milli> untilFirst) const {
+  void print(const Snapshot& begin, const Snapshot& end, std::chrono::duration<double, std::milli> untilFirst) const {
     const auto records = static_cast<double>(end.records - begin.records);
     std::printf(
         "{\"rate\": %.0f, \"cpu_ns\": %.1f, \"memory_mb\": %.1f, \"done\": %lld, \"sent\": %lld, \"first_ms\": %.0f}\n",

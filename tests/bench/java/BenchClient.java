@@ -139,20 +139,20 @@ public final class BenchClient {
         Runtime.getRuntime().halt(1);
     }
 
-    private record Reading(long records, long at, long cpu) {}
+    private record Snapshot(long records, long at, long cpu) {}
 
-    private static Reading await(long records, long millis) throws InterruptedException {
+    private static Snapshot await(long records, long millis) throws InterruptedException {
         long deadline = System.nanoTime() + millis * 1_000_000;
         while (DONE.get() < records && System.nanoTime() < deadline) Thread.sleep(5);
-        return new Reading(DONE.get(), System.nanoTime(), ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos());
+        return new Snapshot(DONE.get(), System.nanoTime(), ProcessHandle.current().info().totalCpuDuration().orElseThrow().toNanos());
     }
 
     /** The loop of clients/throughput.h. The warm-up may take half of the records, for the JIT compiler. */
     static void measure(Runnable work) throws InterruptedException {
-        Reading start = await(0, 0);
+        Snapshot start = await(0, 0);
         for (int n = 0; n < number("threads"); n++) new Thread(work).start();
         if (await(1, 20_000).records == 0) throw new IllegalStateException("no record was acknowledged or read");
-        Reading begin = await(number("count") / 2, number("warmup-millis")), end = await(number("count"), number("millis"));
+        Snapshot begin = await(number("count") / 2, number("warmup-millis")), end = await(number("count"), number("millis"));
         over = true;
         if (end.records == begin.records) begin = start;
         double records = end.records - begin.records;

@@ -23,15 +23,15 @@ constexpr std::size_t kBatch = 1'000'000;
 constexpr std::int64_t kNow = 1'700'000'000'000;
 
 /// Reports the allocations per iteration during its lifetime.
-class Allocations {
+class AllocationReporter {
  public:
-  explicit Allocations(State& state) : state_(state), before_(test::allocationCount()) {}
-  ~Allocations() {
+  explicit AllocationReporter(State& state) : state_(state), before_(test::allocationCount()) {}
+  ~AllocationReporter() {
     state_.counters["allocations"] =
         benchmark::Counter(static_cast<double>(test::allocationCount() - before_), benchmark::Counter::kAvgIterations);
   }
-  Allocations(const Allocations&) = delete;
-  Allocations& operator=(const Allocations&) = delete;
+  AllocationReporter(const AllocationReporter&) = delete;
+  AllocationReporter& operator=(const AllocationReporter&) = delete;
 
  private:
   State& state_;
@@ -68,7 +68,7 @@ Buffer batchOf(const std::vector<std::string>& values, record::BatchMemory memor
 
 void crc(State& state) {
   const std::string bytes(static_cast<std::size_t>(state.range(0)), 'x');
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) benchmark::DoNotOptimize(crc32c(bytesOf(bytes)));
   state.SetBytesProcessed(state.iterations() * state.range(0));
 }
@@ -76,7 +76,7 @@ BENCHMARK(crc)->Name("crc32c")->Arg(100)->Arg(1024)->Arg(16 * 1024)->Arg(1024 * 
 
 void murmur(State& state) {
   const std::string key(static_cast<std::size_t>(state.range(0)), 'k');
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) benchmark::DoNotOptimize(murmur2(bytesOf(key)));
 }
 BENCHMARK(murmur)->Name("murmur2")->Arg(16)->Arg(100);
@@ -86,7 +86,7 @@ void encodeRecord(State& state) {
   const auto values = lines(static_cast<std::size_t>(state.range(0)), 64);
   const auto memory = record::BatchMemory::allocate(kBatch + 4096);
   record::BatchBuilder builder(memory);
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   std::size_t n = 0;
   for (auto _ : state) {
     if (builder.sizeInBytes() + values[0].size() + 30 > kBatch) {
@@ -104,7 +104,7 @@ void decodeRecord(State& state) {
   const Buffer bytes = batchOf(lines(static_cast<std::size_t>(state.range(0)), 1000));
   record::RecordReader reader;
   record::RecordView view;
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) {
     if (!reader.next(view)) {
       const auto batch = record::RecordBatchView::parse(bytes).value();
@@ -122,7 +122,7 @@ void compressBatch(State& state) {
   const Buffer plain = batchOf(lines(100, 20'000));
   const auto type = static_cast<compress::CompressionType>(state.range(0));
   std::vector<std::byte> out;
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) {
     out.clear();
     if (!compress::compress({type}, plain.view(), out)) state.SkipWithError("not compressed");
@@ -138,7 +138,7 @@ void decompressBatch(State& state) {
   const auto type = static_cast<compress::CompressionType>(state.range(0));
   std::vector<std::byte> packed;
   if (!compress::compress({type}, plain.view(), packed)) state.SkipWithError("not compressed");
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) benchmark::DoNotOptimize(compress::decompress(type, packed, 2 * kBatch).value());
   state.SetBytesProcessed(state.iterations() * static_cast<std::int64_t>(plain.size()));
   state.SetLabel(std::string(compress::compressionName(type)));
@@ -160,14 +160,14 @@ protocol::MetadataResponse metadata(std::int32_t partitions) {
 
 void encodeMetadata(State& state) {
   const auto response = metadata(1000);
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) benchmark::DoNotOptimize(protocol::encode(response, 13).value());
 }
 BENCHMARK(encodeMetadata)->Name("protocol/encode Metadata of 1000 partitions");
 
 void decodeMetadata(State& state) {
   const Buffer bytes = protocol::encodeToBuffer(metadata(1000), 13).value();
-  const Allocations counted(state);
+  const AllocationReporter allocations(state);
   for (auto _ : state) benchmark::DoNotOptimize(protocol::decode<protocol::MetadataResponse>(bytes, 13).value());
 }
 BENCHMARK(decodeMetadata)->Name("protocol/decode Metadata of 1000 partitions");
