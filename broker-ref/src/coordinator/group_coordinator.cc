@@ -65,8 +65,9 @@ GroupCoordinator::GroupCoordinator(std::int32_t brokerId, const GroupConfig& con
 
 void GroupCoordinator::prepare(Runtime& runtime) {
   runtime.shard().onTopics(topics_, {}, runtime.moment());
-  runtime.onEffect(
-      [this](Step::Effect effect) { std::visit([this](auto& query) { this->compute(std::move(query)); }, effect); });
+  runtime.onEffect([this](ShardResult::Effect effect) {
+    std::visit([this](auto& query) { this->compute(std::move(query)); }, effect);
+  });
 }
 
 void GroupCoordinator::compute(PatternQuery query) {
@@ -299,9 +300,9 @@ void GroupCoordinator::describeShareGroups(
     Respond<std::vector<protocol::ShareGroupDescribeResponse::DescribedGroup>> respond) {
   using Part = protocol::ShareGroupDescribeResponse::DescribedGroup;
   queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
-    Step step;
-    step.reply(std::move(part), shard.shares().describe(group));
-    return step;
+    ShardResult result;
+    result.reply(std::move(part), shard.shares().describe(group));
+    return result;
   });
 }
 

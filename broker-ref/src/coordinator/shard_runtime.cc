@@ -64,7 +64,7 @@ void ShardRuntime<Shard>::run(const Event& event) {
 
 template <class Shard>
 void ShardRuntime<Shard>::runTimers() {
-  run([](Shard&, Moment) { return Step(); });
+  run([](Shard&, Moment) { return ShardResult(); });
 }
 
 template <class Shard>
@@ -82,19 +82,19 @@ void ShardRuntime<Shard>::drainTimers(Moment now) {
   // iteration.
   const TimePoint end = clock_.now() + kTurn;
   while (state_ == State::Active) {
-    auto step = shard_.onTimer(now);
-    if (!step) return;
-    perform(std::move(*step), now);
+    auto result = shard_.onTimer(now);
+    if (!result) return;
+    perform(std::move(*result), now);
     if (clock_.now() >= end) return;
   }
 }
 
 template <class Shard>
-void ShardRuntime<Shard>::perform(Step step, Moment now) {
-  Status written = appendAll(step, now);
-  if (!written) noteRejection(step, written.error(), now);
+void ShardRuntime<Shard>::perform(ShardResult result, Moment now) {
+  Status written = appendAll(result, now);
+  if (!written) noteRejection(result, written.error(), now);
   const ErrorCode error = written ? ErrorCode::None : coordinatorError(written.error().code());
-  for (PendingReply& reply : step.replies) {
+  for (PendingReply& reply : result.replies) {
     if (error == ErrorCode::None && state_ == State::Active && committed_ < appended_) {
       parked_.push_back({.offset = appended_, .deadline = now.at + config_.commitTimeout, .reply = std::move(reply)});
     } else {
@@ -102,58 +102,58 @@ void ShardRuntime<Shard>::perform(Step step, Moment now) {
     }
   }
   if (written)
-    for (Effect& effect : step.effects) effects_.emplace_back(appended_, std::move(effect));
+    for (Effect& effect : result.effects) effects_.emplace_back(appended_, std::move(effect));
   releaseEffects();
-  if (!written && step.ifRejected && state_ == State::Active) {
-    Step next;
-    step.ifRejected(next, now);
+  if (!written && result.ifRejected && state_ == State::Active) {
+    ShardResult next;
+    result.ifRejected(next, now);
     perform(std::move(next), now);
   }
-  if (step.then) {
-    Step next;
-    step.then(next, error, now);
+  if (result.then) {
+    ShardResult next;
+    result.then(next, error, now);
     perform(std::move(next), now);
   }
 }
 
 template <class Shard>
-void ShardRuntime<Shard>::noteRejection(const Step& step, const Error& error, Moment now) {
+void ShardRuntime<Shard>::noteRejection(const ShardResult& result, const Error& error, Moment now) {
   // Rate-limit the log: a full disk rejects every commit, and clients can send any number of oversized ones.
   ++rejections_;
   if (now.at < nextRejectionLogAt_) return;
   log_.warn("{}-{}: {} records were rejected: {} ({} rejected writes since this was last logged)", Shard::kTopic,
-            partition_, step.records.size(), error.message(), rejections_);
+            partition_, result.records.size(), error.message(), rejections_);
   nextRejectionLogAt_ = now.at + kRejectionLines;
   rejections_ = 0;
 }
 
 template <class Shard>
-Status ShardRuntime<Shard>::appendAll(const Step& step, Moment now) {
-  if (step.records.empty()) return {};
-  const std::size_t limit = std::max(writer_.maxBatchBytes(partition_), step.reservedBytes) - step.reservedBytes;
+Status ShardRuntime<Shard>::appendAll(const ShardResult& result, Moment now) {
+  if (result.records.empty()) return {};
+  const std::size_t limit = std::max(writer_.maxBatchBytes(partition_), result.reservedBytes) - result.reservedBytes;
   record::BatchBuilder builder;
   std::vector<const Record*> inBatch;
-  inBatch.reserve(step.records.size());
+  inBatch.reserve(result.records.size());
   const auto close = [&]() -> Status {
     if (builder.empty()) return {};
-    const record::BatchFields fields{.producerId = step.producer.id,
-                                     .producerEpoch = step.producer.epoch,
+    const record::BatchFields fields{.producerId = result.producer.id,
+                                     .producerEpoch = result.producer.epoch,
                                      .baseSequence = 0,  // as Kafka's coordinators write it
-                                     .transactional = step.producer.id >= 0};
+                                     .transactional = result.producer.id >= 0};
     KLAMM_TRY_ASSIGN(const Buffer batch, builder.close(fields));
-    KLAMM_TRY(appendBatch(batch, inBatch, step.producer));
+    KLAMM_TRY(appendBatch(batch, inBatch, result.producer));
     inBatch.clear();
     return {};
   };
   const auto tooLarge = [limit] {
     return fail(ErrorCode::MessageTooLarge, fmt::format("the batch exceeds {} bytes", limit));
   };
-  for (const Record& record : step.records) {
+  for (const Record& record : result.records) {
     if (minimumBytes(record) > limit) return tooLarge();
     KLAMM_TRY_ASSIGN(const EncodedRecord stored, serialize(record));
     const std::optional<BytesView> value = stored.value ? std::optional(stored.value->view()) : std::nullopt;
     const std::size_t size = record::maxRecordSize(stored.key.view(), value);
-    if (!step.atomic && !builder.hasRoomFor(size, limit)) KLAMM_TRY(close());
+    if (!result.atomic && !builder.hasRoomFor(size, limit)) KLAMM_TRY(close());
     if (!builder.append(now.wallMillis, stored.key.view(), value) || builder.sizeInBytes() > limit) return tooLarge();
     inBatch.push_back(&record);
   }
@@ -332,7 +332,7 @@ void ShardRuntime<Shard>::stop(ErrorCode error) {
   loaded_ = {};
   effects_.clear();
   ++term_;
-  Step gone = shard_.unload(error);
+  ShardResult gone = shard_.unload(error);
   for (PendingReply& reply : gone.replies) deliver(std::move(reply), ErrorCode::None);
 }
 

@@ -45,10 +45,10 @@ template <class Shard>
 class ShardRuntime final : private CommitListener {
  public:
   using Config = typename Shard::Config;
-  using Step = typename Shard::Step;
-  using Record = typename Step::Record;
-  using Effect = typename Step::Effect;
-  using Event = std::function<Step(Shard&, Moment)>;
+  using ShardResult = typename Shard::ShardResult;
+  using Record = typename ShardResult::Record;
+  using Effect = typename ShardResult::Effect;
+  using Event = std::function<ShardResult(Shard&, Moment)>;
   using State = ShardState;
 
   /// `clock` supplies the time for events, commits and loading.
@@ -95,9 +95,9 @@ class ShardRuntime final : private CommitListener {
     PendingReply reply;
   };
 
-  void perform(Step step, Moment now);
+  void perform(ShardResult result, Moment now);
   void drainTimers(Moment now);
-  [[nodiscard]] Status appendAll(const Step& step, Moment now);
+  [[nodiscard]] Status appendAll(const ShardResult& result, Moment now);
   [[nodiscard]] Status appendBatch(const Buffer& batch, const std::vector<const Record*>& records,
                                    const BatchProducer& producer);
   void onCommitted(std::int64_t offset) override;
@@ -107,7 +107,7 @@ class ShardRuntime final : private CommitListener {
   void failParked(TimePoint until, ErrorCode error);
   void deliver(PendingReply reply, ErrorCode error);
   void flush();
-  void noteRejection(const Step& step, const Error& error, Moment now);
+  void noteRejection(const ShardResult& result, const Error& error, Moment now);
   void noteLoadFailure(const Error& error);
   [[nodiscard]] Status replayBatch(const record::RecordBatchView& batch);
   [[nodiscard]] bool finishLoading();
@@ -122,7 +122,7 @@ class ShardRuntime final : private CommitListener {
   State state_ = State::Inactive;
   std::int64_t loadOffset_ = 0;
   std::uint64_t loadedRecords_ = 0;
-  Step loaded_;                                             ///< the result of loading, accumulated across load() calls
+  ShardResult loaded_;                                      ///< the result of loading, accumulated across load() calls
   TimePoint nextRejectionLogAt_ = {};                       ///< when the next rejected write may be logged
   std::uint64_t rejections_ = 0;                            ///< rejected writes since the last log line
   ErrorCode loadFailure_ = {};                              ///< why the last load failed, or None

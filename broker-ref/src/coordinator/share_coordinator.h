@@ -30,10 +30,10 @@ class ShareCoordinator {
     const ErrorCode error = host_.find(key.toString(), runtime);
     if (error != ErrorCode::None) return respond({.errorCode = error});
     host_.run(*runtime, [&](ShareShard& shard, Moment now) {
-      ShareShard::Step step;
-      StateResults<Request> results = shard.handle(key, entries, now, step);
-      step.reply(std::move(respond), std::move(results));
-      return step;
+      ShareShard::ShardResult result;
+      StateResults<Request> results = shard.handle(key, entries, now, result);
+      result.reply(std::move(respond), std::move(results));
+      return result;
     });
     if (runtime->shard().needsPruning())
       host_.run(*runtime, [&](ShareShard& shard, Moment now) { return shard.prune(runtime->endOffset(), now); });

@@ -56,9 +56,9 @@ void TransactionCoordinator::runOnShard(const std::string& id, Respond<Response>
   const ErrorCode error = id.empty() ? ErrorCode::InvalidRequest : host_.find(id, runtime);
   if (error != ErrorCode::None) return respond({error});
   host_.run(*runtime, [&](TransactionShard& shard, Moment now) {
-    TransactionShard::Step step;
-    step.reply(std::move(respond), handler(shard, now, step));
-    return step;
+    TransactionShard::ShardResult result;
+    result.reply(std::move(respond), handler(shard, now, result));
+    return result;
   });
 }
 
@@ -68,12 +68,13 @@ void TransactionCoordinator::initProducer(const TransactionCaller& caller, std::
     return;
   }
   runOnShard(caller.transactionalId, std::move(done),
-             [&](auto& shard, Moment now, auto& step) { return shard.initProducer(caller, timeoutMs, now, step); });
+             [&](auto& shard, Moment now, auto& result) { return shard.initProducer(caller, timeoutMs, now, result); });
 }
 
 void TransactionCoordinator::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions, Done done) {
-  runOnShard(caller.transactionalId, std::move(done),
-             [&](auto& shard, Moment now, auto& step) { return shard.addPartitions(caller, partitions, now, step); });
+  runOnShard(caller.transactionalId, std::move(done), [&](auto& shard, Moment now, auto& result) {
+    return shard.addPartitions(caller, partitions, now, result);
+  });
 }
 
 void TransactionCoordinator::verifyPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
@@ -83,8 +84,9 @@ void TransactionCoordinator::verifyPartitions(const TransactionCaller& caller, c
 }
 
 void TransactionCoordinator::endTransaction(const TransactionCaller& caller, bool isCommit, Done done) {
-  runOnShard(caller.transactionalId, std::move(done),
-             [&](auto& shard, Moment now, auto& step) { return shard.endTransaction(caller, isCommit, now, step); });
+  runOnShard(caller.transactionalId, std::move(done), [&](auto& shard, Moment now, auto& result) {
+    return shard.endTransaction(caller, isCommit, now, result);
+  });
 }
 
 void TransactionCoordinator::describe(const std::string& id, Respond<TransactionList> respond) {

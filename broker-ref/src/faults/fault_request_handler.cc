@@ -46,11 +46,11 @@ void expireMembers(BrokerContext& broker, const Order& order, ExpirationRunner& 
       expiration.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
     const auto share = shard.shares().find(order.groupId);
     if (!share) return shard.leave(expiration.lastExpiry.second, finish, now);
-    coordinator::Step step;
+    coordinator::ShardResult result;
     for (const auto& member : expiration.lastExpiry.second.members)
-      shard.shares().remove(**share, member.memberId, *member.reason, step);
-    step.reply<protocol::LeaveGroupResponse>(finish, {});
-    return step;
+      shard.shares().remove(**share, member.memberId, *member.reason, result);
+    result.reply<protocol::LeaveGroupResponse>(finish, {});
+    return result;
   });
 }
 

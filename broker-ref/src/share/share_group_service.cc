@@ -40,9 +40,9 @@ void ShareGroupService::heartbeat(const std::shared_ptr<coordinator::ShareHeartb
     return;
   }
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
-    coordinator::Step step;
-    shard.shares().heartbeat(call, now, step);
-    return step;
+    coordinator::ShardResult result;
+    shard.shares().heartbeat(call, now, result);
+    return result;
   });
   const auto group = find(groupId);
   if (!group || changing_.contains(groupId)) return;
@@ -90,10 +90,10 @@ void ShareGroupService::storeBeginning(const std::shared_ptr<Job>& job) {
     changePartitions(job);
   };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
-    coordinator::Step step;
-    const Status begun = shard.shares().begin(job->change, step);
-    step.reply<Status>(lifetime_.guard(onStored), begun);
-    return step;
+    coordinator::ShardResult result;
+    const Status begun = shard.shares().begin(job->change, result);
+    result.reply<Status>(lifetime_.guard(onStored), begun);
+    return result;
   });
 }
 
@@ -136,10 +136,10 @@ void ShareGroupService::storeEnd(const std::shared_ptr<Job>& job) {
   }
   const auto onStored = [this, job = job](const Status& stored) { finish(*job, stored); };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
-    coordinator::Step step;
-    const Status finished = shard.shares().finish(job->change, step);
-    step.reply<Status>(lifetime_.guard(onStored), finished);
-    return step;
+    coordinator::ShardResult result;
+    const Status finished = shard.shares().finish(job->change, result);
+    result.reply<Status>(lifetime_.guard(onStored), finished);
+    return result;
   });
 }
 

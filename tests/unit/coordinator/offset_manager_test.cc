@@ -122,9 +122,9 @@ TEST_F(Offsets, OversizedCommitIsRejectedBeforeRecordsAreBuilt) {
   request.topics.back().partitions.resize(100);
   Call<OffsetCommitResponse> call;
   runtime_->run([&](GroupShard& shard, Moment now) {
-    Step step = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
-    EXPECT_TRUE(step.records.empty());
-    return step;
+    ShardResult result = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
+    EXPECT_TRUE(result.records.empty());
+    return result;
   });
   EXPECT_EQ(outcome(call), ErrorCode::UnknownServerError);
   EXPECT_EQ(group(), nullptr);

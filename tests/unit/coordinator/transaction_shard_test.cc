@@ -27,24 +27,26 @@ class TransactionShardTest : public ::testing::Test {
   Call<TransactionResponse> send(const auto& handler) {
     Call<TransactionResponse> call;
     runtime_.run([&](TransactionShard& shard, Moment now) {
-      TransactionShard::Step step;
-      step.reply(call.callback(), handler(shard, now, step));
-      return step;
+      TransactionShard::ShardResult result;
+      result.reply(call.callback(), handler(shard, now, result));
+      return result;
     });
     return call;
   }
   Call<TransactionResponse> init(ProducerIdentity producer = {}) {
-    return send(
-        [&](auto& shard, Moment now, auto& step) { return shard.initProducer({"t", producer}, 60'000, now, step); });
+    return send([&](auto& shard, Moment now, auto& result) {
+      return shard.initProducer({"t", producer}, 60'000, now, result);
+    });
   }
   Call<TransactionResponse> add(ProducerIdentity producer, std::int32_t partition = 0) {
-    return send([&](auto& shard, Moment now, auto& step) {
-      return shard.addPartitions({"t", producer, isV2_}, PartitionSet{TopicPartition{"orders", partition}}, now, step);
+    return send([&](auto& shard, Moment now, auto& result) {
+      return shard.addPartitions({"t", producer, isV2_}, PartitionSet{TopicPartition{"orders", partition}}, now,
+                                 result);
     });
   }
   Call<TransactionResponse> end(ProducerIdentity producer, bool isCommit) {
-    return send([&](auto& shard, Moment now, auto& step) {
-      return shard.endTransaction({"t", producer, isV2_}, isCommit, now, step);
+    return send([&](auto& shard, Moment now, auto& result) {
+      return shard.endTransaction({"t", producer, isV2_}, isCommit, now, result);
     });
   }
   ProducerIdentity begin() {

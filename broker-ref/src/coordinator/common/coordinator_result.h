@@ -34,10 +34,10 @@ struct BatchProducer {
 ///
 /// Threading: the shard's thread.
 template <class RecordType, class EffectType = std::monostate>
-struct BasicStep {
+struct CoordinatorResult {
   using Record = RecordType;
   using Effect = EffectType;
-  using Then = std::function<void(BasicStep& next, ErrorCode error, Moment now)>;
+  using Then = std::function<void(CoordinatorResult& next, ErrorCode error, Moment now)>;
 
   std::vector<Record> records = {};
   BatchProducer producer = {};
@@ -46,7 +46,7 @@ struct BasicStep {
   std::vector<PendingReply> replies = {};
   std::vector<Effect> effects = {};  ///< carried out once the records are committed, however long that takes
   /// Undoes the handler's direct changes to the shard. May produce more records and replies.
-  std::function<void(BasicStep& next, Moment now)> ifRejected = {};
+  std::function<void(CoordinatorResult& next, Moment now)> ifRejected = {};
   /// Continues after the append, before any other event. After an error the shard may be unloaded, so it may only
   /// reply.
   Then then = {};

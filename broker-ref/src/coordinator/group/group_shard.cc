@@ -18,34 +18,34 @@ void GroupShard::ensureGroup(const std::string& groupId) {
   groups_.try_emplace(groupId, std::in_place_type<ClassicGroup>, groupId);
 }
 
-Step GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
-  Step step;
-  consumers_.heartbeat(call, now, step);
-  return step;
+ShardResult GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
+  ShardResult result;
+  consumers_.heartbeat(call, now, result);
+  return result;
 }
 
-Step GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& resolved) {
-  Step step;
-  consumers_.onResolved(query, resolved, step);
-  return step;
+ShardResult GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& resolved) {
+  ShardResult result;
+  consumers_.onResolved(query, resolved, result);
+  return result;
 }
 
-Step GroupShard::onAssigned(const AssignmentQuery& query, Moment now) {
-  Step step;
-  consumers_.onAssigned(query, now, step);
-  return step;
+ShardResult GroupShard::onAssigned(const AssignmentQuery& query, Moment now) {
+  ShardResult result;
+  consumers_.onAssigned(query, now, result);
+  return result;
 }
 
-Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
-                      Respond<protocol::JoinGroupResponse> respond, Moment now) {
-  Step step;
+ShardResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
+                             Respond<protocol::JoinGroupResponse> respond, Moment now) {
+  ShardResult result;
   const std::string groupId = request.groupId;
   if (const ConsumerGroup* modern = findConsumerGroup(groupId)) {
     if (modern->members().empty())
-      joinEmptyConsumerGroup(info, std::move(request), std::move(respond), now, step);
+      joinEmptyConsumerGroup(info, std::move(request), std::move(respond), now, result);
     else
-      consumers_.join(*modern, info, request, std::move(respond), now, step);
-    return step;
+      consumers_.join(*modern, info, request, std::move(respond), now, result);
+    return result;
   }
   ClassicGroup* group = find(groupId);
   if (group == nullptr) {
@@ -59,30 +59,30 @@ Step GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest reques
     else if (groups_.size() >= config_.maxGroups)
       rejected.errorCode = ErrorCode::CoordinatorNotAvailable;
     if (rejected.errorCode != ErrorCode::None) {
-      step.reply(std::move(respond), std::move(rejected));
-      return step;
+      result.reply(std::move(respond), std::move(rejected));
+      return result;
     }
     group = &groupFor<ClassicGroup>(groupId);
-    step.records.emplace_back(newGroupRecord(groupId, now));
-    step.ifRejected = [this, groupId](Step& next, Moment) {
+    result.records.emplace_back(newGroupRecord(groupId, now));
+    result.ifRejected = [this, groupId](ShardResult& next, Moment) {
       dropGroup(groupId, ErrorCode::CoordinatorNotAvailable, next);
     };
   }
-  protocol_.join(*group, info, std::move(request), std::move(respond), now, step);
+  protocol_.join(*group, info, std::move(request), std::move(respond), now, result);
   protocol_.checkInvariants(*group);
-  return step;
+  return result;
 }
 
 void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
-                                        Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
+                                        Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result) {
   if (!request.memberId.empty()) {
-    step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
+    result.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
     return;
   }
-  findConsumerGroup(request.groupId)->collectTombstones(step.records);
-  step.records.emplace_back(newGroupRecord(request.groupId, now));
+  findConsumerGroup(request.groupId)->collectTombstones(result.records);
+  result.records.emplace_back(newGroupRecord(request.groupId, now));
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  step.then = [this, info, sent = std::move(request), shared](Step& next, ErrorCode error, Moment later) {
+  result.then = [this, info, sent = std::move(request), shared](ShardResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(*shared), {.errorCode = error});
       return;
@@ -97,49 +97,49 @@ GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
   return record;
 }
 
-void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, Step& step) {
+void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, ShardResult& result) {
   ClassicGroup* group = find(groupId);
   if (group == nullptr) return;
-  protocol_.abandon(*group, error, step);
+  protocol_.abandon(*group, error, result);
   groups_.erase(groupId);
 }
 
-Step GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
-                      Moment now) {
-  Step step;
+ShardResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
+                             Moment now) {
+  ShardResult result;
   if (ClassicGroup* group = find(request.groupId)) {
-    protocol_.sync(*group, request, std::move(respond), now, step);
+    protocol_.sync(*group, request, std::move(respond), now, result);
   } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    step.reply(std::move(respond), consumers_.sync(*modern, request, now));
+    result.reply(std::move(respond), consumers_.sync(*modern, request, now));
   } else {
-    step.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId});
+    result.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId});
   }
-  return step;
+  return result;
 }
 
-Step GroupShard::heartbeat(const protocol::HeartbeatRequest& request, Respond<protocol::HeartbeatResponse> respond,
-                           Moment now) {
-  Step step;
+ShardResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
+                                  Respond<protocol::HeartbeatResponse> respond, Moment now) {
+  ShardResult result;
   if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    consumers_.heartbeat(*modern, request, std::move(respond), now, step);
-    return step;
+    consumers_.heartbeat(*modern, request, std::move(respond), now, result);
+    return result;
   }
   ClassicGroup* group = find(request.groupId);
   protocol::HeartbeatResponse response;
   response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : protocol_.heartbeat(*group, request, now);
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
-Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
-                       Moment now) {
-  Step step;
+ShardResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
+                              Moment now) {
+  ShardResult result;
   protocol::LeaveGroupResponse response;
   if (ClassicGroup* group = find(request.groupId)) {
-    response = protocol_.leave(*group, request, now, step);
+    response = protocol_.leave(*group, request, now, result);
     protocol_.checkInvariants(*group);
   } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    response = consumers_.leave(*modern, request, now, step);
+    response = consumers_.leave(*modern, request, now, result);
   } else {
     for (const auto& identity : request.members) {
       protocol::LeaveGroupResponse::MemberResponse unknown;
@@ -149,27 +149,27 @@ Step GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<proto
       response.members.push_back(std::move(unknown));
     }
   }
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
-std::optional<Step> GroupShard::onTimer(Moment now) {
+std::optional<ShardResult> GroupShard::onTimer(Moment now) {
   const auto timer = timers_.popDue(now.at);
   if (!timer) return std::nullopt;
-  Step step;
+  ShardResult result;
   if (timer->kind == TimerKey::Kind::OffsetExpiry) {
-    expireOffsets(now, step);
+    expireOffsets(now, result);
   } else if (timer->kind == TimerKey::Kind::ForgetTopics) {
-    forgetTopics(now, step);
+    forgetTopics(now, result);
   } else if (ClassicGroup* group = find(timer->groupId)) {
-    protocol_.onTimer(*group, *timer, now, step);
+    protocol_.onTimer(*group, *timer, now, result);
     protocol_.checkInvariants(*group);
   } else if (const ConsumerGroup* modern = findConsumerGroup(timer->groupId)) {
-    consumers_.onTimer(*modern, *timer, now, step);
+    consumers_.onTimer(*modern, *timer, now, result);
   } else if (const ShareGroup* share = findGroup<ShareGroup>(groups_, timer->groupId)) {
-    shares_.onTimer(*share, *timer, now, step);
+    shares_.onTimer(*share, *timer, now, result);
   }
-  return step;
+  return result;
 }
 
 void GroupShard::replayMarker(std::int64_t producerId, bool isCommit) {
@@ -230,9 +230,9 @@ void GroupShard::eraseGroup(const std::string& groupId) {
   if (offsets_.ofGroup(groupId) != nullptr) ensureGroup(groupId);
 }
 
-bool GroupShard::onLoaded(Moment now, Step& step) {
+bool GroupShard::onLoaded(Moment now, ShardResult& result) {
   const bool done = visitGroups(loadedUpTo_, [&](const std::string&, Group& group) {
-    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.onLoaded(*classic, now, step);
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.onLoaded(*classic, now, result);
     if (auto* modern = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*modern, now);
     if (auto* share = std::get_if<ShareGroup>(&group))
       for (const auto& [id, member] : share->members()) shares_.keepSession(*share, id, now);
@@ -245,10 +245,10 @@ bool GroupShard::onLoaded(Moment now, Step& step) {
   return true;
 }
 
-Step GroupShard::unload(ErrorCode error) {
-  Step step;
+ShardResult GroupShard::unload(ErrorCode error) {
+  ShardResult result;
   for (auto& [id, group] : groups_)
-    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.abandon(*classic, error, step);
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.abandon(*classic, error, result);
   groups_.clear();
   offsets_.clear();
   pending_ = {};
@@ -256,7 +256,7 @@ Step GroupShard::unload(ErrorCode error) {
   loadedUpTo_.clear();
   expiredUpTo_.clear();
   forgottenUpTo_.clear();
-  return step;
+  return result;
 }
 
 }  // namespace klamm::broker::coordinator

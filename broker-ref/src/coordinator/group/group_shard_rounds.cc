@@ -25,26 +25,26 @@ bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(
 
 // --- retention -------------------------------------------------------------------------------------------------------
 
-Step GroupShard::restartExpiry(Moment now) {
-  Step step;
+ShardResult GroupShard::restartExpiry(Moment now) {
+  ShardResult result;
   expiredUpTo_.clear();
-  expireOffsets(now, step);
-  return step;
+  expireOffsets(now, result);
+  return result;
 }
 
-void GroupShard::expireOffsets(Moment now, Step& step) {
-  step.atomic = false;
+void GroupShard::expireOffsets(Moment now, ShardResult& result) {
+  result.atomic = false;
   const bool done = visitGroups(expiredUpTo_, [&](const std::string&, const Group& group) {
-    return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, step); }, group);
+    return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, result); }, group);
   });
   timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry},
                    now.at + (done ? config_.offsetsRetentionCheckInterval : kNextTurn));
-  if (!step.records.empty()) log_.info("offsets past their retention: {} tombstones", step.records.size());
+  if (!result.records.empty()) log_.info("offsets past their retention: {} tombstones", result.records.size());
 }
 
 template <class Type>
 std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
-                                                                   Moment now, Step& step) {
+                                                                   Moment now, ShardResult& result) {
   const auto isExpired = [&](const OffsetAndMetadata& offset) {
     if (offset.expireTimestamp)
       return now.wallMillis + config_.ages.advancedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
@@ -60,7 +60,7 @@ std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& g
       if (group.isSubscribedTo(topic)) continue;
       for (const auto& [partition, offset] : partitions) {
         if (!isExpired(offset) || pending_.has(group.groupId(), topic, partition)) continue;
-        step.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
+        result.records.emplace_back(OffsetRecord{.group = groupId, .topic = topic, .partition = partition});
         ++expired;
       }
     }
@@ -68,23 +68,23 @@ std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& g
   return {visited, expired};
 }
 
-std::size_t GroupShard::expireOffsetsOf(const ConsumerGroup& group, Moment now, Step& step) {
-  const auto [visited, expired] = expireUnsubscribed(group, std::nullopt, now, step);
+std::size_t GroupShard::expireOffsetsOf(const ConsumerGroup& group, Moment now, ShardResult& result) {
+  const auto [visited, expired] = expireUnsubscribed(group, std::nullopt, now, result);
   if (group.members().empty() && expired == visited && !pending_.has(group.groupId()))
-    group.collectTombstones(step.records);
+    group.collectTombstones(result.records);
   return visited;
 }
 
-std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, Step& step) {
+std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, ShardResult& result) {
   const bool isEmpty = group.isIn(GroupState::Empty);
   const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
   if (!isEmpty && !isLive) return 0;
   // For an empty group, retention starts when the last member left.
   const auto [visited, expired] =
-      expireUnsubscribed(group, isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt, now, step);
+      expireUnsubscribed(group, isEmpty && group.protocolType() ? group.stateTimestamp() : std::nullopt, now, result);
   // Keep the group while a pending member may still join.
   if (isEmpty && expired == visited && group.pendingJoin().empty() && !pending_.has(group.groupId()))
-    step.records.emplace_back(GroupRecord{.group = group.groupId()});
+    result.records.emplace_back(GroupRecord{.group = group.groupId()});
   return visited;
 }
 
@@ -98,14 +98,14 @@ void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, con
   timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at);
 }
 
-void GroupShard::forgetTopics(Moment now, Step& step) {
-  step.atomic = false;
+void GroupShard::forgetTopics(Moment now, ShardResult& result) {
+  result.atomic = false;
   const bool done =
-      visitGroups(forgottenUpTo_, [&](const std::string& id, const Group&) { return forgetTopicsOf(id, step); });
+      visitGroups(forgottenUpTo_, [&](const std::string& id, const Group&) { return forgetTopicsOf(id, result); });
   if (!done) timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at + kNextTurn);
-  if (!step.records.empty()) {
-    log_.info("offsets of deleted topics: {} tombstones", step.records.size());
-    step.ifRejected = [this, before = topics_](Step&, Moment later) {
+  if (!result.records.empty()) {
+    log_.info("offsets of deleted topics: {} tombstones", result.records.size());
+    result.ifRejected = [this, before = topics_](ShardResult&, Moment later) {
       topics_ = before;
       forgottenUpTo_.clear();
       timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, later.at + kTombstoneRetryDelay);
@@ -114,7 +114,7 @@ void GroupShard::forgetTopics(Moment now, Step& step) {
   if (done) topics_.settle();
 }
 
-std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, Step& step) {
+std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, ShardResult& result) {
   const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
   if (topics == nullptr) return 0;
   const SharedId shared = groupId;
@@ -124,7 +124,7 @@ std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, Step& step) {
     visited += partitions.size();
     for (const auto& [partition, offset] : partitions)
       if (!present.has(offset) && !pending_.has(groupId, topic, partition))
-        step.records.emplace_back(OffsetRecord{.group = shared, .topic = topic, .partition = partition});
+        result.records.emplace_back(OffsetRecord{.group = shared, .topic = topic, .partition = partition});
   }
   return visited;
 }

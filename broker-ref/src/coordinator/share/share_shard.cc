@@ -68,7 +68,7 @@ ShareShard::Fence ShareShard::fenceOf(const ShareKey& key) const {
 }
 
 StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
-                                                 Step& step) const {
+                                                 ShardResult& result) const {
   StateResults<InitializeState> results;
   Fence fence = fenceOf(key);
   const InitializeState::PartitionData* lastAccepted = nullptr;
@@ -84,12 +84,12 @@ StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntri
   state.startOffset = lastAccepted->startOffset;
   state.deliveryCompleteCount = state.startOffset == -1 ? -1 : 0;
   state.stateBatches.clear();
-  step.records.push_back(nextSnapshot(key, std::move(state), now));
+  result.records.push_back(nextSnapshot(key, std::move(state), now));
   return results;
 }
 
 StateResults<ReadState> ShareShard::handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now,
-                                           Step& step) const {
+                                           ShardResult& result) const {
   StateResults<ReadState> results;
   Fence fence = fenceOf(key);
   bool isAnyAccepted = false;
@@ -102,14 +102,14 @@ StateResults<ReadState> ShareShard::handle(const ShareKey& key, StateEntries<Rea
   if (!isAnyAccepted) return results;
   const ShareState& state = entries_.at(key).state;
   if (fence.minLeaderEpoch != state.leaderEpoch)
-    write(key, {.leaderEpoch = fence.minLeaderEpoch, .startOffset = state.startOffset}, now, step);
+    write(key, {.leaderEpoch = fence.minLeaderEpoch, .startOffset = state.startOffset}, now, result);
   results.success = {.stateEpoch = state.stateEpoch, .startOffset = state.startOffset};
   appendBatches(state.stateBatches, results.success.stateBatches);
   return results;
 }
 
 StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now,
-                                            Step& step) const {
+                                            ShardResult& result) const {
   constexpr std::size_t kMaxBatches = 50'000;  // more would not fit into a snapshot
   StateResults<WriteState> results;
   const Fence fence = fenceOf(key);
@@ -126,20 +126,20 @@ StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<Wr
   if (furthest == nullptr) return results;
   update.startOffset = furthest->startOffset;
   update.deliveryCompleteCount = furthest->deliveryCompleteCount;
-  write(key, std::move(update), now, step);
+  write(key, std::move(update), now, result);
   return results;
 }
 
 StateResults<DeleteState> ShareShard::handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment,
-                                             Step& step) const {
+                                             ShardResult& result) const {
   const Fence fence = fenceOf(key);
   const ErrorCode error = fence.check();
-  if (error == ErrorCode::None && fence.hasState) step.records.push_back(tombstoneFor(key));
+  if (error == ErrorCode::None && fence.hasState) result.records.push_back(tombstoneFor(key));
   return {.errors = std::vector(entries.size(), error)};
 }
 
 StateResults<SummarizeState> ShareShard::handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment,
-                                                Step&) const {
+                                                ShardResult&) const {
   const Fence fence = fenceOf(key);
   StateResults<SummarizeState> results{.errors = std::vector(entries.size(), fence.check()),
                                        .success = {.startOffset = -1}};
@@ -152,7 +152,7 @@ StateResults<SummarizeState> ShareShard::handle(const ShareKey& key, StateEntrie
   return results;
 }
 
-void ShareShard::write(const ShareKey& key, ShareState update, Moment now, Step& step) const {
+void ShareShard::write(const ShareKey& key, ShareState update, Moment now, ShardResult& result) const {
   const auto& [state, updates] = entries_.at(key);
   KLAMM_CHECK(update.leaderEpoch >= state.leaderEpoch);  // the fence rejects older leaders
   if (hasLessProgress(update, state)) {                  // a late write must not take any back
@@ -162,22 +162,22 @@ void ShareShard::write(const ShareKey& key, ShareState update, Moment now, Step&
   update.snapshotEpoch = state.snapshotEpoch;
   update.stateBatches = combineBatches(update.stateBatches, update.startOffset);
   if (updates < config_.updatesPerSnapshot) {
-    step.records.push_back({.key = key, .value = std::move(update), .isUpdate = true});
+    result.records.push_back({.key = key, .value = std::move(update), .isUpdate = true});
     return;
   }
   ShareStateRecord snapshot = nextSnapshot(key, state, now);
   applyUpdate(update, *snapshot.value);
-  step.records.push_back(std::move(snapshot));
+  result.records.push_back(std::move(snapshot));
 }
 
-ShareShard::Step ShareShard::prune(std::int64_t logEndOffset, Moment now) {
-  Step step{.atomic = false, .effects = {logEndOffset}};
+ShareShard::ShardResult ShareShard::prune(std::int64_t logEndOffset, Moment now) {
+  ShardResult result{.atomic = false, .effects = {logEndOffset}};
   for (const auto& [key, entry] : entries_) {
     const bool exists = config_.image->topic(key.partition.topic) != nullptr;
-    step.records.push_back(exists ? nextSnapshot(key, entry.state, now) : tombstoneFor(key));
+    result.records.push_back(exists ? nextSnapshot(key, entry.state, now) : tombstoneFor(key));
   }
   replayed_ = 0;
-  return step;
+  return result;
 }
 
 ShareKey ShareShard::withKnownGroupId(ShareKey key) const {
@@ -198,7 +198,7 @@ void ShareShard::replay(const ShareStateRecord& record, std::int64_t) {
   }
 }
 
-ShareShard::Step ShareShard::unload(ErrorCode) {
+ShareShard::ShardResult ShareShard::unload(ErrorCode) {
   entries_.clear();
   replayed_ = 0;
   return {};

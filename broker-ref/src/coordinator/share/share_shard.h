@@ -57,7 +57,7 @@ class ShareShard {
     std::shared_ptr<const image::ClusterImage> image = {};
   };
   /// The effect is an offset below which the log is no longer needed.
-  using Step = BasicStep<ShareStateRecord, std::int64_t>;
+  using ShardResult = CoordinatorResult<ShareStateRecord, std::int64_t>;
   static constexpr std::string_view kTopic = "__share_group_state";
   static constexpr std::string_view kContents = "share partitions";
   static constexpr auto decode = &deserializeShareState;
@@ -67,25 +67,29 @@ class ShareShard {
   // The results and the new state are the same as if the entries came one at a time. But the state is looked up once,
   // and at most one record is written.
   StateResults<InitializeState> handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
-                                       Step& step) const;
+                                       ShardResult& result) const;
   /// Stores a new leader epoch, which fences the former leader.
-  StateResults<ReadState> handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now, Step& step) const;
-  StateResults<WriteState> handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now, Step& step) const;
-  StateResults<DeleteState> handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment, Step& step) const;
-  StateResults<SummarizeState> handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment, Step&) const;
+  StateResults<ReadState> handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now,
+                                 ShardResult& result) const;
+  StateResults<WriteState> handle(const ShareKey& key, StateEntries<WriteState> entries, Moment now,
+                                  ShardResult& result) const;
+  StateResults<DeleteState> handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment,
+                                   ShardResult& result) const;
+  StateResults<SummarizeState> handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment,
+                                      ShardResult&) const;
 
   /// Returns true once the log is much longer than the state.
   [[nodiscard]] bool needsPruning() const noexcept {
     return replayed_ > 20 * (config_.updatesPerSnapshot + 1) + 4 * size();
   }
   /// Writes a snapshot of every share partition, however long it has been idle, and drops those of deleted topics.
-  [[nodiscard]] Step prune(std::int64_t logEndOffset, Moment now);
+  [[nodiscard]] ShardResult prune(std::int64_t logEndOffset, Moment now);
 
   void replay(const ShareStateRecord& record, std::int64_t producerId = -1);
   void replayMarker(std::int64_t, bool) {}
-  [[nodiscard]] bool onLoaded(Moment, Step&) { return true; }
-  [[nodiscard]] Step unload(ErrorCode error);
-  [[nodiscard]] std::optional<Step> onTimer(Moment) { return std::nullopt; }
+  [[nodiscard]] bool onLoaded(Moment, ShardResult&) { return true; }
+  [[nodiscard]] ShardResult unload(ErrorCode error);
+  [[nodiscard]] std::optional<ShardResult> onTimer(Moment) { return std::nullopt; }
   [[nodiscard]] std::optional<TimePoint> nextDeadline() const { return std::nullopt; }
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
 
@@ -98,7 +102,7 @@ class ShareShard {
 
   [[nodiscard]] Fence fenceOf(const ShareKey& key) const;
   /// Writes the update, or a snapshot that includes it.
-  void write(const ShareKey& key, ShareState update, Moment now, Step& step) const;
+  void write(const ShareKey& key, ShareState update, Moment now, ShardResult& result) const;
   /// Lets a key share its group id with the existing entries. Each loaded record has its own copy, which may be long.
   [[nodiscard]] ShareKey withKnownGroupId(ShareKey key) const;
 

@@ -81,11 +81,11 @@ const Transaction* TransactionShard::find(const std::string& id) const {
 // --- requests --------------------------------------------------------------------------------------------------------
 
 TransactionResponse TransactionShard::initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
-                                                   Step& step) {
+                                                   ShardResult& result) {
   const Transaction* current = find(caller.transactionalId);
   if (current == nullptr) {
     if (size() >= config_.maxIds) return {ErrorCode::CoordinatorNotAvailable};
-    return renew({caller.transactionalId}, {.timeoutMs = timeoutMs}, now, step);
+    return renew({caller.transactionalId}, {.timeoutMs = timeoutMs}, now, result);
   }
   if (current->isPrepared()) return {ErrorCode::ConcurrentTransactions};
   const bool isNew = caller.producer == ProducerIdentity();
@@ -94,16 +94,17 @@ TransactionResponse TransactionShard::initProducer(const TransactionCaller& call
     if (!isOwner) return {ErrorCode::ProducerFenced};
     Transaction next = *current;
     next.isTakenOver = isNew;
-    const ErrorCode error = fence(caller.transactionalId, std::move(next), now, step);
+    const ErrorCode error = fence(caller.transactionalId, std::move(next), now, result);
     return {error == ErrorCode::None ? ErrorCode::ConcurrentTransactions : error};
   }
   if (!isOwner && !repeatsInit(caller.producer, *current)) return {ErrorCode::ProducerFenced};
   Transaction next = *current;
   next.timeoutMs = timeoutMs;
-  return renew(caller, std::move(next), now, step);
+  return renew(caller, std::move(next), now, result);
 }
 
-TransactionResponse TransactionShard::renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step) {
+TransactionResponse TransactionShard::renew(const TransactionCaller& caller, Transaction next, Moment now,
+                                            ShardResult& result) {
   if (!repeatsInit(caller.producer, next)) {
     next.previousEpoch = caller.producer.epoch;
     if (next.producer.id >= 0 && next.producer.epoch < kLastProducerEpoch) {
@@ -115,7 +116,7 @@ TransactionResponse TransactionShard::renew(const TransactionCaller& caller, Tra
     }
   }
   next.startMillis = -1;
-  store(caller.transactionalId, next, State::Empty, now, step);
+  store(caller.transactionalId, next, State::Empty, now, result);
   return {.producer = next.producer};
 }
 
@@ -140,7 +141,7 @@ TransactionResponse TransactionShard::verifyPartitions(const TransactionCaller& 
 }
 
 TransactionResponse TransactionShard::addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
-                                                    Moment now, Step& step) {
+                                                    Moment now, ShardResult& result) {
   TransactionResponse verified = verifyPartitions(caller, partitions);
   if (verified.error != ErrorCode::None) return verified;
   const Transaction& current = *find(caller.transactionalId);
@@ -149,13 +150,13 @@ TransactionResponse TransactionShard::addPartitions(const TransactionCaller& cal
   if (next.state != State::Ongoing) next.startMillis = now.wallMillis;
   next.partitions.merge(verified.missing);
   next.isV2 = caller.isV2;
-  store(caller.transactionalId, std::move(next), State::Ongoing, now, step);
-  step.reservedBytes = kBytesToEnd;
+  store(caller.transactionalId, std::move(next), State::Ongoing, now, result);
+  result.reservedBytes = kBytesToEnd;
   return {};
 }
 
 TransactionResponse TransactionShard::endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
-                                                     Step& step) {
+                                                     ShardResult& result) {
   const Transaction* current = find(caller.transactionalId);
   if (current != nullptr && repeatsEnd(caller, *current)) {
     if (isCommit != current->isCommit()) return {ErrorCode::InvalidTxnState};
@@ -170,7 +171,7 @@ TransactionResponse TransactionShard::endTransaction(const TransactionCaller& ca
     next.startMillis = now.wallMillis;
   }
   next.isV2 = caller.isV2;
-  return prepare(caller.transactionalId, std::move(next), isCommit, now, step);
+  return prepare(caller.transactionalId, std::move(next), isCommit, now, result);
 }
 
 TransactionList TransactionShard::list(const Filter& filter, std::string& from) const {
@@ -187,51 +188,51 @@ TransactionList TransactionShard::list(const Filter& filter, std::string& from) 
 
 // --- transitions -----------------------------------------------------------------------------------------------------
 
-ErrorCode TransactionShard::fence(const std::string& id, Transaction next, Moment now, Step& step) {
+ErrorCode TransactionShard::fence(const std::string& id, Transaction next, Moment now, ShardResult& result) {
   next.isV2 = next.isV2 || config_.featureLevel >= 2;
   if (!next.isV2) {  // prepare() raises the epoch in v2
     next.previousEpoch = -1;
     next.producer.epoch = epochAfter(next.producer.epoch);
   }
-  return prepare(id, std::move(next), false, now, step).error;
+  return prepare(id, std::move(next), false, now, result).error;
 }
 
 TransactionResponse TransactionShard::prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
-                                              Step& step) {
+                                              ShardResult& result) {
   if (next.isV2 && next.producer.epoch >= kLastProducerEpoch) {
     next.nextProducerId = config_.newProducerId().value_or(-1);
     if (next.nextProducerId < 0) return {ErrorCode::CoordinatorLoadInProgress};
   }
   if (next.isV2) next.previousEpoch = std::exchange(next.producer.epoch, epochAfter(next.producer.epoch));
   const ProducerIdentity successor = next.successor();
-  store(id, std::move(next), isCommit ? State::PrepareCommit : State::PrepareAbort, now, step);
-  step.effects.push_back({id, *step.records.back().value});
+  store(id, std::move(next), isCommit ? State::PrepareCommit : State::PrepareAbort, now, result);
+  result.effects.push_back({id, *result.records.back().value});
   return {.producer = successor};
 }
 
-TransactionShard::Step TransactionShard::onMarkersWritten(const std::string& id, Moment now) {
-  Step step;
+TransactionShard::ShardResult TransactionShard::onMarkersWritten(const std::string& id, Moment now) {
+  ShardResult result;
   const Transaction* current = find(id);
-  if (current == nullptr || !current->isPrepared()) return step;
+  if (current == nullptr || !current->isPrepared()) return result;
   Transaction next = *current;
   if (next.nextProducerId >= 0) next.previousProducerId = next.producer.id;
   next.producer = next.successor();
   next.nextProducerId = -1;
   next.partitions.clear();
-  store(id, std::move(next), current->isCommit() ? State::CompleteCommit : State::CompleteAbort, now, step);
-  return step;
+  store(id, std::move(next), current->isCommit() ? State::CompleteCommit : State::CompleteAbort, now, result);
+  return result;
 }
 
-void TransactionShard::store(const std::string& id, Transaction next, State state, Moment now, Step& step) {
+void TransactionShard::store(const std::string& id, Transaction next, State state, Moment now, ShardResult& result) {
   kTransactionStates.move(next.state, state);
   if (const Transaction* current = find(id)) checkTransition(*current, next);
   next.updateMillis = now.wallMillis;
   if (state == State::Empty || state == State::Ongoing) next.isTakenOver = false;
   schedule(id, next, now);
   const std::int16_t version = config_.featureLevel > 0 || next.isV2 ? 1 : 0;
-  step.records.push_back({id, std::move(next), version});
+  result.records.push_back({id, std::move(next), version});
   // If the write is rejected, the transaction is unchanged, and the timer retries it.
-  step.ifRejected = [this, id](Step&, Moment later) { timers_.schedule(timerOf(id), later.at + kRetryDelay); };
+  result.ifRejected = [this, id](ShardResult&, Moment later) { timers_.schedule(timerOf(id), later.at + kRetryDelay); };
 }
 
 // --- time ------------------------------------------------------------------------------------------------------------
@@ -266,22 +267,22 @@ void TransactionShard::resetTimers(Moment now, std::vector<TransactionRecord>& e
   }
 }
 
-std::optional<TransactionShard::Step> TransactionShard::onTimer(Moment now) {
+std::optional<TransactionShard::ShardResult> TransactionShard::onTimer(Moment now) {
   const auto timer = timers_.popDue(now.at);
   if (!timer) return std::nullopt;
   const std::string& id = timer->groupId;
   const Transaction* current = find(id);
-  Step step;
-  if (current == nullptr) return step;
+  ShardResult result;
+  if (current == nullptr) return result;
   if (current->isPrepared()) return onMarkersWritten(id, now);
   schedule(id, *current, now);  // in case nothing is stored
-  if (timeLeft(*current, now) > Millis(0)) return step;
+  if (timeLeft(*current, now) > Millis(0)) return result;
   if (current->state != State::Ongoing)
-    step.records.push_back({id});
-  else if (fence(id, *current, now, step) == ErrorCode::None)
+    result.records.push_back({id});
+  else if (fence(id, *current, now, result) == ErrorCode::None)
     log_.info("aborting the transaction of '{}': it timed out after {} ms", shortened(id), current->timeoutMs);
-  step.ifRejected = [this, id](Step&, Moment later) { schedule(id, *find(id), later); };
-  return step;
+  result.ifRejected = [this, id](ShardResult&, Moment later) { schedule(id, *find(id), later); };
+  return result;
 }
 
 // --- log -------------------------------------------------------------------------------------------------------------
@@ -295,17 +296,17 @@ void TransactionShard::replay(const TransactionRecord& record, std::int64_t) {
   }
 }
 
-bool TransactionShard::onLoaded(Moment now, Step& step) {
+bool TransactionShard::onLoaded(Moment now, ShardResult& result) {
   auto next = transactions_.lower_bound(loadedUpTo_);
   for (std::size_t count = 0; next != transactions_.end() && count < kIdsPerTurn; ++next, ++count) {
     schedule(next->first, next->second, now);
-    if (next->second.isPrepared()) step.effects.push_back({next->first, next->second});
+    if (next->second.isPrepared()) result.effects.push_back({next->first, next->second});
   }
   loadedUpTo_ = next == transactions_.end() ? std::string() : next->first;
   return next == transactions_.end();
 }
 
-TransactionShard::Step TransactionShard::unload(ErrorCode) {
+TransactionShard::ShardResult TransactionShard::unload(ErrorCode) {
   transactions_.clear();
   timers_.clear();
   loadedUpTo_.clear();

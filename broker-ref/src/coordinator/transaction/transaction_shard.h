@@ -69,7 +69,7 @@ struct MarkerOrder {
 class TransactionShard {
  public:
   using Config = TransactionConfig;
-  using Step = BasicStep<TransactionRecord, MarkerOrder>;
+  using ShardResult = CoordinatorResult<TransactionRecord, MarkerOrder>;
   using Filter = std::function<bool(const Transaction&)>;
   static constexpr std::string_view kTopic = "__transaction_state";
   static constexpr std::string_view kContents = "transactional ids";
@@ -77,46 +77,47 @@ class TransactionShard {
 
   TransactionShard(const TransactionConfig& config, Random&, Log log) : config_(config), log_(std::move(log)) {}
 
-  // Each request adds its records to `step` and returns the result to send once they are committed.
+  // Each request adds its records to `result` and returns the result to send once they are committed.
 
   /// Fences all earlier producers with this id. The caller's identity is optional (KIP-360). If a transaction is open,
   /// aborts it and returns CONCURRENT_TRANSACTIONS.
   [[nodiscard]] TransactionResponse initProducer(const TransactionCaller& caller, std::int32_t timeoutMs, Moment now,
-                                                 Step& step);
+                                                 ShardResult& result);
   [[nodiscard]] TransactionResponse addPartitions(const TransactionCaller& caller, const PartitionSet& partitions,
-                                                  Moment now, Step& step);
+                                                  Moment now, ShardResult& result);
   [[nodiscard]] TransactionResponse verifyPartitions(const TransactionCaller& caller,
                                                      const PartitionSet& partitions) const;
   [[nodiscard]] TransactionResponse endTransaction(const TransactionCaller& caller, bool isCommit, Moment now,
-                                                   Step& step);
+                                                   ShardResult& result);
   /// Lists one page of transactions, without their partitions, starting at `from`. Sets `from` to the next id, or
   /// clears it at the end.
   [[nodiscard]] TransactionList list(const Filter& filter, std::string& from) const;
   [[nodiscard]] const Transaction* find(const std::string& id) const;
 
-  [[nodiscard]] Step onMarkersWritten(const std::string& id, Moment now);
+  [[nodiscard]] ShardResult onMarkersWritten(const std::string& id, Moment now);
   /// Sets all timers again after a jump in time. Those that have run out are due at once. Adds their transactions to
   /// `ending`, and also the prepared ones.
   void resetTimers(Moment now, std::vector<TransactionRecord>& ending);
 
   // Called by ShardRuntime; see GroupShard.
-  [[nodiscard]] std::optional<Step> onTimer(Moment now);
+  [[nodiscard]] std::optional<ShardResult> onTimer(Moment now);
   [[nodiscard]] std::optional<TimePoint> nextDeadline() const { return timers_.next(); }
   void replay(const TransactionRecord& record, std::int64_t producerId = -1);
   void replayMarker(std::int64_t, bool) {}  ///< this topic takes no part in transactions
-  [[nodiscard]] bool onLoaded(Moment now, Step& step);
-  [[nodiscard]] Step unload(ErrorCode error);
+  [[nodiscard]] bool onLoaded(Moment now, ShardResult& result);
+  [[nodiscard]] ShardResult unload(ErrorCode error);
   [[nodiscard]] std::size_t size() const noexcept { return transactions_.size(); }
 
  private:
   [[nodiscard]] ErrorCode checkWriter(const TransactionCaller& caller) const;
-  [[nodiscard]] TransactionResponse renew(const TransactionCaller& caller, Transaction next, Moment now, Step& step);
+  [[nodiscard]] TransactionResponse renew(const TransactionCaller& caller, Transaction next, Moment now,
+                                          ShardResult& result);
   /// Stores the decision and requests the markers.
   [[nodiscard]] TransactionResponse prepare(const std::string& id, Transaction next, bool isCommit, Moment now,
-                                            Step& step);
+                                            ShardResult& result);
   /// Aborts with a new epoch, so that the producer cannot continue the transaction.
-  [[nodiscard]] ErrorCode fence(const std::string& id, Transaction next, Moment now, Step& step);
-  void store(const std::string& id, Transaction next, TransactionState state, Moment now, Step& step);
+  [[nodiscard]] ErrorCode fence(const std::string& id, Transaction next, Moment now, ShardResult& result);
+  void store(const std::string& id, Transaction next, TransactionState state, Moment now, ShardResult& result);
   /// Returns the time until an open transaction times out, or an idle id expires.
   [[nodiscard]] Millis timeLeft(const Transaction& transaction, Moment now) const;
   void schedule(const std::string& id, const Transaction& transaction, Moment now);

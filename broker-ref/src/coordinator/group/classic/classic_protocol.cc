@@ -94,16 +94,17 @@ void ClassicProtocol::checkInvariants(const ClassicGroup& group) const {
 
 // --- joining ---------------------------------------------------------------------------------------------------------
 
-void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step) {
+void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now,
+                                              ShardResult& result) {
   if (group.canRebalance()) {
-    prepareRebalance(group, reason, now, step);
+    prepareRebalance(group, reason, now, result);
     return;
   }
-  completeJoinIfAllJoined(group, now, step);
+  completeJoinIfAllJoined(group, now, result);
 }
 
-void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step) {
-  if (group.isIn(GroupState::CompletingRebalance)) failWaitingSyncs(group, ErrorCode::RebalanceInProgress, now, step);
+void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result) {
+  if (group.isIn(GroupState::CompletingRebalance)) failWaitingSyncs(group, ErrorCode::RebalanceInProgress, now, result);
   timers_.cancel(syncTimer(group));
   log_.info("group {}: rebalance after generation {} in state {}: {}", shown(group.groupId()), group.generation(),
             groupStateName(group.state()), reason);
@@ -116,22 +117,22 @@ void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view rea
   }
   group.transitionTo(GroupState::PreparingRebalance, now);
   if (group.hasAllMembersJoined()) {
-    completeJoin(group, now, step);
+    completeJoin(group, now, result);
     return;
   }
   timers_.schedule(joinTimer(group), now.at + group.rebalanceTimeout());
 }
 
-void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, ShardResult& result) {
   // The first rebalance of an empty group waits for the initial delay, so that more members can join.
   if (group.isIn(GroupState::PreparingRebalance) && !group.initialWait() && group.hasAllMembersJoined())
-    completeJoin(group, now, step);
+    completeJoin(group, now, result);
 }
 
-void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, ShardResult& result) {
   InitialWait& wait = *group.initialWait();
   if (!wait.memberAdded || wait.left.count() == 0) {
-    completeJoin(group, now, step);
+    completeJoin(group, now, result);
     return;
   }
   const Millis next = std::min(config_.initialRebalanceDelay, wait.left);
@@ -139,7 +140,7 @@ void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, Step&
   timers_.schedule(joinTimer(group), now.at + next);
 }
 
-void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, ShardResult& result) {
   group.initialWait().reset();
   timers_.cancel(joinTimer(group));
   std::vector<std::string> absent;
@@ -147,7 +148,7 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, Step& step) 
     if (!member.isAwaitingJoin() && !member.isStatic()) absent.push_back(id);
   for (const std::string& id : absent) {
     log_.info("group {}: removing member {}: it did not rejoin in time", shown(group.groupId()), shown(id));
-    removeMember(group, id, step);
+    removeMember(group, id, result);
   }
   if (!group.electJoinedLeader() && !group.members().empty()) {
     // Only absent static members remain, so wait for their sessions to expire. The minimum wait prevents a busy loop.
@@ -158,23 +159,23 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, Step& step) 
   log_.info("group {}: generation {}, {} members, {}", shown(group.groupId()), group.generation(),
             group.members().size(), groupStateName(group.state()));
   if (group.isIn(GroupState::Empty)) {
-    storeEmptyGeneration(group, step);
+    storeEmptyGeneration(group, result);
     return;
   }
-  respondToJoins(group, now, step);
+  respondToJoins(group, now, result);
 }
 
-void ClassicProtocol::storeEmptyGeneration(ClassicGroup& group, Step& step) {
-  step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
+void ClassicProtocol::storeEmptyGeneration(ClassicGroup& group, ShardResult& result) {
+  result.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
   // No request waits for this record, but without it a restart would restore the old members.
-  step.ifRejected = [this, &group](Step&, Moment now) {
+  result.ifRejected = [this, &group](ShardResult&, Moment now) {
     timers_.schedule(storeTimer(group), now.at + kStoreRetryDelay);
   };
 }
 
-void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, ShardResult& result) {
   for (auto& [id, member] : group.members()) {
-    step.reply(group.exchangeJoin(member, nullptr), joinedResponse(group, id, group.isLeader(id)));
+    result.reply(group.exchangeJoin(member, nullptr), joinedResponse(group, id, group.isLeader(id)));
     member.isNew = false;
     scheduleSession(group, id, member.terms().sessionTimeout, now);
     group.pendingSync().insert(id);
@@ -185,14 +186,15 @@ void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, Step& step
 // --- assignment ------------------------------------------------------------------------------------------------------
 
 void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
-                           Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step) {
+                           Respond<protocol::SyncGroupResponse> respond, Moment now, ShardResult& result) {
   if (const ErrorCode error = validateSync(group, request); error != ErrorCode::None) {
-    step.reply(std::move(respond), syncError(error));
+    result.reply(std::move(respond), syncError(error));
     return;
   }
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) {
     const bool preparing = group.isIn(GroupState::PreparingRebalance);
-    step.reply(std::move(respond), syncError(preparing ? ErrorCode::RebalanceInProgress : ErrorCode::UnknownMemberId));
+    result.reply(std::move(respond),
+                 syncError(preparing ? ErrorCode::RebalanceInProgress : ErrorCode::UnknownMemberId));
     return;
   }
   ClassicMember& member = group.member(request.memberId);
@@ -200,39 +202,39 @@ void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest
   if (group.pendingSync().empty()) timers_.cancel(syncTimer(group));
   if (group.isIn(GroupState::Stable)) {
     scheduleSession(group, request.memberId, member.terms().sessionTimeout, now);
-    step.reply(std::move(respond), syncedResponse(group, member.assignment));
+    result.reply(std::move(respond), syncedResponse(group, member.assignment));
     return;
   }
   // If the request was resent on another connection, fail the earlier one.
-  step.reply(std::move(member.awaitingSync), syncError(ErrorCode::RebalanceInProgress));
+  result.reply(std::move(member.awaitingSync), syncError(ErrorCode::RebalanceInProgress));
   member.awaitingSync = std::move(respond);
-  if (group.isLeader(request.memberId)) storeAssignment(group, request, now, step);
+  if (group.isLeader(request.memberId)) storeAssignment(group, request, now, result);
 }
 
 void ClassicProtocol::storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now,
-                                      Step& step) {
+                                      ShardResult& result) {
   std::map<std::string, Buffer> assignments;
   for (const auto& given : request.assignments) {
     if (group.hasMember(given.memberId)) assignments[given.memberId] = Buffer::copyOf(given.assignment.view());
   }
-  step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord(assignments)});
+  result.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord(assignments)});
   for (auto& [id, member] : group.members()) {
     if (!member.isAwaitingSync()) continue;
-    step.reply(std::move(member.awaitingSync), syncedResponse(group, assignments[id]));
+    result.reply(std::move(member.awaitingSync), syncedResponse(group, assignments[id]));
     member.awaitingSync = nullptr;
     scheduleSession(group, id, member.terms().sessionTimeout, now);
   }
-  step.ifRejected = [this, &group](Step& next, Moment later) {
+  result.ifRejected = [this, &group](ShardResult& next, Moment later) {
     for (auto& [id, member] : group.members()) member.assignment = {};
     prepareRebalance(group, "the assignment could not be stored", later, next);
   };
 }
 
-void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, Step& step) {
+void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, ShardResult& result) {
   for (auto& [id, member] : group.members()) {
     member.assignment = {};
     if (!member.isAwaitingSync()) continue;
-    step.reply(std::move(member.awaitingSync), syncError(error));
+    result.reply(std::move(member.awaitingSync), syncError(error));
     member.awaitingSync = nullptr;
     scheduleSession(group, id, member.terms().sessionTimeout, now);
   }
@@ -273,23 +275,23 @@ void ClassicProtocol::keepSession(ClassicGroup& group, const std::string& member
 
 // --- leaving ---------------------------------------------------------------------------------------------------------
 
-void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& memberId, Step& step) {
+void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& memberId, ShardResult& result) {
   timers_.cancel(sessionTimer(group, memberId));
   if (const auto it = group.members().find(memberId); it != group.members().end()) {
     // Omit the member id, so that a client that is still alive joins as a new member.
-    step.reply(group.exchangeJoin(it->second, nullptr), {.errorCode = ErrorCode::UnknownMemberId});
-    step.reply(std::move(it->second.awaitingSync), syncError(ErrorCode::UnknownMemberId));
+    result.reply(group.exchangeJoin(it->second, nullptr), {.errorCode = ErrorCode::UnknownMemberId});
+    result.reply(std::move(it->second.awaitingSync), syncError(ErrorCode::UnknownMemberId));
   }
   group.remove(memberId);
 }
 
 ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                    Step& step) {
+                                    ShardResult& result) {
   if (identity.memberId.empty()) {
     // An administrator removes a static member using only its instance id.
     const std::string* current = identity.groupInstanceId ? group.staticMemberId(*identity.groupInstanceId) : nullptr;
     if (current == nullptr) return ErrorCode::UnknownMemberId;
-    removeMember(group, std::string(*current), step);
+    removeMember(group, std::string(*current), result);
     return ErrorCode::None;
   }
   if (!group.pendingJoin().contains(identity.memberId)) {
@@ -298,68 +300,68 @@ ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGr
   }
   log_.info("group {}: member {} is leaving ({})", shown(group.groupId()), shown(identity.memberId),
             shown(identity.reason.value_or("no reason given")));
-  removeMember(group, identity.memberId, step);
+  removeMember(group, identity.memberId, result);
   return ErrorCode::None;
 }
 
 protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
-                                                    Moment now, Step& step) {
+                                                    Moment now, ShardResult& result) {
   protocol::LeaveGroupResponse response;
   bool anyLeft = false;
   for (const auto& identity : request.members) {
     protocol::LeaveGroupResponse::MemberResponse claimed;
     claimed.memberId = identity.memberId;
     claimed.groupInstanceId = identity.groupInstanceId;
-    claimed.errorCode = leaveOne(group, identity, step);
+    claimed.errorCode = leaveOne(group, identity, result);
     anyLeft = anyLeft || claimed.errorCode == ErrorCode::None;
     response.members.push_back(std::move(claimed));
   }
-  if (anyLeft) continueAfterLeave(group, true, "members have left", now, step);
+  if (anyLeft) continueAfterLeave(group, true, "members have left", now, result);
   return response;
 }
 
-void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memberId, Moment now, Step& step) {
+void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memberId, Moment now, ShardResult& result) {
   const auto it = group.members().find(memberId);
   if (it != group.members().end() && it->second.isAliveWhileParked()) return;
   if (it == group.members().end() && !group.pendingJoin().contains(memberId)) return;
   const bool wasMember = it != group.members().end();
   log_.info("group {}: removing member {}: its session timed out", shown(group.groupId()), shown(memberId));
-  removeMember(group, memberId, step);
-  continueAfterLeave(group, wasMember, fmt::format("member {} failed", shown(memberId)), now, step);
+  removeMember(group, memberId, result);
+  continueAfterLeave(group, wasMember, fmt::format("member {} failed", shown(memberId)), now, result);
 }
 
 void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
-                                         Step& step) {
+                                         ShardResult& result) {
   if (wasMember && (group.isIn(GroupState::Stable) || group.isIn(GroupState::CompletingRebalance))) {
-    prepareRebalance(group, reason, now, step);
+    prepareRebalance(group, reason, now, result);
     return;
   }
-  completeJoinIfAllJoined(group, now, step);
+  completeJoinIfAllJoined(group, now, result);
 }
 
-void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, ShardResult& result) {
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) return;
   if (group.pendingSync().empty()) return;
   const std::set<std::string> silent = group.pendingSync();
-  for (const std::string& id : silent) removeMember(group, id, step);
-  prepareRebalance(group, "some members joined but did not request their assignment", now, step);
+  for (const std::string& id : silent) removeMember(group, id, result);
+  prepareRebalance(group, "some members joined but did not request their assignment", now, result);
 }
 
-void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, Step& step) {
+void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
   switch (timer.kind) {
     case TimerKey::Kind::Session:
-      expireSession(group, timer.memberId, now, step);
+      expireSession(group, timer.memberId, now, result);
       return;
     case TimerKey::Kind::Join:
       if (!group.isIn(GroupState::PreparingRebalance)) return;
-      group.initialWait() ? continueInitialWait(group, now, step) : completeJoin(group, now, step);
+      group.initialWait() ? continueInitialWait(group, now, result) : completeJoin(group, now, result);
       return;
     case TimerKey::Kind::Sync:
-      expirePendingSync(group, now, step);
+      expirePendingSync(group, now, result);
       return;
     case TimerKey::Kind::Store:
       // Retry only if the group is still Empty. A group that has moved on writes a newer record anyway.
-      if (group.isIn(GroupState::Empty)) storeEmptyGeneration(group, step);
+      if (group.isIn(GroupState::Empty)) storeEmptyGeneration(group, result);
       return;
     case TimerKey::Kind::Rebalance:
     case TimerKey::Kind::Pattern:
@@ -370,19 +372,19 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
   }
 }
 
-void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, Step& step) {
+void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, ShardResult& result) {
   for (const auto& [id, member] : group.members()) scheduleSession(group, id, member.terms().sessionTimeout, now);
   if (group.members().size() > static_cast<std::size_t>(config_.maxSize) && group.canRebalance()) {
-    prepareRebalance(group, "loaded with more members than group.max.size", now, step);
+    prepareRebalance(group, "loaded with more members than group.max.size", now, result);
   } else if (group.isIn(GroupState::Stable) && !group.leaderId()) {
-    prepareRebalance(group, "it was a consumer group", now, step);
+    prepareRebalance(group, "it was a consumer group", now, result);
   }
 }
 
-void ClassicProtocol::abandon(ClassicGroup& group, ErrorCode error, Step& step) {
+void ClassicProtocol::abandon(ClassicGroup& group, ErrorCode error, ShardResult& result) {
   for (auto& [id, member] : group.members()) {
-    step.reply(group.exchangeJoin(member, nullptr), {.errorCode = error, .memberId = id});
-    step.reply(std::move(member.awaitingSync), syncError(error));
+    result.reply(group.exchangeJoin(member, nullptr), {.errorCode = error, .memberId = id});
+    result.reply(std::move(member.awaitingSync), syncError(error));
     member.awaitingSync = nullptr;
     timers_.cancel(sessionTimer(group, id));
   }

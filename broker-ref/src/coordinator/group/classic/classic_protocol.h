@@ -34,12 +34,12 @@ class ClassicProtocol {
 
   /// Handles a JoinGroup for an existing or just-created group.
   void join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-            Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
+            Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result);
   void sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
-            Respond<protocol::SyncGroupResponse> respond, Moment now, Step& step);
+            Respond<protocol::SyncGroupResponse> respond, Moment now, ShardResult& result);
   [[nodiscard]] ErrorCode heartbeat(ClassicGroup& group, const protocol::HeartbeatRequest& request, Moment now);
   [[nodiscard]] protocol::LeaveGroupResponse leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
-                                                   Moment now, Step& step);
+                                                   Moment now, ShardResult& result);
 
   /// Checks that the sender may commit offsets for the group now.
   [[nodiscard]] ErrorCode validateCommit(const ClassicGroup& group, const protocol::OffsetCommitRequest& request,
@@ -48,12 +48,12 @@ class ClassicProtocol {
   void keepSession(ClassicGroup& group, const std::string& memberId, Moment now);
 
   /// Handles one of the group's expired timers.
-  void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, Step& step);
+  void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, ShardResult& result);
   /// Restarts the members' sessions after loading.
-  void onLoaded(ClassicGroup& group, Moment now, Step& step);
-  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
+  void onLoaded(ClassicGroup& group, Moment now, ShardResult& result);
+  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result);
   /// Fails all parked requests with `error` because the group is leaving this coordinator.
-  void abandon(ClassicGroup& group, ErrorCode error, Step& step);
+  void abandon(ClassicGroup& group, ErrorCode error, ShardResult& result);
   /// Checks that the group's state agrees with its members and timers. Call it after an event that may change them.
   void checkInvariants(const ClassicGroup& group) const;
 
@@ -65,7 +65,7 @@ class ClassicProtocol {
     MemberTerms terms;
     Respond<protocol::JoinGroupResponse> respond;
     Moment now;
-    Step& step;
+    ShardResult& result;
 
     void reject(ErrorCode error, std::string memberId);
   };
@@ -82,21 +82,22 @@ class ClassicProtocol {
   void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
 
   // classic_protocol.cc: the phases of a rebalance
-  void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, Step& step);
-  void completeJoinIfAllJoined(ClassicGroup& group, Moment now, Step& step);
-  void completeJoin(ClassicGroup& group, Moment now, Step& step);
-  void storeEmptyGeneration(ClassicGroup& group, Step& step);
-  void respondToJoins(ClassicGroup& group, Moment now, Step& step);
-  void continueInitialWait(ClassicGroup& group, Moment now, Step& step);
-  void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, Step& step);
-  void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, Step& step);
-  void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, Step& step);
-  void expirePendingSync(ClassicGroup& group, Moment now, Step& step);
-  void removeMember(ClassicGroup& group, const std::string& memberId, Step& step);
+  void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result);
+  void completeJoinIfAllJoined(ClassicGroup& group, Moment now, ShardResult& result);
+  void completeJoin(ClassicGroup& group, Moment now, ShardResult& result);
+  void storeEmptyGeneration(ClassicGroup& group, ShardResult& result);
+  void respondToJoins(ClassicGroup& group, Moment now, ShardResult& result);
+  void continueInitialWait(ClassicGroup& group, Moment now, ShardResult& result);
+  void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, ShardResult& result);
+  void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, ShardResult& result);
+  void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, ShardResult& result);
+  void expirePendingSync(ClassicGroup& group, Moment now, ShardResult& result);
+  void removeMember(ClassicGroup& group, const std::string& memberId, ShardResult& result);
   /// Continues after a removal. Removing a full member invalidates the current generation.
-  void continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now, Step& step);
+  void continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
+                          ShardResult& result);
   [[nodiscard]] ErrorCode leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                   Step& step);
+                                   ShardResult& result);
   [[nodiscard]] std::string shown(const std::string& text) const;
   void scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout, Moment now);
 

@@ -25,7 +25,7 @@ MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
 }
 
 void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
-  step.reply(std::move(respond), {.errorCode = error, .memberId = std::move(memberId)});
+  result.reply(std::move(respond), {.errorCode = error, .memberId = std::move(memberId)});
 }
 
 bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call) const {
@@ -50,19 +50,19 @@ bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call
 }
 
 void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-                           Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step) {
+                           Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result) {
   MemberTerms terms = termsOf(request);
   JoinCall call{.info = info,
                 .request = std::move(request),
                 .terms = std::move(terms),
                 .respond = std::move(respond),
                 .now = now,
-                .step = step};
+                .result = result};
   if (!hasRoomFor(group, call)) {
     const bool wasMember = group.hasMember(call.request.memberId);
-    removeMember(group, call.request.memberId, step);
+    removeMember(group, call.request.memberId, result);
     call.reject(ErrorCode::GroupMaxSizeReached, "");
-    continueAfterLeave(group, wasMember, "a member's metadata is too large for the group", now, step);
+    continueAfterLeave(group, wasMember, "a member's metadata is too large for the group", now, result);
   } else if (call.request.memberId.empty()) {
     joinAsNew(group, call);
   } else {
@@ -148,7 +148,7 @@ void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
 
 void ClassicProtocol::respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call) {
   const bool withMembers = group.isIn(GroupState::CompletingRebalance) && group.isLeader(member.memberId);
-  call.step.reply(std::move(call.respond), joinedResponse(group, member.memberId, withMembers));
+  call.result.reply(std::move(call.respond), joinedResponse(group, member.memberId, withMembers));
 }
 
 void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call) {
@@ -164,16 +164,16 @@ void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId
   // A new member sends no heartbeats until its join completes. This timeout removes it if its client has gone away.
   scheduleSession(group, memberId, config_.newMemberJoinTimeout, call.now);
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, memberId, "joins"), call.now,
-                          call.step);
+                          call.result);
 }
 
 void ClassicProtocol::updateMember(ClassicGroup& group, ClassicMember& member, JoinCall& call) {
   // Fail any earlier JoinGroup from this member that is parked on another connection.
-  call.step.reply(group.exchangeJoin(member, std::move(call.respond)),
-                  {.errorCode = ErrorCode::RebalanceInProgress, .memberId = member.memberId});
+  call.result.reply(group.exchangeJoin(member, std::move(call.respond)),
+                    {.errorCode = ErrorCode::RebalanceInProgress, .memberId = member.memberId});
   (void)group.setTerms(member, std::move(call.terms));
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, member.memberId, "rejoins"), call.now,
-                          call.step);
+                          call.result);
 }
 
 void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string& newMemberId, JoinCall& call) {
@@ -181,9 +181,9 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   const std::optional<std::string> oldLeader = group.leaderId();
   ClassicMember& member = group.member(oldMemberId);
   // Two processes share the instance id. Fence the older one's parked requests.
-  call.step.reply(group.exchangeJoin(member, nullptr),
-                  {.errorCode = ErrorCode::FencedInstanceId, .memberId = oldMemberId});
-  call.step.reply(std::move(member.awaitingSync), {.errorCode = ErrorCode::FencedInstanceId});
+  call.result.reply(group.exchangeJoin(member, nullptr),
+                    {.errorCode = ErrorCode::FencedInstanceId, .memberId = oldMemberId});
+  call.result.reply(std::move(member.awaitingSync), {.errorCode = ErrorCode::FencedInstanceId});
 
   timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = oldMemberId});
   group.replaceStatic(oldMemberId, newMemberId);
@@ -199,10 +199,10 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
       joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + shown(oldMemberId));
   // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
   if (group.canRebalance()) {
-    prepareRebalance(group, reason, call.now, call.step);
+    prepareRebalance(group, reason, call.now, call.result);
     return;
   }
-  completeJoinIfAllJoined(group, call.now, call.step);
+  completeJoinIfAllJoined(group, call.now, call.result);
 }
 
 void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
@@ -215,11 +215,11 @@ void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& 
   // A client that cannot skip assignment must not think it is the leader, or it would compute an assignment that the
   // other members never receive.
   if (!canSkip) response.leader = oldLeader.value_or("");
-  call.step.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
-  call.step.reply(std::move(call.respond), std::move(response));
+  call.result.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
+  call.result.reply(std::move(call.respond), std::move(response));
   log_.info("group {}: static member {} is now {}, generation {} is unchanged", shown(group.groupId()),
             shown(oldMemberId), shown(newMemberId), group.generation());
-  call.step.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](Step&, Moment later) {
+  call.result.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](ShardResult&, Moment later) {
     group.replaceStatic(newMemberId, oldMemberId);
     ClassicMember& member = group.member(oldMemberId);
     (void)group.setTerms(member, oldTerms);

@@ -130,10 +130,10 @@ Status validateHeartbeat(const ConsumerHeartbeat& call, const GroupConfig& confi
                           fmt::join(config.assignors, ", ")));
 }
 
-void ConsumerHeartbeat::reject(const Error& error, Step& step) {
+void ConsumerHeartbeat::reject(const Error& error, ShardResult& result) {
   ConsumerGroupHeartbeatResponse response{.errorCode = error.code()};
   if (!error.context().empty()) response.errorMessage = error.context();
-  step.reply(std::move(respond), std::move(response));
+  result.reply(std::move(respond), std::move(response));
 }
 
 const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
@@ -142,28 +142,28 @@ const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
 
 // --- heartbeats ------------------------------------------------------------------------------------------------------
 
-void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step) {
+void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, ShardResult& result) {
   const std::string& groupId = call->request.groupId;
   const std::int32_t epoch = call->request.memberEpoch;
   if (const ConsumerGroup* group = find(groupId)) {
-    epoch < 0 ? serveLeave(*group, *call, now, step) : serve(*group, call, now, step);
+    epoch < 0 ? serveLeave(*group, *call, now, result) : serve(*group, call, now, result);
     return;
   }
   const ClassicGroup* classic = findGroup<ClassicGroup>(groups_, groupId);
   if (epoch != 0 || findGroup<ShareGroup>(groups_, groupId) != nullptr) {
     const std::string_view reason = groups_.contains(groupId) ? "is not a consumer group" : "not found";
-    call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), step);
+    call->reject(Error(ErrorCode::GroupIdNotFound, fmt::format("Group {} {}.", groupId, reason)), result);
     return;
   }
   if (classic != nullptr) {
-    upgrade(*classic, call, now, step);
+    upgrade(*classic, call, now, result);
     return;
   }
   if (groups_.size() >= config_.maxGroups) {
-    call->reject(ErrorCode::CoordinatorNotAvailable, step);
+    call->reject(ErrorCode::CoordinatorNotAvailable, result);
     return;
   }
-  serve(ConsumerGroup(groupId), call, now, step);
+  serve(ConsumerGroup(groupId), call, now, result);
 }
 
 Status ConsumerProtocol::checkRoom(std::size_t members) const {
@@ -205,35 +205,35 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
 }
 
 void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-                             Step& step) {
+                             ShardResult& result) {
   ConsumerGroupHeartbeatRequest& request = call->request;
   if (request.memberId.empty()) request.memberId = Uuid::random(random_).toString();
   const auto admitted = admit(group, *call);
   if (!admitted) {
-    call->reject(admitted.error(), step);
+    call->reject(admitted.error(), result);
     return;
   }
   const ConsumerMember* before = *admitted;
   const auto update = std::make_shared<Update>(Update{.groupId = request.groupId, .memberId = request.memberId});
   if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
   update->report.subscriptionChanged =
-      store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), step);
-  update->done = [this, call](const Update& updated, Step& next, ErrorCode error, Moment later) {
+      store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), result);
+  update->done = [this, call](const Update& updated, ShardResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
     }
     finish(*call, updated.assignmentChanged, later, next);
   };
-  afterReplay(&ConsumerProtocol::assign, update, now, step);
+  afterReplay(&ConsumerProtocol::assign, update, now, result);
 }
 
-void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, Step& step) {
+void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, ShardResult& result) {
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerGroup& group = *find(request.groupId);
   const ConsumerMember& member = *group.member(request.memberId);
   group.checkInvariants(member);
-  resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, step);
+  resolveIfStale(group, member.metadata.pattern, call.mayDescribe, now, result);
   const Millis interval = config_.heartbeatInterval.of(*image_, request.groupId, "consumer.heartbeat.interval.ms");
   ConsumerGroupHeartbeatResponse response{.memberId = member.id,
                                           .memberEpoch = member.current.epoch,
@@ -245,21 +245,21 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
     response.assignment = ConsumerGroupHeartbeatResponse::Assignment();
     groupByTopic(partitionsOf(member.current.assigned), response.assignment->topicPartitions);
   }
-  step.reply(std::move(call.respond), std::move(response));
+  result.reply(std::move(call.respond), std::move(response));
 }
 
 bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-                             const MemberMetadata& metadata, Step& step) {
+                             const MemberMetadata& metadata, ShardResult& result) {
   const std::string& groupId = group.groupId();
   const bool replaces = before != nullptr && (before->id != memberId || before->current.epoch == kStaticLeaveEpoch);
   if (!replaces && before != nullptr && before->metadata == metadata) return false;
-  if (replaces) group.collectTombstones(before->id, step.records);
-  step.records.emplace_back(ConsumerRecord::of(groupId, memberId, metadata));
+  if (replaces) group.collectTombstones(before->id, result.records);
+  result.records.emplace_back(ConsumerRecord::of(groupId, memberId, metadata));
   if (replaces) {
     CurrentAssignment inherited = before->current;
     inherited.epoch = inherited.previousEpoch = 0;
-    step.records.emplace_back(ConsumerRecord::of(groupId, memberId, before->target));
-    step.records.emplace_back(ConsumerRecord::of(groupId, memberId, std::move(inherited)));
+    result.records.emplace_back(ConsumerRecord::of(groupId, memberId, before->target));
+    result.records.emplace_back(ConsumerRecord::of(groupId, memberId, std::move(inherited)));
   }
   if (replaces || before == nullptr) log_.info("group {}: member {} joins", shown(groupId), shown(memberId));
 
@@ -270,12 +270,12 @@ bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* b
       metadata.topics != old.topics ||
       (patternChanged && (!old.pattern.empty() || group.resolved(metadata.pattern) != nullptr)) ||
       group.assignor(config_.assignors, old.assignor, metadata.assignor) != group.assignor(config_.assignors);
-  updateEpoch(group, before != nullptr ? Members{before} : Members(), &metadata, needsAssignment, step);
+  updateEpoch(group, before != nullptr ? Members{before} : Members(), &metadata, needsAssignment, result);
   return patternChanged || metadata.topics != old.topics;
 }
 
 void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
-                                   bool needsAssignment, Step& step) {
+                                   bool needsAssignment, ShardResult& result) {
   ConsumerGroup::TopicChanges changes;
   std::map<std::string, int> patternsLeft;
   for (const ConsumerMember* member : leaving) {
@@ -290,15 +290,16 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
     const ResolvedPattern* resolved = group.resolved(pattern);
     if (resolved == nullptr || group.subscribersOfPattern(pattern) != members) continue;
     addChanges(changes, resolved->topics, -1);
-    step.records.emplace_back(ConsumerRecord::tombstone<ResolvedPattern>(group.sharedId(), pattern));
+    result.records.emplace_back(ConsumerRecord::tombstone<ResolvedPattern>(group.sharedId(), pattern));
   }
   const std::int64_t hash = group.metadataHash(*image_, changes);
   if (needsAssignment || hash != group.epoch().metadataHash)
-    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
+    result.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
 }
 
-void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step) {
-  step.andThen(now, [this, stage, update](Step& next, ErrorCode error, Moment later) {
+void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now,
+                                   ShardResult& result) {
+  result.andThen(now, [this, stage, update](ShardResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None || stage == nullptr) {
       update->done(*update, next, error, later);
       return;
@@ -308,11 +309,11 @@ void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& u
 }
 
 void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                              Step& step) {
+                              ShardResult& result) {
   keepSession(group, *group.member(update->memberId), now);
-  updateEpoch(group, {}, nullptr, false, step);
-  if (!step.records.empty()) {
-    afterReplay(&ConsumerProtocol::assign, update, now, step);
+  updateEpoch(group, {}, nullptr, false, result);
+  if (!result.records.empty()) {
+    afterReplay(&ConsumerProtocol::assign, update, now, result);
     return;
   }
 
@@ -322,38 +323,38 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
     const auto query = std::make_shared<TargetAssignmentBuilder>(group, image_, group.assignor(config_.assignors));
     group.attempt().running = query;
     if (group.members().size() * group.topics().size() > config_.maxAssignedOnLoop) {
-      step.effects.emplace_back(query);
+      result.effects.emplace_back(query);
     } else {
       query->run();
-      onAssigned(query, now, step);
+      onAssigned(query, now, result);
     }
   }
-  afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, step);
+  afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, result);
 }
 
-void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, Step& step) {
+void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, ShardResult& result) {
   const ConsumerGroup* group = find(query->groupId());
   if (group == nullptr || group->attempt().running.lock() != query) return;  // it was deleted, converted or reloaded
   group->attempt().running.reset();
-  query->collect(*group, now.wallMillis, step.records);
-  if (step.records.empty()) return;
+  query->collect(*group, now.wallMillis, result.records);
+  if (result.records.empty()) return;
   // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
-  step.atomic = false;
-  step.ifRejected = [group](Step&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
+  result.atomic = false;
+  result.ifRejected = [group](ShardResult&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
   log_.info("group {}: epoch {}, {} members", shown(group->groupId()), group->epoch().epoch, group->members().size());
 }
 
 void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                               Step& step) {
+                               ShardResult& result) {
   const ConsumerMember& member = *group.member(update->memberId);
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
   if (!next) {
-    afterReplay(nullptr, update, now, step);
+    afterReplay(nullptr, update, now, result);
     return;
   }
   update->assignmentChanged = next->assigned != member.current.assigned;
-  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
-  step.then = [this, &group, &member, update](Step& following, ErrorCode error, Moment later) {
+  result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
+  result.then = [this, &group, &member, update](ShardResult& following, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
     update->done(*update, following, error, later);
   };
@@ -361,17 +362,18 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
 
 // --- leaving ---------------------------------------------------------------------------------------------------------
 
-void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, Step& step) {
+void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now,
+                                  ShardResult& result) {
   const auto sender = group.identify(call.request.memberId, call.request.instanceId);
   if (!sender) {
-    call.reject(sender.error(), step);
+    call.reject(sender.error(), result);
     return;
   }
   const ConsumerMember& member = **sender;
-  step.reply(std::move(call.respond),
-             ConsumerGroupHeartbeatResponse{.memberId = member.id, .memberEpoch = call.request.memberEpoch});
+  result.reply(std::move(call.respond),
+               ConsumerGroupHeartbeatResponse{.memberId = member.id, .memberEpoch = call.request.memberEpoch});
   if (call.request.memberEpoch == kLeaveEpoch) {
-    remove(group, {&member}, "it left", now, step);
+    remove(group, {&member}, "it left", now, result);
     return;
   }
   // The member keeps its partitions until its session ends. Its successor has owned them from the start.
@@ -379,30 +381,30 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
   kept.epoch = kStaticLeaveEpoch;
   kept.revoking.clear();
   for (auto& [partition, epoch] : kept.assigned) epoch = 0;
-  step.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
-  step.then = [this, &group, &member](Step&, ErrorCode error, Moment later) {
+  result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
+  result.then = [this, &group, &member](ShardResult&, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
   };
 }
 
 void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
-                              Step& step) {
+                              ShardResult& result) {
   for (const ConsumerMember* member : members)
     log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
   if (!canDowngrade(group, members)) {
-    erase(group, members, step);
+    erase(group, members, result);
     return;
   }
-  downgrade(group, members, true, nullptr, now, step);
+  downgrade(group, members, true, nullptr, now, result);
   // The classic group's record may exceed a batch. The others then stay in the consumer group.
-  step.ifRejected = [this, &group, members](Step& next, Moment) { erase(group, members, next); };
+  result.ifRejected = [this, &group, members](ShardResult& next, Moment) { erase(group, members, next); };
 }
 
-void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, Step& step) {
-  for (const ConsumerMember* member : members) group.collectTombstones(member->id, step.records);
-  updateEpoch(group, members, nullptr, true, step);
+void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, ShardResult& result) {
+  for (const ConsumerMember* member : members) group.collectTombstones(member->id, result.records);
+  updateEpoch(group, members, nullptr, true, result);
   if (members.size() == group.members().size())
-    step.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
+    result.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, TargetEpoch{group.epoch().epoch + 1, 0}));
 }
 
 // --- timers ----------------------------------------------------------------------------------------------------------
@@ -428,11 +430,12 @@ void ConsumerProtocol::cancelTimers(const std::string& groupId, const std::strin
   for (const Kind kind : {Kind::Session, Kind::Rebalance, Kind::Sync}) timers_.cancel({kind, groupId, memberId});
 }
 
-void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, Step& step) {
+void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
   const ConsumerMember* member = group.member(timer.memberId);
   if (member == nullptr || timer.kind == Kind::Pattern) return;
-  remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now, step);
-  step.ifRejected = [this, timer, otherwise = std::move(step.ifRejected)](Step& next, Moment later) {
+  remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now,
+         result);
+  result.ifRejected = [this, timer, otherwise = std::move(result.ifRejected)](ShardResult& next, Moment later) {
     timers_.schedule(timer, later.at + kRemovalRetryDelay);
     if (otherwise) otherwise(next, later);
   };
@@ -457,7 +460,7 @@ void ConsumerProtocol::onTopics(std::shared_ptr<const image::ClusterImage> image
 }
 
 void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::string& pattern,
-                                      const TopicPermission& mayDescribe, Moment now, Step& step) {
+                                      const TopicPermission& mayDescribe, Moment now, ShardResult& result) {
   if (pattern.empty()) return;
   const ResolvedPattern* resolved = group.resolved(pattern);
   if (resolved != nullptr && resolved->version >= patternsValidFrom_ &&
@@ -466,24 +469,26 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
   const TimerKey running{Kind::Pattern, group.groupId(), pattern};
   if (timers_.isScheduled(running)) return;
   timers_.schedule(running, now.at + kResolveTimeout);
-  step.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
+  result.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
 }
 
-void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& resolved, Step& step) {
+void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& resolved, ShardResult& result) {
   const TimerKey running{Kind::Pattern, query.groupId, query.pattern};
   timers_.cancel(running);
   const ConsumerGroup* group = find(query.groupId);
   if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || resolved.version < patternsValidFrom_)
     return;
-  step.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, resolved));
-  step.ifRejected = [this, running](Step&, Moment later) { timers_.schedule(running, later.at + kResolveTimeout); };
+  result.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, resolved));
+  result.ifRejected = [this, running](ShardResult&, Moment later) {
+    timers_.schedule(running, later.at + kResolveTimeout);
+  };
   const TopicNames before = group->matchesOf(query.pattern);
   if (before == resolved.topics) return;
   ConsumerGroup::TopicChanges changes;
   addChanges(changes, before, -1);
   addChanges(changes, resolved.topics, 1);
   const GroupEpoch next{group->epoch().epoch + 1, group->metadataHash(*image_, changes)};
-  step.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
+  result.records.emplace_back(ConsumerRecord::of(query.groupId, {}, next));
 }
 
 // --- offsets and administration --------------------------------------------------------------------------------------

@@ -33,7 +33,7 @@ struct ConsumerHeartbeat {
   TopicPermission mayDescribe = {};
   Status pattern = {};  ///< whether the request's pattern compiles
 
-  void reject(const Error& error, Step& step);
+  void reject(const Error& error, ShardResult& result);
 };
 
 /// Checks what can be checked without the group.
@@ -58,11 +58,11 @@ class ConsumerProtocol {
   [[nodiscard]] const auto& latestImage() const noexcept { return image_; }
 
   /// The request must have passed validateHeartbeat().
-  void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
+  void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, ShardResult& result);
   /// Stores the result of a PatternQuery, unless it is out of date.
-  void onResolved(const PatternQuery& query, const ResolvedPattern& resolved, Step& step);
+  void onResolved(const PatternQuery& query, const ResolvedPattern& resolved, ShardResult& result);
   /// Stores the result of an AssignmentQuery, unless it is out of date.
-  void onAssigned(const AssignmentQuery& query, Moment now, Step& step);
+  void onAssigned(const AssignmentQuery& query, Moment now, ShardResult& result);
   [[nodiscard]] protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(const ConsumerGroup& group) const;
   [[nodiscard]] static ErrorCode validateCommit(const ConsumerGroup& group, const RequestInfo& info,
                                                 const protocol::OffsetCommitRequest& request);
@@ -71,15 +71,16 @@ class ConsumerProtocol {
 
   // The classic protocol's requests in a consumer group.
   void join(const ConsumerGroup& group, const RequestInfo& info, const protocol::JoinGroupRequest& request,
-            Respond<protocol::JoinGroupResponse> respond, Moment now, Step& step);
+            Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result);
   [[nodiscard]] protocol::SyncGroupResponse sync(const ConsumerGroup& group, const protocol::SyncGroupRequest& request,
                                                  Moment now);
   void heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
-                 Respond<protocol::HeartbeatResponse> respond, Moment now, Step& step);
+                 Respond<protocol::HeartbeatResponse> respond, Moment now, ShardResult& result);
   [[nodiscard]] protocol::LeaveGroupResponse leave(const ConsumerGroup& group,
-                                                   const protocol::LeaveGroupRequest& request, Moment now, Step& step);
+                                                   const protocol::LeaveGroupRequest& request, Moment now,
+                                                   ShardResult& result);
 
-  void onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, Step& step);
+  void onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, ShardResult& result);
   /// Starts the members' timers after loading.
   void onLoaded(ConsumerGroup& group, Moment now);
   void cancelTimers(const std::string& groupId, const std::string& memberId);
@@ -98,36 +99,38 @@ class ConsumerProtocol {
     bool assignmentChanged = false;
     std::int32_t groupEpoch = 0;   ///< before a JoinGroup; the generation if that request downgrades the group
     std::int32_t memberEpoch = 0;  ///< for that request's response
-    std::function<void(const Update&, Step&, ErrorCode, Moment)> done = {};
+    std::function<void(const Update&, ShardResult&, ErrorCode, Moment)> done = {};
   };
-  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, Step&);
+  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, ShardResult&);
 
   // consumer_protocol.cc
   /// Returns the member that sent the heartbeat, the static member that it replaces, or null for a new member.
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const;
-  void serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
-  void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, Step& step);
-  void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, Step& step);
+  void serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
+             ShardResult& result);
+  void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, ShardResult& result);
+  void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, ShardResult& result);
   [[nodiscard]] Status checkRoom(std::size_t members) const;
   [[nodiscard]] Status checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
                                          const std::vector<std::string>& topics) const;
   /// Writes a new, changed or replaced member. Returns true if its subscription changed.
   bool store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-             const MemberMetadata& metadata, Step& step);
+             const MemberMetadata& metadata, ShardResult& result);
   /// Deletes unused patterns. Raises the group epoch if `needsAssignment`, or if the subscribed topics have changed.
   void updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
-                   bool needsAssignment, Step& step);
+                   bool needsAssignment, ShardResult& result);
   /// Runs `stage` once the step's records are replayed. Ends the update if `stage` is null or they are rejected.
-  void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, Step& step);
+  void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
   /// Computes the target assignment if it is out of date and the assignment interval has passed. In a large group it
   /// only starts that, and a later request finds the result.
-  void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);
+  void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
   /// Moves the member towards its target.
-  void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);
-  void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now, Step& step);
-  void erase(const ConsumerGroup& group, const Members& members, Step& step);
+  void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
+  void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
+              ShardResult& result);
+  void erase(const ConsumerGroup& group, const Members& members, ShardResult& result);
   void resolveIfStale(const ConsumerGroup& group, const std::string& pattern, const TopicPermission& mayDescribe,
-                      Moment now, Step& step);
+                      Moment now, ShardResult& result);
   void keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   /// Starts or ends the time that a member has to give up partitions.
   void watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
@@ -135,15 +138,17 @@ class ConsumerProtocol {
   [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 
   // migration.cc
-  void upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, Step& step);
+  void upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
+               ShardResult& result);
   [[nodiscard]] Status checkUpgrade(const ClassicGroup& group, const ConsumerHeartbeat& call) const;
   /// Returns true if only classic members remain without `leaving`, and they may form a classic group.
   [[nodiscard]] bool canDowngrade(const ConsumerGroup& group, const Members& leaving) const;
   /// Ends `update`, if set, once the classic group exists.
   void downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                 const std::shared_ptr<Update>& update, Moment now, Step& step);
+                 const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
   /// Continues after a classic member has replaced the last static member of the new protocol.
-  void downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, Step& step);
+  void downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+                          ShardResult& result);
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group,
                                                     const protocol::JoinGroupRequest& request) const;
   [[nodiscard]] protocol::JoinGroupResponse finishJoin(const Update& update, const std::string& protocolName,
@@ -160,7 +165,7 @@ class ConsumerProtocol {
   const Log& log_;
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();
   std::int64_t patternsValidFrom_ = -1;  ///< the offset of the latest image with new topics or other ACLs
-  Step retired_;
+  ShardResult retired_;
 };
 
 }  // namespace klamm::broker::coordinator

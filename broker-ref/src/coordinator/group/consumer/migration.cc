@@ -192,14 +192,14 @@ Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerH
 }
 
 void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-                               Step& step) {
+                               ShardResult& result) {
   auto records = checkUpgrade(group, *call).and_then([&] { return upgradeRecords(group, *image_); });
   if (!records) {
-    call->reject(records.error(), step);
+    call->reject(records.error(), result);
     return;
   }
-  step.records = *std::move(records);
-  step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
+  result.records = *std::move(records);
+  result.andThen(now, [this, call](ShardResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
@@ -223,18 +223,18 @@ bool ConsumerProtocol::canDowngrade(const ConsumerGroup& group, const Members& l
 }
 
 void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                                 const std::shared_ptr<Update>& update, Moment now, Step& step) {
+                                 const std::shared_ptr<Update>& update, Moment now, ShardResult& result) {
   const std::string groupId = group.groupId();
-  group.collectTombstones(step.records);
+  group.collectTombstones(result.records);
   GroupRecord record{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)};
   // The join may have raised the epoch. The other members need theirs to commit before they rejoin.
   record.value->generation = update != nullptr ? update->groupEpoch : group.epoch().epoch;
-  step.records.emplace_back(std::move(record));
+  result.records.emplace_back(std::move(record));
   // The record holds only the selected protocol, but the members' others still count in the next vote.
   std::map<std::string, MemberTerms> terms;
   for (const auto& [id, member] : group.members())
     if (member.isClassic()) terms.emplace(id, classicTermsOf(member.metadata));
-  step.then = [this, groupId, terms, update](Step& next, ErrorCode error, Moment later) {
+  result.then = [this, groupId, terms, update](ShardResult& next, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) {
       ClassicGroup& converted = *findGroup<ClassicGroup>(groups_, groupId);
       log_.info("group {} is now a classic group", shown(groupId));
@@ -246,7 +246,7 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
 }
 
 void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                                          Step& step) {
+                                          ShardResult& result) {
   keepSession(group, *group.member(update->memberId), now);
   // Without a rebalance, the others keep what they have, so that must be their target.
   bool isStale =
@@ -254,7 +254,7 @@ void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std:
   for (const auto& [id, member] : group.members())
     isStale = isStale || (id != update->memberId && !member.hasReached(group.target().epoch));
   update->memberEpoch = isStale ? group.member(update->memberId)->current.epoch : update->groupEpoch;
-  downgrade(group, {}, isStale, update, now, step);
+  downgrade(group, {}, isStale, update, now, result);
 }
 
 // --- classic members -------------------------------------------------------------------------------------------------
@@ -276,21 +276,21 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
 
 void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
                             const protocol::JoinGroupRequest& request, Respond<protocol::JoinGroupResponse> respond,
-                            Moment now, Step& step) {
+                            Moment now, ShardResult& result) {
   const auto admitted = admit(group, request);
   if (!admitted) {
-    step.reply(std::move(respond), {.errorCode = admitted.error().code()});
+    result.reply(std::move(respond), {.errorCode = admitted.error().code()});
     return;
   }
   const ConsumerMember* before = *admitted;
   const std::string memberId = request.memberId.empty() ? Uuid::random(random_).toString() : request.memberId;
   if (request.memberId.empty() && !request.groupInstanceId && info.version >= kKnownIdRequired) {
-    step.reply(std::move(respond), {.errorCode = ErrorCode::MemberIdRequired, .memberId = memberId});
+    result.reply(std::move(respond), {.errorCode = ErrorCode::MemberIdRequired, .memberId = memberId});
     return;
   }
   const auto subscription = decodeEmbedded<ConsumerProtocolSubscription>(request.protocols.front().metadata);
   if (!subscription) {
-    step.reply(std::move(respond), {.errorCode = ErrorCode::InconsistentGroupProtocol});
+    result.reply(std::move(respond), {.errorCode = ErrorCode::InconsistentGroupProtocol});
     return;
   }
 
@@ -299,7 +299,7 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   metadata.clientId = info.clientId;
   metadata.clientHost = info.clientHost;
   if (const Status room = checkSubscription(group, before, subscription->topics); !room) {
-    step.reply(std::move(respond), {.errorCode = room.error().code()});
+    result.reply(std::move(respond), {.errorCode = room.error().code()});
     return;
   }
   setTerms(metadata, termsOf(request), *subscription);
@@ -310,9 +310,9 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   const auto update = std::make_shared<Update>(
       Update{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
   update->report = {withTopicIds(subscription->ownedPartitions, *image_),
-                    store(group, before, memberId, metadata, step)};
+                    store(group, before, memberId, metadata, result)};
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  update->done = [this, shared, name = request.protocols.front().name](const Update& updated, Step& next,
+  update->done = [this, shared, name = request.protocols.front().name](const Update& updated, ShardResult& next,
                                                                        ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(*shared), {.errorCode = error});
@@ -320,7 +320,7 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
     }
     next.reply(std::move(*shared), finishJoin(updated, name, later));
   };
-  afterReplay(downgrades ? &ConsumerProtocol::downgradeAfterJoin : &ConsumerProtocol::assign, update, now, step);
+  afterReplay(downgrades ? &ConsumerProtocol::downgradeAfterJoin : &ConsumerProtocol::assign, update, now, result);
 }
 
 /// The response names no leader, so the member goes on to SyncGroup without computing an assignment.
@@ -368,22 +368,22 @@ protocol::SyncGroupResponse ConsumerProtocol::sync(const ConsumerGroup& group,
 }
 
 void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
-                                 Respond<protocol::HeartbeatResponse> respond, Moment now, Step& step) {
+                                 Respond<protocol::HeartbeatResponse> respond, Moment now, ShardResult& result) {
   const auto sender = classicSender(group, request);
   if (!sender) {
-    step.reply(std::move(respond), {.errorCode = sender.error().code()});
+    result.reply(std::move(respond), {.errorCode = sender.error().code()});
     return;
   }
   keepSession(group, **sender, now);
   const auto update =
       std::make_shared<Update>(Update{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
   const auto shared = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
-  update->done = [this, shared](const Update& updated, Step& next, ErrorCode error, Moment later) {
+  update->done = [this, shared](const Update& updated, ShardResult& next, ErrorCode error, Moment later) {
     next.reply(std::move(*shared), {.errorCode = error != ErrorCode::None ? error : checkProgress(updated, later)});
   };
   // The new protocol's heartbeats keep the target up to date, unless the migration policy has left a group without any.
   const bool isAllClassic = group.classicMemberCount() == group.members().size();
-  afterReplay(isAllClassic ? &ConsumerProtocol::assign : nullptr, update, now, step);
+  afterReplay(isAllClassic ? &ConsumerProtocol::assign : nullptr, update, now, result);
 }
 
 /// A classic member advances only in JoinGroup, so it must rejoin whenever it could advance.
@@ -400,7 +400,7 @@ ErrorCode ConsumerProtocol::checkProgress(const Update& update, Moment now) {
 
 protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
                                                      const protocol::LeaveGroupRequest& request, Moment now,
-                                                     Step& step) {
+                                                     ShardResult& result) {
   protocol::LeaveGroupResponse response;
   Members leaving;
   std::set<const ConsumerMember*> seen;
@@ -415,7 +415,8 @@ protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
                                 .errorCode = member ? ErrorCode::None : member.error().code()});
   }
   if (!leaving.empty())
-    remove(group, leaving, shown(request.members.front().reason.value_or("a LeaveGroup request names it")), now, step);
+    remove(group, leaving, shown(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
+           result);
   return response;
 }
 

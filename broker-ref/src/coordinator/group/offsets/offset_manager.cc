@@ -78,9 +78,10 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
   return groups_.size() >= config_.maxGroups ? ErrorCode::CoordinatorNotAvailable : ErrorCode::None;
 }
 
-Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
-                               Respond<protocol::OffsetCommitResponse> respond, Moment now, std::size_t maxBytes) {
-  Step step{.producer = info.producer};
+ShardResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
+                                      Respond<protocol::OffsetCommitResponse> respond, Moment now,
+                                      std::size_t maxBytes) {
+  ShardResult result{.producer = info.producer};
   const bool isPlain = info.producer.id < 0;
   ErrorCode rejected = validateCommit(info, request);
   ClassicGroup* group = find(request.groupId);
@@ -117,30 +118,30 @@ Step GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCo
       }
       // Write a group record even if the group only stores offsets. Otherwise, once its offsets are deleted and
       // compacted away, a restart would lose the group.
-      if (step.records.empty() && isPlain && !groups_.contains(request.groupId))
-        step.records.emplace_back(newGroupRecord(request.groupId, now));
-      step.records.emplace_back(OffsetRecord{
+      if (result.records.empty() && isPlain && !groups_.contains(request.groupId))
+        result.records.emplace_back(newGroupRecord(request.groupId, now));
+      result.records.emplace_back(OffsetRecord{
           .group = groupId, .topic = topic.name, .partition = partition.partitionIndex, .value = std::move(offset)});
     }
     response.topics.push_back(std::move(reported));
   }
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
 // --- fetch -----------------------------------------------------------------------------------------------------------
 
-Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
-                              Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
-                              bool requireStable) {
-  Step step;
+ShardResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
+                                     Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
+                                     bool requireStable) {
+  ShardResult result;
   protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
   response.groupId = request.groupId;
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
     response.errorCode = ConsumerProtocol::validateFetch(*group, request);
   if (response.errorCode != ErrorCode::None) {
-    step.reply(std::move(respond), std::move(response));
-    return step;
+    result.reply(std::move(respond), std::move(response));
+    return result;
   }
   // Return each offset only once. Otherwise each 4-byte duplicate in the request could add kilobytes of metadata to the
   // response.
@@ -172,8 +173,8 @@ Step GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchReq
     }
   }
   if (requireStable && pending_.has(request.groupId)) hideUnstable(pending_, response);
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
 // --- delete ----------------------------------------------------------------------------------------------------------
@@ -186,9 +187,9 @@ ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
   return group->isIn(GroupState::Empty) || group->usesConsumerProtocol() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
-Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
-                               Respond<protocol::OffsetDeleteResponse> respond) {
-  Step step;
+ShardResult GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
+                                      Respond<protocol::OffsetDeleteResponse> respond) {
+  ShardResult result;
   protocol::OffsetDeleteResponse response;
   response.errorCode = validateOffsetDelete(request.groupId);
   if (response.errorCode == ErrorCode::None) {
@@ -205,7 +206,7 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
           outcome.errorCode = ErrorCode::GroupSubscribedToTopic;
         } else if (offsets_.find(request.groupId, topic.name, partition.partitionIndex) != nullptr ||
                    pending_.has(request.groupId, topic.name, partition.partitionIndex)) {
-          step.records.emplace_back(
+          result.records.emplace_back(
               OffsetRecord{.group = groupId, .topic = topic.name, .partition = partition.partitionIndex});
         }
         reported.partitions.push_back(outcome);
@@ -213,8 +214,8 @@ Step GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
       response.topics.push_back(std::move(reported));
     }
   }
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
 ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
@@ -225,30 +226,30 @@ ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
   return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
-Step GroupShard::deleteGroup(const std::string& groupId,
-                             Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
-  Step step;
+ShardResult GroupShard::deleteGroup(const std::string& groupId,
+                                    Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
+  ShardResult result;
   protocol::DeleteGroupsResponse::DeletableGroupResult response;
   response.groupId = groupId;
   response.errorCode = validateGroupDelete(groupId);
   if (response.errorCode == ErrorCode::None) {
-    step.atomic = false;
-    offsets_.collectTombstones(groupId, step.records);
-    pending_.collectTombstones(groupId, step.records);
+    result.atomic = false;
+    offsets_.collectTombstones(groupId, result.records);
+    pending_.collectTombstones(groupId, result.records);
     if (const ConsumerGroup* group = findConsumerGroup(groupId))
-      group->collectTombstones(step.records);
+      group->collectTombstones(result.records);
     else
-      step.records.emplace_back(GroupRecord{.group = groupId});
+      result.records.emplace_back(GroupRecord{.group = groupId});
   }
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
 // --- describe and list -----------------------------------------------------------------------------------------------
 
-Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
-                          Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
-  Step step;
+ShardResult GroupShard::describe(const RequestInfo& info, const std::string& groupId,
+                                 Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
+  ShardResult result;
   protocol::DescribeGroupsResponse::DescribedGroup described;
   described.groupId = groupId;
   const ClassicGroup* group = find(groupId);
@@ -259,8 +260,8 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
       described.errorMessage =
           "Group " + groupId + (groups_.contains(groupId) ? " is not a classic group." : " not found.");
     }
-    step.reply(std::move(respond), std::move(described));
-    return step;
+    result.reply(std::move(respond), std::move(described));
+    return result;
   }
   const bool isStable = group->isIn(GroupState::Stable);
   described.protocolType = group->protocolType().value_or("");
@@ -275,13 +276,13 @@ Step GroupShard::describe(const RequestInfo& info, const std::string& groupId,
     reported.memberAssignment = member.assignment;
     described.members.push_back(std::move(reported));
   }
-  step.reply(std::move(respond), std::move(described));
-  return step;
+  result.reply(std::move(respond), std::move(described));
+  return result;
 }
 
-Step GroupShard::describeConsumerGroup(const std::string& groupId,
-                                       Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
-  Step step;
+ShardResult GroupShard::describeConsumerGroup(
+    const std::string& groupId, Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
+  ShardResult result;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup described{.groupId = groupId};
   if (const ConsumerGroup* group = findConsumerGroup(groupId)) {
     described = consumers_.describe(*group);
@@ -290,12 +291,13 @@ Step GroupShard::describeConsumerGroup(const std::string& groupId,
     described.errorMessage =
         "Group " + groupId + (groups_.contains(groupId) ? " is not a consumer group." : " not found.");
   }
-  step.reply(std::move(respond), std::move(described));
-  return step;
+  result.reply(std::move(respond), std::move(described));
+  return result;
 }
 
-Step GroupShard::list(const GroupFilter& filter, std::string& from, Respond<protocol::ListGroupsResponse> respond) {
-  Step step;
+ShardResult GroupShard::list(const GroupFilter& filter, std::string& from,
+                             Respond<protocol::ListGroupsResponse> respond) {
+  ShardResult result;
   protocol::ListGroupsResponse response;
   const bool done = visitGroups(from, [&](const std::string& id, const Group& group) {
     const auto add = [&](std::string protocolType, std::string_view state, std::string type) {
@@ -321,8 +323,8 @@ Step GroupShard::list(const GroupFilter& filter, std::string& from, Respond<prot
     return modern.members().size();
   });
   if (done) from.clear();
-  step.reply(std::move(respond), std::move(response));
-  return step;
+  result.reply(std::move(respond), std::move(response));
+  return result;
 }
 
 }  // namespace klamm::broker::coordinator

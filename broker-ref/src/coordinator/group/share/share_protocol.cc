@@ -24,20 +24,20 @@ Result<const ShareGroup*> ShareProtocol::find(const std::string& groupId, bool m
 
 // --- members ---------------------------------------------------------------------------------------------------------
 
-void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
-  if (const Status admitted = admit(*call, step); !admitted) {
+void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result) {
+  if (const Status admitted = admit(*call, result); !admitted) {
     const Error& error = admitted.error();
-    step.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
+    result.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
     return;
   }
   if (call->request.memberEpoch != kLeaveEpoch) {
-    converge(call, now, step);
+    converge(call, now, result);
     return;
   }
-  step.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
+  result.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
 }
 
-Status ShareProtocol::admit(const ShareHeartbeat& call, Step& step) {
+Status ShareProtocol::admit(const ShareHeartbeat& call, ShardResult& result) {
   const auto& request = call.request;
   const std::int32_t epoch = request.memberEpoch;
   KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(request.groupId, epoch == 0));
@@ -49,7 +49,7 @@ Status ShareProtocol::admit(const ShareHeartbeat& call, Step& step) {
     return fail(ErrorCode::GroupMaxSizeReached, "The group has group.share.max.size members.");
   if (isNew && epoch != 0) return fail(ErrorCode::UnknownMemberId, "The group has no such member.");
   if (epoch == kLeaveEpoch) {
-    remove(group, request.memberId, "it left", step);
+    remove(group, request.memberId, "it left", result);
     return {};
   }
   const ShareMember* member = isNew ? nullptr : &known->second;
@@ -59,7 +59,7 @@ Status ShareProtocol::admit(const ShareHeartbeat& call, Step& step) {
   KLAMM_TRY_ASSIGN(ShareSubscription subscription, subscriptionAfter(call, group, member));
   if (isNew) log_.info("share group {}: member {} joins", shown(request.groupId), shown(request.memberId));
   if (isNew || subscription != member->metadata)
-    step.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(subscription)));
+    result.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(subscription)));
   return {};
 }
 
@@ -82,8 +82,8 @@ Result<ShareSubscription> ShareProtocol::subscriptionAfter(const ShareHeartbeat&
   return subscription;
 }
 
-void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, Step& step) {
-  step.andThen(now, [this, call](Step& next, ErrorCode error, Moment later) {
+void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result) {
+  result.andThen(now, [this, call](ShardResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(call->respond), {.errorCode = error});
       return;
@@ -124,18 +124,18 @@ void ShareProtocol::onDeleted(const ShareGroup& group) {
   epoch = std::max(epoch, group.epoch().epoch);
 }
 
-std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, Step& step) const {
+std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, ShardResult& result) const {
   const auto deleted = deletedEpochs_.find(shortHashOf(group));
   const std::int32_t deletedEpoch = deleted == deletedEpochs_.end() ? 0 : deleted->second;
   const std::int32_t epoch = std::max(group.epoch().epoch, deletedEpoch) + 1;
   const ShareEpoch raised{.epoch = epoch, .metadataHash = group.metadataHash(*image_)};
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, raised));
+  result.records.emplace_back(ShareRecord::of(group.id(), {}, raised));
   if (group.members().empty())
-    step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{.assignmentEpoch = epoch}));
+    result.records.emplace_back(ShareRecord::of(group.id(), {}, ShareTargetEpoch{.assignmentEpoch = epoch}));
   return epoch;
 }
 
-void ShareProtocol::assign(const ShareGroup& group, Moment now, Step& step) const {
+void ShareProtocol::assign(const ShareGroup& group, Moment now, ShardResult& result) const {
   if (group.target().assignmentEpoch >= group.epoch().epoch) return;
   const Millis interval =
       config_.shareAssignmentInterval.of(*image_, group.id().text(), "share.assignment.interval.ms");
@@ -148,15 +148,16 @@ void ShareProtocol::assign(const ShareGroup& group, Moment now, Step& step) cons
   for (const Assignment& partitions : targets) {
     ShareTarget target;
     groupByTopic(partitions, target.topicPartitions);
-    if (target != member->second.target) step.records.emplace_back(ShareRecord::of(group.id(), member->first, target));
+    if (target != member->second.target)
+      result.records.emplace_back(ShareRecord::of(group.id(), member->first, target));
     ++member;
   }
   const ShareTargetEpoch computed{.assignmentEpoch = group.epoch().epoch, .assignmentTimestamp = now.wallMillis};
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, computed));
-  step.atomic = false;  // if only some targets are stored, the epoch is not, so they are computed again
+  result.records.emplace_back(ShareRecord::of(group.id(), {}, computed));
+  result.atomic = false;  // if only some targets are stored, the epoch is not, so they are computed again
 }
 
-void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Step& step) const {
+void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, ShardResult& result) const {
   const ShareMember& member = group.members().at(call.request.memberId);
   ShareAssignment next{.memberEpoch = group.target().assignmentEpoch,
                        .previousMemberEpoch = member.current.memberEpoch};
@@ -168,18 +169,19 @@ void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Step&
   const bool changes = next.assignedPartitions != member.current.assignedPartitions;
   if (changes) call.assignmentChanged = true;
   if (changes || next.memberEpoch != member.current.memberEpoch)
-    step.records.emplace_back(ShareRecord::of(group.id(), call.request.memberId, std::move(next)));
+    result.records.emplace_back(ShareRecord::of(group.id(), call.request.memberId, std::move(next)));
 }
 
-void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, Step& step) {
+void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId, std::string_view reason,
+                           ShardResult& result) {
   if (!group.members().contains(memberId)) return;
   log_.info("share group {}: removing member {}: {}", shown(group.id().text()), shown(memberId), reason);
-  step.records.emplace_back(ShareRecord::tombstone<ShareAssignment>(group.id(), memberId));
-  step.records.emplace_back(ShareRecord::tombstone<ShareTarget>(group.id(), memberId));
-  step.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
+  result.records.emplace_back(ShareRecord::tombstone<ShareAssignment>(group.id(), memberId));
+  result.records.emplace_back(ShareRecord::tombstone<ShareTarget>(group.id(), memberId));
+  result.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
   // If the new epoch is lost, the stored hash must not match again when the same member returns without a target.
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{.epoch = group.epoch().epoch}));
-  step.then = [this, &group](Step& next, ErrorCode error, Moment) {
+  result.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{.epoch = group.epoch().epoch}));
+  result.then = [this, &group](ShardResult& next, ErrorCode error, Moment) {
     if (error == ErrorCode::None) raiseEpoch(group, next);
   };
 }
@@ -189,9 +191,9 @@ void ShareProtocol::keepSession(const ShareGroup& group, const std::string& memb
   timers_.schedule({TimerKey::Kind::Session, group.id().text(), memberId}, now.at + timeout);
 }
 
-void ShareProtocol::onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, Step& step) {
-  remove(group, timer.memberId, "its session timed out", step);
-  if (!step.records.empty()) timers_.schedule(timer, now.at + Millis(1'000));  // replaying the removal cancels it
+void ShareProtocol::onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
+  remove(group, timer.memberId, "its session timed out", result);
+  if (!result.records.empty()) timers_.schedule(timer, now.at + Millis(1'000));  // replaying the removal cancels it
 }
 
 protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(const std::string& groupId) const {
@@ -223,7 +225,7 @@ protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(con
 
 // --- the state of partitions -----------------------------------------------------------------------------------------
 
-Status ShareProtocol::begin(StateChange& change, Step& step) {
+Status ShareProtocol::begin(StateChange& change, ShardResult& result) {
   const bool isReset = change.kind == StateChange::Kind::Reset;
   KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(change.groupId, isReset));
   if (found == nullptr && change.partitions.empty()) return {};
@@ -242,19 +244,19 @@ Status ShareProtocol::begin(StateChange& change, Step& step) {
       topic.initializing.insert(partition.index);
     }
   }
-  change.stateEpoch = fences ? raiseEpoch(group, step) : group.epoch().epoch;
-  store(group, std::move(topics), step);
+  change.stateEpoch = fences ? raiseEpoch(group, result) : group.epoch().epoch;
+  store(group, std::move(topics), result);
   return {};
 }
 
-Status ShareProtocol::finish(const StateChange& change, Step& step) {
+Status ShareProtocol::finish(const StateChange& change, ShardResult& result) {
   if (change.kind == StateChange::Kind::Reset && change.partitions.empty()) return {};
   KLAMM_TRY_ASSIGN(const ShareGroup* const group, find(change.groupId));
   if (change.kind == StateChange::Kind::DeleteGroup) {
     if (!group->members().empty()) return fail(ErrorCode::NonEmptyGroup);
-    step.records.emplace_back(ShareRecord::tombstone<ShareTargetEpoch>(group->id()));
-    step.records.emplace_back(ShareRecord::tombstone<ShareTopics>(group->id()));
-    step.records.emplace_back(ShareRecord::tombstone<ShareEpoch>(group->id()));
+    result.records.emplace_back(ShareRecord::tombstone<ShareTargetEpoch>(group->id()));
+    result.records.emplace_back(ShareRecord::tombstone<ShareTopics>(group->id()));
+    result.records.emplace_back(ShareRecord::tombstone<ShareEpoch>(group->id()));
     return {};
   }
   ShareTopics topics = group->topicsWithState();
@@ -267,14 +269,14 @@ Status ShareProtocol::finish(const StateChange& change, Step& step) {
       topic.initialized.insert(partition.index);
     }
   }
-  store(*group, std::move(topics), step);
+  store(*group, std::move(topics), result);
   return {};
 }
 
-void ShareProtocol::store(const ShareGroup& group, ShareTopics topics, Step& step) const {
+void ShareProtocol::store(const ShareGroup& group, ShareTopics topics, ShardResult& result) const {
   std::erase_if(topics, [this](const auto& topic) { return image_->topic(topic.first) == nullptr; });
   for (auto& [id, topic] : topics) topic.name = image_->topic(id)->name;
-  step.records.emplace_back(ShareRecord::of(group.id(), {}, std::move(topics)));
+  result.records.emplace_back(ShareRecord::of(group.id(), {}, std::move(topics)));
 }
 
 }  // namespace klamm::broker::coordinator
