@@ -65,7 +65,7 @@ GroupCoordinator::GroupCoordinator(std::int32_t brokerId, const GroupConfig& con
 
 void GroupCoordinator::prepare(Runtime& runtime) {
   runtime.shard().onTopics(topics_, {}, runtime.moment());
-  runtime.onEffect([this](ShardResult::Effect effect) {
+  runtime.onEffect([this](GroupResult::Effect effect) {
     std::visit([this](auto& query) { this->compute(std::move(query)); }, effect);
   });
 }
@@ -300,7 +300,7 @@ void GroupCoordinator::describeShareGroups(
     Respond<std::vector<protocol::ShareGroupDescribeResponse::DescribedGroup>> respond) {
   using Part = protocol::ShareGroupDescribeResponse::DescribedGroup;
   queryEach<Part>(std::move(groups), std::move(respond), [](GroupShard& shard, const auto& group, Respond<Part> part) {
-    ShardResult result;
+    GroupResult result;
     result.reply(std::move(part), shard.shares().describe(group));
     return result;
   });

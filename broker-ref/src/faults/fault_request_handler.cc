@@ -46,7 +46,7 @@ void expireMembers(BrokerContext& broker, const Order& order, ExpirationRunner& 
       expiration.lastExpiry = {order.rackId, selectMembers(shard.groups(), order)};
     const auto share = shard.shares().find(order.groupId);
     if (!share) return shard.leave(expiration.lastExpiry.second, finish, now);
-    coordinator::ShardResult result;
+    coordinator::GroupResult result;
     for (const auto& member : expiration.lastExpiry.second.members)
       shard.shares().remove(**share, member.memberId, *member.reason, result);
     result.reply<protocol::LeaveGroupResponse>(finish, {});

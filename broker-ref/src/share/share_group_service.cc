@@ -40,7 +40,7 @@ void ShareGroupService::heartbeat(const std::shared_ptr<coordinator::ShareHeartb
     return;
   }
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment now) {
-    coordinator::ShardResult result;
+    coordinator::GroupResult result;
     shard.shares().heartbeat(call, now, result);
     return result;
   });
@@ -90,7 +90,7 @@ void ShareGroupService::storeBeginning(const std::shared_ptr<Job>& job) {
     changePartitions(job);
   };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
-    coordinator::ShardResult result;
+    coordinator::GroupResult result;
     const Status begun = shard.shares().begin(job->change, result);
     result.reply<Status>(lifetime_.guard(onStored), begun);
     return result;
@@ -136,7 +136,7 @@ void ShareGroupService::storeEnd(const std::shared_ptr<Job>& job) {
   }
   const auto onStored = [this, job = job](const Status& stored) { finish(*job, stored); };
   shards_.run(**runtime, [&](coordinator::GroupShard& shard, coordinator::Moment) {
-    coordinator::ShardResult result;
+    coordinator::GroupResult result;
     const Status finished = shard.shares().finish(job->change, result);
     result.reply<Status>(lifetime_.guard(onStored), finished);
     return result;

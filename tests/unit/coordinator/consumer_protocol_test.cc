@@ -56,7 +56,7 @@ TEST_F(ConsumerGroups, AGroupThatIsLoadedWithContradictoryRecordsIsServed) {
   settle({&a_, &b_});
   CurrentAssignment current = consumers().member("a")->current;
   b_.epoch = current.epoch = 100;
-  runtime_->run([&](GroupShard&, Moment) { return ShardResult{.records = {ConsumerRecord::of("g", "b", current)}}; });
+  runtime_->run([&](GroupShard&, Moment) { return GroupResult{.records = {ConsumerRecord::of("g", "b", current)}}; });
   restart();
   EXPECT_EQ(beat(b_), ErrorCode::None);
 }

@@ -72,7 +72,7 @@ class GroupFixture : public ::testing::Test {
   /// Starts a broker, keeping only the log from any previous run.
   void start() {
     runtime_ = std::make_unique<ShardRuntime<GroupShard>>(kPartition, writer_, config_, clock_, *random_, Log());
-    runtime_->onEffect([this](ShardResult::Effect effect) {
+    runtime_->onEffect([this](GroupResult::Effect effect) {
       if (const auto* query = std::get_if<AssignmentQuery>(&effect)) return assignments_.push_back(*query);
       queries_.push_back(std::get<PatternQuery>(effect));
     });

@@ -122,7 +122,7 @@ TEST_F(Offsets, OversizedCommitIsRejectedBeforeRecordsAreBuilt) {
   request.topics.back().partitions.resize(100);
   Call<OffsetCommitResponse> call;
   runtime_->run([&](GroupShard& shard, Moment now) {
-    ShardResult result = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
+    GroupResult result = shard.commitOffsets({.version = 9}, request, call.callback(), now, 4'000);
     EXPECT_TRUE(result.records.empty());
     return result;
   });

@@ -12,9 +12,9 @@ class ShareGroups : public GroupFixture {
     config_.shareAssignmentInterval.value = Millis(0);
     restart();
   }
-  void run(const std::function<void(ShareProtocol&, Moment, ShardResult&)>& event) {
+  void run(const std::function<void(ShareProtocol&, Moment, GroupResult&)>& event) {
     runtime_->run([&](GroupShard& shard, Moment now) {
-      ShardResult result;
+      GroupResult result;
       event(shard.shares(), now, result);
       return result;
     });
@@ -23,17 +23,17 @@ class ShareGroups : public GroupFixture {
     Call<protocol::ShareGroupHeartbeatResponse> response;
     const auto call = std::make_shared<ShareHeartbeat>();
     *call = {{}, {"g", member, 0, {}, std::vector<std::string>{"t"}}, response.callback()};
-    run([&](ShareProtocol& shares, Moment now, ShardResult& result) { shares.heartbeat(call, now, result); });
+    run([&](ShareProtocol& shares, Moment now, GroupResult& result) { shares.heartbeat(call, now, result); });
     return flattened(response->assignment.value().topicPartitions);
   }
   const ShareGroup& group() { return *runtime_->shard().shares().find("g").value(); }
   StateChange begin() {
     StateChange change{StateChange::Kind::Initialize, "g", group().uninitialized(*topics.image())};
-    run([&](ShareProtocol& shares, Moment, ShardResult& result) { EXPECT_TRUE(shares.begin(change, result)); });
+    run([&](ShareProtocol& shares, Moment, GroupResult& result) { EXPECT_TRUE(shares.begin(change, result)); });
     return change;
   }
   void finish(const StateChange& change) {
-    run([&](ShareProtocol& shares, Moment, ShardResult& result) { EXPECT_TRUE(shares.finish(change, result)); });
+    run([&](ShareProtocol& shares, Moment, GroupResult& result) { EXPECT_TRUE(shares.finish(change, result)); });
   }
 
   TestTopics topics;

@@ -18,27 +18,27 @@ void GroupShard::ensureGroup(const std::string& groupId) {
   groups_.try_emplace(groupId, std::in_place_type<ClassicGroup>, groupId);
 }
 
-ShardResult GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
-  ShardResult result;
+GroupResult GroupShard::consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now) {
+  GroupResult result;
   consumers_.heartbeat(call, now, result);
   return result;
 }
 
-ShardResult GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& resolved) {
-  ShardResult result;
+GroupResult GroupShard::onResolved(const PatternQuery& query, const ResolvedPattern& resolved) {
+  GroupResult result;
   consumers_.onResolved(query, resolved, result);
   return result;
 }
 
-ShardResult GroupShard::onAssigned(const AssignmentQuery& query, Moment now) {
-  ShardResult result;
+GroupResult GroupShard::onAssigned(const AssignmentQuery& query, Moment now) {
+  GroupResult result;
   consumers_.onAssigned(query, now, result);
   return result;
 }
 
-ShardResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
+GroupResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest request,
                              Respond<protocol::JoinGroupResponse> respond, Moment now) {
-  ShardResult result;
+  GroupResult result;
   const std::string groupId = request.groupId;
   if (const ConsumerGroup* modern = findConsumerGroup(groupId)) {
     if (modern->members().empty())
@@ -64,7 +64,7 @@ ShardResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest
     }
     group = &groupFor<ClassicGroup>(groupId);
     result.records.emplace_back(newGroupRecord(groupId, now));
-    result.ifRejected = [this, groupId](ShardResult& next, Moment) {
+    result.ifRejected = [this, groupId](GroupResult& next, Moment) {
       dropGroup(groupId, ErrorCode::CoordinatorNotAvailable, next);
     };
   }
@@ -74,7 +74,7 @@ ShardResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest
 }
 
 void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
-                                        Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result) {
+                                        Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result) {
   if (!request.memberId.empty()) {
     result.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId, .memberId = request.memberId});
     return;
@@ -82,7 +82,7 @@ void GroupShard::joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinG
   findConsumerGroup(request.groupId)->collectTombstones(result.records);
   result.records.emplace_back(newGroupRecord(request.groupId, now));
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  result.then = [this, info, sent = std::move(request), shared](ShardResult& next, ErrorCode error, Moment later) {
+  result.then = [this, info, sent = std::move(request), shared](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(*shared), {.errorCode = error});
       return;
@@ -97,16 +97,16 @@ GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
   return record;
 }
 
-void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, ShardResult& result) {
+void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, GroupResult& result) {
   ClassicGroup* group = find(groupId);
   if (group == nullptr) return;
   protocol_.abandon(*group, error, result);
   groups_.erase(groupId);
 }
 
-ShardResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
+GroupResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<protocol::SyncGroupResponse> respond,
                              Moment now) {
-  ShardResult result;
+  GroupResult result;
   if (ClassicGroup* group = find(request.groupId)) {
     protocol_.sync(*group, request, std::move(respond), now, result);
   } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
@@ -117,9 +117,9 @@ ShardResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<
   return result;
 }
 
-ShardResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
+GroupResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
                                   Respond<protocol::HeartbeatResponse> respond, Moment now) {
-  ShardResult result;
+  GroupResult result;
   if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
     consumers_.heartbeat(*modern, request, std::move(respond), now, result);
     return result;
@@ -131,9 +131,9 @@ ShardResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
   return result;
 }
 
-ShardResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
+GroupResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respond<protocol::LeaveGroupResponse> respond,
                               Moment now) {
-  ShardResult result;
+  GroupResult result;
   protocol::LeaveGroupResponse response;
   if (ClassicGroup* group = find(request.groupId)) {
     response = protocol_.leave(*group, request, now, result);
@@ -153,10 +153,10 @@ ShardResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respon
   return result;
 }
 
-std::optional<ShardResult> GroupShard::onTimer(Moment now) {
+std::optional<GroupResult> GroupShard::onTimer(Moment now) {
   const auto timer = timers_.popDue(now.at);
   if (!timer) return std::nullopt;
-  ShardResult result;
+  GroupResult result;
   if (timer->kind == TimerKey::Kind::OffsetExpiry) {
     expireOffsets(now, result);
   } else if (timer->kind == TimerKey::Kind::ForgetTopics) {
@@ -230,7 +230,7 @@ void GroupShard::eraseGroup(const std::string& groupId) {
   if (offsets_.ofGroup(groupId) != nullptr) ensureGroup(groupId);
 }
 
-bool GroupShard::onLoaded(Moment now, ShardResult& result) {
+bool GroupShard::onLoaded(Moment now, GroupResult& result) {
   const bool done = visitGroups(loadedUpTo_, [&](const std::string&, Group& group) {
     if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.onLoaded(*classic, now, result);
     if (auto* modern = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*modern, now);
@@ -245,8 +245,8 @@ bool GroupShard::onLoaded(Moment now, ShardResult& result) {
   return true;
 }
 
-ShardResult GroupShard::unload(ErrorCode error) {
-  ShardResult result;
+GroupResult GroupShard::unload(ErrorCode error) {
+  GroupResult result;
   for (auto& [id, group] : groups_)
     if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.abandon(*classic, error, result);
   groups_.clear();

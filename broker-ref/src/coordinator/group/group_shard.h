@@ -28,7 +28,7 @@ namespace klamm::broker::coordinator {
 class GroupShard {
  public:
   using Config = GroupConfig;
-  using ShardResult = coordinator::ShardResult;
+  using ShardResult = GroupResult;
   static constexpr std::string_view kTopic = "__consumer_offsets";
   static constexpr std::string_view kContents = "groups";
   static constexpr auto decode = &deserialize;
@@ -39,35 +39,35 @@ class GroupShard {
 
   // --- requests ------------------------------------------------------------------------------------------------------
 
-  [[nodiscard]] ShardResult join(const RequestInfo& info, protocol::JoinGroupRequest request,
+  [[nodiscard]] GroupResult join(const RequestInfo& info, protocol::JoinGroupRequest request,
                                  Respond<protocol::JoinGroupResponse> respond, Moment now);
-  [[nodiscard]] ShardResult sync(const protocol::SyncGroupRequest& request,
+  [[nodiscard]] GroupResult sync(const protocol::SyncGroupRequest& request,
                                  Respond<protocol::SyncGroupResponse> respond, Moment now);
-  [[nodiscard]] ShardResult heartbeat(const protocol::HeartbeatRequest& request,
+  [[nodiscard]] GroupResult heartbeat(const protocol::HeartbeatRequest& request,
                                       Respond<protocol::HeartbeatResponse> respond, Moment now);
-  [[nodiscard]] ShardResult leave(const protocol::LeaveGroupRequest& request,
+  [[nodiscard]] GroupResult leave(const protocol::LeaveGroupRequest& request,
                                   Respond<protocol::LeaveGroupResponse> respond, Moment now);
   /// The request must have passed validateHeartbeat().
-  [[nodiscard]] ShardResult consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now);
+  [[nodiscard]] GroupResult consumerHeartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now);
   /// Every topic must exist and have its name and id set. The offsets must fit in one batch of `maxBytes`.
-  [[nodiscard]] ShardResult commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
+  [[nodiscard]] GroupResult commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
                                           Respond<protocol::OffsetCommitResponse> respond, Moment now,
                                           std::size_t maxBytes = std::numeric_limits<std::size_t>::max());
   /// Topics are identified by name. A null list selects all of the group's offsets. With `requireStable`, a
   /// partition whose offset is part of an open transaction gets UNSTABLE_OFFSET_COMMIT.
-  [[nodiscard]] ShardResult fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
+  [[nodiscard]] GroupResult fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
                                          Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
                                          bool requireStable = false);
-  [[nodiscard]] ShardResult deleteOffsets(const protocol::OffsetDeleteRequest& request,
+  [[nodiscard]] GroupResult deleteOffsets(const protocol::OffsetDeleteRequest& request,
                                           Respond<protocol::OffsetDeleteResponse> respond);
-  [[nodiscard]] ShardResult describe(const RequestInfo& info, const std::string& groupId,
+  [[nodiscard]] GroupResult describe(const RequestInfo& info, const std::string& groupId,
                                      Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond);
-  [[nodiscard]] ShardResult describeConsumerGroup(
+  [[nodiscard]] GroupResult describeConsumerGroup(
       const std::string& groupId, Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond);
   /// Lists one page of matching groups, starting at id `from`. Sets `from` to the next id, or clears it at the end.
-  [[nodiscard]] ShardResult list(const GroupFilter& filter, std::string& from,
+  [[nodiscard]] GroupResult list(const GroupFilter& filter, std::string& from,
                                  Respond<protocol::ListGroupsResponse> respond);
-  [[nodiscard]] ShardResult deleteGroup(const std::string& groupId,
+  [[nodiscard]] GroupResult deleteGroup(const std::string& groupId,
                                         Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond);
 
   /// Handles the requests of share groups, including their deletion.
@@ -79,14 +79,14 @@ class GroupShard {
   /// topics deleted or recreated since the last call. May be called in any state, even before loading.
   void onTopics(std::shared_ptr<const image::ClusterImage> topics, const DeletedTopics& deleted, Moment now);
   /// Takes the result of a PatternQuery among an earlier Step's effects.
-  [[nodiscard]] ShardResult onResolved(const PatternQuery& query, const ResolvedPattern& resolved);
+  [[nodiscard]] GroupResult onResolved(const PatternQuery& query, const ResolvedPattern& resolved);
   /// Takes an AssignmentQuery among an earlier Step's effects, after it has run.
-  [[nodiscard]] ShardResult onAssigned(const AssignmentQuery& query, Moment now);
+  [[nodiscard]] GroupResult onAssigned(const AssignmentQuery& query, Moment now);
   /// Starts the scan for expired offsets ahead of its timer. It continues in onTimer() while isExpiring().
-  [[nodiscard]] ShardResult restartExpiry(Moment now);
+  [[nodiscard]] GroupResult restartExpiry(Moment now);
   [[nodiscard]] bool isExpiring() const noexcept { return !expiredUpTo_.empty(); }
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
-  [[nodiscard]] std::optional<ShardResult> onTimer(Moment now);
+  [[nodiscard]] std::optional<GroupResult> onTimer(Moment now);
   /// Returns when to call onTimer() next.
   [[nodiscard]] std::optional<TimePoint> nextDeadline() const { return timers_.next(); }
 
@@ -97,9 +97,9 @@ class GroupShard {
   void replay(const CoordinatorRecord& record, std::int64_t producerId = -1);
   void replayMarker(std::int64_t producerId, bool isCommit);
   /// Restarts some of the members' sessions after loading. Call it with the same Step until it returns true.
-  [[nodiscard]] bool onLoaded(Moment now, ShardResult& result);
+  [[nodiscard]] bool onLoaded(Moment now, GroupResult& result);
   /// Fails parked requests with `error` and discards all state, because another broker now coordinates the groups.
-  [[nodiscard]] ShardResult unload(ErrorCode error);
+  [[nodiscard]] GroupResult unload(ErrorCode error);
 
   [[nodiscard]] const GroupMap& groups() const noexcept { return groups_; }
   [[nodiscard]] std::size_t size() const noexcept { return groups_.size(); }
@@ -122,28 +122,28 @@ class GroupShard {
   void replayPart(const Record& record);
   /// Deletes an empty consumer group, and lets the member start a classic one.
   void joinEmptyConsumerGroup(const RequestInfo& info, protocol::JoinGroupRequest request,
-                              Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result);
+                              Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result);
   /// Returns the first record of a new group.
   [[nodiscard]] static GroupRecord newGroupRecord(const std::string& groupId, Moment now);
   /// Undoes the creation of a group whose first record was rejected.
-  void dropGroup(const std::string& groupId, ErrorCode error, ShardResult& result);
+  void dropGroup(const std::string& groupId, ErrorCode error, GroupResult& result);
   [[nodiscard]] ErrorCode validateOffsetDelete(const std::string& groupId);
   [[nodiscard]] ErrorCode validateGroupDelete(const std::string& groupId);
   [[nodiscard]] ErrorCode validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request);
   /// Continues a scan of all groups at `from`. `visit` returns the amount of work it did. At the end of the scan,
   /// resets `from` and returns true.
   bool visitGroups(std::string& from, const std::function<std::size_t(const std::string&, Group&)>& visit);
-  void expireOffsets(Moment now, ShardResult& result);
-  std::size_t expireOffsetsOf(const ClassicGroup& group, Moment now, ShardResult& result);
-  std::size_t expireOffsetsOf(const ConsumerGroup& group, Moment now, ShardResult& result);
-  static std::size_t expireOffsetsOf(const ShareGroup&, Moment, ShardResult&) { return 0; }
+  void expireOffsets(Moment now, GroupResult& result);
+  std::size_t expireOffsetsOf(const ClassicGroup& group, Moment now, GroupResult& result);
+  std::size_t expireOffsetsOf(const ConsumerGroup& group, Moment now, GroupResult& result);
+  static std::size_t expireOffsetsOf(const ShareGroup&, Moment, GroupResult&) { return 0; }
   /// Returns the number of offsets that the group has, and the number that expire. Retention starts `since`, or at the
   /// commit.
   template <class Type>
   std::pair<std::size_t, std::size_t> expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
-                                                         Moment now, ShardResult& result);
-  void forgetTopics(Moment now, ShardResult& result);
-  std::size_t forgetTopicsOf(const std::string& groupId, ShardResult& result);
+                                                         Moment now, GroupResult& result);
+  void forgetTopics(Moment now, GroupResult& result);
+  std::size_t forgetTopicsOf(const std::string& groupId, GroupResult& result);
 
   const GroupConfig& config_;
   Random& random_;

@@ -25,14 +25,14 @@ bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(
 
 // --- retention -------------------------------------------------------------------------------------------------------
 
-ShardResult GroupShard::restartExpiry(Moment now) {
-  ShardResult result;
+GroupResult GroupShard::restartExpiry(Moment now) {
+  GroupResult result;
   expiredUpTo_.clear();
   expireOffsets(now, result);
   return result;
 }
 
-void GroupShard::expireOffsets(Moment now, ShardResult& result) {
+void GroupShard::expireOffsets(Moment now, GroupResult& result) {
   result.atomic = false;
   const bool done = visitGroups(expiredUpTo_, [&](const std::string&, const Group& group) {
     return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, result); }, group);
@@ -44,7 +44,7 @@ void GroupShard::expireOffsets(Moment now, ShardResult& result) {
 
 template <class Type>
 std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
-                                                                   Moment now, ShardResult& result) {
+                                                                   Moment now, GroupResult& result) {
   const auto isExpired = [&](const OffsetAndMetadata& offset) {
     if (offset.expireTimestamp)
       return now.wallMillis + config_.ages.advancedSince(offset.commitTimestamp) >= *offset.expireTimestamp;
@@ -68,14 +68,14 @@ std::pair<std::size_t, std::size_t> GroupShard::expireUnsubscribed(const Type& g
   return {visited, expired};
 }
 
-std::size_t GroupShard::expireOffsetsOf(const ConsumerGroup& group, Moment now, ShardResult& result) {
+std::size_t GroupShard::expireOffsetsOf(const ConsumerGroup& group, Moment now, GroupResult& result) {
   const auto [visited, expired] = expireUnsubscribed(group, std::nullopt, now, result);
   if (group.members().empty() && expired == visited && !pending_.has(group.groupId()))
     group.collectTombstones(result.records);
   return visited;
 }
 
-std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, ShardResult& result) {
+std::size_t GroupShard::expireOffsetsOf(const ClassicGroup& group, Moment now, GroupResult& result) {
   const bool isEmpty = group.isIn(GroupState::Empty);
   const bool isLive = group.usesConsumerProtocol() && group.knowsSubscriptions() && group.isIn(GroupState::Stable);
   if (!isEmpty && !isLive) return 0;
@@ -98,14 +98,14 @@ void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, con
   timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at);
 }
 
-void GroupShard::forgetTopics(Moment now, ShardResult& result) {
+void GroupShard::forgetTopics(Moment now, GroupResult& result) {
   result.atomic = false;
   const bool done =
       visitGroups(forgottenUpTo_, [&](const std::string& id, const Group&) { return forgetTopicsOf(id, result); });
   if (!done) timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at + kNextTurn);
   if (!result.records.empty()) {
     log_.info("offsets of deleted topics: {} tombstones", result.records.size());
-    result.ifRejected = [this, before = topics_](ShardResult&, Moment later) {
+    result.ifRejected = [this, before = topics_](GroupResult&, Moment later) {
       topics_ = before;
       forgottenUpTo_.clear();
       timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, later.at + kTombstoneRetryDelay);
@@ -114,7 +114,7 @@ void GroupShard::forgetTopics(Moment now, ShardResult& result) {
   if (done) topics_.settle();
 }
 
-std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, ShardResult& result) {
+std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, GroupResult& result) {
   const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
   if (topics == nullptr) return 0;
   const SharedId shared = groupId;

@@ -95,7 +95,7 @@ void ClassicProtocol::checkInvariants(const ClassicGroup& group) const {
 // --- joining ---------------------------------------------------------------------------------------------------------
 
 void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now,
-                                              ShardResult& result) {
+                                              GroupResult& result) {
   if (group.canRebalance()) {
     prepareRebalance(group, reason, now, result);
     return;
@@ -103,7 +103,7 @@ void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_v
   completeJoinIfAllJoined(group, now, result);
 }
 
-void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result) {
+void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, GroupResult& result) {
   if (group.isIn(GroupState::CompletingRebalance)) failWaitingSyncs(group, ErrorCode::RebalanceInProgress, now, result);
   timers_.cancel(syncTimer(group));
   log_.info("group {}: rebalance after generation {} in state {}: {}", shown(group.groupId()), group.generation(),
@@ -123,13 +123,13 @@ void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view rea
   timers_.schedule(joinTimer(group), now.at + group.rebalanceTimeout());
 }
 
-void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, GroupResult& result) {
   // The first rebalance of an empty group waits for the initial delay, so that more members can join.
   if (group.isIn(GroupState::PreparingRebalance) && !group.initialWait() && group.hasAllMembersJoined())
     completeJoin(group, now, result);
 }
 
-void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, GroupResult& result) {
   InitialWait& wait = *group.initialWait();
   if (!wait.memberAdded || wait.left.count() == 0) {
     completeJoin(group, now, result);
@@ -140,7 +140,7 @@ void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, Shard
   timers_.schedule(joinTimer(group), now.at + next);
 }
 
-void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, GroupResult& result) {
   group.initialWait().reset();
   timers_.cancel(joinTimer(group));
   std::vector<std::string> absent;
@@ -165,15 +165,15 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, ShardResult&
   respondToJoins(group, now, result);
 }
 
-void ClassicProtocol::storeEmptyGeneration(ClassicGroup& group, ShardResult& result) {
+void ClassicProtocol::storeEmptyGeneration(ClassicGroup& group, GroupResult& result) {
   result.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
   // No request waits for this record, but without it a restart would restore the old members.
-  result.ifRejected = [this, &group](ShardResult&, Moment now) {
+  result.ifRejected = [this, &group](GroupResult&, Moment now) {
     timers_.schedule(storeTimer(group), now.at + kStoreRetryDelay);
   };
 }
 
-void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, GroupResult& result) {
   for (auto& [id, member] : group.members()) {
     result.reply(group.exchangeJoin(member, nullptr), joinedResponse(group, id, group.isLeader(id)));
     member.isNew = false;
@@ -186,7 +186,7 @@ void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, ShardResul
 // --- assignment ------------------------------------------------------------------------------------------------------
 
 void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
-                           Respond<protocol::SyncGroupResponse> respond, Moment now, ShardResult& result) {
+                           Respond<protocol::SyncGroupResponse> respond, Moment now, GroupResult& result) {
   if (const ErrorCode error = validateSync(group, request); error != ErrorCode::None) {
     result.reply(std::move(respond), syncError(error));
     return;
@@ -212,7 +212,7 @@ void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest
 }
 
 void ClassicProtocol::storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now,
-                                      ShardResult& result) {
+                                      GroupResult& result) {
   std::map<std::string, Buffer> assignments;
   for (const auto& given : request.assignments) {
     if (group.hasMember(given.memberId)) assignments[given.memberId] = Buffer::copyOf(given.assignment.view());
@@ -224,13 +224,13 @@ void ClassicProtocol::storeAssignment(ClassicGroup& group, const protocol::SyncG
     member.awaitingSync = nullptr;
     scheduleSession(group, id, member.terms().sessionTimeout, now);
   }
-  result.ifRejected = [this, &group](ShardResult& next, Moment later) {
+  result.ifRejected = [this, &group](GroupResult& next, Moment later) {
     for (auto& [id, member] : group.members()) member.assignment = {};
     prepareRebalance(group, "the assignment could not be stored", later, next);
   };
 }
 
-void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, ShardResult& result) {
+void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, GroupResult& result) {
   for (auto& [id, member] : group.members()) {
     member.assignment = {};
     if (!member.isAwaitingSync()) continue;
@@ -275,7 +275,7 @@ void ClassicProtocol::keepSession(ClassicGroup& group, const std::string& member
 
 // --- leaving ---------------------------------------------------------------------------------------------------------
 
-void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& memberId, ShardResult& result) {
+void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& memberId, GroupResult& result) {
   timers_.cancel(sessionTimer(group, memberId));
   if (const auto it = group.members().find(memberId); it != group.members().end()) {
     // Omit the member id, so that a client that is still alive joins as a new member.
@@ -286,7 +286,7 @@ void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& membe
 }
 
 ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                    ShardResult& result) {
+                                    GroupResult& result) {
   if (identity.memberId.empty()) {
     // An administrator removes a static member using only its instance id.
     const std::string* current = identity.groupInstanceId ? group.staticMemberId(*identity.groupInstanceId) : nullptr;
@@ -305,7 +305,7 @@ ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGr
 }
 
 protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
-                                                    Moment now, ShardResult& result) {
+                                                    Moment now, GroupResult& result) {
   protocol::LeaveGroupResponse response;
   bool anyLeft = false;
   for (const auto& identity : request.members) {
@@ -320,7 +320,7 @@ protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const p
   return response;
 }
 
-void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memberId, Moment now, ShardResult& result) {
+void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memberId, Moment now, GroupResult& result) {
   const auto it = group.members().find(memberId);
   if (it != group.members().end() && it->second.isAliveWhileParked()) return;
   if (it == group.members().end() && !group.pendingJoin().contains(memberId)) return;
@@ -331,7 +331,7 @@ void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memb
 }
 
 void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
-                                         ShardResult& result) {
+                                         GroupResult& result) {
   if (wasMember && (group.isIn(GroupState::Stable) || group.isIn(GroupState::CompletingRebalance))) {
     prepareRebalance(group, reason, now, result);
     return;
@@ -339,7 +339,7 @@ void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, st
   completeJoinIfAllJoined(group, now, result);
 }
 
-void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, GroupResult& result) {
   if (!group.isIn(GroupState::CompletingRebalance) && !group.isIn(GroupState::Stable)) return;
   if (group.pendingSync().empty()) return;
   const std::set<std::string> silent = group.pendingSync();
@@ -347,7 +347,7 @@ void ClassicProtocol::expirePendingSync(ClassicGroup& group, Moment now, ShardRe
   prepareRebalance(group, "some members joined but did not request their assignment", now, result);
 }
 
-void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
+void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, GroupResult& result) {
   switch (timer.kind) {
     case TimerKey::Kind::Session:
       expireSession(group, timer.memberId, now, result);
@@ -372,7 +372,7 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
   }
 }
 
-void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, ShardResult& result) {
+void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, GroupResult& result) {
   for (const auto& [id, member] : group.members()) scheduleSession(group, id, member.terms().sessionTimeout, now);
   if (group.members().size() > static_cast<std::size_t>(config_.maxSize) && group.canRebalance()) {
     prepareRebalance(group, "loaded with more members than group.max.size", now, result);
@@ -381,7 +381,7 @@ void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, ShardResult& res
   }
 }
 
-void ClassicProtocol::abandon(ClassicGroup& group, ErrorCode error, ShardResult& result) {
+void ClassicProtocol::abandon(ClassicGroup& group, ErrorCode error, GroupResult& result) {
   for (auto& [id, member] : group.members()) {
     result.reply(group.exchangeJoin(member, nullptr), {.errorCode = error, .memberId = id});
     result.reply(std::move(member.awaitingSync), syncError(error));

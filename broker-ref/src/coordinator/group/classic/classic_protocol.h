@@ -34,12 +34,12 @@ class ClassicProtocol {
 
   /// Handles a JoinGroup for an existing or just-created group.
   void join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-            Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result);
+            Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result);
   void sync(ClassicGroup& group, const protocol::SyncGroupRequest& request,
-            Respond<protocol::SyncGroupResponse> respond, Moment now, ShardResult& result);
+            Respond<protocol::SyncGroupResponse> respond, Moment now, GroupResult& result);
   [[nodiscard]] ErrorCode heartbeat(ClassicGroup& group, const protocol::HeartbeatRequest& request, Moment now);
   [[nodiscard]] protocol::LeaveGroupResponse leave(ClassicGroup& group, const protocol::LeaveGroupRequest& request,
-                                                   Moment now, ShardResult& result);
+                                                   Moment now, GroupResult& result);
 
   /// Checks that the sender may commit offsets for the group now.
   [[nodiscard]] ErrorCode validateCommit(const ClassicGroup& group, const protocol::OffsetCommitRequest& request,
@@ -48,12 +48,12 @@ class ClassicProtocol {
   void keepSession(ClassicGroup& group, const std::string& memberId, Moment now);
 
   /// Handles one of the group's expired timers.
-  void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, ShardResult& result);
+  void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, GroupResult& result);
   /// Restarts the members' sessions after loading.
-  void onLoaded(ClassicGroup& group, Moment now, ShardResult& result);
-  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result);
+  void onLoaded(ClassicGroup& group, Moment now, GroupResult& result);
+  void prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, GroupResult& result);
   /// Fails all parked requests with `error` because the group is leaving this coordinator.
-  void abandon(ClassicGroup& group, ErrorCode error, ShardResult& result);
+  void abandon(ClassicGroup& group, ErrorCode error, GroupResult& result);
   /// Checks that the group's state agrees with its members and timers. Call it after an event that may change them.
   void checkInvariants(const ClassicGroup& group) const;
 
@@ -65,7 +65,7 @@ class ClassicProtocol {
     MemberTerms terms;
     Respond<protocol::JoinGroupResponse> respond;
     Moment now;
-    ShardResult& result;
+    GroupResult& result;
 
     void reject(ErrorCode error, std::string memberId);
   };
@@ -82,22 +82,22 @@ class ClassicProtocol {
   void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
 
   // classic_protocol.cc: the phases of a rebalance
-  void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, ShardResult& result);
-  void completeJoinIfAllJoined(ClassicGroup& group, Moment now, ShardResult& result);
-  void completeJoin(ClassicGroup& group, Moment now, ShardResult& result);
-  void storeEmptyGeneration(ClassicGroup& group, ShardResult& result);
-  void respondToJoins(ClassicGroup& group, Moment now, ShardResult& result);
-  void continueInitialWait(ClassicGroup& group, Moment now, ShardResult& result);
-  void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, ShardResult& result);
-  void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, ShardResult& result);
-  void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, ShardResult& result);
-  void expirePendingSync(ClassicGroup& group, Moment now, ShardResult& result);
-  void removeMember(ClassicGroup& group, const std::string& memberId, ShardResult& result);
+  void rebalanceOrCompleteJoin(ClassicGroup& group, std::string_view reason, Moment now, GroupResult& result);
+  void completeJoinIfAllJoined(ClassicGroup& group, Moment now, GroupResult& result);
+  void completeJoin(ClassicGroup& group, Moment now, GroupResult& result);
+  void storeEmptyGeneration(ClassicGroup& group, GroupResult& result);
+  void respondToJoins(ClassicGroup& group, Moment now, GroupResult& result);
+  void continueInitialWait(ClassicGroup& group, Moment now, GroupResult& result);
+  void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, GroupResult& result);
+  void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, GroupResult& result);
+  void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, GroupResult& result);
+  void expirePendingSync(ClassicGroup& group, Moment now, GroupResult& result);
+  void removeMember(ClassicGroup& group, const std::string& memberId, GroupResult& result);
   /// Continues after a removal. Removing a full member invalidates the current generation.
   void continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
-                          ShardResult& result);
+                          GroupResult& result);
   [[nodiscard]] ErrorCode leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                   ShardResult& result);
+                                   GroupResult& result);
   [[nodiscard]] std::string shown(const std::string& text) const;
   void scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout, Moment now);
 

@@ -50,7 +50,7 @@ bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call
 }
 
 void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
-                           Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result) {
+                           Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result) {
   MemberTerms terms = termsOf(request);
   JoinCall call{.info = info,
                 .request = std::move(request),
@@ -219,7 +219,7 @@ void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& 
   call.result.reply(std::move(call.respond), std::move(response));
   log_.info("group {}: static member {} is now {}, generation {} is unchanged", shown(group.groupId()),
             shown(oldMemberId), shown(newMemberId), group.generation());
-  call.result.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](ShardResult&, Moment later) {
+  call.result.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](GroupResult&, Moment later) {
     group.replaceStatic(newMemberId, oldMemberId);
     ClassicMember& member = group.member(oldMemberId);
     (void)group.setTerms(member, oldTerms);

@@ -60,7 +60,7 @@ class TargetAssignmentBuilder;
 using AssignmentQuery = std::shared_ptr<TargetAssignmentBuilder>;
 
 using CoordinatorRecord = std::variant<OffsetRecord, GroupRecord, ConsumerRecord, ShareRecord>;
-using ShardResult = CoordinatorResult<CoordinatorRecord, std::variant<PatternQuery, AssignmentQuery>>;
+using GroupResult = CoordinatorResult<CoordinatorRecord, std::variant<PatternQuery, AssignmentQuery>>;
 
 /// key:    | int16 type: 1 offset, 2 group | fields of OffsetCommitKey or GroupMetadataKey |
 /// value:  | int16 version                 | fields of OffsetCommitValue or GroupMetadataValue |

@@ -130,7 +130,7 @@ Status validateHeartbeat(const ConsumerHeartbeat& call, const GroupConfig& confi
                           fmt::join(config.assignors, ", ")));
 }
 
-void ConsumerHeartbeat::reject(const Error& error, ShardResult& result) {
+void ConsumerHeartbeat::reject(const Error& error, GroupResult& result) {
   ConsumerGroupHeartbeatResponse response{.errorCode = error.code()};
   if (!error.context().empty()) response.errorMessage = error.context();
   result.reply(std::move(respond), std::move(response));
@@ -142,7 +142,7 @@ const ConsumerGroup* ConsumerProtocol::find(const std::string& groupId) const {
 
 // --- heartbeats ------------------------------------------------------------------------------------------------------
 
-void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, ShardResult& result) {
+void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, GroupResult& result) {
   const std::string& groupId = call->request.groupId;
   const std::int32_t epoch = call->request.memberEpoch;
   if (const ConsumerGroup* group = find(groupId)) {
@@ -205,7 +205,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
 }
 
 void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-                             ShardResult& result) {
+                             GroupResult& result) {
   ConsumerGroupHeartbeatRequest& request = call->request;
   if (request.memberId.empty()) request.memberId = Uuid::random(random_).toString();
   const auto admitted = admit(group, *call);
@@ -218,7 +218,7 @@ void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<C
   if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
   update->report.subscriptionChanged =
       store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), result);
-  update->done = [this, call](const Update& updated, ShardResult& next, ErrorCode error, Moment later) {
+  update->done = [this, call](const Update& updated, GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
@@ -228,7 +228,7 @@ void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<C
   afterReplay(&ConsumerProtocol::assign, update, now, result);
 }
 
-void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, ShardResult& result) {
+void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result) {
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerGroup& group = *find(request.groupId);
   const ConsumerMember& member = *group.member(request.memberId);
@@ -249,7 +249,7 @@ void ConsumerProtocol::finish(ConsumerHeartbeat& call, bool assignmentChanged, M
 }
 
 bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-                             const MemberMetadata& metadata, ShardResult& result) {
+                             const MemberMetadata& metadata, GroupResult& result) {
   const std::string& groupId = group.groupId();
   const bool replaces = before != nullptr && (before->id != memberId || before->current.epoch == kStaticLeaveEpoch);
   if (!replaces && before != nullptr && before->metadata == metadata) return false;
@@ -275,7 +275,7 @@ bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* b
 }
 
 void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
-                                   bool needsAssignment, ShardResult& result) {
+                                   bool needsAssignment, GroupResult& result) {
   ConsumerGroup::TopicChanges changes;
   std::map<std::string, int> patternsLeft;
   for (const ConsumerMember* member : leaving) {
@@ -298,8 +298,8 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
 }
 
 void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now,
-                                   ShardResult& result) {
-  result.andThen(now, [this, stage, update](ShardResult& next, ErrorCode error, Moment later) {
+                                   GroupResult& result) {
+  result.andThen(now, [this, stage, update](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None || stage == nullptr) {
       update->done(*update, next, error, later);
       return;
@@ -309,7 +309,7 @@ void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& u
 }
 
 void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                              ShardResult& result) {
+                              GroupResult& result) {
   keepSession(group, *group.member(update->memberId), now);
   updateEpoch(group, {}, nullptr, false, result);
   if (!result.records.empty()) {
@@ -332,7 +332,7 @@ void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<
   afterReplay(update->advances ? &ConsumerProtocol::advance : nullptr, update, now, result);
 }
 
-void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, ShardResult& result) {
+void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, GroupResult& result) {
   const ConsumerGroup* group = find(query->groupId());
   if (group == nullptr || group->attempt().running.lock() != query) return;  // it was deleted, converted or reloaded
   group->attempt().running.reset();
@@ -340,12 +340,12 @@ void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, Shar
   if (result.records.empty()) return;
   // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
   result.atomic = false;
-  result.ifRejected = [group](ShardResult&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
+  result.ifRejected = [group](GroupResult&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
   log_.info("group {}: epoch {}, {} members", shown(group->groupId()), group->epoch().epoch, group->members().size());
 }
 
 void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                               ShardResult& result) {
+                               GroupResult& result) {
   const ConsumerMember& member = *group.member(update->memberId);
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
   if (!next) {
@@ -354,7 +354,7 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
   }
   update->assignmentChanged = next->assigned != member.current.assigned;
   result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, *std::move(next)));
-  result.then = [this, &group, &member, update](ShardResult& following, ErrorCode error, Moment later) {
+  result.then = [this, &group, &member, update](GroupResult& following, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
     update->done(*update, following, error, later);
   };
@@ -363,7 +363,7 @@ void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr
 // --- leaving ---------------------------------------------------------------------------------------------------------
 
 void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now,
-                                  ShardResult& result) {
+                                  GroupResult& result) {
   const auto sender = group.identify(call.request.memberId, call.request.instanceId);
   if (!sender) {
     call.reject(sender.error(), result);
@@ -382,13 +382,13 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
   kept.revoking.clear();
   for (auto& [partition, epoch] : kept.assigned) epoch = 0;
   result.records.emplace_back(ConsumerRecord::of(group.sharedId(), member.id, std::move(kept)));
-  result.then = [this, &group, &member](ShardResult&, ErrorCode error, Moment later) {
+  result.then = [this, &group, &member](GroupResult&, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) watchRevocation(group, member, later);
   };
 }
 
 void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
-                              ShardResult& result) {
+                              GroupResult& result) {
   for (const ConsumerMember* member : members)
     log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
   if (!canDowngrade(group, members)) {
@@ -397,10 +397,10 @@ void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members
   }
   downgrade(group, members, true, nullptr, now, result);
   // The classic group's record may exceed a batch. The others then stay in the consumer group.
-  result.ifRejected = [this, &group, members](ShardResult& next, Moment) { erase(group, members, next); };
+  result.ifRejected = [this, &group, members](GroupResult& next, Moment) { erase(group, members, next); };
 }
 
-void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, ShardResult& result) {
+void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members, GroupResult& result) {
   for (const ConsumerMember* member : members) group.collectTombstones(member->id, result.records);
   updateEpoch(group, members, nullptr, true, result);
   if (members.size() == group.members().size())
@@ -430,12 +430,12 @@ void ConsumerProtocol::cancelTimers(const std::string& groupId, const std::strin
   for (const Kind kind : {Kind::Session, Kind::Rebalance, Kind::Sync}) timers_.cancel({kind, groupId, memberId});
 }
 
-void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
+void ConsumerProtocol::onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, GroupResult& result) {
   const ConsumerMember* member = group.member(timer.memberId);
   if (member == nullptr || timer.kind == Kind::Pattern) return;
   remove(group, {member}, timer.kind == Kind::Session ? "its session timed out" : "its rebalance timed out", now,
          result);
-  result.ifRejected = [this, timer, otherwise = std::move(result.ifRejected)](ShardResult& next, Moment later) {
+  result.ifRejected = [this, timer, otherwise = std::move(result.ifRejected)](GroupResult& next, Moment later) {
     timers_.schedule(timer, later.at + kRemovalRetryDelay);
     if (otherwise) otherwise(next, later);
   };
@@ -460,7 +460,7 @@ void ConsumerProtocol::onTopics(std::shared_ptr<const image::ClusterImage> image
 }
 
 void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::string& pattern,
-                                      const TopicPermission& mayDescribe, Moment now, ShardResult& result) {
+                                      const TopicPermission& mayDescribe, Moment now, GroupResult& result) {
   if (pattern.empty()) return;
   const ResolvedPattern* resolved = group.resolved(pattern);
   if (resolved != nullptr && resolved->version >= patternsValidFrom_ &&
@@ -472,14 +472,14 @@ void ConsumerProtocol::resolveIfStale(const ConsumerGroup& group, const std::str
   result.effects.emplace_back(PatternQuery{group.groupId(), pattern, mayDescribe});
 }
 
-void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& resolved, ShardResult& result) {
+void ConsumerProtocol::onResolved(const PatternQuery& query, const ResolvedPattern& resolved, GroupResult& result) {
   const TimerKey running{Kind::Pattern, query.groupId, query.pattern};
   timers_.cancel(running);
   const ConsumerGroup* group = find(query.groupId);
   if (group == nullptr || group->subscribersOfPattern(query.pattern) == 0 || resolved.version < patternsValidFrom_)
     return;
   result.records.emplace_back(ConsumerRecord::of(query.groupId, query.pattern, resolved));
-  result.ifRejected = [this, running](ShardResult&, Moment later) {
+  result.ifRejected = [this, running](GroupResult&, Moment later) {
     timers_.schedule(running, later.at + kResolveTimeout);
   };
   const TopicNames before = group->matchesOf(query.pattern);

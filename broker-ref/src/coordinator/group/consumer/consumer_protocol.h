@@ -33,7 +33,7 @@ struct ConsumerHeartbeat {
   TopicPermission mayDescribe = {};
   Status pattern = {};  ///< whether the request's pattern compiles
 
-  void reject(const Error& error, ShardResult& result);
+  void reject(const Error& error, GroupResult& result);
 };
 
 /// Checks what can be checked without the group.
@@ -58,11 +58,11 @@ class ConsumerProtocol {
   [[nodiscard]] const auto& latestImage() const noexcept { return image_; }
 
   /// The request must have passed validateHeartbeat().
-  void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, ShardResult& result);
+  void heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call, Moment now, GroupResult& result);
   /// Stores the result of a PatternQuery, unless it is out of date.
-  void onResolved(const PatternQuery& query, const ResolvedPattern& resolved, ShardResult& result);
+  void onResolved(const PatternQuery& query, const ResolvedPattern& resolved, GroupResult& result);
   /// Stores the result of an AssignmentQuery, unless it is out of date.
-  void onAssigned(const AssignmentQuery& query, Moment now, ShardResult& result);
+  void onAssigned(const AssignmentQuery& query, Moment now, GroupResult& result);
   [[nodiscard]] protocol::ConsumerGroupDescribeResponse::DescribedGroup describe(const ConsumerGroup& group) const;
   [[nodiscard]] static ErrorCode validateCommit(const ConsumerGroup& group, const RequestInfo& info,
                                                 const protocol::OffsetCommitRequest& request);
@@ -71,16 +71,16 @@ class ConsumerProtocol {
 
   // The classic protocol's requests in a consumer group.
   void join(const ConsumerGroup& group, const RequestInfo& info, const protocol::JoinGroupRequest& request,
-            Respond<protocol::JoinGroupResponse> respond, Moment now, ShardResult& result);
+            Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result);
   [[nodiscard]] protocol::SyncGroupResponse sync(const ConsumerGroup& group, const protocol::SyncGroupRequest& request,
                                                  Moment now);
   void heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
-                 Respond<protocol::HeartbeatResponse> respond, Moment now, ShardResult& result);
+                 Respond<protocol::HeartbeatResponse> respond, Moment now, GroupResult& result);
   [[nodiscard]] protocol::LeaveGroupResponse leave(const ConsumerGroup& group,
                                                    const protocol::LeaveGroupRequest& request, Moment now,
-                                                   ShardResult& result);
+                                                   GroupResult& result);
 
-  void onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, ShardResult& result);
+  void onTimer(const ConsumerGroup& group, const TimerKey& timer, Moment now, GroupResult& result);
   /// Starts the members' timers after loading.
   void onLoaded(ConsumerGroup& group, Moment now);
   void cancelTimers(const std::string& groupId, const std::string& memberId);
@@ -99,38 +99,38 @@ class ConsumerProtocol {
     bool assignmentChanged = false;
     std::int32_t groupEpoch = 0;   ///< before a JoinGroup; the generation if that request downgrades the group
     std::int32_t memberEpoch = 0;  ///< for that request's response
-    std::function<void(const Update&, ShardResult&, ErrorCode, Moment)> done = {};
+    std::function<void(const Update&, GroupResult&, ErrorCode, Moment)> done = {};
   };
-  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, ShardResult&);
+  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, GroupResult&);
 
   // consumer_protocol.cc
   /// Returns the member that sent the heartbeat, the static member that it replaces, or null for a new member.
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group, const ConsumerHeartbeat& call) const;
   void serve(const ConsumerGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-             ShardResult& result);
-  void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, ShardResult& result);
-  void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, ShardResult& result);
+             GroupResult& result);
+  void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, GroupResult& result);
+  void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result);
   [[nodiscard]] Status checkRoom(std::size_t members) const;
   [[nodiscard]] Status checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
                                          const std::vector<std::string>& topics) const;
   /// Writes a new, changed or replaced member. Returns true if its subscription changed.
   bool store(const ConsumerGroup& group, const ConsumerMember* before, const std::string& memberId,
-             const MemberMetadata& metadata, ShardResult& result);
+             const MemberMetadata& metadata, GroupResult& result);
   /// Deletes unused patterns. Raises the group epoch if `needsAssignment`, or if the subscribed topics have changed.
   void updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
-                   bool needsAssignment, ShardResult& result);
+                   bool needsAssignment, GroupResult& result);
   /// Runs `stage` once the step's records are replayed. Ends the update if `stage` is null or they are rejected.
-  void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
+  void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
   /// Computes the target assignment if it is out of date and the assignment interval has passed. In a large group it
   /// only starts that, and a later request finds the result.
-  void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
+  void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
   /// Moves the member towards its target.
-  void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
+  void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
   void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
-              ShardResult& result);
-  void erase(const ConsumerGroup& group, const Members& members, ShardResult& result);
+              GroupResult& result);
+  void erase(const ConsumerGroup& group, const Members& members, GroupResult& result);
   void resolveIfStale(const ConsumerGroup& group, const std::string& pattern, const TopicPermission& mayDescribe,
-                      Moment now, ShardResult& result);
+                      Moment now, GroupResult& result);
   void keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   /// Starts or ends the time that a member has to give up partitions.
   void watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
@@ -139,16 +139,16 @@ class ConsumerProtocol {
 
   // migration.cc
   void upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-               ShardResult& result);
+               GroupResult& result);
   [[nodiscard]] Status checkUpgrade(const ClassicGroup& group, const ConsumerHeartbeat& call) const;
   /// Returns true if only classic members remain without `leaving`, and they may form a classic group.
   [[nodiscard]] bool canDowngrade(const ConsumerGroup& group, const Members& leaving) const;
   /// Ends `update`, if set, once the classic group exists.
   void downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                 const std::shared_ptr<Update>& update, Moment now, ShardResult& result);
+                 const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
   /// Continues after a classic member has replaced the last static member of the new protocol.
   void downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                          ShardResult& result);
+                          GroupResult& result);
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group,
                                                     const protocol::JoinGroupRequest& request) const;
   [[nodiscard]] protocol::JoinGroupResponse finishJoin(const Update& update, const std::string& protocolName,
@@ -165,7 +165,7 @@ class ConsumerProtocol {
   const Log& log_;
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();
   std::int64_t patternsValidFrom_ = -1;  ///< the offset of the latest image with new topics or other ACLs
-  ShardResult retired_;
+  GroupResult retired_;
 };
 
 }  // namespace klamm::broker::coordinator

@@ -192,14 +192,14 @@ Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerH
 }
 
 void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
-                               ShardResult& result) {
+                               GroupResult& result) {
   auto records = checkUpgrade(group, *call).and_then([&] { return upgradeRecords(group, *image_); });
   if (!records) {
     call->reject(records.error(), result);
     return;
   }
   result.records = *std::move(records);
-  result.andThen(now, [this, call](ShardResult& next, ErrorCode error, Moment later) {
+  result.andThen(now, [this, call](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
@@ -223,7 +223,7 @@ bool ConsumerProtocol::canDowngrade(const ConsumerGroup& group, const Members& l
 }
 
 void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                                 const std::shared_ptr<Update>& update, Moment now, ShardResult& result) {
+                                 const std::shared_ptr<Update>& update, Moment now, GroupResult& result) {
   const std::string groupId = group.groupId();
   group.collectTombstones(result.records);
   GroupRecord record{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)};
@@ -234,7 +234,7 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
   std::map<std::string, MemberTerms> terms;
   for (const auto& [id, member] : group.members())
     if (member.isClassic()) terms.emplace(id, classicTermsOf(member.metadata));
-  result.then = [this, groupId, terms, update](ShardResult& next, ErrorCode error, Moment later) {
+  result.then = [this, groupId, terms, update](GroupResult& next, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) {
       ClassicGroup& converted = *findGroup<ClassicGroup>(groups_, groupId);
       log_.info("group {} is now a classic group", shown(groupId));
@@ -246,7 +246,7 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
 }
 
 void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                                          ShardResult& result) {
+                                          GroupResult& result) {
   keepSession(group, *group.member(update->memberId), now);
   // Without a rebalance, the others keep what they have, so that must be their target.
   bool isStale =
@@ -276,7 +276,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
 
 void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
                             const protocol::JoinGroupRequest& request, Respond<protocol::JoinGroupResponse> respond,
-                            Moment now, ShardResult& result) {
+                            Moment now, GroupResult& result) {
   const auto admitted = admit(group, request);
   if (!admitted) {
     result.reply(std::move(respond), {.errorCode = admitted.error().code()});
@@ -312,7 +312,7 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
   update->report = {withTopicIds(subscription->ownedPartitions, *image_),
                     store(group, before, memberId, metadata, result)};
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  update->done = [this, shared, name = request.protocols.front().name](const Update& updated, ShardResult& next,
+  update->done = [this, shared, name = request.protocols.front().name](const Update& updated, GroupResult& next,
                                                                        ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(*shared), {.errorCode = error});
@@ -368,7 +368,7 @@ protocol::SyncGroupResponse ConsumerProtocol::sync(const ConsumerGroup& group,
 }
 
 void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::HeartbeatRequest& request,
-                                 Respond<protocol::HeartbeatResponse> respond, Moment now, ShardResult& result) {
+                                 Respond<protocol::HeartbeatResponse> respond, Moment now, GroupResult& result) {
   const auto sender = classicSender(group, request);
   if (!sender) {
     result.reply(std::move(respond), {.errorCode = sender.error().code()});
@@ -378,7 +378,7 @@ void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::Hea
   const auto update =
       std::make_shared<Update>(Update{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
   const auto shared = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
-  update->done = [this, shared](const Update& updated, ShardResult& next, ErrorCode error, Moment later) {
+  update->done = [this, shared](const Update& updated, GroupResult& next, ErrorCode error, Moment later) {
     next.reply(std::move(*shared), {.errorCode = error != ErrorCode::None ? error : checkProgress(updated, later)});
   };
   // The new protocol's heartbeats keep the target up to date, unless the migration policy has left a group without any.
@@ -400,7 +400,7 @@ ErrorCode ConsumerProtocol::checkProgress(const Update& update, Moment now) {
 
 protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
                                                      const protocol::LeaveGroupRequest& request, Moment now,
-                                                     ShardResult& result) {
+                                                     GroupResult& result) {
   protocol::LeaveGroupResponse response;
   Members leaving;
   std::set<const ConsumerMember*> seen;

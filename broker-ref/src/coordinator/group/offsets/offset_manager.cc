@@ -78,10 +78,10 @@ ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::Of
   return groups_.size() >= config_.maxGroups ? ErrorCode::CoordinatorNotAvailable : ErrorCode::None;
 }
 
-ShardResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
+GroupResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::OffsetCommitRequest& request,
                                       Respond<protocol::OffsetCommitResponse> respond, Moment now,
                                       std::size_t maxBytes) {
-  ShardResult result{.producer = info.producer};
+  GroupResult result{.producer = info.producer};
   const bool isPlain = info.producer.id < 0;
   ErrorCode rejected = validateCommit(info, request);
   ClassicGroup* group = find(request.groupId);
@@ -131,10 +131,10 @@ ShardResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::O
 
 // --- fetch -----------------------------------------------------------------------------------------------------------
 
-ShardResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
+GroupResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetFetchRequestGroup& request,
                                      Respond<protocol::OffsetFetchResponse::OffsetFetchResponseGroup> respond,
                                      bool requireStable) {
-  ShardResult result;
+  GroupResult result;
   protocol::OffsetFetchResponse::OffsetFetchResponseGroup response;
   response.groupId = request.groupId;
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
@@ -187,9 +187,9 @@ ErrorCode GroupShard::validateOffsetDelete(const std::string& groupId) {
   return group->isIn(GroupState::Empty) || group->usesConsumerProtocol() ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
-ShardResult GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
+GroupResult GroupShard::deleteOffsets(const protocol::OffsetDeleteRequest& request,
                                       Respond<protocol::OffsetDeleteResponse> respond) {
-  ShardResult result;
+  GroupResult result;
   protocol::OffsetDeleteResponse response;
   response.errorCode = validateOffsetDelete(request.groupId);
   if (response.errorCode == ErrorCode::None) {
@@ -226,9 +226,9 @@ ErrorCode GroupShard::validateGroupDelete(const std::string& groupId) {
   return group->isIn(GroupState::Empty) ? ErrorCode::None : ErrorCode::NonEmptyGroup;
 }
 
-ShardResult GroupShard::deleteGroup(const std::string& groupId,
+GroupResult GroupShard::deleteGroup(const std::string& groupId,
                                     Respond<protocol::DeleteGroupsResponse::DeletableGroupResult> respond) {
-  ShardResult result;
+  GroupResult result;
   protocol::DeleteGroupsResponse::DeletableGroupResult response;
   response.groupId = groupId;
   response.errorCode = validateGroupDelete(groupId);
@@ -247,9 +247,9 @@ ShardResult GroupShard::deleteGroup(const std::string& groupId,
 
 // --- describe and list -----------------------------------------------------------------------------------------------
 
-ShardResult GroupShard::describe(const RequestInfo& info, const std::string& groupId,
+GroupResult GroupShard::describe(const RequestInfo& info, const std::string& groupId,
                                  Respond<protocol::DescribeGroupsResponse::DescribedGroup> respond) {
-  ShardResult result;
+  GroupResult result;
   protocol::DescribeGroupsResponse::DescribedGroup described;
   described.groupId = groupId;
   const ClassicGroup* group = find(groupId);
@@ -280,9 +280,9 @@ ShardResult GroupShard::describe(const RequestInfo& info, const std::string& gro
   return result;
 }
 
-ShardResult GroupShard::describeConsumerGroup(
+GroupResult GroupShard::describeConsumerGroup(
     const std::string& groupId, Respond<protocol::ConsumerGroupDescribeResponse::DescribedGroup> respond) {
-  ShardResult result;
+  GroupResult result;
   protocol::ConsumerGroupDescribeResponse::DescribedGroup described{.groupId = groupId};
   if (const ConsumerGroup* group = findConsumerGroup(groupId)) {
     described = consumers_.describe(*group);
@@ -295,9 +295,9 @@ ShardResult GroupShard::describeConsumerGroup(
   return result;
 }
 
-ShardResult GroupShard::list(const GroupFilter& filter, std::string& from,
+GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
                              Respond<protocol::ListGroupsResponse> respond) {
-  ShardResult result;
+  GroupResult result;
   protocol::ListGroupsResponse response;
   const bool done = visitGroups(from, [&](const std::string& id, const Group& group) {
     const auto add = [&](std::string protocolType, std::string_view state, std::string type) {

@@ -24,7 +24,7 @@ Result<const ShareGroup*> ShareProtocol::find(const std::string& groupId, bool m
 
 // --- members ---------------------------------------------------------------------------------------------------------
 
-void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result) {
+void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result) {
   if (const Status admitted = admit(*call, result); !admitted) {
     const Error& error = admitted.error();
     result.reply(std::move(call->respond), {.errorCode = error.code(), .errorMessage = error.context()});
@@ -37,7 +37,7 @@ void ShareProtocol::heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Momen
   result.reply(std::move(call->respond), {.memberId = call->request.memberId, .memberEpoch = kLeaveEpoch});
 }
 
-Status ShareProtocol::admit(const ShareHeartbeat& call, ShardResult& result) {
+Status ShareProtocol::admit(const ShareHeartbeat& call, GroupResult& result) {
   const auto& request = call.request;
   const std::int32_t epoch = request.memberEpoch;
   KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(request.groupId, epoch == 0));
@@ -82,8 +82,8 @@ Result<ShareSubscription> ShareProtocol::subscriptionAfter(const ShareHeartbeat&
   return subscription;
 }
 
-void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result) {
-  result.andThen(now, [this, call](ShardResult& next, ErrorCode error, Moment later) {
+void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result) {
+  result.andThen(now, [this, call](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(call->respond), {.errorCode = error});
       return;
@@ -124,7 +124,7 @@ void ShareProtocol::onDeleted(const ShareGroup& group) {
   epoch = std::max(epoch, group.epoch().epoch);
 }
 
-std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, ShardResult& result) const {
+std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, GroupResult& result) const {
   const auto deleted = deletedEpochs_.find(shortHashOf(group));
   const std::int32_t deletedEpoch = deleted == deletedEpochs_.end() ? 0 : deleted->second;
   const std::int32_t epoch = std::max(group.epoch().epoch, deletedEpoch) + 1;
@@ -135,7 +135,7 @@ std::int32_t ShareProtocol::raiseEpoch(const ShareGroup& group, ShardResult& res
   return epoch;
 }
 
-void ShareProtocol::assign(const ShareGroup& group, Moment now, ShardResult& result) const {
+void ShareProtocol::assign(const ShareGroup& group, Moment now, GroupResult& result) const {
   if (group.target().assignmentEpoch >= group.epoch().epoch) return;
   const Millis interval =
       config_.shareAssignmentInterval.of(*image_, group.id().text(), "share.assignment.interval.ms");
@@ -157,7 +157,7 @@ void ShareProtocol::assign(const ShareGroup& group, Moment now, ShardResult& res
   result.atomic = false;  // if only some targets are stored, the epoch is not, so they are computed again
 }
 
-void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, ShardResult& result) const {
+void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, GroupResult& result) const {
   const ShareMember& member = group.members().at(call.request.memberId);
   ShareAssignment next{.memberEpoch = group.target().assignmentEpoch,
                        .previousMemberEpoch = member.current.memberEpoch};
@@ -173,7 +173,7 @@ void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Shard
 }
 
 void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId, std::string_view reason,
-                           ShardResult& result) {
+                           GroupResult& result) {
   if (!group.members().contains(memberId)) return;
   log_.info("share group {}: removing member {}: {}", shown(group.id().text()), shown(memberId), reason);
   result.records.emplace_back(ShareRecord::tombstone<ShareAssignment>(group.id(), memberId));
@@ -181,7 +181,7 @@ void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId,
   result.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
   // If the new epoch is lost, the stored hash must not match again when the same member returns without a target.
   result.records.emplace_back(ShareRecord::of(group.id(), {}, ShareEpoch{.epoch = group.epoch().epoch}));
-  result.then = [this, &group](ShardResult& next, ErrorCode error, Moment) {
+  result.then = [this, &group](GroupResult& next, ErrorCode error, Moment) {
     if (error == ErrorCode::None) raiseEpoch(group, next);
   };
 }
@@ -191,7 +191,7 @@ void ShareProtocol::keepSession(const ShareGroup& group, const std::string& memb
   timers_.schedule({TimerKey::Kind::Session, group.id().text(), memberId}, now.at + timeout);
 }
 
-void ShareProtocol::onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, ShardResult& result) {
+void ShareProtocol::onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, GroupResult& result) {
   remove(group, timer.memberId, "its session timed out", result);
   if (!result.records.empty()) timers_.schedule(timer, now.at + Millis(1'000));  // replaying the removal cancels it
 }
@@ -225,7 +225,7 @@ protocol::ShareGroupDescribeResponse::DescribedGroup ShareProtocol::describe(con
 
 // --- the state of partitions -----------------------------------------------------------------------------------------
 
-Status ShareProtocol::begin(StateChange& change, ShardResult& result) {
+Status ShareProtocol::begin(StateChange& change, GroupResult& result) {
   const bool isReset = change.kind == StateChange::Kind::Reset;
   KLAMM_TRY_ASSIGN(const ShareGroup* const found, find(change.groupId, isReset));
   if (found == nullptr && change.partitions.empty()) return {};
@@ -249,7 +249,7 @@ Status ShareProtocol::begin(StateChange& change, ShardResult& result) {
   return {};
 }
 
-Status ShareProtocol::finish(const StateChange& change, ShardResult& result) {
+Status ShareProtocol::finish(const StateChange& change, GroupResult& result) {
   if (change.kind == StateChange::Kind::Reset && change.partitions.empty()) return {};
   KLAMM_TRY_ASSIGN(const ShareGroup* const group, find(change.groupId));
   if (change.kind == StateChange::Kind::DeleteGroup) {
@@ -273,7 +273,7 @@ Status ShareProtocol::finish(const StateChange& change, ShardResult& result) {
   return {};
 }
 
-void ShareProtocol::store(const ShareGroup& group, ShareTopics topics, ShardResult& result) const {
+void ShareProtocol::store(const ShareGroup& group, ShareTopics topics, GroupResult& result) const {
   std::erase_if(topics, [this](const auto& topic) { return image_->topic(topic.first) == nullptr; });
   for (auto& [id, topic] : topics) topic.name = image_->topic(id)->name;
   result.records.emplace_back(ShareRecord::of(group.id(), {}, std::move(topics)));

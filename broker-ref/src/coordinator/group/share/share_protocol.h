@@ -40,37 +40,37 @@ class ShareProtocol {
   /// Fails with GroupIdNotFound. With `mayCreate`, returns null if the id is free.
   [[nodiscard]] Result<const ShareGroup*> find(const std::string& groupId, bool mayCreate = false) const;
 
-  void heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result);
+  void heartbeat(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result);
   /// Ignores unknown members.
-  void remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, ShardResult& result);
-  void onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, ShardResult& result);
+  void remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, GroupResult& result);
+  void onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, GroupResult& result);
   void keepSession(const ShareGroup& group, const std::string& memberId, Moment now);
   [[nodiscard]] protocol::ShareGroupDescribeResponse::DescribedGroup describe(const std::string& groupId) const;
 
   /// A group's changes must not overlap. All but Initialize need a group without members.
-  [[nodiscard]] Status begin(StateChange& change, ShardResult& result);
+  [[nodiscard]] Status begin(StateChange& change, GroupResult& result);
   /// Call it once the change has succeeded for every partition.
-  [[nodiscard]] Status finish(const StateChange& change, ShardResult& result);
+  [[nodiscard]] Status finish(const StateChange& change, GroupResult& result);
   /// A new group with this id continues its epochs. That fences the leaders that still have the deleted state.
   void onDeleted(const ShareGroup& group);
 
  private:
   /// Checks a heartbeat, and writes what it changes about its member.
-  [[nodiscard]] Status admit(const ShareHeartbeat& call, ShardResult& result);
+  [[nodiscard]] Status admit(const ShareHeartbeat& call, GroupResult& result);
   /// Returns the member's subscription after this heartbeat. `member` is null if it is new.
   [[nodiscard]] Result<ShareSubscription> subscriptionAfter(const ShareHeartbeat& call, const ShareGroup& group,
                                                             const ShareMember* member) const;
   [[nodiscard]] protocol::ShareGroupHeartbeatResponse responseTo(const ShareHeartbeat& call,
                                                                  const ShareGroup& group) const;
   /// Writes the next part that is out of date, and continues after its replay. Responds once there is none.
-  void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, ShardResult& result);
+  void converge(const std::shared_ptr<ShareHeartbeat>& call, Moment now, GroupResult& result);
   /// Returns the new epoch.
-  std::int32_t raiseEpoch(const ShareGroup& group, ShardResult& result) const;
+  std::int32_t raiseEpoch(const ShareGroup& group, GroupResult& result) const;
   /// Computes the targets if they are out of date, at most once in share.assignment.interval.ms.
-  void assign(const ShareGroup& group, Moment now, ShardResult& result) const;
+  void assign(const ShareGroup& group, Moment now, GroupResult& result) const;
   /// Gives a member its target.
-  void advance(const ShareGroup& group, ShareHeartbeat& call, ShardResult& result) const;
-  void store(const ShareGroup& group, ShareTopics topics, ShardResult& result) const;
+  void advance(const ShareGroup& group, ShareHeartbeat& call, GroupResult& result) const;
+  void store(const ShareGroup& group, ShareTopics topics, GroupResult& result) const;
   [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 
   const GroupConfig& config_;
