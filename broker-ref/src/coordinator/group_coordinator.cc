@@ -10,9 +10,10 @@ namespace {
 
 /// Collects the results from several shards in request order. Threading: one loop.
 template <class Part>
-class Gather {
+class ResponseCollector {
  public:
-  Gather(std::size_t parts, Respond<std::vector<Part>> respond) : missing_(parts), respond_(std::move(respond)) {
+  ResponseCollector(std::size_t parts, Respond<std::vector<Part>> respond)
+      : missing_(parts), respond_(std::move(respond)) {
     parts_.reserve(parts);
   }
 
@@ -233,16 +234,18 @@ void GroupCoordinator::queryEach(std::vector<Group> groups, Respond<std::vector<
   struct Queries {
     std::vector<Group> groups;
     Query query;
-    Gather<Part> gather;
+    ResponseCollector<Part> collector;
     std::size_t next = 0;
   };
   const std::size_t count = groups.size();
-  const auto queries = std::make_shared<Queries>(Queries{
-      .groups = std::move(groups), .query = std::move(query), .gather = Gather<Part>(count, std::move(respond))});
+  const auto queries =
+      std::make_shared<Queries>(Queries{.groups = std::move(groups),
+                                        .query = std::move(query),
+                                        .collector = ResponseCollector<Part>(count, std::move(respond))});
   host_.runInSlices([this, queries] {
     const std::size_t i = queries->next++;
     const Group& group = queries->groups[i];
-    Respond<Part> part = [queries, i](Part response) { queries->gather.set(i, std::move(response)); };
+    Respond<Part> part = [queries, i](Part response) { queries->collector.set(i, std::move(response)); };
     Runtime* shard = nullptr;
     if (const ErrorCode error = host_.find(idOf(group), shard); error != ErrorCode::None) {
       Part rejected;
@@ -307,30 +310,30 @@ void GroupCoordinator::describeShareGroups(
 }
 
 /// The state of a ListGroups request, which scans the shards a few thousand groups at a time.
-struct GroupCoordinator::Listing {
+struct GroupCoordinator::PendingList {
   GroupFilter filter;
   Respond<protocol::ListGroupsResponse> respond;
-  protocol::ListGroupsResponse whole = {};
+  protocol::ListGroupsResponse combined = {};
   std::size_t missing = 1;  ///< outstanding parts, plus one while the scan is running
   std::size_t partition = 0;
   std::string from = {};  ///< cursor within the shard
 
   void add(protocol::ListGroupsResponse part) {
-    if (part.errorCode != ErrorCode::None) whole.errorCode = part.errorCode;
-    std::move(part.groups.begin(), part.groups.end(), std::back_inserter(whole.groups));
+    if (part.errorCode != ErrorCode::None) combined.errorCode = part.errorCode;
+    std::move(part.groups.begin(), part.groups.end(), std::back_inserter(combined.groups));
     if (--missing > 0) return;
-    if (whole.errorCode != ErrorCode::None) whole.groups.clear();
-    respond(std::move(whole));
+    if (combined.errorCode != ErrorCode::None) combined.groups.clear();
+    respond(std::move(combined));
   }
 };
 
 void GroupCoordinator::list(const protocol::ListGroupsRequest& request, Respond<protocol::ListGroupsResponse> respond) {
   const auto listing =
-      std::make_shared<Listing>(Listing{.filter = GroupFilter(request), .respond = std::move(respond)});
+      std::make_shared<PendingList>(PendingList{.filter = GroupFilter(request), .respond = std::move(respond)});
   host_.runInSlices([this, listing] { return listMore(listing); });
 }
 
-bool GroupCoordinator::listMore(const std::shared_ptr<Listing>& listing) {
+bool GroupCoordinator::listMore(const std::shared_ptr<PendingList>& listing) {
   if (listing->partition >= host_.hostedShards().size()) {
     listing->add({});
     return false;

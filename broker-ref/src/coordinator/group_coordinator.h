@@ -85,8 +85,8 @@ class GroupCoordinator {
   void compute(PatternQuery query);
   void compute(AssignmentQuery query);
   void route(const std::shared_ptr<ConsumerHeartbeat>& call);
-  struct Listing;
-  [[nodiscard]] bool listMore(const std::shared_ptr<Listing>& listing);
+  struct PendingList;
+  [[nodiscard]] bool listMore(const std::shared_ptr<PendingList>& listing);
 
   GroupConfig config_;
   std::shared_ptr<const image::ClusterImage> topics_;  ///< the previous image, to detect deletions

@@ -71,7 +71,7 @@ void ShardHost<Shard>::onImage(const image::ClusterImage& image) {
 template <class Shard>
 void ShardHost<Shard>::loadNext() {
   // Empty partitions load immediately. Long ones load in steps, yielding to the loop in between.
-  const TimePoint end = loop_.now() + kTurn;
+  const TimePoint end = loop_.now() + kYieldInterval;
   for (const HostedShard& hosted : shards_) {
     if (hosted.runtime->state() != Runtime::State::Loading) continue;
     const bool isLong = hosted.runtime->load();
@@ -85,7 +85,7 @@ void ShardHost<Shard>::loadNext() {
 // --- time ------------------------------------------------------------------------------------------------------------
 
 template <class Shard>
-void ShardHost<Shard>::armFor(std::optional<TimePoint> due) {
+void ShardHost<Shard>::runTimerBy(std::optional<TimePoint> due) {
   if (due) timers_.runBy(*due);
 }
 
@@ -97,14 +97,14 @@ void ShardHost<Shard>::updateTimer() {
     if (hosted.isLeader && hosted.runtime->state() == Runtime::State::Inactive) due = loop_.now() + kReloadDelay;
     if (due && (!next || *due < *next)) next = due;
   }
-  armFor(next);
+  runTimerBy(next);
 }
 
 template <class Shard>
 void ShardHost<Shard>::onTimer() {
   const TimePoint now = loop_.now();
   const std::size_t first = firstServed_;
-  for (std::size_t i = 0; i < shards_.size() && loop_.now() < now + kTurn; ++i) {
+  for (std::size_t i = 0; i < shards_.size() && loop_.now() < now + kYieldInterval; ++i) {
     const std::size_t index = (first + i) % shards_.size();
     HostedShard& hosted = shards_[index];
     if (hosted.isLeader && hosted.runtime->state() == Runtime::State::Inactive) hosted.runtime->elect();
@@ -117,7 +117,7 @@ void ShardHost<Shard>::onTimer() {
 template <class Shard>
 void ShardHost<Shard>::run(Runtime& shard, const typename Runtime::Event& event) {
   shard.run(event);
-  armFor(shard.nextDeadline());
+  runTimerBy(shard.nextDeadline());
 }
 
 // --- requests --------------------------------------------------------------------------------------------------------
@@ -129,7 +129,7 @@ ErrorCode ShardHost<Shard>::find(std::string_view key, Runtime*& shard) {
   const HostedShard& hosted = shards_[static_cast<std::size_t>(partition)];
   shard = hosted.runtime.get();
   // Make sure that the timer will reload a shard whose log failed.
-  if (hosted.isLeader && shard->state() == Runtime::State::Inactive) armFor(loop_.now() + kReloadDelay);
+  if (hosted.isLeader && shard->state() == Runtime::State::Inactive) runTimerBy(loop_.now() + kReloadDelay);
   return shard->availability();
 }
 

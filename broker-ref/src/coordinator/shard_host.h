@@ -50,7 +50,7 @@ class ShardHost {
   /// Calls work() until it returns false, and yields to the loop every few milliseconds.
   template <class Work>
   void runInSlices(Work work) {
-    const TimePoint end = loop_.now() + kTurn;
+    const TimePoint end = loop_.now() + kYieldInterval;
     while (work()) {
       if (loop_.now() < end) continue;
       (void)loop_.post(lifetime_.guard([this, work = std::move(work)]() mutable { runInSlices(std::move(work)); }));
@@ -65,7 +65,7 @@ class ShardHost {
  private:
   void loadNext();
   /// Ensures that the timer fires by `due`.
-  void armFor(std::optional<TimePoint> due);
+  void runTimerBy(std::optional<TimePoint> due);
   void onTimer();
 
   std::int32_t brokerId_;

@@ -14,7 +14,7 @@ constexpr std::size_t kLoadDecompressLimit = 256 * 1024 * 1024;
 /// Caps offsets.load.buffer.size at a few thousand records, to keep the loop responsive.
 constexpr std::size_t kLoadPerTurn = 256 * 1024;
 /// Minimum interval between a shard's log lines about rejected writes.
-constexpr Millis kRejectionLines{10'000};
+constexpr Millis kRejectionLogInterval{10'000};
 
 }  // namespace
 
@@ -80,7 +80,7 @@ void ShardRuntime<Shard>::drainTimers(Moment now) {
   failParked(now.at, coordinatorError(ErrorCode::RequestTimedOut));
   // Thousands of members may time out together, so limit the time spent here. The remaining timers run in a later loop
   // iteration.
-  const TimePoint end = clock_.now() + kTurn;
+  const TimePoint end = clock_.now() + kYieldInterval;
   while (state_ == State::Active) {
     auto result = shard_.onTimer(now);
     if (!result) return;
@@ -92,7 +92,7 @@ void ShardRuntime<Shard>::drainTimers(Moment now) {
 template <class Shard>
 void ShardRuntime<Shard>::perform(ShardResult result, Moment now) {
   Status written = appendAll(result, now);
-  if (!written) noteRejection(result, written.error(), now);
+  if (!written) logRejection(result, written.error(), now);
   const ErrorCode error = written ? ErrorCode::None : coordinatorError(written.error().code());
   for (PendingReply& reply : result.replies) {
     if (error == ErrorCode::None && state_ == State::Active && committed_ < appended_) {
@@ -117,13 +117,13 @@ void ShardRuntime<Shard>::perform(ShardResult result, Moment now) {
 }
 
 template <class Shard>
-void ShardRuntime<Shard>::noteRejection(const ShardResult& result, const Error& error, Moment now) {
+void ShardRuntime<Shard>::logRejection(const ShardResult& result, const Error& error, Moment now) {
   // Rate-limit the log: a full disk rejects every commit, and clients can send any number of oversized ones.
   ++rejections_;
   if (now.at < nextRejectionLogAt_) return;
   log_.warn("{}-{}: {} records were rejected: {} ({} rejected writes since this was last logged)", Shard::kTopic,
             partition_, result.records.size(), error.message(), rejections_);
-  nextRejectionLogAt_ = now.at + kRejectionLines;
+  nextRejectionLogAt_ = now.at + kRejectionLogInterval;
   rejections_ = 0;
 }
 
@@ -236,14 +236,14 @@ void ShardRuntime<Shard>::elect() {
   loadedRecords_ = 0;
   const auto start = writer_.logStartOffset(partition_);
   if (!start) {
-    noteLoadFailure(start.error());
+    recordLoadFailure(start.error());
     return stop(ErrorCode::NotCoordinator);
   }
   loadOffset_ = *start;
 }
 
 template <class Shard>
-void ShardRuntime<Shard>::noteLoadFailure(const Error& error) {
+void ShardRuntime<Shard>::recordLoadFailure(const Error& error) {
   // Loading is retried every second, so log each failure only once.
   if (loadFailure_ != error.code())
     log_.error("{}-{}: cannot be loaded at offset {}: {}", Shard::kTopic, partition_, loadOffset_, error.message());
@@ -256,7 +256,7 @@ bool ShardRuntime<Shard>::load() {
   const auto next = writer_.read(partition_, loadOffset_, std::min(config_.loadChunkBytes, kLoadPerTurn),
                                  [this](const record::RecordBatchView& batch) { return replayBatch(batch); });
   if (!next) {
-    noteLoadFailure(next.error());
+    recordLoadFailure(next.error());
     stop(ErrorCode::NotCoordinator);
     return false;
   }

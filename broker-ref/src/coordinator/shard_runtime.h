@@ -89,7 +89,7 @@ class ShardRuntime final : private CommitListener {
 
  private:
   /// A reply and the offset that must commit before it is sent.
-  struct Parked {
+  struct ParkedReply {
     std::int64_t offset = 0;
     TimePoint deadline = {};
     PendingReply reply;
@@ -107,8 +107,8 @@ class ShardRuntime final : private CommitListener {
   void failParked(TimePoint until, ErrorCode error);
   void deliver(PendingReply reply, ErrorCode error);
   void flush();
-  void noteRejection(const ShardResult& result, const Error& error, Moment now);
-  void noteLoadFailure(const Error& error);
+  void logRejection(const ShardResult& result, const Error& error, Moment now);
+  void recordLoadFailure(const Error& error);
   [[nodiscard]] Status replayBatch(const record::RecordBatchView& batch);
   [[nodiscard]] bool finishLoading();
   void stop(ErrorCode error);
@@ -128,7 +128,7 @@ class ShardRuntime final : private CommitListener {
   ErrorCode loadFailure_ = {};                              ///< why the last load failed, or None
   std::int64_t appended_ = 0;                               ///< end of the log, as far as this shard has written it
   std::int64_t committed_ = 0;                              ///< last known high watermark
-  std::deque<Parked> parked_;                               ///< in the order of their offsets and deadlines
+  std::deque<ParkedReply> parked_;                          ///< in the order of their offsets and deadlines
   std::vector<std::pair<PendingReply, ErrorCode>> outbox_;  ///< sent when the event is done
   int depth_ = 0;                                           ///< event nesting depth
   std::deque<std::pair<std::int64_t, Effect>> effects_;     ///< each with the offset that must commit first

@@ -14,7 +14,7 @@ TransactionCoordinator::TransactionCoordinator(std::int32_t brokerId, Transactio
     : config_(std::move(config)),
       markers_(brokerId, peers, loop, log),
       host_(brokerId, config_, std::move(writer), loop, random, log, [this](Runtime& runtime) {
-        runtime.onEffect([this, &runtime](MarkerOrder order) { orderMarkers(runtime, std::move(order)); });
+        runtime.onEffect([this, &runtime](PreparedTransaction order) { queueMarkers(runtime, std::move(order)); });
       }) {}
 
 void TransactionCoordinator::onImage(const image::ClusterImage& image) {
@@ -39,7 +39,7 @@ void TransactionCoordinator::close() {
   markers_.close();
 }
 
-void TransactionCoordinator::orderMarkers(Runtime& runtime, MarkerOrder order) {
+void TransactionCoordinator::queueMarkers(Runtime& runtime, PreparedTransaction order) {
   const auto epoch = [this, &runtime, term = runtime.term()]() -> std::optional<std::int32_t> {
     if (runtime.term() != term) return std::nullopt;
     return epochs_[static_cast<std::size_t>(runtime.partition())];
@@ -98,33 +98,33 @@ void TransactionCoordinator::describe(const std::string& id, Respond<Transaction
 }
 
 /// A ListTransactions request, which scans the shards one page at a time.
-struct TransactionCoordinator::Listing {
+struct TransactionCoordinator::PendingList {
   TransactionShard::Filter filter;
   Respond<TransactionList> respond;
-  TransactionList whole = {};
+  TransactionList combined = {};
   std::size_t partition = 0;
   std::string from = {};
 };
 
 void TransactionCoordinator::list(TransactionShard::Filter filter, Respond<TransactionList> respond) {
-  const auto listing = std::make_shared<Listing>(Listing{std::move(filter), std::move(respond)});
+  const auto listing = std::make_shared<PendingList>(PendingList{std::move(filter), std::move(respond)});
   host_.runInSlices([this, listing] {
     if (listMore(*listing)) return true;
-    listing->respond(std::move(listing->whole));
+    listing->respond(std::move(listing->combined));
     return false;
   });
 }
 
 /// Does not wait for commits, so that listing still works while a partition lacks replicas.
-bool TransactionCoordinator::listMore(Listing& listing) {
+bool TransactionCoordinator::listMore(PendingList& listing) {
   if (listing.partition >= host_.hostedShards().size()) return false;
   const auto& hosted = host_.hostedShards()[listing.partition];
   if (hosted.isLeader && hosted.runtime->availability() != ErrorCode::None) {
-    listing.whole = {ErrorCode::CoordinatorLoadInProgress};
+    listing.combined = {ErrorCode::CoordinatorLoadInProgress};
     return false;
   }
   auto page = hosted.runtime->shard().list(listing.filter, listing.from).transactions;
-  std::move(page.begin(), page.end(), std::back_inserter(listing.whole.transactions));
+  std::move(page.begin(), page.end(), std::back_inserter(listing.combined.transactions));
   if (listing.from.empty()) ++listing.partition;
   return true;
 }

@@ -41,12 +41,12 @@ class TransactionCoordinator {
 
  private:
   using Runtime = ShardRuntime<TransactionShard>;
-  struct Listing;
+  struct PendingList;
 
   template <class Response, class Handler>
   void runOnShard(const std::string& id, Respond<Response> respond, Handler handler);
-  void orderMarkers(Runtime& runtime, MarkerOrder order);
-  [[nodiscard]] bool listMore(Listing& listing);
+  void queueMarkers(Runtime& runtime, PreparedTransaction order);
+  [[nodiscard]] bool listMore(PendingList& listing);
 
   TransactionConfig config_;
   std::vector<std::int32_t> epochs_;  ///< a shard's coordinator epoch is the leader epoch of its partition

@@ -102,7 +102,7 @@ void DeadLetterWriter::createTopic() {
 }
 
 Result<Buffer> DeadLetterWriter::buildBatch(Partition& source, std::size_t maxBytes) {
-  const TimePoint until = environment_.loop.now() + coordinator::kTurn;
+  const TimePoint until = environment_.loop.now() + coordinator::kYieldInterval;
   const std::string partition = std::to_string(key_.partition.index);
   record::BatchBuilder builder;
   bool hasKeys = false;

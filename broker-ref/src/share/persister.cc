@@ -22,7 +22,7 @@ std::int32_t statePartitionOf(const ShareKey& key, const image::ClusterImage& im
 }
 
 template <class Request>
-void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
+void StateRequestQueue<Request>::send(const ShareKey& key, Data data, Done done) {
   // A deletion has no epoch. If it were retried, it could remove the state that another group coordinator has created.
   constexpr bool kMayRetry = !std::is_same_v<Request, coordinator::DeleteState>;
   const TimePoint now = environment_.loop.now();
@@ -34,12 +34,13 @@ void StateQueue<Request>::send(const ShareKey& key, Data data, Done done) {
 }
 
 template <class Request>
-void StateQueue<Request>::flush() {
+void StateRequestQueue<Request>::flush() {
   const auto image = environment_.image;
   if (image->topic(coordinator::ShareShard::kTopic) == nullptr) environment_.createStateTopic();
   std::map<std::pair<std::int32_t, std::string_view>, Calls> remote;  // by broker and group
   const TimePoint now = environment_.loop.now();
-  while (!queued_.empty() && queued_.begin()->first <= now && environment_.loop.now() < now + coordinator::kTurn) {
+  while (!queued_.empty() && queued_.begin()->first <= now &&
+         environment_.loop.now() < now + coordinator::kYieldInterval) {
     const std::shared_ptr<Call> call = queued_.begin()->second;
     queued_.erase(queued_.begin());
     const std::int32_t broker = coordinatorOf(call->key, *image);
@@ -57,7 +58,7 @@ void StateQueue<Request>::flush() {
 }
 
 template <class Request>
-void StateQueue<Request>::sendTo(std::int32_t broker, const Calls& calls) {
+void StateRequestQueue<Request>::sendTo(std::int32_t broker, const Calls& calls) {
   Request request{.groupId = calls.front()->key.group.text()};
   for (const auto& call : calls)
     request.topics.push_back({.topicId = call->key.partition.topic, .partitions = {call->data}});
@@ -71,7 +72,7 @@ void StateQueue<Request>::sendTo(std::int32_t broker, const Calls& calls) {
 }
 
 template <class Request>
-void StateQueue<Request>::onResponse(const Calls& calls, const Response& response) {
+void StateRequestQueue<Request>::onResponse(const Calls& calls, const Response& response) {
   std::map<PartitionId, std::list<const Outcome*>> outcomes;  // two calls may have the same partition
   for (const auto& topic : response.results) {
     for (const Outcome& outcome : topic.partitions) outcomes[{topic.topicId, outcome.partition}].push_back(&outcome);
@@ -88,7 +89,7 @@ void StateQueue<Request>::onResponse(const Calls& calls, const Response& respons
 }
 
 template <class Request>
-void StateQueue<Request>::finish(const std::shared_ptr<Call>& call, const Outcome& outcome) {
+void StateRequestQueue<Request>::finish(const std::shared_ptr<Call>& call, const Outcome& outcome) {
   const ErrorCode error = outcome.errorCode;
   const bool isDeleted = environment_.image->topic(call->key.partition.topic) == nullptr;
   if (!isRetriable(error) || error == ErrorCode::FencedLeaderEpoch || isDeleted) return call->done(outcome);
@@ -100,10 +101,10 @@ void StateQueue<Request>::finish(const std::shared_ptr<Call>& call, const Outcom
   flusher_.runBy(next);
 }
 
-template class StateQueue<coordinator::InitializeState>;
-template class StateQueue<coordinator::ReadState>;
-template class StateQueue<coordinator::WriteState>;
-template class StateQueue<coordinator::DeleteState>;
-template class StateQueue<coordinator::SummarizeState>;
+template class StateRequestQueue<coordinator::InitializeState>;
+template class StateRequestQueue<coordinator::ReadState>;
+template class StateRequestQueue<coordinator::WriteState>;
+template class StateRequestQueue<coordinator::DeleteState>;
+template class StateRequestQueue<coordinator::SummarizeState>;
 
 }  // namespace klamm::broker::share

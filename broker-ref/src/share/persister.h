@@ -14,13 +14,13 @@ namespace klamm::broker::share {
 /// Collects one kind of request. Each broker gets one message per group, and this broker's coordinator a direct call.
 /// Threading: the loop.
 template <class Request>
-class StateQueue {
+class StateRequestQueue {
  public:
   using Data = typename Request::PartitionData;
   using Outcome = coordinator::StateResult<Request>;
   using Done = std::function<void(const Outcome&)>;
 
-  StateQueue(const Environment& environment, coordinator::ShareCoordinator& local)
+  StateRequestQueue(const Environment& environment, coordinator::ShareCoordinator& local)
       : environment_(environment), local_(local) {}
 
   /// Calls `done` once, after this call has returned. Retries for ten seconds, and then reports
@@ -55,11 +55,11 @@ class StateQueue {
 struct Persister {
   const Environment& environment;
   coordinator::ShareCoordinator& local;
-  StateQueue<coordinator::InitializeState> initializations{environment, local};
-  StateQueue<coordinator::ReadState> reads{environment, local};
-  StateQueue<coordinator::WriteState> writes{environment, local};
-  StateQueue<coordinator::DeleteState> deletions{environment, local};
-  StateQueue<coordinator::SummarizeState> summaries{environment, local};
+  StateRequestQueue<coordinator::InitializeState> initializations{environment, local};
+  StateRequestQueue<coordinator::ReadState> reads{environment, local};
+  StateRequestQueue<coordinator::WriteState> writes{environment, local};
+  StateRequestQueue<coordinator::DeleteState> deletions{environment, local};
+  StateRequestQueue<coordinator::SummarizeState> summaries{environment, local};
 };
 
 }  // namespace klamm::broker::share

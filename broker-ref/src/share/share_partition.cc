@@ -26,7 +26,7 @@ struct SharePartition::Acquisition {
   Millis now;
   std::int64_t maxRecords;  ///< what both the request and the window allow
   std::int64_t count = 0;
-  std::vector<Acquired> ranges = {};
+  std::vector<AcquiredRecords> ranges = {};
 
   /// The ranges of two batches stay separate, so that a client can tell the batches apart.
   void add(OffsetRange offsets, std::int16_t deliveries, bool continuesBatch) {
@@ -148,8 +148,8 @@ void SharePartition::skipGapsAndAborted(std::span<const LogBatch> batches, std::
   }
 }
 
-std::vector<Acquired> SharePartition::acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
-                                              Millis now) {
+std::vector<AcquiredRecords> SharePartition::acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
+                                                     Millis now) {
   Acquisition acquisition{.request = request, .now = now, .maxRecords = request.maxRecords};
   std::int64_t end = batches.back().end;
   if (const std::int64_t room = roomInWindow(); room > 0)
@@ -167,7 +167,7 @@ std::vector<Acquired> SharePartition::acquire(const AcquireRequest& request, std
       formBatch(range, std::min(range->first + size, end), batches);
     }
     const std::int64_t batchEnd = std::min(end, range->second.batch.end);
-    if (hasLateRecords(range, batchEnd)) {  // such a batch is not delivered with another
+    if (hasThrottledRecords(range, batchEnd)) {  // such a batch is not delivered with another
       if (acquisition.count == 0) acquireBatch(range, batchEnd, acquisition);
       break;
     }
@@ -184,21 +184,21 @@ void SharePartition::formBatch(Ranges::iterator range, std::int64_t wantedEnd, s
   range->second.batch = {.first = first, .end = end};
 }
 
-std::int64_t SharePartition::lateFrom() const { return (settings_.deliveryLimit + 1) / 2; }
+std::int64_t SharePartition::throttleThreshold() const { return (settings_.deliveryLimit + 1) / 2; }
 
-bool SharePartition::hasLateRecords(Ranges::const_iterator range, std::int64_t end) const {
-  const auto isLate = [this](const auto& other) {
-    return isFree(other.second) && other.second.deliveries >= lateFrom();
+bool SharePartition::hasThrottledRecords(Ranges::const_iterator range, std::int64_t end) const {
+  const auto isThrottled = [this](const auto& other) {
+    return isFree(other.second) && other.second.deliveries >= throttleThreshold();
   };
-  return std::any_of(range, ranges_.lower_bound(end), isLate);
+  return std::any_of(range, ranges_.lower_bound(end), isThrottled);
 }
 
 bool SharePartition::isLastDelivery(const Range& range) const {
   return range.deliveries >= settings_.deliveryLimit - 1;
 }
 
-std::int64_t SharePartition::lateDeliverySize(const Range& range) const {
-  const std::int64_t halvings = std::min(range.deliveries - lateFrom() + 1, settings_.deliveryLimit);
+std::int64_t SharePartition::throttledDeliverySize(const Range& range) const {
+  const std::int64_t halvings = std::min(range.deliveries - throttleThreshold() + 1, settings_.deliveryLimit);
   const std::int64_t batchSize = range.batch.end - range.batch.first;
   return std::max<std::int64_t>(batchSize >> halvings, 1);
 }
@@ -208,15 +208,15 @@ std::int64_t SharePartition::lateDeliverySize(const Range& range) const {
 void SharePartition::acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition) {
   const std::int64_t countBefore = acquisition.count;
   std::int64_t limit = acquisition.request.isRecordLimit ? acquisition.maxRecords : INT64_MAX;
-  bool hasSeenLate = false;
+  bool hasSeenThrottled = false;
   for (; range->first < end; ++range) {
     auto& [first, records] = *range;
     if (!isFree(records)) continue;
     if (isLastDelivery(records)) limit = acquisition.request.isFirst ? 1 : 0;
-    if (records.deliveries >= lateFrom() && !hasSeenLate) {
+    if (records.deliveries >= throttleThreshold() && !hasSeenThrottled) {
       // As in Kafka, only the first late record sets a limit, and only one that the fetch has not reached yet.
-      hasSeenLate = true;
-      const std::int64_t size = lateDeliverySize(records);
+      hasSeenThrottled = true;
+      const std::int64_t size = throttledDeliverySize(records);
       if (size > acquisition.count) limit = std::min(limit, size);
     }
     const std::int64_t available = std::min(endOf(range), end) - first;

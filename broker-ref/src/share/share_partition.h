@@ -27,7 +27,7 @@ inline constexpr StateTable<RecordState, 5> kRecordStates(
      {RecordState::Archiving, "Archiving", {RecordState::Archived}},
      {RecordState::Archived, "Archived", {}}});
 
-using Acquired = protocol::ShareFetchResponse::AcquiredRecords;
+using AcquiredRecords = protocol::ShareFetchResponse::AcquiredRecords;
 
 struct LogBatch {
   std::int64_t first = 0;
@@ -75,8 +75,8 @@ class SharePartition {
   /// Returns the offsets that a fetch should read. The range is empty if it can acquire nothing.
   [[nodiscard]] OffsetRange nextOffsets(std::int64_t maxRecords);
   /// Takes the batches at nextOffsets(), at least one. Archives the aborted ones, and the offsets between batches.
-  [[nodiscard]] std::vector<Acquired> acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
-                                              Millis now);
+  [[nodiscard]] std::vector<AcquiredRecords> acquire(const AcquireRequest& request, std::span<const LogBatch> batches,
+                                                     Millis now);
   /// Archives the available offsets in a range that has nothing to deliver.
   void skip(OffsetRange offsets);
   /// Archives the available and the acquired offsets before the start of the log.
@@ -148,11 +148,11 @@ class SharePartition {
   /// Makes a batch of the new records from `range` on, up to the end of the log batch that reaches `wantedEnd`.
   void formBatch(Ranges::iterator range, std::int64_t wantedEnd, std::span<const LogBatch> batches);
   /// Returns after how many deliveries a record is late, which means that it may be crashing its consumers.
-  [[nodiscard]] std::int64_t lateFrom() const;
-  [[nodiscard]] bool hasLateRecords(Ranges::const_iterator range, std::int64_t end) const;
+  [[nodiscard]] std::int64_t throttleThreshold() const;
+  [[nodiscard]] bool hasThrottledRecords(Ranges::const_iterator range, std::int64_t end) const;
   [[nodiscard]] bool isLastDelivery(const Range& range) const;
   /// Returns how many records of its batch a late range may be delivered with, including its own.
-  [[nodiscard]] std::int64_t lateDeliverySize(const Range& range) const;
+  [[nodiscard]] std::int64_t throttledDeliverySize(const Range& range) const;
   /// Acquires the free records of one batch, from `range` up to `end`.
   void acquireBatch(Ranges::iterator range, std::int64_t end, Acquisition& acquisition);
   void lock(Range& range, Millis now);

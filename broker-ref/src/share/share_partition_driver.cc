@@ -12,8 +12,8 @@ namespace {
 /// A leader that writes nothing learns of a reset, or of its successor, only by asking.
 constexpr Millis kVerifyInterval{5'000};
 
-struct Waker final : PartitionListener {
-  explicit Waker(std::function<void()> callback) : wake(std::move(callback)) {}
+struct ProgressListener final : PartitionListener {
+  explicit ProgressListener(std::function<void()> callback) : wake(std::move(callback)) {}
   void onHighWatermarkUpdated(const TopicPartition&, std::int64_t) override { wake(); }
   void onResigned(const TopicPartition&) override { wake(); }
   std::function<void()> wake;
@@ -42,14 +42,14 @@ Part sliceOfPart(const Part& part, std::uint64_t from, std::uint64_t end) {
   return std::get<Buffer>(part).slice(from, end - from);
 }
 
-bool hasAcquiredRecords(const LogBatch& batch, const std::vector<Acquired>& acquired) {
-  const auto next = std::ranges::lower_bound(acquired, batch.first, {}, &Acquired::lastOffset);
+bool hasAcquiredRecords(const LogBatch& batch, const std::vector<AcquiredRecords>& acquired) {
+  const auto next = std::ranges::lower_bound(acquired, batch.first, {}, &AcquiredRecords::lastOffset);
   return next != acquired.end() && next->firstOffset < batch.end;
 }
 
 /// Returns the batches in `all` that have acquired records. Neighbours share one part.
 BufferChain acquiredBatches(const Part& all, const std::vector<LogBatch>& batches,
-                            const std::vector<Acquired>& acquired) {
+                            const std::vector<AcquiredRecords>& acquired) {
   BufferChain parts;
   std::uint64_t from = 0;
   std::uint64_t position = 0;
@@ -65,7 +65,7 @@ BufferChain acquiredBatches(const Part& all, const std::vector<LogBatch>& batche
 }
 
 /// Returns why a driver stops after the share coordinator has responded with `error`, or no error if it may retry.
-Error lastingFailure(ErrorCode error) {
+Error permanentFailure(ErrorCode error) {
   if (error == ErrorCode::FencedLeaderEpoch || error == ErrorCode::FencedStateEpoch)
     return ErrorCode::NotLeaderOrFollower;
   if (isRetriable(error)) return {};
@@ -84,7 +84,7 @@ SharePartitionDriver::SharePartitionDriver(Persister& persister, ShareKey key, c
       settings_(settings),
       leaderEpoch_(leader.leaderEpoch()),
       progress_(progress) {
-  listener_ = std::make_shared<Waker>(lifetime_.guard([this] { progress_.post(); }));
+  listener_ = std::make_shared<ProgressListener>(lifetime_.guard([this] { progress_.post(); }));
   leader.addListener(listener_);
   drive();
 }
@@ -148,7 +148,7 @@ Result<Part> SharePartitionDriver::read(OffsetRange wanted, const FetchBudget& b
   return replica()->log().readWhile(wanted.first, takes);
 }
 
-Status SharePartitionDriver::fetch(FetchBudget& budget, FetchedShare& out) {
+Status SharePartitionDriver::fetch(FetchBudget& budget, PartitionResponse& out) {
   const OffsetRange wanted = nextOffsets(budget.request.maxRecords);
   if (wanted.empty()) return {};
   std::vector<LogBatch> batches;
@@ -158,7 +158,7 @@ Status SharePartitionDriver::fetch(FetchBudget& budget, FetchedShare& out) {
     out.acquiredRecords = core_->acquire(budget.request, batches, lockTime());
     out.records = acquiredBatches(all, batches, out.acquiredRecords);
     budget.maxBytes -= static_cast<std::int64_t>(out.records->size());
-    for (const Acquired& range : out.acquiredRecords) {
+    for (const AcquiredRecords& range : out.acquiredRecords) {
       budget.request.maxRecords -= range.lastOffset - range.firstOffset + 1;
       budget.request.isFirst = false;
       if (range.deliveryCount >= settings_.deliveryLimit) budget.request.maxRecords = 0;  // a last delivery stays alone
@@ -188,7 +188,7 @@ void SharePartitionDriver::verify() {
   drive();
 }
 
-void SharePartitionDriver::whenStored(Stored done) {
+void SharePartitionDriver::whenStored(StoredCallback done) {
   if (!core_ || core_->isStored()) {
     done(failure_);
     return;
@@ -313,7 +313,7 @@ bool SharePartitionDriver::endRequest(ErrorCode error) {
     return true;
   }
   retryLater();
-  if (Error lasting = lastingFailure(error))
+  if (Error lasting = permanentFailure(error))
     stop(std::move(lasting));
   else
     notify(UINT64_MAX, error);

@@ -8,7 +8,7 @@
 
 namespace klamm::broker::share {
 
-using FetchedShare = protocol::ShareFetchResponse::PartitionData;
+using PartitionResponse = protocol::ShareFetchResponse::PartitionData;
 
 /// What a ShareFetch response may still take from its next partition.
 struct FetchBudget {
@@ -19,8 +19,8 @@ struct FetchBudget {
 };
 
 /// A partition's place in the order in which fetches serve the partitions, and what it has delivered from there.
-struct Turn {
-  std::uint64_t place = 0;
+struct RoundRobinState {
+  std::uint64_t position = 0;
   std::int64_t records = 0;
   std::int64_t bytes = 0;
 };
@@ -30,7 +30,7 @@ struct Turn {
 class SharePartitionDriver {
  public:
   /// Must not call the driver.
-  using Stored = std::function<void(const Error&)>;
+  using StoredCallback = std::function<void(const Error&)>;
 
   /// Posts `progress` whenever a fetch or isIdle() may get another result.
   SharePartitionDriver(Persister& persister, ShareKey key, const ShareSettings& settings, Partition& leader,
@@ -51,18 +51,18 @@ class SharePartitionDriver {
   /// the outcomes up to then still wait for, if any.
   [[nodiscard]] std::optional<TopicPartition> awaitedPartition(std::uint64_t change) const;
   /// Belongs to the ShareSessions, which order the group's partitions by it.
-  [[nodiscard]] Turn& turn() noexcept { return turn_; }
+  [[nodiscard]] RoundRobinState& roundRobin() noexcept { return roundRobin_; }
 
   /// Returns true if a fetch has anything to read.
   [[nodiscard]] bool hasRecords() { return !failure() && !nextOffsets(1).empty(); }
   /// Returns the size of the records that a fetch could read.
   [[nodiscard]] std::int64_t availableBytes();
   /// Acquires records, and subtracts them from the budget.
-  [[nodiscard]] Status fetch(FetchBudget& budget, FetchedShare& out);
+  [[nodiscard]] Status fetch(FetchBudget& budget, PartitionResponse& out);
   [[nodiscard]] Status acknowledge(const std::string& member, std::span<const Acknowledgement> batches);
   void release(const std::string& member);
   /// Calls `done` once the changes so far are stored, or an attempt has failed. They may still be stored after that.
-  void whenStored(Stored done);
+  void whenStored(StoredCallback done);
   /// Starts whatever is due.
   void drive();
 
@@ -96,7 +96,7 @@ class SharePartitionDriver {
 
   struct Waiter {
     std::uint64_t change = 0;
-    Stored done = {};
+    StoredCallback done = {};
   };
 
   Persister& persister_;
@@ -113,7 +113,7 @@ class SharePartitionDriver {
   bool mustRead_ = true;
   bool isStarting_ = false;  ///< the start offset is not stored yet
   bool isInFlight_ = false;
-  Turn turn_;
+  RoundRobinState roundRobin_;
   TimePoint confirmedAt_ = {};
   TimePoint retryAt_ = {};
   Deferred timer_{environment_.loop, [this] { drive(); }};

@@ -27,7 +27,7 @@ bool ShareServices::isEnabled() const { return environment_.image->featureLevel(
 std::function<void()> ShareServices::serve(const std::shared_ptr<ShareCall>& call) {
   if (const auto hook = call->connection.lock(); hook && !*hook) {
     *hook = lifetime_.guard([this] {
-      for (auto& [id, group] : sessions_) group.endOrphans();
+      for (auto& [id, group] : sessions_) group.endDisconnectedSessions();
     });
   }
   const std::string& groupId = *call->request.groupId;

@@ -16,12 +16,12 @@ constexpr std::size_t kMaxRequestEntries = 200'000;
 /// How long past its own limit a fetch waits for state that is being read.
 constexpr Millis kLoadingGrace{500};
 
-/// Fills ShareCall::named. Returns false if the request names too many partitions.
+/// Fills ShareCall::acknowledgements. Returns false if the request names too many partitions.
 [[nodiscard]] bool collectPartitions(ShareCall& call) {
   for (const auto& topic : call.request.topics) {
     for (const auto& partition : topic.partitions) {
-      Entries& entries = call.named[{topic.topicId, partition.partitionIndex}];
-      if (call.named.size() > kMaxSessionPartitions) return false;
+      AcknowledgementLists& entries = call.acknowledgements[{topic.topicId, partition.partitionIndex}];
+      if (call.acknowledgements.size() > kMaxSessionPartitions) return false;
       if (!partition.acknowledgementBatches.empty()) entries.emplace_back(partition.acknowledgementBatches);
     }
   }
@@ -29,7 +29,7 @@ constexpr Millis kLoadingGrace{500};
 }
 
 /// Joining a partition's entries makes an acknowledgement of each run, so those count then.
-[[nodiscard]] std::size_t countAcknowledgements(const Entries& entries) {
+[[nodiscard]] std::size_t countAcknowledgements(const AcknowledgementLists& entries) {
   if (entries.size() == 1) return entries.front().size();
   std::size_t count = 0;
   for (const auto& batches : entries) {
@@ -41,7 +41,7 @@ constexpr Millis kLoadingGrace{500};
 [[nodiscard]] bool isAcceptable(const ShareCall& call) {
   const auto& request = call.request;
   std::size_t acknowledgements = 0;
-  for (const auto& [id, entries] : call.named) acknowledgements += countAcknowledgements(entries);
+  for (const auto& [id, entries] : call.acknowledgements) acknowledgements += countAcknowledgements(entries);
   std::size_t forgotten = 0;
   for (const auto& topic : request.forgottenTopicsData) forgotten += topic.partitions.size();
   if (acknowledgements + forgotten > kMaxRequestEntries) return false;
@@ -53,7 +53,7 @@ constexpr Millis kLoadingGrace{500};
 
 void updatePartitions(const ShareCall& call, ShareSession& session) {
   const auto& request = call.request;
-  for (const auto& [id, entries] : call.named) {
+  for (const auto& [id, entries] : call.acknowledgements) {
     if (session.partitions.contains(id)) continue;
     session.partitions.insert(id);
     session.unconfirmed.insert(id);
@@ -69,18 +69,18 @@ std::string messageOf(const Error& error) {
   return error.context().empty() ? std::string(errorSentence(error.code())) : error.context();
 }
 
-void setFetchError(FetchedShare& result, const Error& error) {
+void setFetchError(PartitionResponse& result, const Error& error) {
   result.errorCode = error.code();
   result.errorMessage = messageOf(error);
 }
 
-void setAcknowledgeError(FetchedShare& result, const Error& error) {
+void setAcknowledgeError(PartitionResponse& result, const Error& error) {
   result.acknowledgeErrorCode = error.code();
   result.acknowledgeErrorMessage = messageOf(error);
 }
 
 /// Applying the entries one by one would let each of them visit all of the member's records.
-Status applyEntries(SharePartitionDriver& driver, const std::string& member, const Entries& entries) {
+Status applyEntries(SharePartitionDriver& driver, const std::string& member, const AcknowledgementLists& entries) {
   if (entries.size() == 1) return driver.acknowledge(member, entries.front());
   KLAMM_TRY_ASSIGN(const std::vector<Acknowledgement> joined, joinEntries(entries));
   return driver.acknowledge(member, joined);
@@ -104,7 +104,7 @@ void orderSources(ShareCall& call) {
   // Newly loaded partitions have the same place. Members that fetch only once must not all start with the same one.
   const std::size_t first = std::hash<std::string>()(*call.request.memberId) % call.sources.size();
   std::rotate(call.sources.begin(), call.sources.begin() + static_cast<std::ptrdiff_t>(first), call.sources.end());
-  std::ranges::stable_sort(call.sources, {}, [](const auto& source) { return source.driver->turn().place; });
+  std::ranges::stable_sort(call.sources, {}, [](const auto& source) { return source.driver->roundRobin().position; });
 }
 
 /// Notes which of the session's partitions the next response must list again.
@@ -167,19 +167,19 @@ void ShareSessions::endSession(const std::string& member, ShareCall* waiter) {
   for (const auto& [id, driver] : partitions_) {
     driver->release(member);
     if (waiter == nullptr) continue;
-    ++waiter->unstored;
-    driver->whenStored([waiter](const Error&) { --waiter->unstored; });
+    ++waiter->pendingWrites;
+    driver->whenStored([waiter](const Error&) { --waiter->pendingWrites; });
   }
   total_ -= sessions_.erase(member);
   wake();
 }
 
-void ShareSessions::endOrphans() {
-  std::vector<std::string> orphans;
+void ShareSessions::endDisconnectedSessions() {
+  std::vector<std::string> disconnected;
   for (const auto& [member, session] : sessions_) {
-    if (session->connection.expired()) orphans.push_back(member);
+    if (session->connection.expired()) disconnected.push_back(member);
   }
-  for (const std::string& member : orphans) endSession(member, nullptr);
+  for (const std::string& member : disconnected) endSession(member, nullptr);
 }
 
 // --- requests --------------------------------------------------------------------------------------------------------
@@ -193,7 +193,7 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
     wake();
     return;
   }
-  for (const auto& [id, entries] : call->named) {
+  for (const auto& [id, entries] : call->acknowledgements) {
     // A ShareAcknowledge reports a partition that it cannot use, even if there is nothing to acknowledge.
     const bool needsResult = !entries.empty() || (call->onlyAcknowledges && !find(*call, id));
     if (needsResult) acknowledge(*call, id, entries);
@@ -203,7 +203,7 @@ void ShareSessions::serve(const std::shared_ptr<ShareCall>& call) {
     return;
   }
   if (const auto session = call->session.lock(); session && !request.isRenewAck) addSources(*call, *session);
-  if (call->unstored == 0) wake();
+  if (call->pendingWrites == 0) wake();
 }
 
 Result<ShareSessions::DriverPtr> ShareSessions::find(const ShareCall& call, const PartitionId& id) {
@@ -226,8 +226,8 @@ ShareSessions::DriverPtr ShareSessions::load(const PartitionId& id) {
   return driver;
 }
 
-void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const Entries& entries) {
-  FetchedShare& result = call.results[id];
+void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const AcknowledgementLists& entries) {
+  PartitionResponse& result = call.results[id];
   const Result<DriverPtr> found = find(call, id);
   const bool isTopicKnown = environment_.image->topic(id.topic) != nullptr;
   const auto isValid = [&](const auto& batches) { return isWellFormed(batches, call.request.isRenewAck); };
@@ -248,10 +248,10 @@ void ShareSessions::acknowledge(ShareCall& call, const PartitionId& id, const En
     setAcknowledgeError(result, applied.error());
     return;
   }
-  ++call.unstored;
+  ++call.pendingWrites;
   driver->whenStored([&call, &result](const Error& error) {
     if (error) setAcknowledgeError(result, error);
-    --call.unstored;
+    --call.pendingWrites;
   });
 }
 
@@ -274,15 +274,16 @@ void ShareSessions::addSources(ShareCall& call, const ShareSession& session) {
 /// A turn lasts for half of a response. So a single last delivery, or the little room that another partition has left,
 /// does not cost a partition its place. It also ends once the partition has nothing left, or a trickle of jobs would
 /// stay ahead of a record that needs an empty response.
-void ShareSessions::countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered,
+void ShareSessions::countDelivery(const protocol::ShareFetchRequest& request, const PartitionResponse& delivered,
                                   SharePartitionDriver& driver) {
-  Turn& turn = driver.turn();
-  for (const Acquired& range : delivered.acquiredRecords) turn.records += range.lastOffset - range.firstOffset + 1;
-  if (delivered.records) turn.bytes += static_cast<std::int64_t>(delivered.records->size());
-  const bool hasHadHalf = turn.records * 2 >= request.maxRecords || turn.bytes * 2 >= request.maxBytes;
+  RoundRobinState& roundRobin = driver.roundRobin();
+  for (const AcquiredRecords& range : delivered.acquiredRecords)
+    roundRobin.records += range.lastOffset - range.firstOffset + 1;
+  if (delivered.records) roundRobin.bytes += static_cast<std::int64_t>(delivered.records->size());
+  const bool hasHadHalf = roundRobin.records * 2 >= request.maxRecords || roundRobin.bytes * 2 >= request.maxBytes;
   if (!hasHadHalf && driver.hasRecords()) return;
-  ++lastPlace_;
-  turn = {.place = lastPlace_};
+  ++lastPosition_;
+  roundRobin = {.position = lastPosition_};
 }
 
 bool ShareSessions::acquire(ShareCall& call) {
@@ -294,12 +295,12 @@ bool ShareSessions::acquire(ShareCall& call) {
                      .maxBytes = request.maxBytes};
   bool hasResult = false;
   for (const auto& [id, driver] : call.sources) {
-    FetchedShare fetched;
+    PartitionResponse fetched;
     const Status status = driver->failure() ? fail(driver->failure()) : driver->fetch(budget, fetched);
     if (status && fetched.acquiredRecords.empty()) continue;
     hasResult = true;
     countDelivery(request, fetched, *driver);
-    FetchedShare& result = call.results[id];
+    PartitionResponse& result = call.results[id];
     if (!status) setFetchError(result, status.error());
     result.acquiredRecords = std::move(fetched.acquiredRecords);
     result.records = std::move(fetched.records);
@@ -321,7 +322,7 @@ bool ShareSessions::tryComplete(ShareCall& call) {
 }
 
 void ShareSessions::respond(ShareCall& call) const {
-  KLAMM_CHECK(call.unstored == 0);  // the drivers' callbacks point into the call
+  KLAMM_CHECK(call.pendingWrites == 0);  // the drivers' callbacks point into the call
   if (const auto session = call.session.lock(); session && !call.sources.empty()) confirmPartitions(call, *session);
   protocol::ShareFetchResponse response{.errorCode = call.error};
   if (call.error == ErrorCode::None)
@@ -340,7 +341,7 @@ void ShareSessions::drive() {
   const TimePoint now = environment_.loop.now();
   std::vector<std::shared_ptr<ShareCall>> complete;
   for (auto& call : calls_) {
-    if (call->unstored > 0) continue;
+    if (call->pendingWrites > 0) continue;
     if (tryComplete(*call))
       complete.push_back(std::move(call));
     else

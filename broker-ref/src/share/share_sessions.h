@@ -20,7 +20,7 @@ struct ShareSession {
 };
 
 /// The acknowledgements for one partition: a list for each time that a request names it with any.
-using Entries = std::vector<std::span<const Acknowledgement>>;
+using AcknowledgementLists = std::vector<std::span<const Acknowledgement>>;
 
 /// A ShareFetch while it is handled. A ShareAcknowledge takes the same form. Threading: the loop.
 struct ShareCall {
@@ -37,13 +37,13 @@ struct ShareCall {
   coordinator::Respond<protocol::ShareFetchResponse> respond = {};
 
   // The rest belongs to the ShareSessions.
-  std::map<PartitionId, Entries> named = {};  ///< points into `request`
+  std::map<PartitionId, AcknowledgementLists> acknowledgements = {};  ///< points into `request`
   TimePoint deadline = {};
   ErrorCode error = ErrorCode::None;
   std::weak_ptr<ShareSession> session = {};
   std::vector<Source> sources = {};
-  std::map<PartitionId, FetchedShare> results = {};
-  std::size_t unstored = 0;  ///< the partitions whose write it waits for
+  std::map<PartitionId, PartitionResponse> results = {};
+  std::size_t pendingWrites = 0;  ///< the partitions whose write it waits for
 };
 
 /// A request first waits until its acknowledgements are stored, and then for records. The oldest one gets them first.
@@ -61,7 +61,7 @@ class ShareSessions {
   /// Responds after this call has returned.
   void serve(const std::shared_ptr<ShareCall>& call);
   /// Ends the sessions whose connection has closed, which releases their records.
-  void endOrphans();
+  void endDisconnectedSessions();
   /// Applies the current settings, leaders and time.
   void refresh();
   void wake() { progress_.post(); }
@@ -82,12 +82,12 @@ class ShareSessions {
   /// Call it only after find() has returned null.
   [[nodiscard]] DriverPtr load(const PartitionId& id);
   /// Applies what the request says about one partition.
-  void acknowledge(ShareCall& call, const PartitionId& id, const Entries& entries);
+  void acknowledge(ShareCall& call, const PartitionId& id, const AcknowledgementLists& entries);
   void addSources(ShareCall& call, const ShareSession& session);
   /// Returns true if it has added records or an error to the call's results.
   [[nodiscard]] bool acquire(ShareCall& call);
   /// Counts what a partition has delivered, and sends it to the back once its turn is over.
-  void countDelivery(const protocol::ShareFetchRequest& request, const FetchedShare& delivered,
+  void countDelivery(const protocol::ShareFetchRequest& request, const PartitionResponse& delivered,
                      SharePartitionDriver& driver);
   /// Acquires records if the time has come. Returns true once the response is complete.
   [[nodiscard]] bool tryComplete(ShareCall& call);
@@ -104,7 +104,7 @@ class ShareSessions {
   std::map<std::string, std::shared_ptr<ShareSession>> sessions_;  ///< by member id
   std::map<PartitionId, DriverPtr> partitions_;
   std::vector<std::shared_ptr<ShareCall>> calls_;
-  std::uint64_t lastPlace_ = 0;  ///< see Turn
+  std::uint64_t lastPosition_ = 0;  ///< see Turn
 };
 
 }  // namespace klamm::broker::share

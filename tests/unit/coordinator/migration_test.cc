@@ -122,7 +122,7 @@ TEST_F(Migration, RollsUpAndDown) {
   EXPECT_EQ(y_.owned, numbersOf(upgraded.owned));
   EXPECT_EQ(state(), GroupState::Stable);
   EXPECT_EQ(heartbeat(x_.id, x_.generation), ErrorCode::None);
-  EXPECT_EQ(group()->members().at(x_.id).terms().protocols.size(), 2U);
+  EXPECT_EQ(group()->members().at(x_.id).settings().protocols.size(), 2U);
   advance(Millis(10'000));
   EXPECT_EQ(state(), GroupState::Empty) << "the classic group watches the sessions";
 }

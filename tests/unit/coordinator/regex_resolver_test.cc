@@ -46,7 +46,7 @@ TEST(RegexResolver, RefusesHugePatternsAndLetsOthersOvertakeASlowOne) {
       results.push_back(std::to_string(resolved.topics.list().size()));
     });
   }
-  for (int turn = 0; turn < 50; ++turn) loop.runPosted();
+  for (int roundRobin = 0; roundRobin < 50; ++roundRobin) loop.runPosted();
   EXPECT_EQ(results, (std::vector<std::string>{"invalid", "invalid", "11", "20"}));
 }
 

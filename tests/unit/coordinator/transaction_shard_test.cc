@@ -10,7 +10,7 @@ class TransactionShardTest : public ::testing::Test {
  protected:
   TransactionShardTest() {
     config_.newProducerId = [this] { return std::optional(nextId_++); };
-    runtime_.onEffect([this](MarkerOrder order) { orders_.push_back(std::move(order.transaction)); });
+    runtime_.onEffect([this](PreparedTransaction order) { prepared_.push_back(std::move(order.transaction)); });
     move();
   }
   /// Moves the shard to another broker.
@@ -61,7 +61,7 @@ class TransactionShardTest : public ::testing::Test {
 
   bool isV2_ = true;
   std::int64_t nextId_ = 100;
-  std::vector<Transaction> orders_;
+  std::vector<Transaction> prepared_;
   TransactionConfig config_;
   test::ManualClock clock_;
   test::MemoryPartitionWriter writer_;
@@ -88,10 +88,10 @@ TEST_F(TransactionShardTest, ARetriedEndTxnIsRecognizedAfterFailoverEvenAtTheMax
     add(sent);
     const ProducerIdentity next = end(sent, true)->producer;
     EXPECT_EQ(next, epoch == 5 ? (ProducerIdentity{7, 6}) : (ProducerIdentity{100, 0}));
-    orders_.clear();
+    prepared_.clear();
     move();
-    ASSERT_EQ(orders_.size(), 1U);
-    EXPECT_EQ(orders_[0].producer, (ProducerIdentity{7, static_cast<std::int16_t>(epoch + 1)}));
+    ASSERT_EQ(prepared_.size(), 1U);
+    EXPECT_EQ(prepared_[0].producer, (ProducerIdentity{7, static_cast<std::int16_t>(epoch + 1)}));
     EXPECT_EQ(end(sent, true)->error, ErrorCode::ConcurrentTransactions);
     markersWritten();
     move();
@@ -114,7 +114,7 @@ TEST_F(TransactionShardTest, AbortingAtTheLargestStoredEpochDoesNotOverflow) {
     runtime_.shard().replay(
         {"t", Transaction{.producer = {7, INT16_MAX}, .timeoutMs = 60'000, .state = TransactionState::Ongoing}});
     EXPECT_EQ(init()->error, ErrorCode::ConcurrentTransactions);
-    EXPECT_EQ(orders_.back().producer, (ProducerIdentity{7, INT16_MAX}));
+    EXPECT_EQ(prepared_.back().producer, (ProducerIdentity{7, INT16_MAX}));
     markersWritten();
     EXPECT_GE(init()->producer.id, 100);
   }
@@ -128,9 +128,9 @@ TEST_F(TransactionShardTest, MarkersWaitForTheCommitEvenIfTheReplyDoesNot) {
   EXPECT_EQ(reply->error, ErrorCode::CoordinatorNotAvailable);
   move();
   advance(Millis(100'000));
-  EXPECT_TRUE(orders_.empty());
+  EXPECT_TRUE(prepared_.empty());
   writer_.commitAll();
-  EXPECT_EQ(orders_.size(), 1U);
+  EXPECT_EQ(prepared_.size(), 1U);
 }
 
 TEST_F(TransactionShardTest, AfterATimeoutV2AbortsAndContinuesButV1IsFenced) {
@@ -197,7 +197,7 @@ TEST_F(TransactionShardTest, RejectedWritesAreRetriedAndAnIdleIdExpires) {
   writer_.refuseWith = ErrorCode::NotEnoughReplicas;
   EXPECT_EQ(end(producer, true)->error, ErrorCode::CoordinatorNotAvailable);
   advance(Millis(70'000));
-  EXPECT_TRUE(orders_.empty());
+  EXPECT_TRUE(prepared_.empty());
   writer_.refuseWith.reset();
   advance(Millis(10'000));
   EXPECT_EQ(state(), TransactionState::PrepareAbort);

@@ -30,7 +30,7 @@ class SharePartitionTest : public testing::Test {
     std::erase_if(read, [&](const LogBatch& batch) { return batch.end <= wanted.first || batch.first >= wanted.end; });
     if (wanted.empty() || read.empty()) return "";
     std::vector<std::string> ranges;
-    for (const Acquired& range : core->acquire(request, read, now))
+    for (const AcquiredRecords& range : core->acquire(request, read, now))
       ranges.push_back(fmt::format("{}-{}#{}", range.firstOffset, range.lastOffset, range.deliveryCount));
     return fmt::format("{}", fmt::join(ranges, " "));
   }

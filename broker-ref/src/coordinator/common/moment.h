@@ -12,6 +12,6 @@ struct Moment {
 };
 
 /// How long the coordinator may run before yielding to the loop.
-inline constexpr Millis kTurn{5};
+inline constexpr Millis kYieldInterval{5};
 
 }  // namespace klamm::broker::coordinator

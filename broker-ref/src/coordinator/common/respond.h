@@ -23,19 +23,20 @@ class PendingReply {
  public:
   template <class Response>
   PendingReply(Respond<Response> respond, Response response)
-      : held_(makeDerived<Sendable, Held<Response>>(std::move(respond), std::move(response))) {}
+      : reply_(makeDerived<AnyReply, TypedReply<Response>>(std::move(respond), std::move(response))) {}
 
   /// Sends the response, unchanged if `error` is None. Call it once.
-  void send(ErrorCode error) { held_->send(error); }
+  void send(ErrorCode error) { reply_->send(error); }
 
  private:
-  struct Sendable {
-    virtual ~Sendable() = default;
+  struct AnyReply {
+    virtual ~AnyReply() = default;
     virtual void send(ErrorCode error) = 0;
   };
   template <class Response>
-  struct Held final : Sendable {
-    Held(Respond<Response> respond, Response response) : respond_(std::move(respond)), response_(std::move(response)) {}
+  struct TypedReply final : AnyReply {
+    TypedReply(Respond<Response> respond, Response response)
+        : respond_(std::move(respond)), response_(std::move(response)) {}
     void send(ErrorCode error) override {
       if (error != ErrorCode::None) setFailure(response_, error);
       respond_(std::move(response_));
@@ -43,7 +44,7 @@ class PendingReply {
     Respond<Response> respond_;
     Response response_;
   };
-  std::unique_ptr<Sendable> held_;
+  std::unique_ptr<AnyReply> reply_;
 };
 
 }  // namespace klamm::broker::coordinator

@@ -15,15 +15,15 @@ namespace klamm::broker::coordinator {
 /// Identifies a deadline.
 struct TimerKey {
   enum class Kind : std::uint8_t {
-    Session,       ///< deadline for a member's next heartbeat, or for a pending member to join
-    Join,          ///< the joining phase of a rebalance ends
-    Sync,          ///< deadline for joined members to request their assignment
-    Rebalance,     ///< deadline for a member of a consumer group to give up partitions, or to rejoin
-    Pattern,       ///< set while the pattern in `memberId` is being resolved
-    Store,         ///< retry a rejected record that has no waiting request
-    OffsetExpiry,  ///< look for offsets past their retention
-    ForgetTopics,  ///< look for offsets of deleted topics
-    Transaction,   ///< the next timeout or retry for the transactional id in `groupId`
+    Session,              ///< deadline for a member's next heartbeat, or for a pending member to join
+    Join,                 ///< the joining phase of a rebalance ends
+    Sync,                 ///< deadline for joined members to request their assignment
+    Rebalance,            ///< deadline for a member of a consumer group to give up partitions, or to rejoin
+    Pattern,              ///< set while the pattern in `memberId` is being resolved
+    Store,                ///< retry a rejected record that has no waiting request
+    OffsetExpiry,         ///< look for offsets past their retention
+    DeletedTopicOffsets,  ///< look for offsets of deleted topics
+    Transaction,          ///< the next timeout or retry for the transactional id in `groupId`
   };
   Kind kind = Kind::Session;
   std::string groupId = {};
@@ -60,11 +60,11 @@ class TimerQueue {
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
 
  private:
-  struct Queued {
+  struct QueueEntry {
     TimePoint at = {};
     std::uint64_t order = 0;  ///< breaks ties in FIFO order
     const TimerKey* key = nullptr;
-    friend bool operator<(const Queued& a, const Queued& b) noexcept {
+    friend bool operator<(const QueueEntry& a, const QueueEntry& b) noexcept {
       return a.at != b.at ? a.at < b.at : a.order < b.order;
     }
   };
@@ -76,7 +76,7 @@ class TimerQueue {
   void enqueue(const TimerKey& key, Entry& entry);
 
   std::unordered_map<TimerKey, Entry, TimerKeyHash> entries_;  ///< needs stable addresses: queue_ points to the keys
-  std::set<Queued> queue_;
+  std::set<QueueEntry> queue_;
   std::uint64_t nextOrder_ = 0;
 };
 

@@ -5,7 +5,7 @@
 namespace klamm::broker::coordinator {
 
 GroupShard::GroupShard(const GroupConfig& config, Random& random, Log log)
-    : config_(config), random_(random), log_(std::move(log)), protocol_(config_, timers_, random_, log_) {}
+    : config_(config), random_(random), log_(std::move(log)), classic_(config_, timers_, random_, log_) {}
 
 template <class Type>
 Type& GroupShard::groupFor(const std::string& groupId) {
@@ -40,11 +40,11 @@ GroupResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest
                              Respond<protocol::JoinGroupResponse> respond, Moment now) {
   GroupResult result;
   const std::string groupId = request.groupId;
-  if (const ConsumerGroup* modern = findConsumerGroup(groupId)) {
-    if (modern->members().empty())
+  if (const ConsumerGroup* consumerGroup = findConsumerGroup(groupId)) {
+    if (consumerGroup->members().empty())
       joinEmptyConsumerGroup(info, std::move(request), std::move(respond), now, result);
     else
-      consumers_.join(*modern, info, request, std::move(respond), now, result);
+      consumers_.join(*consumerGroup, info, request, std::move(respond), now, result);
     return result;
   }
   ClassicGroup* group = find(groupId);
@@ -68,8 +68,8 @@ GroupResult GroupShard::join(const RequestInfo& info, protocol::JoinGroupRequest
       dropGroup(groupId, ErrorCode::CoordinatorNotAvailable, next);
     };
   }
-  protocol_.join(*group, info, std::move(request), std::move(respond), now, result);
-  protocol_.checkInvariants(*group);
+  classic_.join(*group, info, std::move(request), std::move(respond), now, result);
+  classic_.checkInvariants(*group);
   return result;
 }
 
@@ -100,7 +100,7 @@ GroupRecord GroupShard::newGroupRecord(const std::string& groupId, Moment now) {
 void GroupShard::dropGroup(const std::string& groupId, ErrorCode error, GroupResult& result) {
   ClassicGroup* group = find(groupId);
   if (group == nullptr) return;
-  protocol_.abandon(*group, error, result);
+  classic_.abandon(*group, error, result);
   groups_.erase(groupId);
 }
 
@@ -108,9 +108,9 @@ GroupResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<
                              Moment now) {
   GroupResult result;
   if (ClassicGroup* group = find(request.groupId)) {
-    protocol_.sync(*group, request, std::move(respond), now, result);
-  } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    result.reply(std::move(respond), consumers_.sync(*modern, request, now));
+    classic_.sync(*group, request, std::move(respond), now, result);
+  } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
+    result.reply(std::move(respond), consumers_.sync(*consumerGroup, request, now));
   } else {
     result.reply(std::move(respond), {.errorCode = ErrorCode::UnknownMemberId});
   }
@@ -120,13 +120,13 @@ GroupResult GroupShard::sync(const protocol::SyncGroupRequest& request, Respond<
 GroupResult GroupShard::heartbeat(const protocol::HeartbeatRequest& request,
                                   Respond<protocol::HeartbeatResponse> respond, Moment now) {
   GroupResult result;
-  if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    consumers_.heartbeat(*modern, request, std::move(respond), now, result);
+  if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
+    consumers_.heartbeat(*consumerGroup, request, std::move(respond), now, result);
     return result;
   }
   ClassicGroup* group = find(request.groupId);
   protocol::HeartbeatResponse response;
-  response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : protocol_.heartbeat(*group, request, now);
+  response.errorCode = group == nullptr ? ErrorCode::UnknownMemberId : classic_.heartbeat(*group, request, now);
   result.reply(std::move(respond), std::move(response));
   return result;
 }
@@ -136,10 +136,10 @@ GroupResult GroupShard::leave(const protocol::LeaveGroupRequest& request, Respon
   GroupResult result;
   protocol::LeaveGroupResponse response;
   if (ClassicGroup* group = find(request.groupId)) {
-    response = protocol_.leave(*group, request, now, result);
-    protocol_.checkInvariants(*group);
-  } else if (const ConsumerGroup* modern = findConsumerGroup(request.groupId)) {
-    response = consumers_.leave(*modern, request, now, result);
+    response = classic_.leave(*group, request, now, result);
+    classic_.checkInvariants(*group);
+  } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(request.groupId)) {
+    response = consumers_.leave(*consumerGroup, request, now, result);
   } else {
     for (const auto& identity : request.members) {
       protocol::LeaveGroupResponse::MemberResponse unknown;
@@ -159,13 +159,13 @@ std::optional<GroupResult> GroupShard::onTimer(Moment now) {
   GroupResult result;
   if (timer->kind == TimerKey::Kind::OffsetExpiry) {
     expireOffsets(now, result);
-  } else if (timer->kind == TimerKey::Kind::ForgetTopics) {
-    forgetTopics(now, result);
+  } else if (timer->kind == TimerKey::Kind::DeletedTopicOffsets) {
+    removeDeletedTopics(now, result);
   } else if (ClassicGroup* group = find(timer->groupId)) {
-    protocol_.onTimer(*group, *timer, now, result);
-    protocol_.checkInvariants(*group);
-  } else if (const ConsumerGroup* modern = findConsumerGroup(timer->groupId)) {
-    consumers_.onTimer(*modern, *timer, now, result);
+    classic_.onTimer(*group, *timer, now, result);
+    classic_.checkInvariants(*group);
+  } else if (const ConsumerGroup* consumerGroup = findConsumerGroup(timer->groupId)) {
+    consumers_.onTimer(*consumerGroup, *timer, now, result);
   } else if (const ShareGroup* share = findGroup<ShareGroup>(groups_, timer->groupId)) {
     shares_.onTimer(*share, *timer, now, result);
   }
@@ -203,7 +203,7 @@ void GroupShard::replay(const CoordinatorRecord& record, std::int64_t producerId
   if (stored.value) {
     groupFor<ClassicGroup>(stored.group).apply(*stored.value);
   } else if (ClassicGroup* group = find(stored.group)) {
-    consumers_.retire(*group);
+    consumers_.abandonClassicGroup(*group);
     eraseGroup(stored.group);
   }
 }
@@ -231,31 +231,31 @@ void GroupShard::eraseGroup(const std::string& groupId) {
 }
 
 bool GroupShard::onLoaded(Moment now, GroupResult& result) {
-  const bool done = visitGroups(loadedUpTo_, [&](const std::string&, Group& group) {
-    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.onLoaded(*classic, now, result);
-    if (auto* modern = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*modern, now);
+  const bool done = visitGroups(loadCursor_, [&](const std::string&, Group& group) {
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) classic_.onLoaded(*classic, now, result);
+    if (auto* consumerGroup = std::get_if<ConsumerGroup>(&group)) consumers_.onLoaded(*consumerGroup, now);
     if (auto* share = std::get_if<ShareGroup>(&group))
-      for (const auto& [id, member] : share->members()) shares_.keepSession(*share, id, now);
+      for (const auto& [id, member] : share->members()) shares_.extendSession(*share, id, now);
     return std::visit([](const auto& any) { return any.members().size(); }, group);
   });
   if (!done) return false;
   timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry}, now.at + config_.offsetsRetentionCheckInterval);
   // Topics may have been deleted while the partition had no leader, or just before a shutdown.
-  timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at);
+  timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at);
   return true;
 }
 
 GroupResult GroupShard::unload(ErrorCode error) {
   GroupResult result;
   for (auto& [id, group] : groups_)
-    if (auto* classic = std::get_if<ClassicGroup>(&group)) protocol_.abandon(*classic, error, result);
+    if (auto* classic = std::get_if<ClassicGroup>(&group)) classic_.abandon(*classic, error, result);
   groups_.clear();
   offsets_.clear();
   pending_ = {};
   timers_.clear();
-  loadedUpTo_.clear();
-  expiredUpTo_.clear();
-  forgottenUpTo_.clear();
+  loadCursor_.clear();
+  expiryCursor_.clear();
+  removalCursor_.clear();
   return result;
 }
 

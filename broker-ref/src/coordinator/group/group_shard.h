@@ -84,7 +84,7 @@ class GroupShard {
   [[nodiscard]] GroupResult onAssigned(const AssignmentQuery& query, Moment now);
   /// Starts the scan for expired offsets ahead of its timer. It continues in onTimer() while isExpiring().
   [[nodiscard]] GroupResult restartExpiry(Moment now);
-  [[nodiscard]] bool isExpiring() const noexcept { return !expiredUpTo_.empty(); }
+  [[nodiscard]] bool isExpiring() const noexcept { return !expiryCursor_.empty(); }
   /// Handles one expired timer. Call it repeatedly until it returns nullopt.
   [[nodiscard]] std::optional<GroupResult> onTimer(Moment now);
   /// Returns when to call onTimer() next.
@@ -142,24 +142,24 @@ class GroupShard {
   template <class Type>
   std::pair<std::size_t, std::size_t> expireUnsubscribed(const Type& group, std::optional<std::int64_t> since,
                                                          Moment now, GroupResult& result);
-  void forgetTopics(Moment now, GroupResult& result);
-  std::size_t forgetTopicsOf(const std::string& groupId, GroupResult& result);
+  void removeDeletedTopics(Moment now, GroupResult& result);
+  std::size_t removeDeletedTopicsOf(const std::string& groupId, GroupResult& result);
 
   const GroupConfig& config_;
   Random& random_;
   Log log_;
   TimerQueue timers_;
-  ClassicProtocol protocol_;
+  ClassicProtocol classic_;
   GroupMap groups_;
-  ConsumerProtocol consumers_{config_, groups_, protocol_, timers_, random_, log_};
+  ConsumerProtocol consumers_{config_, groups_, classic_, timers_, random_, log_};
   ShareProtocol shares_{config_, groups_, timers_, log_, consumers_.latestImage()};
   OffsetStore offsets_;
   PendingOffsets pending_;
-  TopicLedger topics_;
+  TopicTracker topics_;
   // Cursors for the scans of all groups.
-  std::string loadedUpTo_;
-  std::string expiredUpTo_;
-  std::string forgottenUpTo_;
+  std::string loadCursor_;
+  std::string expiryCursor_;
+  std::string removalCursor_;
 };
 
 }  // namespace klamm::broker::coordinator

@@ -27,14 +27,14 @@ bool GroupShard::visitGroups(std::string& from, const std::function<std::size_t(
 
 GroupResult GroupShard::restartExpiry(Moment now) {
   GroupResult result;
-  expiredUpTo_.clear();
+  expiryCursor_.clear();
   expireOffsets(now, result);
   return result;
 }
 
 void GroupShard::expireOffsets(Moment now, GroupResult& result) {
   result.atomic = false;
-  const bool done = visitGroups(expiredUpTo_, [&](const std::string&, const Group& group) {
+  const bool done = visitGroups(expiryCursor_, [&](const std::string&, const Group& group) {
     return std::visit([&](const auto& any) { return expireOffsetsOf(any, now, result); }, group);
   });
   timers_.schedule({.kind = TimerKey::Kind::OffsetExpiry},
@@ -94,36 +94,36 @@ void GroupShard::onTopics(std::shared_ptr<const image::ClusterImage> topics, con
   consumers_.onTopics(topics, deleted == nullptr ? 0 : deleted->size());
   topics_.update(std::move(topics), deleted, now.wallMillis);
   if (deleted == nullptr) return;
-  forgottenUpTo_.clear();
-  timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at);
+  removalCursor_.clear();
+  timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at);
 }
 
-void GroupShard::forgetTopics(Moment now, GroupResult& result) {
+void GroupShard::removeDeletedTopics(Moment now, GroupResult& result) {
   result.atomic = false;
-  const bool done =
-      visitGroups(forgottenUpTo_, [&](const std::string& id, const Group&) { return forgetTopicsOf(id, result); });
-  if (!done) timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, now.at + kNextTurn);
+  const bool done = visitGroups(removalCursor_,
+                                [&](const std::string& id, const Group&) { return removeDeletedTopicsOf(id, result); });
+  if (!done) timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, now.at + kNextTurn);
   if (!result.records.empty()) {
     log_.info("offsets of deleted topics: {} tombstones", result.records.size());
     result.ifRejected = [this, before = topics_](GroupResult&, Moment later) {
       topics_ = before;
-      forgottenUpTo_.clear();
-      timers_.schedule({.kind = TimerKey::Kind::ForgetTopics}, later.at + kTombstoneRetryDelay);
+      removalCursor_.clear();
+      timers_.schedule({.kind = TimerKey::Kind::DeletedTopicOffsets}, later.at + kTombstoneRetryDelay);
     };
   }
-  if (done) topics_.settle();
+  if (done) topics_.clearDeletions();
 }
 
-std::size_t GroupShard::forgetTopicsOf(const std::string& groupId, GroupResult& result) {
+std::size_t GroupShard::removeDeletedTopicsOf(const std::string& groupId, GroupResult& result) {
   const OffsetStore::Topics* topics = offsets_.ofGroup(groupId);
   if (topics == nullptr) return 0;
   const SharedId shared = groupId;
   std::size_t visited = 0;
   for (const auto& [topic, partitions] : *topics) {
-    const PresentTopic present = topics_.present(topic);
+    const TopicStatus status = topics_.statusOf(topic);
     visited += partitions.size();
     for (const auto& [partition, offset] : partitions)
-      if (!present.has(offset) && !pending_.has(groupId, topic, partition))
+      if (!status.has(offset) && !pending_.has(groupId, topic, partition))
         result.records.emplace_back(OffsetRecord{.group = shared, .topic = topic, .partition = partition});
   }
   return visited;

@@ -35,7 +35,7 @@ bool hasLessProgress(const State& a, const State& b) {
 }  // namespace
 
 /// Decides which entries a share partition accepts. Threading: value type.
-struct ShareShard::Fence {
+struct ShareShard::EntryValidator {
   bool isIndexValid = false;
   bool isPartitionKnown = false;
   bool hasState = false;
@@ -55,10 +55,10 @@ struct ShareShard::Fence {
   }
 };
 
-ShareShard::Fence ShareShard::fenceOf(const ShareKey& key) const {
+ShareShard::EntryValidator ShareShard::validatorFor(const ShareKey& key) const {
   const image::TopicImage* topic = config_.image->topic(key.partition.topic);
-  Fence fence{.isIndexValid = key.partition.index >= 0,
-              .isPartitionKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions)};
+  EntryValidator fence{.isIndexValid = key.partition.index >= 0,
+                       .isPartitionKnown = topic != nullptr && key.partition.index < std::ssize(topic->partitions)};
   if (const auto found = entries_.find(key); found != entries_.end()) {
     fence.hasState = true;
     fence.minStateEpoch = found->second.state.stateEpoch;
@@ -70,7 +70,7 @@ ShareShard::Fence ShareShard::fenceOf(const ShareKey& key) const {
 StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntries<InitializeState> entries, Moment now,
                                                  ShardResult& result) const {
   StateResults<InitializeState> results;
-  Fence fence = fenceOf(key);
+  EntryValidator fence = validatorFor(key);
   const InitializeState::PartitionData* lastAccepted = nullptr;
   for (const auto& data : entries) {
     results.errors.push_back(fence.check(data.stateEpoch));
@@ -91,7 +91,7 @@ StateResults<InitializeState> ShareShard::handle(const ShareKey& key, StateEntri
 StateResults<ReadState> ShareShard::handle(const ShareKey& key, StateEntries<ReadState> entries, Moment now,
                                            ShardResult& result) const {
   StateResults<ReadState> results;
-  Fence fence = fenceOf(key);
+  EntryValidator fence = validatorFor(key);
   bool isAnyAccepted = false;
   for (const auto& data : entries) {
     results.errors.push_back(fence.check(kAnyStateEpoch, data.leaderEpoch));
@@ -112,7 +112,7 @@ StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<Wr
                                             ShardResult& result) const {
   constexpr std::size_t kMaxBatches = 50'000;  // more would not fit into a snapshot
   StateResults<WriteState> results;
-  const Fence fence = fenceOf(key);
+  const EntryValidator fence = validatorFor(key);
   ShareState update{.leaderEpoch = fence.minLeaderEpoch};
   const WriteState::PartitionData* furthest = nullptr;
   for (const auto& data : entries) {
@@ -132,7 +132,7 @@ StateResults<WriteState> ShareShard::handle(const ShareKey& key, StateEntries<Wr
 
 StateResults<DeleteState> ShareShard::handle(const ShareKey& key, StateEntries<DeleteState> entries, Moment,
                                              ShardResult& result) const {
-  const Fence fence = fenceOf(key);
+  const EntryValidator fence = validatorFor(key);
   const ErrorCode error = fence.check();
   if (error == ErrorCode::None && fence.hasState) result.records.push_back(tombstoneFor(key));
   return {.errors = std::vector(entries.size(), error)};
@@ -140,7 +140,7 @@ StateResults<DeleteState> ShareShard::handle(const ShareKey& key, StateEntries<D
 
 StateResults<SummarizeState> ShareShard::handle(const ShareKey& key, StateEntries<SummarizeState> entries, Moment,
                                                 ShardResult&) const {
-  const Fence fence = fenceOf(key);
+  const EntryValidator fence = validatorFor(key);
   StateResults<SummarizeState> results{.errors = std::vector(entries.size(), fence.check()),
                                        .success = {.startOffset = -1}};
   if (!fence.hasState) return results;

@@ -94,13 +94,13 @@ class ShareShard {
   [[nodiscard]] std::size_t size() const noexcept { return entries_.size(); }
 
  private:
-  struct Fence;
+  struct EntryValidator;
   struct Entry {
     ShareState state = {};
     std::size_t updates = 0;  ///< since the last snapshot
   };
 
-  [[nodiscard]] Fence fenceOf(const ShareKey& key) const;
+  [[nodiscard]] EntryValidator validatorFor(const ShareKey& key) const;
   /// Writes the update, or a snapshot that includes it.
   void write(const ShareKey& key, ShareState update, Moment now, ShardResult& result) const;
   /// Lets a key share its group id with the existing entries. Each loaded record has its own copy, which may be long.

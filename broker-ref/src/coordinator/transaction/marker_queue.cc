@@ -34,7 +34,7 @@ void MarkerQueue::close() {
 }
 
 void MarkerQueue::dispatch() {
-  std::map<std::int32_t, Parcel> parcels;
+  std::map<std::int32_t, MarkerRequest> parcels;
   std::vector<Order> finished;
   const TimePoint now = loop_.now();
   for (auto next = pending_.begin(); next != pending_.end() && finished.size() < kCompletionsPerTurn;) {
@@ -56,14 +56,14 @@ void MarkerQueue::dispatch() {
 }
 
 void MarkerQueue::route(std::uint64_t number, Pending& pending, std::int32_t coordinatorEpoch,
-                        std::map<std::int32_t, Parcel>& parcels) {
+                        std::map<std::int32_t, MarkerRequest>& parcels) {
   Transaction& transaction = pending.order.transaction;
   std::erase_if(transaction.partitions, [&](const TopicPartition& partition) {
     const std::optional<std::int32_t> leader = peers_.leaderOf(partition);
     if (!leader) return true;  // its topic was deleted
     if (*leader < 0 || busy_.contains(*leader)) return false;
-    Parcel& parcel = parcels[*leader];
-    const auto [sent, isFirst] = parcel.byProducer.try_emplace(transaction.producer.id, Sent{number});
+    MarkerRequest& parcel = parcels[*leader];
+    const auto [sent, isFirst] = parcel.byProducer.try_emplace(transaction.producer.id, SentMarker{number});
     if (isFirst) {
       ++pending.inFlight;
       auto& marker = parcel.request.markers.emplace_back();
@@ -81,7 +81,7 @@ void MarkerQueue::route(std::uint64_t number, Pending& pending, std::int32_t coo
   });
 }
 
-void MarkerQueue::send(std::int32_t broker, Parcel parcel) {
+void MarkerQueue::send(std::int32_t broker, MarkerRequest parcel) {
   if (broker != brokerId_) busy_.insert(broker);
   auto settle = [this, broker, sent = std::move(parcel.byProducer)](
                     const Result<protocol::WriteTxnMarkersResponse>& response) mutable {
@@ -93,7 +93,8 @@ void MarkerQueue::send(std::int32_t broker, Parcel parcel) {
   peers_.send(broker, std::move(parcel.request), std::move(settle));
 }
 
-void MarkerQueue::removeWritten(std::map<std::int64_t, Sent>& sent, const protocol::WriteTxnMarkersResponse& response) {
+void MarkerQueue::removeWritten(std::map<std::int64_t, SentMarker>& sent,
+                                const protocol::WriteTxnMarkersResponse& response) {
   for (const auto& marker : response.markers) {
     const auto found = sent.find(marker.producerId);
     if (found == sent.end()) continue;
@@ -113,7 +114,7 @@ void MarkerQueue::removeWritten(std::map<std::int64_t, Sent>& sent, const protoc
   }
 }
 
-void MarkerQueue::requeue(Sent& sent) {
+void MarkerQueue::requeue(SentMarker& sent) {
   const auto found = pending_.find(sent.order);
   if (found == pending_.end()) return;
   Pending& pending = found->second;

@@ -42,22 +42,22 @@ class MarkerQueue {
     Millis backoff{1};
     int failures = 0;
   };
-  struct Sent {
+  struct SentMarker {
     std::uint64_t order = 0;
     PartitionSet partitions = {};
     ErrorCode error = ErrorCode::NetworkException;
   };
-  struct Parcel {
+  struct MarkerRequest {
     protocol::WriteTxnMarkersRequest request;
-    std::map<std::int64_t, Sent> byProducer;
+    std::map<std::int64_t, SentMarker> byProducer;
   };
 
   void dispatch();
   void route(std::uint64_t number, Pending& pending, std::int32_t coordinatorEpoch,
-             std::map<std::int32_t, Parcel>& parcels);
-  void send(std::int32_t broker, Parcel parcel);
-  void removeWritten(std::map<std::int64_t, Sent>& sent, const protocol::WriteTxnMarkersResponse& response);
-  void requeue(Sent& sent);
+             std::map<std::int32_t, MarkerRequest>& parcels);
+  void send(std::int32_t broker, MarkerRequest parcel);
+  void removeWritten(std::map<std::int64_t, SentMarker>& sent, const protocol::WriteTxnMarkersResponse& response);
+  void requeue(SentMarker& sent);
 
   std::int32_t brokerId_;
   TransactionPeers& peers_;

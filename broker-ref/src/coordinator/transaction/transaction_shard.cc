@@ -297,19 +297,19 @@ void TransactionShard::replay(const TransactionRecord& record, std::int64_t) {
 }
 
 bool TransactionShard::onLoaded(Moment now, ShardResult& result) {
-  auto next = transactions_.lower_bound(loadedUpTo_);
+  auto next = transactions_.lower_bound(loadCursor_);
   for (std::size_t count = 0; next != transactions_.end() && count < kIdsPerTurn; ++next, ++count) {
     schedule(next->first, next->second, now);
     if (next->second.isPrepared()) result.effects.push_back({next->first, next->second});
   }
-  loadedUpTo_ = next == transactions_.end() ? std::string() : next->first;
+  loadCursor_ = next == transactions_.end() ? std::string() : next->first;
   return next == transactions_.end();
 }
 
 TransactionShard::ShardResult TransactionShard::unload(ErrorCode) {
   transactions_.clear();
   timers_.clear();
-  loadedUpTo_.clear();
+  loadCursor_.clear();
   return {};
 }
 

@@ -55,7 +55,7 @@ struct TransactionList {
 inline void setFailure(TransactionList& list, ErrorCode error) { list = {error}; }
 
 /// The markers that end one transaction.
-struct MarkerOrder {
+struct PreparedTransaction {
   std::string transactionalId = {};
   Transaction transaction = {};
 };
@@ -63,13 +63,13 @@ struct MarkerOrder {
 /// A transaction is decided once its Prepare record commits. Only then does the coordinator respond to the producer and
 /// send the markers. A coordinator that loads a Prepare record resends the markers.
 ///
-///     EndTxn -> PrepareCommit -> committed -> response, MarkerOrder -> onMarkersWritten -> CompleteCommit
+///     EndTxn -> PrepareCommit -> committed -> response, PreparedTransaction -> onMarkersWritten -> CompleteCommit
 ///
 /// Only replay() changes a transaction. Threading: the loop that owns the partition. Pure: no clock, no I/O.
 class TransactionShard {
  public:
   using Config = TransactionConfig;
-  using ShardResult = CoordinatorResult<TransactionRecord, MarkerOrder>;
+  using ShardResult = CoordinatorResult<TransactionRecord, PreparedTransaction>;
   using Filter = std::function<bool(const Transaction&)>;
   static constexpr std::string_view kTopic = "__transaction_state";
   static constexpr std::string_view kContents = "transactional ids";
@@ -126,7 +126,7 @@ class TransactionShard {
   Log log_;
   std::map<std::string, Transaction> transactions_;
   TimerQueue timers_;  ///< a prepared transaction gets a timer only after its markers are written
-  std::string loadedUpTo_;
+  std::string loadCursor_;
 };
 
 }  // namespace klamm::broker::coordinator

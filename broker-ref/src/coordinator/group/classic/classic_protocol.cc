@@ -73,7 +73,7 @@ std::string printable(std::string_view text, std::size_t maxBytes) {
   return shown;
 }
 
-std::string ClassicProtocol::shown(const std::string& text) const { return printable(text, config_.maxLoggedBytes); }
+std::string ClassicProtocol::forLog(const std::string& text) const { return printable(text, config_.maxLoggedBytes); }
 
 void ClassicProtocol::scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout,
                                       Moment now) {
@@ -106,11 +106,11 @@ void ClassicProtocol::rebalanceOrCompleteJoin(ClassicGroup& group, std::string_v
 void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view reason, Moment now, GroupResult& result) {
   if (group.isIn(GroupState::CompletingRebalance)) failWaitingSyncs(group, ErrorCode::RebalanceInProgress, now, result);
   timers_.cancel(syncTimer(group));
-  log_.info("group {}: rebalance after generation {} in state {}: {}", shown(group.groupId()), group.generation(),
+  log_.info("group {}: rebalance after generation {} in state {}: {}", forLog(group.groupId()), group.generation(),
             groupStateName(group.state()), reason);
   if (group.isIn(GroupState::Empty)) {
     const Millis round = config_.initialRebalanceDelay;
-    group.initialWait() = InitialWait{.round = round, .left = std::max(group.rebalanceTimeout() - round, Millis(0))};
+    group.initialDelay() = InitialDelay{.round = round, .left = std::max(group.rebalanceTimeout() - round, Millis(0))};
     timers_.schedule(joinTimer(group), now.at + round);
     group.transitionTo(GroupState::PreparingRebalance, now);
     return;
@@ -125,12 +125,12 @@ void ClassicProtocol::prepareRebalance(ClassicGroup& group, std::string_view rea
 
 void ClassicProtocol::completeJoinIfAllJoined(ClassicGroup& group, Moment now, GroupResult& result) {
   // The first rebalance of an empty group waits for the initial delay, so that more members can join.
-  if (group.isIn(GroupState::PreparingRebalance) && !group.initialWait() && group.hasAllMembersJoined())
+  if (group.isIn(GroupState::PreparingRebalance) && !group.initialDelay() && group.hasAllMembersJoined())
     completeJoin(group, now, result);
 }
 
-void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, GroupResult& result) {
-  InitialWait& wait = *group.initialWait();
+void ClassicProtocol::continueInitialDelay(ClassicGroup& group, Moment now, GroupResult& result) {
+  InitialDelay& wait = *group.initialDelay();
   if (!wait.memberAdded || wait.left.count() == 0) {
     completeJoin(group, now, result);
     return;
@@ -141,13 +141,13 @@ void ClassicProtocol::continueInitialWait(ClassicGroup& group, Moment now, Group
 }
 
 void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, GroupResult& result) {
-  group.initialWait().reset();
+  group.initialDelay().reset();
   timers_.cancel(joinTimer(group));
   std::vector<std::string> absent;
   for (const auto& [id, member] : group.members())
     if (!member.isAwaitingJoin() && !member.isStatic()) absent.push_back(id);
   for (const std::string& id : absent) {
-    log_.info("group {}: removing member {}: it did not rejoin in time", shown(group.groupId()), shown(id));
+    log_.info("group {}: removing member {}: it did not rejoin in time", forLog(group.groupId()), forLog(id));
     removeMember(group, id, result);
   }
   if (!group.electJoinedLeader() && !group.members().empty()) {
@@ -156,7 +156,7 @@ void ClassicProtocol::completeJoin(ClassicGroup& group, Moment now, GroupResult&
     return;
   }
   group.beginGeneration(now);
-  log_.info("group {}: generation {}, {} members, {}", shown(group.groupId()), group.generation(),
+  log_.info("group {}: generation {}, {} members, {}", forLog(group.groupId()), group.generation(),
             group.members().size(), groupStateName(group.state()));
   if (group.isIn(GroupState::Empty)) {
     storeEmptyGeneration(group, result);
@@ -177,7 +177,7 @@ void ClassicProtocol::respondToJoins(ClassicGroup& group, Moment now, GroupResul
   for (auto& [id, member] : group.members()) {
     result.reply(group.exchangeJoin(member, nullptr), joinedResponse(group, id, group.isLeader(id)));
     member.isNew = false;
-    scheduleSession(group, id, member.terms().sessionTimeout, now);
+    scheduleSession(group, id, member.settings().sessionTimeout, now);
     group.pendingSync().insert(id);
   }
   timers_.schedule(syncTimer(group), now.at + group.rebalanceTimeout());
@@ -201,7 +201,7 @@ void ClassicProtocol::sync(ClassicGroup& group, const protocol::SyncGroupRequest
   group.pendingSync().erase(request.memberId);
   if (group.pendingSync().empty()) timers_.cancel(syncTimer(group));
   if (group.isIn(GroupState::Stable)) {
-    scheduleSession(group, request.memberId, member.terms().sessionTimeout, now);
+    scheduleSession(group, request.memberId, member.settings().sessionTimeout, now);
     result.reply(std::move(respond), syncedResponse(group, member.assignment));
     return;
   }
@@ -222,7 +222,7 @@ void ClassicProtocol::storeAssignment(ClassicGroup& group, const protocol::SyncG
     if (!member.isAwaitingSync()) continue;
     result.reply(std::move(member.awaitingSync), syncedResponse(group, assignments[id]));
     member.awaitingSync = nullptr;
-    scheduleSession(group, id, member.terms().sessionTimeout, now);
+    scheduleSession(group, id, member.settings().sessionTimeout, now);
   }
   result.ifRejected = [this, &group](GroupResult& next, Moment later) {
     for (auto& [id, member] : group.members()) member.assignment = {};
@@ -236,7 +236,7 @@ void ClassicProtocol::failWaitingSyncs(ClassicGroup& group, ErrorCode error, Mom
     if (!member.isAwaitingSync()) continue;
     result.reply(std::move(member.awaitingSync), syncError(error));
     member.awaitingSync = nullptr;
-    scheduleSession(group, id, member.terms().sessionTimeout, now);
+    scheduleSession(group, id, member.settings().sessionTimeout, now);
   }
 }
 
@@ -247,7 +247,7 @@ ErrorCode ClassicProtocol::heartbeat(ClassicGroup& group, const protocol::Heartb
     return error;
   if (request.generationId != group.generation()) return ErrorCode::IllegalGeneration;
   if (group.isIn(GroupState::Empty)) return ErrorCode::UnknownMemberId;
-  scheduleSession(group, request.memberId, group.member(request.memberId).terms().sessionTimeout, now);
+  scheduleSession(group, request.memberId, group.member(request.memberId).settings().sessionTimeout, now);
   return group.isIn(GroupState::PreparingRebalance) ? ErrorCode::RebalanceInProgress : ErrorCode::None;
 }
 
@@ -267,10 +267,10 @@ ErrorCode ClassicProtocol::validateCommit(const ClassicGroup& group, const proto
   return group.isIn(GroupState::CompletingRebalance) ? ErrorCode::RebalanceInProgress : ErrorCode::None;
 }
 
-void ClassicProtocol::keepSession(ClassicGroup& group, const std::string& memberId, Moment now) {
+void ClassicProtocol::extendSession(ClassicGroup& group, const std::string& memberId, Moment now) {
   const bool counts = group.isIn(GroupState::Stable) || group.isIn(GroupState::PreparingRebalance);
   if (counts && group.hasMember(memberId))
-    scheduleSession(group, memberId, group.member(memberId).terms().sessionTimeout, now);
+    scheduleSession(group, memberId, group.member(memberId).settings().sessionTimeout, now);
 }
 
 // --- leaving ---------------------------------------------------------------------------------------------------------
@@ -285,8 +285,9 @@ void ClassicProtocol::removeMember(ClassicGroup& group, const std::string& membe
   group.remove(memberId);
 }
 
-ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                    GroupResult& result) {
+ErrorCode ClassicProtocol::removeLeavingMember(ClassicGroup& group,
+                                               const protocol::LeaveGroupRequest::MemberIdentity& identity,
+                                               GroupResult& result) {
   if (identity.memberId.empty()) {
     // An administrator removes a static member using only its instance id.
     const std::string* current = identity.groupInstanceId ? group.staticMemberId(*identity.groupInstanceId) : nullptr;
@@ -298,8 +299,8 @@ ErrorCode ClassicProtocol::leaveOne(ClassicGroup& group, const protocol::LeaveGr
     const ErrorCode error = group.validateMember(identity.memberId, identity.groupInstanceId);
     if (error != ErrorCode::None) return error;
   }
-  log_.info("group {}: member {} is leaving ({})", shown(group.groupId()), shown(identity.memberId),
-            shown(identity.reason.value_or("no reason given")));
+  log_.info("group {}: member {} is leaving ({})", forLog(group.groupId()), forLog(identity.memberId),
+            forLog(identity.reason.value_or("no reason given")));
   removeMember(group, identity.memberId, result);
   return ErrorCode::None;
 }
@@ -312,7 +313,7 @@ protocol::LeaveGroupResponse ClassicProtocol::leave(ClassicGroup& group, const p
     protocol::LeaveGroupResponse::MemberResponse claimed;
     claimed.memberId = identity.memberId;
     claimed.groupInstanceId = identity.groupInstanceId;
-    claimed.errorCode = leaveOne(group, identity, result);
+    claimed.errorCode = removeLeavingMember(group, identity, result);
     anyLeft = anyLeft || claimed.errorCode == ErrorCode::None;
     response.members.push_back(std::move(claimed));
   }
@@ -325,9 +326,9 @@ void ClassicProtocol::expireSession(ClassicGroup& group, const std::string& memb
   if (it != group.members().end() && it->second.isAliveWhileParked()) return;
   if (it == group.members().end() && !group.pendingJoin().contains(memberId)) return;
   const bool wasMember = it != group.members().end();
-  log_.info("group {}: removing member {}: its session timed out", shown(group.groupId()), shown(memberId));
+  log_.info("group {}: removing member {}: its session timed out", forLog(group.groupId()), forLog(memberId));
   removeMember(group, memberId, result);
-  continueAfterLeave(group, wasMember, fmt::format("member {} failed", shown(memberId)), now, result);
+  continueAfterLeave(group, wasMember, fmt::format("member {} failed", forLog(memberId)), now, result);
 }
 
 void ClassicProtocol::continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
@@ -354,7 +355,7 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
       return;
     case TimerKey::Kind::Join:
       if (!group.isIn(GroupState::PreparingRebalance)) return;
-      group.initialWait() ? continueInitialWait(group, now, result) : completeJoin(group, now, result);
+      group.initialDelay() ? continueInitialDelay(group, now, result) : completeJoin(group, now, result);
       return;
     case TimerKey::Kind::Sync:
       expirePendingSync(group, now, result);
@@ -367,13 +368,13 @@ void ClassicProtocol::onTimer(ClassicGroup& group, const TimerKey& timer, Moment
     case TimerKey::Kind::Pattern:
     case TimerKey::Kind::OffsetExpiry:
     case TimerKey::Kind::Transaction:
-    case TimerKey::Kind::ForgetTopics:
+    case TimerKey::Kind::DeletedTopicOffsets:
       return;
   }
 }
 
 void ClassicProtocol::onLoaded(ClassicGroup& group, Moment now, GroupResult& result) {
-  for (const auto& [id, member] : group.members()) scheduleSession(group, id, member.terms().sessionTimeout, now);
+  for (const auto& [id, member] : group.members()) scheduleSession(group, id, member.settings().sessionTimeout, now);
   if (group.members().size() > static_cast<std::size_t>(config_.maxSize) && group.canRebalance()) {
     prepareRebalance(group, "loaded with more members than group.max.size", now, result);
   } else if (group.isIn(GroupState::Stable) && !group.leaderId()) {

@@ -45,7 +45,7 @@ class ClassicProtocol {
   [[nodiscard]] ErrorCode validateCommit(const ClassicGroup& group, const protocol::OffsetCommitRequest& request,
                                          bool isTransactional) const;
   /// Extends a member's session after a commit.
-  void keepSession(ClassicGroup& group, const std::string& memberId, Moment now);
+  void extendSession(ClassicGroup& group, const std::string& memberId, Moment now);
 
   /// Handles one of the group's expired timers.
   void onTimer(ClassicGroup& group, const TimerKey& timer, Moment now, GroupResult& result);
@@ -62,7 +62,7 @@ class ClassicProtocol {
   struct JoinCall {
     const RequestInfo& info;
     protocol::JoinGroupRequest request;
-    MemberTerms terms;
+    MemberSettings settings;
     Respond<protocol::JoinGroupResponse> respond;
     Moment now;
     GroupResult& result;
@@ -77,7 +77,7 @@ class ClassicProtocol {
   void addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call);
   void updateMember(ClassicGroup& group, ClassicMember& member, JoinCall& call);
   void replaceStaticMember(ClassicGroup& group, const std::string& newMemberId, JoinCall& call);
-  void storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
+  void storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberSettings oldSettings,
                          const std::optional<std::string>& oldLeader, JoinCall& call, const std::string& newMemberId);
   void respondWithCurrentGeneration(ClassicGroup& group, const ClassicMember& member, JoinCall& call);
 
@@ -87,7 +87,7 @@ class ClassicProtocol {
   void completeJoin(ClassicGroup& group, Moment now, GroupResult& result);
   void storeEmptyGeneration(ClassicGroup& group, GroupResult& result);
   void respondToJoins(ClassicGroup& group, Moment now, GroupResult& result);
-  void continueInitialWait(ClassicGroup& group, Moment now, GroupResult& result);
+  void continueInitialDelay(ClassicGroup& group, Moment now, GroupResult& result);
   void failWaitingSyncs(ClassicGroup& group, ErrorCode error, Moment now, GroupResult& result);
   void storeAssignment(ClassicGroup& group, const protocol::SyncGroupRequest& request, Moment now, GroupResult& result);
   void expireSession(ClassicGroup& group, const std::string& memberId, Moment now, GroupResult& result);
@@ -96,9 +96,10 @@ class ClassicProtocol {
   /// Continues after a removal. Removing a full member invalidates the current generation.
   void continueAfterLeave(ClassicGroup& group, bool wasMember, std::string_view reason, Moment now,
                           GroupResult& result);
-  [[nodiscard]] ErrorCode leaveOne(ClassicGroup& group, const protocol::LeaveGroupRequest::MemberIdentity& identity,
-                                   GroupResult& result);
-  [[nodiscard]] std::string shown(const std::string& text) const;
+  [[nodiscard]] ErrorCode removeLeavingMember(ClassicGroup& group,
+                                              const protocol::LeaveGroupRequest::MemberIdentity& identity,
+                                              GroupResult& result);
+  [[nodiscard]] std::string forLog(const std::string& text) const;
   void scheduleSession(const ClassicGroup& group, const std::string& memberId, Millis timeout, Moment now);
 
   const GroupConfig& config_;

@@ -15,13 +15,13 @@ std::string joinReason(const protocol::JoinGroupRequest& request, std::size_t ma
 
 }  // namespace
 
-MemberTerms termsOf(const protocol::JoinGroupRequest& request) {
-  MemberTerms terms{.rebalanceTimeout = Millis(request.rebalanceTimeoutMs),
-                    .sessionTimeout = Millis(request.sessionTimeoutMs)};
-  terms.protocols.reserve(request.protocols.size());
+MemberSettings memberSettingsOf(const protocol::JoinGroupRequest& request) {
+  MemberSettings settings{.rebalanceTimeout = Millis(request.rebalanceTimeoutMs),
+                          .sessionTimeout = Millis(request.sessionTimeoutMs)};
+  settings.protocols.reserve(request.protocols.size());
   for (const auto& protocol : request.protocols)
-    terms.protocols.push_back({.name = protocol.name, .metadata = Buffer::copyOf(protocol.metadata.view())});
-  return terms;
+    settings.protocols.push_back({.name = protocol.name, .metadata = Buffer::copyOf(protocol.metadata.view())});
+  return settings;
 }
 
 void ClassicProtocol::JoinCall::reject(ErrorCode error, std::string memberId) {
@@ -32,8 +32,8 @@ bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call
   const std::string& memberId = call.request.memberId;
   const auto it = group.members().find(memberId);
   const bool isMember = it != group.members().end();
-  const std::size_t others = group.protocolBytes() - (isMember ? it->second.terms().protocolBytes() : 0);
-  if (others + call.terms.protocolBytes() > config_.maxGroupBytes) return false;
+  const std::size_t others = group.protocolBytes() - (isMember ? it->second.settings().protocolBytes() : 0);
+  if (others + call.settings.protocolBytes() > config_.maxGroupBytes) return false;
 
   const auto limit = static_cast<std::size_t>(config_.maxSize);
   switch (group.state()) {
@@ -51,10 +51,10 @@ bool ClassicProtocol::hasRoomFor(const ClassicGroup& group, const JoinCall& call
 
 void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protocol::JoinGroupRequest request,
                            Respond<protocol::JoinGroupResponse> respond, Moment now, GroupResult& result) {
-  MemberTerms terms = termsOf(request);
+  MemberSettings settings = memberSettingsOf(request);
   JoinCall call{.info = info,
                 .request = std::move(request),
-                .terms = std::move(terms),
+                .settings = std::move(settings),
                 .respond = std::move(respond),
                 .now = now,
                 .result = result};
@@ -71,7 +71,7 @@ void ClassicProtocol::join(ClassicGroup& group, const RequestInfo& info, protoco
 }
 
 void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
-  if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
+  if (!group.supportsProtocols(call.request.protocolType, call.settings.protocols)) {
     call.reject(ErrorCode::InconsistentGroupProtocol, "");
     return;
   }
@@ -93,13 +93,13 @@ void ClassicProtocol::joinAsNew(ClassicGroup& group, JoinCall& call) {
     return;
   }
   group.addPendingJoin(memberId);
-  scheduleSession(group, memberId, call.terms.sessionTimeout, call.now);
+  scheduleSession(group, memberId, call.settings.sessionTimeout, call.now);
   call.reject(ErrorCode::MemberIdRequired, memberId);
 }
 
 void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
   const std::string memberId = call.request.memberId;
-  if (!group.supportsProtocols(call.request.protocolType, call.terms.protocols)) {
+  if (!group.supportsProtocols(call.request.protocolType, call.settings.protocols)) {
     call.reject(ErrorCode::InconsistentGroupProtocol, memberId);
     return;
   }
@@ -117,7 +117,7 @@ void ClassicProtocol::joinAsKnown(ClassicGroup& group, JoinCall& call) {
     return;
   }
   ClassicMember& member = group.member(memberId);
-  const bool sameProtocols = member.terms().protocols == call.terms.protocols;
+  const bool sameProtocols = member.settings().protocols == call.settings.protocols;
   switch (group.state()) {
     case GroupState::PreparingRebalance:
       updateMember(group, member, call);
@@ -152,7 +152,7 @@ void ClassicProtocol::respondWithCurrentGeneration(ClassicGroup& group, const Cl
 }
 
 void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId, JoinCall& call) {
-  ClassicMember member(std::move(call.terms), std::move(call.respond));
+  ClassicMember member(std::move(call.settings), std::move(call.respond));
   member.memberId = memberId;
   member.groupInstanceId = call.request.groupInstanceId;
   member.clientId = call.info.clientId;
@@ -160,7 +160,7 @@ void ClassicProtocol::addMember(ClassicGroup& group, const std::string& memberId
   member.protocolType = call.request.protocolType;
   member.isNew = true;
   group.add(std::move(member));
-  if (group.initialWait()) group.initialWait()->memberAdded = true;
+  if (group.initialDelay()) group.initialDelay()->memberAdded = true;
   // A new member sends no heartbeats until its join completes. This timeout removes it if its client has gone away.
   scheduleSession(group, memberId, config_.newMemberJoinTimeout, call.now);
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, memberId, "joins"), call.now,
@@ -171,7 +171,7 @@ void ClassicProtocol::updateMember(ClassicGroup& group, ClassicMember& member, J
   // Fail any earlier JoinGroup from this member that is parked on another connection.
   call.result.reply(group.exchangeJoin(member, std::move(call.respond)),
                     {.errorCode = ErrorCode::RebalanceInProgress, .memberId = member.memberId});
-  (void)group.setTerms(member, std::move(call.terms));
+  (void)group.setSettings(member, std::move(call.settings));
   rebalanceOrCompleteJoin(group, joinReason(call.request, config_.maxLoggedBytes, member.memberId, "rejoins"), call.now,
                           call.result);
 }
@@ -187,16 +187,16 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
 
   timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = oldMemberId});
   group.replaceStatic(oldMemberId, newMemberId);
-  MemberTerms oldTerms = group.setTerms(member, std::move(call.terms));
-  scheduleSession(group, newMemberId, member.terms().sessionTimeout, call.now);
+  MemberSettings oldSettings = group.setSettings(member, std::move(call.settings));
+  scheduleSession(group, newMemberId, member.settings().sessionTimeout, call.now);
 
   if (group.isIn(GroupState::Stable) && group.protocolName() == group.selectProtocol()) {
-    storeStaticMember(group, oldMemberId, std::move(oldTerms), oldLeader, call, newMemberId);
+    storeStaticMember(group, oldMemberId, std::move(oldSettings), oldLeader, call, newMemberId);
     return;
   }
   (void)group.exchangeJoin(member, std::move(call.respond));
   const std::string reason =
-      joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + shown(oldMemberId));
+      joinReason(call.request, config_.maxLoggedBytes, newMemberId, "replaces " + forLog(oldMemberId));
   // If the join phase has ended, the leader knows only the old id and would assign partitions to it, so rebalance.
   if (group.canRebalance()) {
     prepareRebalance(group, reason, call.now, call.result);
@@ -205,7 +205,7 @@ void ClassicProtocol::replaceStaticMember(ClassicGroup& group, const std::string
   completeJoinIfAllJoined(group, call.now, call.result);
 }
 
-void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberTerms oldTerms,
+void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& oldMemberId, MemberSettings oldSettings,
                                         const std::optional<std::string>& oldLeader, JoinCall& call,
                                         const std::string& newMemberId) {
   // The generation and the assignment stay; only the new id is stored.
@@ -217,14 +217,14 @@ void ClassicProtocol::storeStaticMember(ClassicGroup& group, const std::string& 
   if (!canSkip) response.leader = oldLeader.value_or("");
   call.result.records.emplace_back(GroupRecord{.group = group.groupId(), .value = group.toRecord()});
   call.result.reply(std::move(call.respond), std::move(response));
-  log_.info("group {}: static member {} is now {}, generation {} is unchanged", shown(group.groupId()),
-            shown(oldMemberId), shown(newMemberId), group.generation());
-  call.result.ifRejected = [this, &group, oldMemberId, newMemberId, oldTerms](GroupResult&, Moment later) {
+  log_.info("group {}: static member {} is now {}, generation {} is unchanged", forLog(group.groupId()),
+            forLog(oldMemberId), forLog(newMemberId), group.generation());
+  call.result.ifRejected = [this, &group, oldMemberId, newMemberId, oldSettings](GroupResult&, Moment later) {
     group.replaceStatic(newMemberId, oldMemberId);
     ClassicMember& member = group.member(oldMemberId);
-    (void)group.setTerms(member, oldTerms);
+    (void)group.setSettings(member, oldSettings);
     timers_.cancel({.kind = TimerKey::Kind::Session, .groupId = group.groupId(), .memberId = newMemberId});
-    scheduleSession(group, oldMemberId, member.terms().sessionTimeout, later);
+    scheduleSession(group, oldMemberId, member.settings().sessionTimeout, later);
   };
 }
 

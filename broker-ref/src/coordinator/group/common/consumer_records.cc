@@ -162,22 +162,22 @@ struct Schema<ResolvedPattern> {
 
 /// For a part that is Kafka's message itself.
 template <class KeyType, class ValueType>
-struct Verbatim {
+struct IdentitySchema {
   using Key = KeyType;
   using Value = ValueType;
   static Value write(const Value& part) { return part; }
   static Value read(const Value& value) { return value; }
 };
 template <>
-struct Schema<ShareSubscription> : Verbatim<protocol::ShareGroupMemberMetadataKey, ShareSubscription> {};
+struct Schema<ShareSubscription> : IdentitySchema<protocol::ShareGroupMemberMetadataKey, ShareSubscription> {};
 template <>
-struct Schema<ShareEpoch> : Verbatim<protocol::ShareGroupMetadataKey, ShareEpoch> {};
+struct Schema<ShareEpoch> : IdentitySchema<protocol::ShareGroupMetadataKey, ShareEpoch> {};
 template <>
-struct Schema<ShareTargetEpoch> : Verbatim<protocol::ShareGroupTargetAssignmentMetadataKey, ShareTargetEpoch> {};
+struct Schema<ShareTargetEpoch> : IdentitySchema<protocol::ShareGroupTargetAssignmentMetadataKey, ShareTargetEpoch> {};
 template <>
-struct Schema<ShareTarget> : Verbatim<protocol::ShareGroupTargetAssignmentMemberKey, ShareTarget> {};
+struct Schema<ShareTarget> : IdentitySchema<protocol::ShareGroupTargetAssignmentMemberKey, ShareTarget> {};
 template <>
-struct Schema<ShareAssignment> : Verbatim<protocol::ShareGroupCurrentMemberAssignmentKey, ShareAssignment> {};
+struct Schema<ShareAssignment> : IdentitySchema<protocol::ShareGroupCurrentMemberAssignmentKey, ShareAssignment> {};
 
 template <>
 struct Schema<ShareTopics> {
@@ -206,7 +206,7 @@ struct Schema<ShareTopics> {
   }
 };
 
-/// Returns the key's field for PartRecord::name, or null if it has none.
+/// Returns the key's field for GroupPartRecord::name, or null if it has none.
 template <class Key>
 std::string* nameIn(Key& key) {
   if constexpr (requires { key.memberId; }) return &key.memberId;
@@ -258,18 +258,19 @@ TopicNames::TopicNames(std::vector<std::string> names) {
 }
 
 template <class... Fields>
-Result<EncodedRecord> PartRecord<Fields...>::encode() const {
+Result<EncodedRecord> GroupPartRecord<Fields...>::encode() const {
   return std::visit([this](const auto& part) { return writePart(*this, part); }, value);
 }
 
 template <class... Fields>
-Result<std::optional<PartRecord<Fields...>>> PartRecord<Fields...>::decode(std::int16_t type, const Buffer& key,
-                                                                           const std::optional<Buffer>& bytes) {
-  return readPart<PartRecord, Fields...>(type, key, bytes);
+Result<std::optional<GroupPartRecord<Fields...>>> GroupPartRecord<Fields...>::decode(
+    std::int16_t type, const Buffer& key, const std::optional<Buffer>& bytes) {
+  return readPart<GroupPartRecord, Fields...>(type, key, bytes);
 }
 
-template struct PartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment, CurrentAssignment,
-                           ResolvedPattern>;
-template struct PartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment, ShareTopics>;
+template struct GroupPartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment,
+                                CurrentAssignment, ResolvedPattern>;
+template struct GroupPartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment,
+                                ShareTopics>;
 
 }  // namespace klamm::broker::coordinator

@@ -106,10 +106,10 @@ struct PartitionMetadata {
 };
 
 /// The JoinGroup details of a member that still uses the classic protocol.
-struct ClassicTerms {
+struct ClassicMemberMetadata {
   Millis sessionTimeout{0};
   std::vector<MemberProtocol> protocols = {};
-  friend bool operator==(const ClassicTerms&, const ClassicTerms&) = default;
+  friend bool operator==(const ClassicMemberMetadata&, const ClassicMemberMetadata&) = default;
 };
 
 /// Record type 5.
@@ -122,7 +122,7 @@ struct MemberMetadata {
   std::string pattern = {};  ///< empty if there is none
   Millis rebalanceTimeout{-1};
   std::optional<std::string> assignor = {};
-  std::optional<ClassicTerms> classic = {};
+  std::optional<ClassicMemberMetadata> classic = {};
   friend bool operator==(const MemberMetadata&, const MemberMetadata&) = default;
 };
 
@@ -156,17 +156,17 @@ struct ResolvedPattern {
 
 /// One part of a group. An absent value is a tombstone.
 template <class... Fields>
-struct PartRecord {
+struct GroupPartRecord {
   SharedId group = {};
   std::string name = {};  ///< the member id or the pattern; empty for a part of the whole group
   std::variant<std::optional<Fields>...> value = {};
 
   template <class Part>
-  [[nodiscard]] static PartRecord of(const SharedId& groupId, const std::string& key, Part part) {
+  [[nodiscard]] static GroupPartRecord of(const SharedId& groupId, const std::string& key, Part part) {
     return {groupId, key, std::optional<Part>(std::move(part))};
   }
   template <class Part>
-  [[nodiscard]] static PartRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
+  [[nodiscard]] static GroupPartRecord tombstone(const SharedId& groupId, const std::string& key = {}) {
     return {groupId, key, std::optional<Part>()};
   }
   template <class Part>
@@ -183,13 +183,13 @@ struct PartRecord {
 
   [[nodiscard]] Result<EncodedRecord> encode() const;
   /// Returns nullopt if `type` is not the record type of one of the parts.
-  [[nodiscard]] static Result<std::optional<PartRecord>> decode(std::int16_t type, const Buffer& key,
-                                                                const std::optional<Buffer>& bytes);
-  friend bool operator==(const PartRecord&, const PartRecord&) = default;
+  [[nodiscard]] static Result<std::optional<GroupPartRecord>> decode(std::int16_t type, const Buffer& key,
+                                                                     const std::optional<Buffer>& bytes);
+  friend bool operator==(const GroupPartRecord&, const GroupPartRecord&) = default;
 };
 
-using ConsumerRecord = PartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment,
-                                  CurrentAssignment, ResolvedPattern>;
+using ConsumerRecord = GroupPartRecord<GroupEpoch, PartitionMetadata, MemberMetadata, TargetEpoch, Assignment,
+                                       CurrentAssignment, ResolvedPattern>;
 
 // Record types 10 to 14.
 using ShareSubscription = protocol::ShareGroupMemberMetadataValue;
@@ -209,6 +209,6 @@ struct ShareTopic {
 using ShareTopics = std::map<Uuid, ShareTopic>;
 
 using ShareRecord =
-    PartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment, ShareTopics>;
+    GroupPartRecord<ShareSubscription, ShareEpoch, ShareTargetEpoch, ShareTarget, ShareAssignment, ShareTopics>;
 
 }  // namespace klamm::broker::coordinator

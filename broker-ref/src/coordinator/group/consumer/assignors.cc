@@ -10,20 +10,20 @@ namespace {
 constexpr int kMaxRounds = 32;
 
 /// Topics with the same subscribers. Their partitions are interchangeable, so most groups have only one pool.
-struct Pool {
+struct TopicPool {
   std::vector<std::size_t> topics = {};
   std::vector<std::size_t> subscribers = {};  ///< in ascending order
 };
 
 /// Returns the pools with the fewest subscribers first.
-std::vector<Pool> poolsOf(const GroupSpec& group) {
+std::vector<TopicPool> poolsOf(const GroupSpec& group) {
   std::map<std::size_t, std::vector<std::size_t>> membersOf;
   for (std::size_t i = 0; i < group.members.size(); ++i) membersOf[group.members[i].subscription].push_back(i);
   std::map<std::vector<std::size_t>, std::vector<std::size_t>> topicsOf;
   for (std::size_t i = 0; i < group.topics.size(); ++i) topicsOf[group.topics[i].subscriptions].push_back(i);
-  std::vector<Pool> pools;
+  std::vector<TopicPool> pools;
   for (auto& [subscriptions, topics] : topicsOf) {
-    Pool pool{.topics = std::move(topics)};
+    TopicPool pool{.topics = std::move(topics)};
     for (const std::size_t subscription : subscriptions) {
       const std::vector<std::size_t>& members = membersOf[subscription];
       pool.subscribers.insert(pool.subscribers.end(), members.begin(), members.end());
@@ -32,14 +32,14 @@ std::vector<Pool> poolsOf(const GroupSpec& group) {
     if (!pool.subscribers.empty()) pools.push_back(std::move(pool));
   }
   std::stable_sort(pools.begin(), pools.end(),
-                   [](const Pool& a, const Pool& b) { return a.subscribers.size() < b.subscribers.size(); });
+                   [](const TopicPool& a, const TopicPool& b) { return a.subscribers.size() < b.subscribers.size(); });
   return pools;
 }
 
 class UniformAssignor {
  public:
   explicit UniformAssignor(const GroupSpec& group)
-      : group_(group), pools_(poolsOf(group)), holdings_(pools_.size()), loads_(group.members.size()) {}
+      : group_(group), pools_(poolsOf(group)), assigned_(pools_.size()), loads_(group.members.size()) {}
 
   std::vector<Assignment> assign() {
     const std::vector<std::vector<bool>> isKept = keepPrevious();
@@ -50,20 +50,20 @@ class UniformAssignor {
       for (std::size_t pool = 0; pool < pools_.size(); ++pool) moves += balance(pool);
     }
     std::vector<Assignment> result(group_.members.size());
-    for (const Holdings& holdings : holdings_)
-      for (const auto& [member, held] : holdings) result[member].insert(result[member].end(), held.begin(), held.end());
+    for (const PartitionsByMember& byMember : assigned_)
+      for (const auto& [member, held] : byMember) result[member].insert(result[member].end(), held.begin(), held.end());
     for (Assignment& assignment : result) std::sort(assignment.begin(), assignment.end());
     return result;
   }
 
  private:
   /// Each member's partitions in one pool. Those that it had before come first, so they are the last to move.
-  using Holdings = std::map<std::size_t, std::vector<PartitionId>>;
+  using PartitionsByMember = std::map<std::size_t, std::vector<PartitionId>>;
   using Load = std::pair<std::size_t, std::size_t>;  ///< number of partitions, member
   using LeastLoaded = std::priority_queue<Load, std::vector<Load>, std::greater<>>;
 
   void give(std::size_t pool, std::size_t member, const PartitionId& partition) {
-    holdings_[pool][member].push_back(partition);
+    assigned_[pool][member].push_back(partition);
     ++loads_[member];
   }
 
@@ -119,13 +119,13 @@ class UniformAssignor {
   int balance(std::size_t pool) {
     LeastLoaded receivers = receiversOf(pool);
     std::priority_queue<Load> givers;
-    for (const auto& [member, held] : holdings_[pool])
+    for (const auto& [member, held] : assigned_[pool])
       if (!held.empty()) givers.emplace(loads_[member], member);
     int moves = 0;
     for (; !givers.empty() && givers.top().first > receivers.top().first + 1; ++moves) {
       const std::size_t member = givers.top().second;
       givers.pop();
-      std::vector<PartitionId>& held = holdings_[pool][member];
+      std::vector<PartitionId>& held = assigned_[pool][member];
       giveToLeastLoaded(pool, receivers, held.back());
       held.pop_back();
       --loads_[member];
@@ -135,16 +135,16 @@ class UniformAssignor {
   }
 
   const GroupSpec& group_;
-  std::vector<Pool> pools_;
-  std::vector<Holdings> holdings_;  ///< by pool
-  std::vector<std::size_t> loads_;  ///< by member
+  std::vector<TopicPool> pools_;
+  std::vector<PartitionsByMember> assigned_;  ///< by pool
+  std::vector<std::size_t> loads_;            ///< by member
 };
 
 }  // namespace
 
 std::vector<Assignment> assignRanges(const GroupSpec& group) {
   std::vector<Assignment> result(group.members.size());
-  for (const Pool& pool : poolsOf(group)) {
+  for (const TopicPool& pool : poolsOf(group)) {
     const auto members = static_cast<std::int32_t>(pool.subscribers.size());
     for (const std::size_t index : pool.topics) {
       const GroupSpec::Topic& topic = group.topics[index];

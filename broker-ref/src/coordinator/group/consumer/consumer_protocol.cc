@@ -25,7 +25,7 @@ constexpr std::int16_t kTxnCommitReportsStaleEpoch = 6;
 bool isBlank(const std::optional<std::string>& text) { return text && trimmed(*text).empty(); }
 
 /// Returns why the request is malformed, or null.
-const char* defectOf(const ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
+const char* findRequestError(const ConsumerGroupHeartbeatRequest& request, std::int16_t version) {
   const std::int32_t epoch = request.memberEpoch;
   if ((version >= 1 || epoch > 0 || epoch == kLeaveEpoch) && isBlank(request.memberId))
     return "The member id is empty.";
@@ -119,7 +119,7 @@ bool hasOwnedSince(const CurrentAssignment& current, const protocol::OffsetCommi
 
 Status validateHeartbeat(const ConsumerHeartbeat& call, const GroupConfig& config) {
   const ConsumerGroupHeartbeatRequest& request = call.request;
-  if (const char* defect = defectOf(request, call.info.version)) return fail(ErrorCode::InvalidRequest, defect);
+  if (const char* reason = findRequestError(request, call.info.version)) return fail(ErrorCode::InvalidRequest, reason);
   if (entriesOf(request) > config.maxHeartbeatEntries) {
     return fail(ErrorCode::InvalidRequest,
                 fmt::format("The request names more than {} topics and partitions.", config.maxHeartbeatEntries));
@@ -166,7 +166,7 @@ void ConsumerProtocol::heartbeat(const std::shared_ptr<ConsumerHeartbeat>& call,
   serve(ConsumerGroup(groupId), call, now, result);
 }
 
-Status ConsumerProtocol::checkRoom(std::size_t members) const {
+Status ConsumerProtocol::checkCapacity(std::size_t members) const {
   if (members < static_cast<std::size_t>(config_.consumerMaxSize)) return {};
   return fail(ErrorCode::GroupMaxSizeReached,
               fmt::format("The group is full: group.consumer.max.size is {}.", config_.consumerMaxSize));
@@ -189,7 +189,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
   const ConsumerGroupHeartbeatRequest& request = call.request;
   const ConsumerMember* instance = group.staticMember(request.instanceId);
   const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
-  if (member == nullptr) KLAMM_TRY(checkRoom(group.members().size()));
+  if (member == nullptr) KLAMM_TRY(checkCapacity(group.members().size()));
   if (request.memberEpoch > 0) {
     KLAMM_TRY_ASSIGN(member, group.identify(request.memberId, request.instanceId));
     KLAMM_TRY(checkEpoch(member->current, request));
@@ -214,11 +214,12 @@ void ConsumerProtocol::serve(const ConsumerGroup& group, const std::shared_ptr<C
     return;
   }
   const ConsumerMember* before = *admitted;
-  const auto update = std::make_shared<Update>(Update{.groupId = request.groupId, .memberId = request.memberId});
+  const auto update =
+      std::make_shared<MemberUpdate>(MemberUpdate{.groupId = request.groupId, .memberId = request.memberId});
   if (request.topicPartitions) update->report.owned = flattened(*request.topicPartitions);
   update->report.subscriptionChanged =
       store(group, before, request.memberId, updatedBy(*call, before ? before->metadata : MemberMetadata()), result);
-  update->done = [this, call](const Update& updated, GroupResult& next, ErrorCode error, Moment later) {
+  update->done = [this, call](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       call->reject(error, next);
       return;
@@ -261,7 +262,7 @@ bool ConsumerProtocol::store(const ConsumerGroup& group, const ConsumerMember* b
     result.records.emplace_back(ConsumerRecord::of(groupId, memberId, before->target));
     result.records.emplace_back(ConsumerRecord::of(groupId, memberId, std::move(inherited)));
   }
-  if (replaces || before == nullptr) log_.info("group {}: member {} joins", shown(groupId), shown(memberId));
+  if (replaces || before == nullptr) log_.info("group {}: member {} joins", forLog(groupId), forLog(memberId));
 
   const MemberMetadata old = before != nullptr ? before->metadata : MemberMetadata();
   const bool patternChanged = metadata.pattern != old.pattern;
@@ -297,7 +298,7 @@ void ConsumerProtocol::updateEpoch(const ConsumerGroup& group, const Members& le
     result.records.emplace_back(ConsumerRecord::of(group.sharedId(), {}, GroupEpoch{group.epoch().epoch + 1, hash}));
 }
 
-void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now,
+void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<MemberUpdate>& update, Moment now,
                                    GroupResult& result) {
   result.andThen(now, [this, stage, update](GroupResult& next, ErrorCode error, Moment later) {
     if (error != ErrorCode::None || stage == nullptr) {
@@ -308,9 +309,9 @@ void ConsumerProtocol::afterReplay(Stage stage, const std::shared_ptr<Update>& u
   });
 }
 
-void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+void ConsumerProtocol::assign(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
                               GroupResult& result) {
-  keepSession(group, *group.member(update->memberId), now);
+  extendSession(group, *group.member(update->memberId), now);
   updateEpoch(group, {}, nullptr, false, result);
   if (!result.records.empty()) {
     afterReplay(&ConsumerProtocol::assign, update, now, result);
@@ -341,10 +342,10 @@ void ConsumerProtocol::onAssigned(const AssignmentQuery& query, Moment now, Grou
   // A large group's targets exceed one batch. If only some are stored, the epoch is not, so they are computed again.
   result.atomic = false;
   result.ifRejected = [group](GroupResult&, Moment later) { group->attempt().rejectedAt = later.wallMillis; };
-  log_.info("group {}: epoch {}, {} members", shown(group->groupId()), group->epoch().epoch, group->members().size());
+  log_.info("group {}: epoch {}, {} members", forLog(group->groupId()), group->epoch().epoch, group->members().size());
 }
 
-void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+void ConsumerProtocol::advance(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
                                GroupResult& result) {
   const ConsumerMember& member = *group.member(update->memberId);
   auto next = buildCurrentAssignment(group, member, update->report, *image_);
@@ -390,7 +391,7 @@ void ConsumerProtocol::serveLeave(const ConsumerGroup& group, ConsumerHeartbeat&
 void ConsumerProtocol::remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
                               GroupResult& result) {
   for (const ConsumerMember* member : members)
-    log_.info("group {}: removing member {}: {}", shown(group.groupId()), shown(member->id), reason);
+    log_.info("group {}: removing member {}: {}", forLog(group.groupId()), forLog(member->id), reason);
   if (!canDowngrade(group, members)) {
     erase(group, members, result);
     return;
@@ -409,7 +410,7 @@ void ConsumerProtocol::erase(const ConsumerGroup& group, const Members& members,
 
 // --- timers ----------------------------------------------------------------------------------------------------------
 
-void ConsumerProtocol::keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
+void ConsumerProtocol::extendSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now) {
   const Millis timeout =
       member.isClassic() ? member.metadata.classic->sessionTimeout
                          : config_.consumerSessionTimeout.of(*image_, group.groupId(), "consumer.session.timeout.ms");
@@ -445,7 +446,7 @@ void ConsumerProtocol::onLoaded(ConsumerGroup& group, Moment now) {
   group.onLoaded();
   patternsValidFrom_ = image_->offset();  // topics may have been created since the patterns were stored
   for (const auto& [id, member] : group.members()) {
-    keepSession(group, member, now);
+    extendSession(group, member, now);
     watchRevocation(group, member, now);
   }
 }

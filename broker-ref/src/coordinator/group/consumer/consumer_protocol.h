@@ -86,12 +86,12 @@ class ConsumerProtocol {
   void cancelTimers(const std::string& groupId, const std::string& memberId);
   /// Ends a classic group that replay() is about to remove. If it is being converted, its parked requests fail in the
   /// conversion's next step.
-  void retire(ClassicGroup& group) { classic_.abandon(group, ErrorCode::RebalanceInProgress, retired_); }
+  void abandonClassicGroup(ClassicGroup& group) { classic_.abandon(group, ErrorCode::RebalanceInProgress, abandoned_); }
 
  private:
   using Members = std::vector<const ConsumerMember*>;
   /// A member's request on its way through the steps.
-  struct Update {
+  struct MemberUpdate {
     std::string groupId = {};
     std::string memberId = {};
     MemberReport report = {};
@@ -99,9 +99,10 @@ class ConsumerProtocol {
     bool assignmentChanged = false;
     std::int32_t groupEpoch = 0;   ///< before a JoinGroup; the generation if that request downgrades the group
     std::int32_t memberEpoch = 0;  ///< for that request's response
-    std::function<void(const Update&, GroupResult&, ErrorCode, Moment)> done = {};
+    std::function<void(const MemberUpdate&, GroupResult&, ErrorCode, Moment)> done = {};
   };
-  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<Update>&, Moment, GroupResult&);
+  using Stage = void (ConsumerProtocol::*)(const ConsumerGroup&, const std::shared_ptr<MemberUpdate>&, Moment,
+                                           GroupResult&);
 
   // consumer_protocol.cc
   /// Returns the member that sent the heartbeat, the static member that it replaces, or null for a new member.
@@ -110,7 +111,7 @@ class ConsumerProtocol {
              GroupResult& result);
   void serveLeave(const ConsumerGroup& group, ConsumerHeartbeat& call, Moment now, GroupResult& result);
   void finish(ConsumerHeartbeat& call, bool assignmentChanged, Moment now, GroupResult& result);
-  [[nodiscard]] Status checkRoom(std::size_t members) const;
+  [[nodiscard]] Status checkCapacity(std::size_t members) const;
   [[nodiscard]] Status checkSubscription(const ConsumerGroup& group, const ConsumerMember* member,
                                          const std::vector<std::string>& topics) const;
   /// Writes a new, changed or replaced member. Returns true if its subscription changed.
@@ -120,22 +121,23 @@ class ConsumerProtocol {
   void updateEpoch(const ConsumerGroup& group, const Members& leaving, const MemberMetadata* joining,
                    bool needsAssignment, GroupResult& result);
   /// Runs `stage` once the step's records are replayed. Ends the update if `stage` is null or they are rejected.
-  void afterReplay(Stage stage, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
+  void afterReplay(Stage stage, const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result);
   /// Computes the target assignment if it is out of date and the assignment interval has passed. In a large group it
   /// only starts that, and a later request finds the result.
-  void assign(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
+  void assign(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result);
   /// Moves the member towards its target.
-  void advance(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
+  void advance(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
+               GroupResult& result);
   void remove(const ConsumerGroup& group, const Members& members, std::string_view reason, Moment now,
               GroupResult& result);
   void erase(const ConsumerGroup& group, const Members& members, GroupResult& result);
   void resolveIfStale(const ConsumerGroup& group, const std::string& pattern, const TopicPermission& mayDescribe,
                       Moment now, GroupResult& result);
-  void keepSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
+  void extendSession(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   /// Starts or ends the time that a member has to give up partitions.
   void watchRevocation(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
   [[nodiscard]] const ConsumerGroup* find(const std::string& groupId) const;
-  [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
+  [[nodiscard]] std::string forLog(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 
   // migration.cc
   void upgrade(const ClassicGroup& group, const std::shared_ptr<ConsumerHeartbeat>& call, Moment now,
@@ -145,15 +147,15 @@ class ConsumerProtocol {
   [[nodiscard]] bool canDowngrade(const ConsumerGroup& group, const Members& leaving) const;
   /// Ends `update`, if set, once the classic group exists.
   void downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                 const std::shared_ptr<Update>& update, Moment now, GroupResult& result);
+                 const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result);
   /// Continues after a classic member has replaced the last static member of the new protocol.
-  void downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
+  void downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update, Moment now,
                           GroupResult& result);
   [[nodiscard]] Result<const ConsumerMember*> admit(const ConsumerGroup& group,
                                                     const protocol::JoinGroupRequest& request) const;
-  [[nodiscard]] protocol::JoinGroupResponse finishJoin(const Update& update, const std::string& protocolName,
+  [[nodiscard]] protocol::JoinGroupResponse finishJoin(const MemberUpdate& update, const std::string& protocolName,
                                                        Moment now);
-  [[nodiscard]] ErrorCode checkProgress(const Update& update, Moment now);
+  [[nodiscard]] ErrorCode checkProgress(const MemberUpdate& update, Moment now);
   /// Starts the time that a classic member has to rejoin, and returns RebalanceInProgress.
   [[nodiscard]] ErrorCode askToRejoin(const ConsumerGroup& group, const ConsumerMember& member, Moment now);
 
@@ -165,7 +167,7 @@ class ConsumerProtocol {
   const Log& log_;
   std::shared_ptr<const image::ClusterImage> image_ = std::make_shared<image::ClusterImage>();
   std::int64_t patternsValidFrom_ = -1;  ///< the offset of the latest image with new topics or other ACLs
-  GroupResult retired_;
+  GroupResult abandoned_;
 };
 
 }  // namespace klamm::broker::coordinator

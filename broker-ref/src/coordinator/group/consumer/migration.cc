@@ -49,15 +49,15 @@ Buffer encodeAssignment(const Assignment& assignment, const Buffer& subscription
 }
 
 /// Sets the fields that come from JoinGroup.
-void setTerms(MemberMetadata& metadata, MemberTerms terms, const ConsumerProtocolSubscription& subscription) {
+void setSettings(MemberMetadata& metadata, MemberSettings settings, const ConsumerProtocolSubscription& subscription) {
   if (!subscription.rackId.value_or("").empty()) metadata.rackId = subscription.rackId;
   metadata.topics = TopicNames(subscription.topics);
   metadata.pattern.clear();
-  if (terms.rebalanceTimeout != Millis(-1)) metadata.rebalanceTimeout = terms.rebalanceTimeout;
-  metadata.classic = ClassicTerms{terms.sessionTimeout, std::move(terms.protocols)};
+  if (settings.rebalanceTimeout != Millis(-1)) metadata.rebalanceTimeout = settings.rebalanceTimeout;
+  metadata.classic = ClassicMemberMetadata{settings.sessionTimeout, std::move(settings.protocols)};
 }
 
-MemberTerms classicTermsOf(const MemberMetadata& metadata) {
+MemberSettings classicSettingsOf(const MemberMetadata& metadata) {
   return {metadata.rebalanceTimeout, metadata.classic->sessionTimeout, metadata.classic->protocols};
 }
 
@@ -72,7 +72,7 @@ Result<Assignment> convertMember(const ClassicGroup& from, const ClassicMember& 
                                  const image::ClusterImage& image, ConsumerGroup& to) {
   // During a rebalance, a new member may not support the last generation's protocol.
   Buffer bytes = member.metadata(from.protocolName().value_or(""));
-  if (bytes.empty()) bytes = member.terms().protocols.front().metadata;
+  if (bytes.empty()) bytes = member.settings().protocols.front().metadata;
   const auto subscription = decodeEmbedded<ConsumerProtocolSubscription>(bytes);
   const auto given = member.assignment.empty() ? ConsumerProtocolAssignment()
                                                : decodeEmbedded<ConsumerProtocolAssignment>(member.assignment);
@@ -88,7 +88,7 @@ Result<Assignment> convertMember(const ClassicGroup& from, const ClassicMember& 
   }
   MemberMetadata metadata{
       .instanceId = member.groupInstanceId, .clientId = member.clientId, .clientHost = member.clientHost};
-  setTerms(metadata, member.terms(), *subscription);
+  setSettings(metadata, member.settings(), *subscription);
   to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, std::move(metadata)));
   to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, assignment));
   to.apply(ConsumerRecord::of(to.sharedId(), member.memberId, std::move(current)));
@@ -145,7 +145,7 @@ protocol::GroupMetadataValue downgradeRecord(const ConsumerGroup& group, const s
   ClassicGroup classic(group.groupId());
   for (const auto& [id, member] : group.members()) {
     if (leaving.contains(&member)) continue;
-    ClassicMember converted(classicTermsOf(member.metadata), nullptr);
+    ClassicMember converted(classicSettingsOf(member.metadata), nullptr);
     converted.memberId = id;
     converted.groupInstanceId = member.metadata.instanceId;
     converted.clientId = member.metadata.clientId;
@@ -187,7 +187,7 @@ Status ConsumerProtocol::checkUpgrade(const ClassicGroup& group, const ConsumerH
   // A heartbeat that will be rejected must not convert the group.
   const auto& instanceId = call.request.instanceId;
   if (!group.hasMember(call.request.memberId) && !(instanceId && group.staticMemberId(*instanceId) != nullptr))
-    KLAMM_TRY(checkRoom(group.members().size()));
+    KLAMM_TRY(checkCapacity(group.members().size()));
   return call.pattern;
 }
 
@@ -205,9 +205,9 @@ void ConsumerProtocol::upgrade(const ClassicGroup& group, const std::shared_ptr<
       return;
     }
     const ConsumerGroup& converted = *find(call->request.groupId);
-    log_.info("group {} is now a consumer group", shown(converted.groupId()));
-    next.replies = std::exchange(retired_.replies, {});
-    for (const auto& [id, member] : converted.members()) keepSession(converted, member, later);
+    log_.info("group {} is now a consumer group", forLog(converted.groupId()));
+    next.replies = std::exchange(abandoned_.replies, {});
+    for (const auto& [id, member] : converted.members()) extendSession(converted, member, later);
     serve(converted, call, later, next);
   });
 }
@@ -223,7 +223,7 @@ bool ConsumerProtocol::canDowngrade(const ConsumerGroup& group, const Members& l
 }
 
 void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leaving, bool rebalances,
-                                 const std::shared_ptr<Update>& update, Moment now, GroupResult& result) {
+                                 const std::shared_ptr<MemberUpdate>& update, Moment now, GroupResult& result) {
   const std::string groupId = group.groupId();
   group.collectTombstones(result.records);
   GroupRecord record{groupId, downgradeRecord(group, {leaving.begin(), leaving.end()}, rebalances, *image_, now)};
@@ -231,23 +231,23 @@ void ConsumerProtocol::downgrade(const ConsumerGroup& group, const Members& leav
   record.value->generation = update != nullptr ? update->groupEpoch : group.epoch().epoch;
   result.records.emplace_back(std::move(record));
   // The record holds only the selected protocol, but the members' others still count in the next vote.
-  std::map<std::string, MemberTerms> terms;
+  std::map<std::string, MemberSettings> settings;
   for (const auto& [id, member] : group.members())
-    if (member.isClassic()) terms.emplace(id, classicTermsOf(member.metadata));
-  result.then = [this, groupId, terms, update](GroupResult& next, ErrorCode error, Moment later) {
+    if (member.isClassic()) settings.emplace(id, classicSettingsOf(member.metadata));
+  result.then = [this, groupId, settings, update](GroupResult& next, ErrorCode error, Moment later) {
     if (error == ErrorCode::None) {
       ClassicGroup& converted = *findGroup<ClassicGroup>(groups_, groupId);
-      log_.info("group {} is now a classic group", shown(groupId));
-      for (auto& [id, member] : converted.members()) converted.setTerms(member, terms.at(id));
+      log_.info("group {} is now a classic group", forLog(groupId));
+      for (auto& [id, member] : converted.members()) converted.setSettings(member, settings.at(id));
       classic_.onLoaded(converted, later, next);
     }
     if (update != nullptr) update->done(*update, next, error, later);
   };
 }
 
-void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<Update>& update, Moment now,
-                                          GroupResult& result) {
-  keepSession(group, *group.member(update->memberId), now);
+void ConsumerProtocol::downgradeAfterJoin(const ConsumerGroup& group, const std::shared_ptr<MemberUpdate>& update,
+                                          Moment now, GroupResult& result) {
+  extendSession(group, *group.member(update->memberId), now);
   // Without a rebalance, the others keep what they have, so that must be their target.
   bool isStale =
       group.target().epoch < group.epoch().epoch || group.metadataHash(*image_) != group.epoch().metadataHash;
@@ -264,7 +264,7 @@ Result<const ConsumerMember*> ConsumerProtocol::admit(const ConsumerGroup& group
   if (!config_.allowsUpgrade && !config_.allowsDowngrade) return fail(ErrorCode::InconsistentGroupProtocol);
   const ConsumerMember* instance = group.staticMember(request.groupInstanceId);
   const ConsumerMember* member = instance != nullptr ? instance : group.member(request.memberId);
-  if (member == nullptr) KLAMM_TRY(checkRoom(group.members().size()));
+  if (member == nullptr) KLAMM_TRY(checkCapacity(group.members().size()));
   const bool hasCommonProtocol = std::any_of(request.protocols.begin(), request.protocols.end(),
                                              [&](const auto& one) { return group.allClassicMembersSupport(one.name); });
   if (request.protocolType != kConsumerType || !hasCommonProtocol) return fail(ErrorCode::InconsistentGroupProtocol);
@@ -302,17 +302,17 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
     result.reply(std::move(respond), {.errorCode = room.error().code()});
     return;
   }
-  setTerms(metadata, termsOf(request), *subscription);
+  setSettings(metadata, memberSettingsOf(request), *subscription);
   const bool downgrades = request.groupInstanceId && before != nullptr && !before->isClassic() &&
                           config_.allowsDowngrade && group.classicMemberCount() + 1 == group.members().size() &&
                           group.members().size() <= static_cast<std::size_t>(config_.maxSize);
 
-  const auto update = std::make_shared<Update>(
-      Update{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
+  const auto update = std::make_shared<MemberUpdate>(
+      MemberUpdate{.groupId = group.groupId(), .memberId = memberId, .groupEpoch = group.epoch().epoch});
   update->report = {withTopicIds(subscription->ownedPartitions, *image_),
                     store(group, before, memberId, metadata, result)};
   const auto shared = std::make_shared<Respond<protocol::JoinGroupResponse>>(std::move(respond));
-  update->done = [this, shared, name = request.protocols.front().name](const Update& updated, GroupResult& next,
+  update->done = [this, shared, name = request.protocols.front().name](const MemberUpdate& updated, GroupResult& next,
                                                                        ErrorCode error, Moment later) {
     if (error != ErrorCode::None) {
       next.reply(std::move(*shared), {.errorCode = error});
@@ -324,7 +324,7 @@ void ConsumerProtocol::join(const ConsumerGroup& group, const RequestInfo& info,
 }
 
 /// The response names no leader, so the member goes on to SyncGroup without computing an assignment.
-protocol::JoinGroupResponse ConsumerProtocol::finishJoin(const Update& update, const std::string& protocolName,
+protocol::JoinGroupResponse ConsumerProtocol::finishJoin(const MemberUpdate& update, const std::string& protocolName,
                                                          Moment now) {
   protocol::JoinGroupResponse response{
       .protocolType = std::string(kConsumerType), .protocolName = protocolName, .memberId = update.memberId};
@@ -361,7 +361,7 @@ protocol::SyncGroupResponse ConsumerProtocol::sync(const ConsumerGroup& group,
   if (member.current.epoch < group.target().epoch && member.current.state != MemberState::UnrevokedPartitions)
     return {.errorCode = askToRejoin(group, member, now)};
   timers_.cancel({TimerKey::Kind::Sync, group.groupId(), member.id});
-  keepSession(group, member, now);
+  extendSession(group, member, now);
   return {.protocolType = request.protocolType,
           .protocolName = request.protocolName,
           .assignment = encodeAssignment(partitionsOf(member.current.assigned), selected.metadata, *image_)};
@@ -374,11 +374,11 @@ void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::Hea
     result.reply(std::move(respond), {.errorCode = sender.error().code()});
     return;
   }
-  keepSession(group, **sender, now);
-  const auto update =
-      std::make_shared<Update>(Update{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
+  extendSession(group, **sender, now);
+  const auto update = std::make_shared<MemberUpdate>(
+      MemberUpdate{.groupId = group.groupId(), .memberId = request.memberId, .advances = false});
   const auto shared = std::make_shared<Respond<protocol::HeartbeatResponse>>(std::move(respond));
-  update->done = [this, shared](const Update& updated, GroupResult& next, ErrorCode error, Moment later) {
+  update->done = [this, shared](const MemberUpdate& updated, GroupResult& next, ErrorCode error, Moment later) {
     next.reply(std::move(*shared), {.errorCode = error != ErrorCode::None ? error : checkProgress(updated, later)});
   };
   // The new protocol's heartbeats keep the target up to date, unless the migration policy has left a group without any.
@@ -387,7 +387,7 @@ void ConsumerProtocol::heartbeat(const ConsumerGroup& group, const protocol::Hea
 }
 
 /// A classic member advances only in JoinGroup, so it must rejoin whenever it could advance.
-ErrorCode ConsumerProtocol::checkProgress(const Update& update, Moment now) {
+ErrorCode ConsumerProtocol::checkProgress(const MemberUpdate& update, Moment now) {
   const ConsumerGroup& group = *find(update.groupId);
   const ConsumerMember& member = *group.member(update.memberId);
   if (member.hasReached(group.target().epoch)) return ErrorCode::None;
@@ -415,7 +415,7 @@ protocol::LeaveGroupResponse ConsumerProtocol::leave(const ConsumerGroup& group,
                                 .errorCode = member ? ErrorCode::None : member.error().code()});
   }
   if (!leaving.empty())
-    remove(group, leaving, shown(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
+    remove(group, leaving, forLog(request.members.front().reason.value_or("a LeaveGroup request names it")), now,
            result);
   return response;
 }

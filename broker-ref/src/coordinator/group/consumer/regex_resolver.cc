@@ -78,7 +78,7 @@ void RegexResolver::validate(std::string pattern, std::function<void(Status)> do
 
 void RegexResolver::resolve(PatternQuery query, std::shared_ptr<const image::ClusterImage> image,
                             std::function<void(const PatternQuery&, const ResolvedPattern&)> done) {
-  if (searches_.size() >= kMaxSearches || !underWay_.emplace(query.groupId, query.pattern).second) return;
+  if (searches_.size() >= kMaxSearches || !inProgress_.emplace(query.groupId, query.pattern).second) return;
   searches_.push_back(std::make_shared<Search>(Search{.query = std::move(query),
                                                       .image = std::move(image),
                                                       .done = std::move(done),
@@ -102,7 +102,7 @@ void RegexResolver::finishJob(bool hasFailed) {
   searches_.pop_front();
   const bool isComplete = search->searched == search->image->topics().size();
   if (isComplete || hasFailed)  // after a failure, a later heartbeat asks again
-    underWay_.erase({search->query.groupId, search->query.pattern});
+    inProgress_.erase({search->query.groupId, search->query.pattern});
   else
     searches_.push_back(search);
   if (!searches_.empty()) runNext();

@@ -39,8 +39,8 @@ class RegexResolver {
   net::Loop& loop_;
   Executor& compute_;
   TimeSlicer slicer_;
-  std::deque<std::shared_ptr<Search>> searches_;            ///< the first one is on the worker
-  std::set<std::pair<std::string, std::string>> underWay_;  ///< their groups and patterns
+  std::deque<std::shared_ptr<Search>> searches_;              ///< the first one is on the worker
+  std::set<std::pair<std::string, std::string>> inProgress_;  ///< their groups and patterns
   Lifetime lifetime_;
 };
 

@@ -67,7 +67,7 @@ void hideUnstable(const PendingOffsets& pending, protocol::OffsetFetchResponse::
 ErrorCode GroupShard::validateCommit(const RequestInfo& info, const protocol::OffsetCommitRequest& request) {
   const bool isTransactional = info.producer.id >= 0;
   if (const ClassicGroup* group = find(request.groupId))
-    return protocol_.validateCommit(*group, request, isTransactional);
+    return classic_.validateCommit(*group, request, isTransactional);
   if (const ConsumerGroup* group = findConsumerGroup(request.groupId))
     return ConsumerProtocol::validateCommit(*group, info, request);
   if (groups_.contains(request.groupId)) return ErrorCode::GroupIdNotFound;  // a share group
@@ -85,7 +85,7 @@ GroupResult GroupShard::commitOffsets(const RequestInfo& info, const protocol::O
   const bool isPlain = info.producer.id < 0;
   ErrorCode rejected = validateCommit(info, request);
   ClassicGroup* group = find(request.groupId);
-  if (rejected == ErrorCode::None && group != nullptr && isPlain) protocol_.keepSession(*group, request.memberId, now);
+  if (rejected == ErrorCode::None && group != nullptr && isPlain) classic_.extendSession(*group, request.memberId, now);
 
   if (rejected == ErrorCode::None && minimumBytes(request) > maxBytes)
     rejected = coordinatorError(ErrorCode::MessageTooLarge);
@@ -152,13 +152,13 @@ GroupResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetF
       reported.name = topic.name;
       reported.topicId = topic.topicId;
       const OffsetStore::Partitions* committed = offsets_.ofTopic(request.groupId, topic.name);
-      const PresentTopic present = topics_.present(topic.name);
+      const TopicStatus status = topics_.statusOf(topic.name);
       for (const std::int32_t partition : topic.partitionIndexes) {
         const OffsetAndMetadata* offset = nullptr;
         if (committed != nullptr)
           if (const auto it = committed->find(partition); it != committed->end()) offset = &it->second;
         if (offset != nullptr && !reportedOffsets.insert(offset).second) continue;
-        reported.partitions.push_back(fetched(partition, offset != nullptr && present.has(*offset) ? offset : nullptr));
+        reported.partitions.push_back(fetched(partition, offset != nullptr && status.has(*offset) ? offset : nullptr));
       }
       response.topics.push_back(std::move(reported));
     }
@@ -166,9 +166,9 @@ GroupResult GroupShard::fetchOffsets(const protocol::OffsetFetchRequest::OffsetF
     for (const auto& [topic, partitions] : *all) {
       protocol::OffsetFetchResponse::OffsetFetchResponseTopics reported;
       reported.name = topic;
-      const PresentTopic present = topics_.present(topic);
+      const TopicStatus status = topics_.statusOf(topic);
       for (const auto& [partition, offset] : partitions)
-        if (present.has(offset)) reported.partitions.push_back(fetched(partition, &offset));
+        if (status.has(offset)) reported.partitions.push_back(fetched(partition, &offset));
       if (!reported.partitions.empty()) response.topics.push_back(std::move(reported));
     }
   }
@@ -316,11 +316,11 @@ GroupResult GroupShard::list(const GroupFilter& filter, std::string& from,
       if (filter.passes(state, true)) add("share", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "share");
       return std::size_t{0};
     }
-    const ConsumerGroup& modern = std::get<ConsumerGroup>(group);
-    const ConsumerGroupState state = modern.state();
+    const ConsumerGroup& consumerGroup = std::get<ConsumerGroup>(group);
+    const ConsumerGroupState state = consumerGroup.state();
     if (filter.passes(state, false))
       add("consumer", kConsumerGroupStates.at(static_cast<std::size_t>(state)), "consumer");
-    return modern.members().size();
+    return consumerGroup.members().size();
   });
   if (done) from.clear();
   result.reply(std::move(respond), std::move(response));

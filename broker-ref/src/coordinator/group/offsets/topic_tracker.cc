@@ -4,17 +4,17 @@
 
 namespace klamm::broker::coordinator {
 
-PresentTopic TopicLedger::present(const std::string& name) const {
-  PresentTopic present;
-  if (image_ == nullptr) return present;
-  present.isKnown = true;
+TopicStatus TopicTracker::statusOf(const std::string& name) const {
+  TopicStatus status;
+  if (image_ == nullptr) return status;
+  status.isKnown = true;
   if (const image::TopicImage* topic = image_->topic(name)) {
-    present.exists = true;
-    present.id = topic->id;
+    status.exists = true;
+    status.id = topic->id;
   }
   for (const Deletion& deletion : deletions_)
-    if (std::binary_search(deletion.topics->begin(), deletion.topics->end(), name)) present.deletedAt = deletion.at;
-  return present;
+    if (std::binary_search(deletion.topics->begin(), deletion.topics->end(), name)) status.deletedAt = deletion.at;
+  return status;
 }
 
 }  // namespace klamm::broker::coordinator

@@ -12,7 +12,7 @@
 namespace klamm::broker::coordinator {
 
 /// A topic's state in the current metadata. Threading: value type.
-struct PresentTopic {
+struct TopicStatus {
   bool isKnown = false;  ///< false until metadata arrives
   bool exists = false;
   Uuid id = {};
@@ -36,15 +36,15 @@ using DeletedTopics = std::shared_ptr<const std::vector<std::string>>;
 ///     commit t (id 1) -> t deleted, tombstone rejected -> t recreated (id 2) -> the offset has id 1: ignored
 ///
 /// Threading: the shard's thread.
-class TopicLedger {
+class TopicTracker {
  public:
   void update(std::shared_ptr<const image::ClusterImage> image, DeletedTopics deleted, std::int64_t wallMillis) {
     image_ = std::move(image);
     if (deleted != nullptr) deletions_.push_back({std::move(deleted), wallMillis});
   }
   /// Forgets past deletions once all their offsets are removed.
-  void settle() noexcept { deletions_.clear(); }
-  [[nodiscard]] PresentTopic present(const std::string& name) const;
+  void clearDeletions() noexcept { deletions_.clear(); }
+  [[nodiscard]] TopicStatus statusOf(const std::string& name) const;
 
  private:
   std::shared_ptr<const image::ClusterImage> image_;

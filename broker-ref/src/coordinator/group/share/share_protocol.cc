@@ -57,7 +57,7 @@ Status ShareProtocol::admit(const ShareHeartbeat& call, GroupResult& result) {
     return fail(ErrorCode::FencedMemberEpoch, "The member has another epoch. It must rejoin.");
 
   KLAMM_TRY_ASSIGN(ShareSubscription subscription, subscriptionAfter(call, group, member));
-  if (isNew) log_.info("share group {}: member {} joins", shown(request.groupId), shown(request.memberId));
+  if (isNew) log_.info("share group {}: member {} joins", forLog(request.groupId), forLog(request.memberId));
   if (isNew || subscription != member->metadata)
     result.records.emplace_back(ShareRecord::of(group.id(), request.memberId, std::move(subscription)));
   return {};
@@ -89,7 +89,7 @@ void ShareProtocol::converge(const std::shared_ptr<ShareHeartbeat>& call, Moment
       return;
     }
     const ShareGroup& group = **find(call->request.groupId);
-    keepSession(group, call->request.memberId, later);
+    extendSession(group, call->request.memberId, later);
     if (group.metadataHash(*image_) != group.epoch().metadataHash) raiseEpoch(group, next);
     if (next.records.empty()) assign(group, later, next);
     if (next.records.empty()) advance(group, *call, next);
@@ -175,7 +175,7 @@ void ShareProtocol::advance(const ShareGroup& group, ShareHeartbeat& call, Group
 void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId, std::string_view reason,
                            GroupResult& result) {
   if (!group.members().contains(memberId)) return;
-  log_.info("share group {}: removing member {}: {}", shown(group.id().text()), shown(memberId), reason);
+  log_.info("share group {}: removing member {}: {}", forLog(group.id().text()), forLog(memberId), reason);
   result.records.emplace_back(ShareRecord::tombstone<ShareAssignment>(group.id(), memberId));
   result.records.emplace_back(ShareRecord::tombstone<ShareTarget>(group.id(), memberId));
   result.records.emplace_back(ShareRecord::tombstone<ShareSubscription>(group.id(), memberId));
@@ -186,7 +186,7 @@ void ShareProtocol::remove(const ShareGroup& group, const std::string& memberId,
   };
 }
 
-void ShareProtocol::keepSession(const ShareGroup& group, const std::string& memberId, Moment now) {
+void ShareProtocol::extendSession(const ShareGroup& group, const std::string& memberId, Moment now) {
   const Millis timeout = config_.shareSessionTimeout.of(*image_, group.id().text(), "share.session.timeout.ms");
   timers_.schedule({TimerKey::Kind::Session, group.id().text(), memberId}, now.at + timeout);
 }

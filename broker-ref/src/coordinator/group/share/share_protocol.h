@@ -44,7 +44,7 @@ class ShareProtocol {
   /// Ignores unknown members.
   void remove(const ShareGroup& group, const std::string& memberId, std::string_view reason, GroupResult& result);
   void onTimer(const ShareGroup& group, const TimerKey& timer, Moment now, GroupResult& result);
-  void keepSession(const ShareGroup& group, const std::string& memberId, Moment now);
+  void extendSession(const ShareGroup& group, const std::string& memberId, Moment now);
   [[nodiscard]] protocol::ShareGroupDescribeResponse::DescribedGroup describe(const std::string& groupId) const;
 
   /// A group's changes must not overlap. All but Initialize need a group without members.
@@ -71,7 +71,7 @@ class ShareProtocol {
   /// Gives a member its target.
   void advance(const ShareGroup& group, ShareHeartbeat& call, GroupResult& result) const;
   void store(const ShareGroup& group, ShareTopics topics, GroupResult& result) const;
-  [[nodiscard]] std::string shown(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
+  [[nodiscard]] std::string forLog(std::string_view text) const { return printable(text, config_.maxLoggedBytes); }
 
   const GroupConfig& config_;
   GroupMap& groups_;

@@ -6,9 +6,10 @@ namespace klamm::broker::coordinator {
 namespace {
 
 /// Maps each partition of a pool to the members that it has.
-using Sharers = std::map<PartitionId, std::set<std::size_t>>;
+using MembersByPartition = std::map<PartitionId, std::set<std::size_t>>;
 
-void sharePool(const std::vector<std::size_t>& members, const std::vector<Assignment>& previous, Sharers& pool) {
+void sharePool(const std::vector<std::size_t>& members, const std::vector<Assignment>& previous,
+               MembersByPartition& pool) {
   const std::size_t perPartition = (members.size() + pool.size() - 1) / pool.size();
   const std::size_t perMember = perPartition * pool.size() / members.size();
   std::size_t spare = perPartition * pool.size() % members.size();  // the members that get one more
@@ -46,7 +47,7 @@ std::vector<Assignment> assignShares(const ShareGroup& group, const image::Clust
     for (const std::string& topic : member.metadata.subscribedTopicNames) subscribers[topic].push_back(previous.size());
     previous.push_back(flattened(member.target.topicPartitions));
   }
-  std::map<std::vector<std::size_t>, Sharers> pools;
+  std::map<std::vector<std::size_t>, MembersByPartition> pools;
   for (const auto& [name, members] : subscribers) {
     const image::TopicImage* topic = image.topic(name);
     for (const std::int32_t index : group.initialized(topic)) pools[members].try_emplace({topic->id, index});

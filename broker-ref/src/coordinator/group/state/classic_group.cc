@@ -81,22 +81,22 @@ ErrorCode ClassicGroup::validateMember(const std::string& memberId,
 
 void ClassicGroup::addToCounts(const ClassicMember& member) {
   awaitingJoin_ += member.isAwaitingJoin() ? 1 : 0;
-  protocolBytes_ += member.terms().protocolBytes();
-  for (const std::string_view name : namesOf(member.terms().protocols)) ++support_[std::string(name)];
+  protocolBytes_ += member.settings().protocolBytes();
+  for (const std::string_view name : namesOf(member.settings().protocols)) ++support_[std::string(name)];
 }
 
 void ClassicGroup::removeFromCounts(const ClassicMember& member) {
   awaitingJoin_ -= member.isAwaitingJoin() ? 1 : 0;
-  protocolBytes_ -= member.terms().protocolBytes();
-  for (const std::string_view name : namesOf(member.terms().protocols)) {
+  protocolBytes_ -= member.settings().protocolBytes();
+  for (const std::string_view name : namesOf(member.settings().protocols)) {
     const auto it = support_.find(std::string(name));
     if (--it->second == 0) support_.erase(it);
   }
 }
 
-MemberTerms ClassicGroup::setTerms(ClassicMember& member, MemberTerms terms) {
+MemberSettings ClassicGroup::setSettings(ClassicMember& member, MemberSettings settings) {
   removeFromCounts(member);
-  MemberTerms before = std::exchange(member.terms_, std::move(terms));
+  MemberSettings before = std::exchange(member.settings_, std::move(settings));
   addToCounts(member);
   return before;
 }
@@ -111,7 +111,7 @@ Respond<protocol::JoinGroupResponse> ClassicGroup::exchangeJoin(ClassicMember& m
 
 Millis ClassicGroup::rebalanceTimeout() const noexcept {
   Millis longest{0};
-  for (const auto& [id, member] : members_) longest = std::max(longest, member.terms().rebalanceTimeout);
+  for (const auto& [id, member] : members_) longest = std::max(longest, member.settings().rebalanceTimeout);
   return longest;
 }
 
@@ -149,7 +149,7 @@ bool ClassicGroup::isSupportedByAll(const std::string& protocolName) const {
 std::optional<std::string> ClassicGroup::selectProtocol() const {
   std::map<std::string, int> votes;
   for (const auto& [id, member] : members_) {
-    const auto& choices = member.terms().protocols;
+    const auto& choices = member.settings().protocols;
     const auto preferred = std::find_if(choices.begin(), choices.end(),
                                         [this](const MemberProtocol& choice) { return isSupportedByAll(choice.name); });
     if (preferred != choices.end()) ++votes[preferred->name];
@@ -212,8 +212,8 @@ protocol::GroupMetadataValue ClassicGroup::toRecord(const std::map<std::string, 
     stored.groupInstanceId = member.groupInstanceId;
     stored.clientId = member.clientId;
     stored.clientHost = member.clientHost;
-    stored.rebalanceTimeout = static_cast<std::int32_t>(member.terms().rebalanceTimeout.count());
-    stored.sessionTimeout = static_cast<std::int32_t>(member.terms().sessionTimeout.count());
+    stored.rebalanceTimeout = static_cast<std::int32_t>(member.settings().rebalanceTimeout.count());
+    stored.sessionTimeout = static_cast<std::int32_t>(member.settings().sessionTimeout.count());
     stored.subscription = member.metadata(protocolName_.value_or(""));
     if (const auto it = assignments.find(id); it != assignments.end()) stored.assignment = it->second;
     value.members.push_back(std::move(stored));
@@ -240,16 +240,16 @@ void ClassicGroup::applyMember(const protocol::GroupMetadataValue& value,
 
   // The record stores only the selected protocol. If the member's in-memory list contains it, keep the whole list.
   // Otherwise the list came from an earlier record during loading, so replace it.
-  MemberTerms terms;
-  terms.sessionTimeout = Millis(stored.sessionTimeout);
-  terms.rebalanceTimeout = Millis(stored.rebalanceTimeout == -1 ? stored.sessionTimeout : stored.rebalanceTimeout);
+  MemberSettings settings;
+  settings.sessionTimeout = Millis(stored.sessionTimeout);
+  settings.rebalanceTimeout = Millis(stored.rebalanceTimeout == -1 ? stored.sessionTimeout : stored.rebalanceTimeout);
   const MemberProtocol chosen{.name = value.protocol.value_or(""), .metadata = stored.subscription};
-  const auto& known = member.terms().protocols;
+  const auto& known = member.settings().protocols;
   if (std::find(known.begin(), known.end(), chosen) != known.end())
-    terms.protocols = known;
+    settings.protocols = known;
   else
-    terms.protocols = {chosen};
-  setTerms(member, std::move(terms));
+    settings.protocols = {chosen};
+  setSettings(member, std::move(settings));
 }
 
 void ClassicGroup::apply(const protocol::GroupMetadataValue& value) {

@@ -35,7 +35,7 @@ inline constexpr StateTable<GroupState, 5> kGroupStates = {
 
 /// An empty group's wait for its first members. It is extended one round at a time while members keep joining, up to
 /// the longest rebalance timeout.
-struct InitialWait {
+struct InitialDelay {
   Millis round{0};
   Millis left{0};
   bool memberAdded = false;
@@ -94,7 +94,7 @@ class ClassicGroup {
   [[nodiscard]] ErrorCode validateMember(const std::string& memberId,
                                          const std::optional<std::string>& groupInstanceId) const;
   /// Replaces the member's terms and returns the old ones.
-  MemberTerms setTerms(ClassicMember& member, MemberTerms terms);
+  MemberSettings setSettings(ClassicMember& member, MemberSettings settings);
   /// Replaces the member's parked JoinGroup and returns the previous one. Either may be null.
   [[nodiscard]] Respond<protocol::JoinGroupResponse> exchangeJoin(ClassicMember& member,
                                                                   Respond<protocol::JoinGroupResponse> next);
@@ -134,7 +134,7 @@ class ClassicGroup {
     return isIn(GroupState::Stable) || isIn(GroupState::CompletingRebalance) || isIn(GroupState::Empty);
   }
   /// Set while an empty group waits for its first members (group.initial.rebalance.delay.ms).
-  [[nodiscard]] std::optional<InitialWait>& initialWait() noexcept { return initialWait_; }
+  [[nodiscard]] std::optional<InitialDelay>& initialDelay() noexcept { return initialDelay_; }
 
   // --- record --------------------------------------------------------------------------------------------------------
 
@@ -165,7 +165,7 @@ class ClassicGroup {
   std::map<std::string, std::string> staticMembers_;  ///< instance id -> member id
   std::set<std::string> pendingJoin_;                 ///< ids handed out with MEMBER_ID_REQUIRED
   std::set<std::string> pendingSync_;                 ///< members of this generation that have not sent SyncGroup yet
-  std::optional<InitialWait> initialWait_;
+  std::optional<InitialDelay> initialDelay_;
   // Running totals, so that a join need not scan all members.
   std::map<std::string, std::size_t> support_;  ///< number of members that support each protocol
   std::size_t protocolBytes_ = 0;

@@ -31,7 +31,7 @@ struct MemberProtocol {
 }
 
 /// The member's details from its JoinGroup request. The buffers are copies: a slice would keep the whole request alive.
-struct MemberTerms {
+struct MemberSettings {
   Millis rebalanceTimeout{0};
   Millis sessionTimeout{0};
   std::vector<MemberProtocol> protocols = {};
@@ -43,15 +43,15 @@ struct MemberTerms {
   }
 };
 
-[[nodiscard]] MemberTerms termsOf(const protocol::JoinGroupRequest& request);
+[[nodiscard]] MemberSettings memberSettingsOf(const protocol::JoinGroupRequest& request);
 
 /// Only the group may change a member's protocols or parked JoinGroup, because it keeps running totals of both.
 /// Threading: the group's thread.
 class ClassicMember {
  public:
   ClassicMember() = default;
-  ClassicMember(MemberTerms terms, Respond<protocol::JoinGroupResponse> awaitingJoin)
-      : terms_(std::move(terms)), awaitingJoin_(std::move(awaitingJoin)) {}
+  ClassicMember(MemberSettings settings, Respond<protocol::JoinGroupResponse> awaitingJoin)
+      : settings_(std::move(settings)), awaitingJoin_(std::move(awaitingJoin)) {}
 
   std::string memberId = {};
   std::optional<std::string> groupInstanceId = {};  ///< set for a static member (KIP-345)
@@ -62,7 +62,7 @@ class ClassicMember {
   bool isNew = false;  ///< has not been through a rebalance: it sends no heartbeats yet
   Respond<protocol::SyncGroupResponse> awaitingSync = {};  ///< the SyncGroup that waits for the leader's assignment
 
-  [[nodiscard]] const MemberTerms& terms() const noexcept { return terms_; }
+  [[nodiscard]] const MemberSettings& settings() const noexcept { return settings_; }
   [[nodiscard]] bool isStatic() const noexcept { return groupInstanceId.has_value(); }
   [[nodiscard]] bool isAwaitingJoin() const noexcept { return static_cast<bool>(awaitingJoin_); }
   [[nodiscard]] bool isAwaitingSync() const noexcept { return static_cast<bool>(awaitingSync); }
@@ -70,14 +70,14 @@ class ClassicMember {
   /// away.
   [[nodiscard]] bool isAliveWhileParked() const noexcept { return !isNew && (isAwaitingJoin() || isAwaitingSync()); }
   [[nodiscard]] Buffer metadata(const std::string& protocolName) const {
-    for (const MemberProtocol& protocol : terms_.protocols)
+    for (const MemberProtocol& protocol : settings_.protocols)
       if (protocol.name == protocolName) return protocol.metadata;
     return {};
   }
 
  private:
   friend class ClassicGroup;
-  MemberTerms terms_ = {};
+  MemberSettings settings_ = {};
   Respond<protocol::JoinGroupResponse> awaitingJoin_ = {};  ///< the JoinGroup that waits for the joining phase to end
 };
 
