@@ -10,7 +10,7 @@ namespace {
 using Added = protocol::AddPartitionsToTxnResponse;
 
 /// Bounds the appends that one response triggers without yielding to the loop.
-constexpr std::size_t kWritesPerInquiry = 200;
+constexpr std::size_t kWritesPerVerification = 200;
 
 [[nodiscard]] ErrorCode errorForWriter(ErrorCode error) noexcept {
   if (error == ErrorCode::ProducerFenced) return ErrorCode::InvalidProducerEpoch;
@@ -53,15 +53,15 @@ void TransactionGate::admit(const std::string& transactionalId, const Writer& wr
     done(ErrorCode::None, guard);
     return;
   }
-  std::list<Inquiry>& queue = waiting_[transactionalId];
-  if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerInquiry)
+  std::list<PendingVerification>& queue = waiting_[transactionalId];
+  if (queue.empty() || queue.back().writer != writer || queue.back().writes.size() >= kWritesPerVerification)
     queue.push_back({writer, {}, loop_.now() + options_.retryFor});
   queue.back().writes.push_back({where, guard, std::move(done)});
   dispatcher_.post();
 }
 
 void TransactionGate::dispatch() {
-  std::map<std::int32_t, Inquiries> ready;
+  std::map<std::int32_t, PendingVerifications> ready;
   const TimePoint now = loop_.now();
   for (auto next = waiting_.begin(); next != waiting_.end();) {
     const auto current = next++;
@@ -76,63 +76,63 @@ void TransactionGate::dispatch() {
     queue.pop_front();
     if (queue.empty()) waiting_.erase(current);
   }
-  for (auto& [coordinator, inquiries] : ready) send(coordinator, std::move(inquiries));
+  for (auto& [coordinator, verifications] : ready) send(coordinator, std::move(verifications));
 }
 
-void TransactionGate::send(std::int32_t coordinator, Inquiries inquiries) {
+void TransactionGate::send(std::int32_t coordinator, PendingVerifications verifications) {
   protocol::AddPartitionsToTxnRequest request;
-  for (const auto& [id, inquiry] : inquiries) {
+  for (const auto& [id, verification] : verifications) {
     auto& transaction = request.transactions.emplace_back();
     transaction.transactionalId = id;
-    transaction.producerId = inquiry.writer.producerId;
-    transaction.producerEpoch = inquiry.writer.producerEpoch;
-    transaction.verifyOnly = !inquiry.writer.isV2;
-    for (const Write& write : inquiry.writes) {
+    transaction.producerId = verification.writer.producerId;
+    transaction.producerEpoch = verification.writer.producerEpoch;
+    transaction.verifyOnly = !verification.writer.isV2;
+    for (const Write& write : verification.writes) {
       if (transaction.topics.empty() || transaction.topics.back().name != write.partition.topic)
         transaction.topics.emplace_back().name = write.partition.topic;
       transaction.topics.back().partitions.push_back(write.partition.partition);
     }
   }
   if (coordinator != options_.brokerId) busy_.insert(coordinator);
-  const auto sent = std::make_shared<Inquiries>(std::move(inquiries));
+  const auto sent = std::make_shared<PendingVerifications>(std::move(verifications));
   peers_.send(coordinator, std::move(request), [this, coordinator, sent](const Result<Added>& response) {
     busy_.erase(coordinator);
     if (response) {
       for (const auto& result : response->resultsByTransaction)
-        if (auto found = sent->extract(result.transactionalId)) settle(std::move(found.mapped()), result);
+        if (auto found = sent->extract(result.transactionalId)) complete(std::move(found.mapped()), result);
     }
     for (auto& [id, remaining] : *sent) failAll(remaining, ErrorCode::CoordinatorNotAvailable);
     if (!waiting_.empty()) dispatcher_.post();
   });
 }
 
-void TransactionGate::settle(Inquiry inquiry, const Added::AddPartitionsToTxnResult& result) {
+void TransactionGate::complete(PendingVerification verification, const Added::AddPartitionsToTxnResult& result) {
   std::map<TopicPartition, ErrorCode> errors;
   for (const auto& topic : result.topicResults)
     for (const auto& partition : topic.resultsByPartition)
       errors[{topic.name, partition.partitionIndex}] = partition.partitionErrorCode;
   const bool isEarly = !errors.empty() && errors.begin()->second == ErrorCode::ConcurrentTransactions;
-  if (isEarly && inquiry.writer.isV2 && loop_.now() < inquiry.retryUntil && !isClosed_) {
-    inquiry.notBefore = loop_.now() + inquiry.backoff;
-    inquiry.backoff = std::min<Duration>(2 * inquiry.backoff, options_.maxBackoff);
-    waiting_[result.transactionalId].push_front(std::move(inquiry));
+  if (isEarly && verification.writer.isV2 && loop_.now() < verification.retryUntil && !isClosed_) {
+    verification.notBefore = loop_.now() + verification.backoff;
+    verification.backoff = std::min<Duration>(2 * verification.backoff, options_.maxBackoff);
+    waiting_[result.transactionalId].push_front(std::move(verification));
     return;
   }
-  for (Write& write : inquiry.writes) {
+  for (Write& write : verification.writes) {
     const auto found = errors.find(write.partition);
     write.done(found == errors.end() ? ErrorCode::CoordinatorNotAvailable : errorForWriter(found->second), write.guard);
   }
 }
 
-void TransactionGate::failAll(Inquiry& inquiry, ErrorCode error) {
-  for (Write& write : inquiry.writes) write.done(error, 0);
+void TransactionGate::failAll(PendingVerification& verification, ErrorCode error) {
+  for (Write& write : verification.writes) write.done(error, 0);
 }
 
 void TransactionGate::close() {
   isClosed_ = true;
   dispatcher_.cancelTimer();
   for (auto& [id, queue] : std::exchange(waiting_, {}))
-    for (Inquiry& inquiry : queue) failAll(inquiry, ErrorCode::NotLeaderOrFollower);
+    for (PendingVerification& verification : queue) failAll(verification, ErrorCode::NotLeaderOrFollower);
 }
 
 }  // namespace klamm::broker

@@ -56,19 +56,21 @@ class TransactionGate {
     std::uint64_t guard;
     Done done;
   };
-  struct Inquiry {
+  struct PendingVerification {
     Writer writer;
     std::vector<Write> writes;
     TimePoint retryUntil;
     TimePoint notBefore = {};
     Duration backoff = std::chrono::microseconds(250);
   };
-  using Inquiries = std::map<std::string, Inquiry>;  ///< a request names each transactional id once
+  using PendingVerifications =
+      std::map<std::string, PendingVerification>;  ///< a request names each transactional id once
 
   void dispatch();
-  void send(std::int32_t coordinator, Inquiries inquiries);
-  void settle(Inquiry inquiry, const protocol::AddPartitionsToTxnResponse::AddPartitionsToTxnResult& result);
-  static void failAll(Inquiry& inquiry, ErrorCode error);
+  void send(std::int32_t coordinator, PendingVerifications verifications);
+  void complete(PendingVerification verification,
+                const protocol::AddPartitionsToTxnResponse::AddPartitionsToTxnResult& result);
+  static void failAll(PendingVerification& verification, ErrorCode error);
 
   Options options_;
   ReplicaManager& replicas_;
@@ -76,7 +78,7 @@ class TransactionGate {
   net::Loop& loop_;
   Deferred dispatcher_;
   /// By transactional id; no list is empty. Bounded, because each connection blocks until its request completes.
-  std::map<std::string, std::list<Inquiry>> waiting_;
+  std::map<std::string, std::list<PendingVerification>> waiting_;
   std::set<std::int32_t> busy_;
   std::uint64_t nextGuard_ = 1;
   bool isClosed_ = false;
