@@ -139,7 +139,9 @@ class Project(unittest.TestCase):
     def test_the_tests_of_a_missing_library_are_skipped(self):
         off = [f"-DKLAMM_BUILD_{part}=OFF" for part in ("BROKER", "TOOLS", "BINDINGS", "EXAMPLES")]
         self.cmake(ROOT, *off, "-DKLAMM_INSTALL=OFF", "-DKLAMM_WITH_PROTOBUF=OFF")
-        said = subprocess.check_output(["ctest", "--test-dir", self.build, "-R", "^integration.clients.serdes.protobuf$"], text=True)
+        said = subprocess.check_output(
+            ["ctest", "--test-dir", self.build, "-R", "^integration.clients.serdes.protobuf$"], text=True
+        )
         self.assertRegex(said, r"integration.clients.serdes.protobuf \.+\*+Skipped")
 
 

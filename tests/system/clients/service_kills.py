@@ -112,4 +112,8 @@ class ServiceTrial(processing_kills.Groups):
 
 
 if __name__ == "__main__":
-    sys.exit(processing_kills.main(ServiceTrial, stress.argument_parser(ServiceTrial.name, __doc__, runs=4, jobs=2, rounds=12)))
+    sys.exit(
+        processing_kills.main(
+            ServiceTrial, stress.argument_parser(ServiceTrial.name, __doc__, runs=4, jobs=2, rounds=12)
+        )
+    )

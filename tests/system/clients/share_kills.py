@@ -84,7 +84,12 @@ class ShareTrial(processing_kills.Groups):
             self.groups.append(stack.enter_context(Members(cluster, make, rng)))
             for _ in range(2):
                 self.groups[-1].start()
-        load = ["--throughput", 30, "--repeating-keys", processing_kills.KEYS]  # Apache Kafka must keep up on a busy machine
+        load = [
+            "--throughput",
+            30,
+            "--repeating-keys",
+            processing_kills.KEYS,
+        ]  # Apache Kafka must keep up on a busy machine
         feeder = Processes(cluster.home, "feeder", command_line("klamm", "producer", cluster.bootstrap, JOBS, load))
         self.feeder = stack.enter_context(feeder)
         self.feeder.start()
@@ -136,4 +141,6 @@ class ShareTrial(processing_kills.Groups):
 
 
 if __name__ == "__main__":
-    sys.exit(processing_kills.main(ShareTrial, stress.argument_parser(ShareTrial.name, __doc__, runs=4, jobs=1, rounds=10)))
+    sys.exit(
+        processing_kills.main(ShareTrial, stress.argument_parser(ShareTrial.name, __doc__, runs=4, jobs=1, rounds=10))
+    )

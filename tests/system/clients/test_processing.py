@@ -22,7 +22,9 @@ def events(text):
 
 def dead_letter(time=3, attempts=1, value="r:b"):
     headers = {"partition": 0, "offset": 1, "delivery.count": attempts}
-    return Record(0, 0, time, "key", value, [(processing_history.ERRORS + name, str(text)) for name, text in headers.items()])
+    return Record(
+        0, 0, time, "key", value, [(processing_history.ERRORS + name, str(text)) for name, text in headers.items()]
+    )
 
 
 class HistoryTest(unittest.TestCase):
