@@ -14,6 +14,7 @@
 #include <utility>
 
 #include "base/platform/children.h"
+#include "base/process.h"
 #include "base/properties.h"
 #include "common/client_config.h"
 #include "common/terminal.h"

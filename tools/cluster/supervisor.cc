@@ -14,6 +14,7 @@
 #include <filesystem>
 
 #include "base/platform/children.h"
+#include "base/process.h"
 #include "common/tools.h"
 
 namespace klamm::tools {

@@ -4,6 +4,7 @@
 
 #include <algorithm>
 
+#include "client/client.h"
 #include "client/config/checked_config.h"
 #include "client/config/client_config.h"
 #include "client/network/node_versions.h"

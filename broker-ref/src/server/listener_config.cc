@@ -6,6 +6,7 @@
 
 #include "base/text.h"
 #include "config/node_config.h"
+#include "security/login/client_mechanisms.h"
 
 namespace klamm::broker::server {
 namespace {

@@ -116,7 +116,7 @@ class Router {
   explicit Router(client::Client& client)
       : client_(client),
         calls_(client.log(),
-               {.activity = "complete", .advice = "the call fails after its timeout or default.api.timeout.ms"}) {}
+               {.activity = "finish", .advice = "the call fails after its timeout or default.api.timeout.ms"}) {}
 
   /// Calls retry() at `until`, or giveUp() with Closed if the client closes first.
   void scheduleRetry(TimePoint until, std::shared_ptr<PendingRetry> call);
@@ -174,7 +174,7 @@ template <class Response>
 template <class Request>
 struct CallSpec {
   using Response = typename Request::Response;
-  std::string name = {};  ///< for error messages
+  std::string name = {};  ///< for messages, such as "listing topics"
   Route route = {};
   TimePoint deadline = {};  ///< the same for all steps of an admin call
   /// Builds the request, except for its timeoutMs.

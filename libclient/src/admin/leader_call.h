@@ -19,7 +19,7 @@ namespace klamm::admin {
 /// How a call builds the request for one leader and reads a T per partition from the response.
 template <class Request, class T>
 struct LeaderCallSpec {
-  std::string name = {};  ///< for error messages
+  std::string name = {};  ///< for messages, such as "listing topics"
   TimePoint deadline = {};
   std::set<TopicPartition> partitions = {};
   std::optional<NodeId> replica = {};  ///< ask this broker instead of the leaders

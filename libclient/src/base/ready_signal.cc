@@ -14,12 +14,9 @@
 
 #include "base/platform/event.h"
 #include "base/platform/system.h"
+#include "base/platform/timer_descriptor.h"
 #include "base/process.h"
 #include "base/simulation.h"
-
-#ifdef __linux__
-#include <sys/timerfd.h>
-#endif
 
 namespace klamm {
 
@@ -56,14 +53,16 @@ class ReadySignal::Timer {
   TimePoint signalIfDue() noexcept {
     if (due_ > clock_.now()) return due_;
     ready_.signal();
-    return due_ = kNever;
+    due_ = kNever;
+    return kNever;
   }
   void run() noexcept {
-    for (; !isEnding_; changed_.consume()) {
+    while (!isEnding_) {
       lock();
       const TimePoint next = signalIfDue();
       isLocked_ = false;
       changed_.wait(next - clock_.now());
+      changed_.consume();
     }
   }
 
@@ -79,13 +78,11 @@ class ReadySignal::Timer {
 
 ReadySignal::ReadySignal() {
   if (Simulation::current() != nullptr) return;
-#ifdef __linux__
   if (platform::usesLinuxCalls()) {
-    descriptor_ = ::timerfd_create(CLOCK_MONOTONIC, TFD_CLOEXEC | TFD_NONBLOCK);
+    descriptor_ = platform::openTimerDescriptor();
     if (descriptor_ >= 0) return;
     throwError({ErrorCode::IoFailed, std::string("cannot create a timerfd: ") + std::strerror(errno)});
   }
-#endif
   try {
     timer_ = std::make_unique<Timer>();
   } catch (const std::system_error& error) {
@@ -113,15 +110,8 @@ void ReadySignal::readyAt(TimePoint when) noexcept {
     timer_->set(when);
     return;
   }
-#ifdef __linux__
-  itimerspec timer = {};  // zero disarms it
-  if (when != kNever) {
-    const std::chrono::nanoseconds time = std::max(when.time_since_epoch(), Duration(1));
-    timer.it_value.tv_sec = static_cast<time_t>(time / std::chrono::seconds(1));
-    timer.it_value.tv_nsec = static_cast<long>((time % std::chrono::seconds(1)).count());
-  }
-  ::timerfd_settime(descriptor_, TFD_TIMER_ABSTIME, &timer, nullptr);
-#endif
+  const Duration time = when == kNever ? Duration::zero() : std::max(when.time_since_epoch(), Duration(1));
+  platform::setTimerDescriptor(descriptor_, time);
 }
 
 bool ReadySignal::waitInSimulation(TimePoint deadline) const noexcept {

@@ -1,5 +1,5 @@
 #pragma once
-// The descriptor that an application's event loop watches. The platform layer implements it.
+// The descriptor that an application's event loop watches.
 
 #include <memory>
 

@@ -12,15 +12,13 @@
 #include "base/logging.h"
 #include "base/result.h"
 #include "net/loop.h"
+#include "net/tls/empty_subject.h"
 
 namespace klamm::net {
 
 class Connection;
 class Route;
 class TlsContext;
-
-/// Stands for the empty subject of a certificate that has only alternative names.
-inline constexpr const char* kEmptySubject = " ";
 
 struct Endpoint {
   std::string host = {};  ///< a name or a numeric IPv4 or IPv6 address, without brackets

@@ -1,5 +1,5 @@
 #pragma once
-// Turns Kafka's sasl.* keys into the mechanism and credentials of a client, or of a node that connects to another.
+// The SASL mechanism and credentials of a client, or of a node that connects to another.
 
 #include <klamm/oauth_bearer.h>
 
@@ -36,9 +36,6 @@ struct SaslInputs {
   OAuthBearerTokenCallback tokenCallback = {};  ///< the application's, if any
   Log log = {};
 };
-
-/// Contacts nobody. Fails with InvalidClientConfig and a message that says what to set.
-[[nodiscard]] Result<std::shared_ptr<const SaslSettings>> saslSettings(const SaslInputs& inputs);
 
 /// Parses sasl.jaas.config. Returns a module without name and options if it is not set.
 [[nodiscard]] Result<JaasConfig> jaasOf(const LookUp& lookUp);

@@ -6,6 +6,7 @@
 // Encrypted parts are edited before the encryption, as a peer with the session's key could do.
 
 #include "fuzz/targets/fuzz.h"
+#include "security/login/client_mechanisms.h"
 
 #ifdef KLAMM_HAS_GSSAPI
 

@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <thread>
 
+#include "client/client.h"
 #include "client/config/client_config.h"
 #include "integration/clients/client_test.h"
 #include "producer/application/network_producer.h"

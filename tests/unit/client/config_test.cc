@@ -195,8 +195,8 @@ TEST_F(CheckConfig, DoesNotWarnAboutKeysOfOtherClientTypes) { EXPECT_EQ(linesFor
 
 TEST_F(CheckConfig, AcceptsNoOpJavaClassesAndRejectsOthersWithAdvice) {
   EXPECT_EQ(linesFor({{"key.serializer", "org.apache.kafka.common.serialization.StringSerializer"}}), "");
-  EXPECT_THAT(linesFor({{"key.serializer", "com.example.Avro"}}), HasSubstr("ProducerOptions::keySerializer"));
-  EXPECT_THAT(linesFor({{"interceptor.classes", "com.example.Audit"}}), HasSubstr("ProducerOptions::interceptors"));
+  EXPECT_THAT(linesFor({{"key.serializer", "com.example.Avro"}}), HasSubstr("pass a key serializer"));
+  EXPECT_THAT(linesFor({{"interceptor.classes", "com.example.Audit"}}), HasSubstr("as objects in their options"));
   EXPECT_EQ(linesFor({{"interceptor.classes", ""}}), "");
 }
 

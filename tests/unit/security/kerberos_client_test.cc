@@ -6,6 +6,7 @@
 #include <map>
 
 #include "security/kerberos.h"
+#include "security/login/client_mechanisms.h"
 #include "support/features.h"
 
 /// MIT Kerberos 1.20 leaks the principal if it cannot read the keytab. The broker then refuses to start.

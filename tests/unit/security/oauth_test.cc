@@ -4,6 +4,7 @@
 
 #include "base/encoding.h"
 #include "fake_provider.h"
+#include "security/login/client_mechanisms.h"
 #include "security/oauth/jwt.h"
 #include "security/oauth/oidc.h"
 #include "support/features.h"

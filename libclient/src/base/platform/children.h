@@ -9,8 +9,8 @@
 #include <csignal>
 
 #include "base/platform/files.h"
+#include "base/platform/signals.h"
 #include "base/platform/system.h"
-#include "base/process.h"
 
 #ifdef __linux__
 #include <sys/prctl.h>

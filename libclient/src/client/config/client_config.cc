@@ -9,7 +9,7 @@
 #include "client/config/config_table.h"
 #include "client/config/routing.h"
 #include "client/config/tls_files.h"
-#include "security/sasl_settings.h"
+#include "security/login/client_mechanisms.h"
 
 namespace klamm::client {
 namespace {

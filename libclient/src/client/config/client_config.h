@@ -6,7 +6,7 @@
 #include <string_view>
 
 #include "base/result.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 
 namespace klamm::client {
 

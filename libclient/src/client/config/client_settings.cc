@@ -1,9 +1,8 @@
-// parseBootstrap(), see client.h.
+#include "client/config/client_settings.h"
 
 #include <fmt/format.h>
 
 #include "base/text.h"
-#include "client/client.h"
 #include "net/address.h"
 
 namespace klamm::client {

@@ -10,6 +10,7 @@
 #include "base/text.h"
 #include "client/config/foreign_keys.h"
 #include "client/config/serdes_keys.h"
+#include "client/logging/sanitized_log.h"
 #include "client/logging/stderr_log.h"
 
 namespace klamm::client {
@@ -36,24 +37,6 @@ std::string_view clientName(ClientKind client) noexcept {
       return "admin client";
   }
   return "client";
-}
-
-/// A line may quote a broker's text, which must not forge another line or control a terminal.
-Log logWithoutControls(LogSink sink, LogLevel threshold) {
-  if (!sink) return {};
-  const auto write = [sink = std::move(sink)](LogLevel level, std::string_view line) {
-    std::string blanked;
-    for (std::size_t at = 0; at < line.size(); ++at) {
-      const auto byte = static_cast<unsigned char>(line[at]);
-      // Terminals also obey U+0080 to U+009F.
-      const bool isWide = byte == 0xC2 && at + 1 < line.size() && static_cast<unsigned char>(line[at + 1]) < 0xA0;
-      if (byte >= 0x20 && byte != 0x7F && !isWide) continue;
-      if (blanked.empty()) blanked = line;
-      blanked[at] = blanked[isWide ? at + 1 : at] = ' ';
-    }
-    sink(level, blanked.empty() ? line : std::string_view(blanked));
-  };
-  return Log(write, threshold);
 }
 
 /// Returns true if Java's keys decide the matter, as in a file that serves both libraries.
@@ -112,17 +95,17 @@ struct ClassKey {
 
 constexpr ClassKey kClassKeys[] = {
     {"key.serializer", "org.apache.kafka.common.serialization.",
-     "pass a Serializer object in ProducerOptions::keySerializer"},
+     "pass a key serializer when you create the producer, or send bytes"},
     {"value.serializer", "org.apache.kafka.common.serialization.",
-     "pass a Serializer object in ProducerOptions::valueSerializer"},
+     "pass a value serializer when you create the producer, or send bytes"},
     {"key.deserializer", "org.apache.kafka.common.serialization.",
-     "pass a Deserializer object in ConsumerOptions::keyDeserializer"},
+     "pass a key deserializer when you create the consumer, or read bytes"},
     {"value.deserializer", "org.apache.kafka.common.serialization.",
-     "pass a Deserializer object in ConsumerOptions::valueDeserializer"},
+     "pass a value deserializer when you create the consumer, or read bytes"},
     {"partitioner.class", "org.apache.kafka.clients.producer.RoundRobinPartitioner",
-     "pass a Partitioner object in ProducerOptions::partitioner"},
+     "pass a partitioner when you create the producer, or set each record's partition"},
     {"metric.reporters", "org.apache.kafka.common.metrics.JmxReporter", "metrics reporters are not supported"},
-    {"interceptor.classes", "", "pass objects in ProducerOptions::interceptors or ConsumerOptions::interceptors"},
+    {"interceptor.classes", "", "only the C++ clients have interceptors, and take them as objects in their options"},
     {"security.providers", "", "Java's security providers are not supported"},
     {"ssl.engine.factory.class", "", "Klamm always uses OpenSSL for TLS"},
     {"sasl.login.class", "", "Java's login modules are not supported"},
@@ -159,7 +142,7 @@ Status validateSetting(std::string_view name, std::string_view value) {
 }
 
 Log logOf(const Config& config) {
-  return config.hasLogger() ? logWithoutControls(config.logSink(), config.logThreshold()) : stderrLog();
+  return config.hasLogger() ? sanitizedLog(config.logSink(), config.logThreshold()) : stderrLog();
 }
 
 Status checkConfig(const Config& config, ClientKind client, const Log& log) {

@@ -8,8 +8,9 @@
 #include <string>
 #include <vector>
 
+#include "base/logging.h"
 #include "base/result.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "net/address.h"
 #include "net/route.h"
 

@@ -13,7 +13,7 @@
 #include "base/process.h"
 #include "base/text.h"
 #include "base/time_text.h"
-#include "client/config/config_table.h"
+#include "client/logging/sanitized_log.h"
 
 namespace klamm::client {
 namespace {
@@ -91,8 +91,7 @@ void writeToStderr(LogLevel level, std::string_view line) {
 }
 
 Log stderrLog() {
-  static NeverDestroyed<Log> log(
-      logOf(Config().setLogger(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn))));
+  static NeverDestroyed<Log> log(sanitizedLog(writeToStderr, requestedLogLevel().value_or(LogLevel::Warn)));
   return *log;
 }
 

@@ -9,7 +9,7 @@
 
 #include "base/mutex.h"
 #include "base/random.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "client/logging/stall_log.h"
 #include "client/metadata/coordinator_finder.h"
 #include "protocol/10_find_coordinator.h"

@@ -12,7 +12,7 @@
 #include "base/backoff.h"
 #include "base/clock.h"
 #include "base/random.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "client/metadata/metadata.h"
 #include "protocol/03_metadata.h"
 

@@ -10,7 +10,7 @@
 
 #include "base/mutex.h"
 #include "base/random.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "client/logging/stall_log.h"
 #include "client/metadata/metadata.h"
 #include "client/metadata/metadata_core.h"

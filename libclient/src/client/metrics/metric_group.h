@@ -7,8 +7,8 @@
 #include <utility>
 #include <vector>
 
+#include "client/metrics/network_stats.h"
 #include "client/metrics/windowed_stat.h"
-#include "client/network/network_client.h"
 
 namespace klamm::client {
 

@@ -14,10 +14,11 @@
 
 #include "base/mutex.h"
 #include "base/random.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "client/network/connection_log.h"
 #include "client/network/connection_state.h"
 #include "client/network/in_flight.h"
+#include "client/network/network_client.h"
 #include "client/network/node_versions.h"
 #include "net/transport.h"
 

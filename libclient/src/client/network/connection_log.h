@@ -6,9 +6,10 @@
 
 #include "base/clock.h"
 #include "base/logging.h"
-#include "client/client.h"
+#include "client/config/client_settings.h"
 #include "client/logging/stall_log.h"
 #include "client/logging/stderr_log.h"
+#include "client/network/network_client.h"
 
 namespace klamm::client {
 

@@ -14,6 +14,7 @@
 
 #include "base/clock.h"
 #include "base/result.h"
+#include "client/metrics/network_stats.h"
 #include "client/network/call.h"
 #include "protocol/api_table.h"
 
@@ -39,16 +40,6 @@ struct ConnectionStatus {
   TimePoint throttledUntil = {};  ///< end of the broker's throttle (KIP-219)
   Error lastFailure = {};         ///< why the last connection attempt failed; cleared on success
   Error unreachedBroker = {};     ///< for kAnyNode: why some broker has never responded at its advertised address
-};
-
-/// The state and the totals of all of a client's connections. Bytes include Kafka's framing, but not that of TLS.
-struct NetworkStats {
-  std::size_t connections = 0;  ///< those that are open
-  std::size_t requestsInFlight = 0;
-  std::uint64_t connectionsCreated = 0;
-  std::uint64_t failedAuthentications = 0;
-  std::uint64_t incomingBytes = 0;
-  std::uint64_t outgoingBytes = 0;
 };
 
 /// Carries requests to brokers: one connection per (node, channel), version negotiation, in-flight limit, time-outs,

@@ -9,10 +9,10 @@
 #include <utility>
 
 #include "base/fork_guard.h"
+#include "net/tls/empty_subject.h"
 #include "net/tls/failure.h"
 #include "net/tls/openssl.h"
 #include "net/tls/subject.h"
-#include "net/transport.h"
 
 namespace klamm::net {
 namespace {

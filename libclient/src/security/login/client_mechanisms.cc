@@ -1,3 +1,5 @@
+#include "security/login/client_mechanisms.h"
+
 #include <fmt/format.h>
 
 #include <utility>
@@ -7,7 +9,6 @@
 #include "security/kerberos.h"
 #include "security/login/token_source.h"
 #include "security/plain.h"
-#include "security/sasl_settings.h"
 #include "security/scram.h"
 
 namespace klamm::security {
@@ -69,11 +70,6 @@ constexpr ClientMechanism kClientMechanisms[] = {
 };
 
 }  // namespace
-
-Result<JaasConfig> jaasOf(const LookUp& lookUp) {
-  const std::string text = lookUp("sasl.jaas.config").value_or("");
-  return trimmed(text).empty() ? JaasConfig() : JaasConfig::parse(text);
-}
 
 Result<std::shared_ptr<const SaslSettings>> saslSettings(const SaslInputs& inputs) {
   KLAMM_TRY_ASSIGN(const JaasConfig jaas, jaasOf(inputs.lookUp));
