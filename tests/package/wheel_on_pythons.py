@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs tests/integration/bindings/python on an installed wheel, with the oldest and the newest Python from conda-forge."""
+"""Runs the Python package's tests on an installed wheel, with the oldest and the newest Python from conda-forge."""
 import argparse
 import os
 import pathlib

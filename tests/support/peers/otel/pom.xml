@@ -1,4 +1,4 @@
-<!-- OpenTelemetry's instrumentation of the Java client, for tests/system/clients. It runs on the client in ../pom.xml. -->
+<!-- OpenTelemetry's instrumentation of the Java client, for system.clients.tracing. It runs on the client in ../pom.xml. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>klamm.tests</groupId><artifactId>otel-peer</artifactId><version>1</version><packaging>pom</packaging>

@@ -1,4 +1,4 @@
-<!-- Spring Kafka, for tests/system/clients. It runs on the client in ../pom.xml. -->
+<!-- Spring Kafka, for system.clients.spring. It runs on the client in ../pom.xml. -->
 <project>
   <modelVersion>4.0.0</modelVersion>
   <groupId>klamm.tests</groupId><artifactId>spring-peer</artifactId><version>1</version><packaging>pom</packaging>
