@@ -31,7 +31,7 @@ class Failure(Exception):
     pass
 
 
-class Background:
+class BackgroundProgram:
     """A program that keeps running during the rest of the page."""
 
     def __init__(self, block, command, **options):
@@ -80,7 +80,7 @@ class Page:
         (self.folder / "build" / "release").mkdir(parents=True)
         (self.folder / "build" / "release" / "bin").symlink_to(BIN)
         try:
-            return sum(self.one(block) for block in self.blocks)
+            return sum(self.run_block(block) for block in self.blocks)
         finally:
             with contextlib.ExitStack() as stack:  # a program that has failed must not leave the others running
                 stack.callback(shutil.rmtree, self.folder)
@@ -89,7 +89,7 @@ class Page:
                 for background in self.started:
                     stack.callback(background.stop)
 
-    def one(self, block):
+    def run_block(self, block):
         if block.excuse:
             print(f"{block.place}: {block.language} block: {block.excuse}")
             return 0
@@ -168,7 +168,7 @@ class Page:
 
     def command(self, block, command):
         if {"background", "broker"} & set(block.words):
-            self.started.append(Background(block, command, **self.place()))
+            self.started.append(BackgroundProgram(block, command, **self.place()))
             self.started[-1].await_output(None if block.output is None else self.here(block.output))
         else:
             self.expect(command, block.output)

@@ -20,13 +20,13 @@ def run(*words, input=None, slow_after=120, **more):
         **more,
     )
     try:
-        said, _ = process.communicate(input, timeout=slow_after)
+        output, _ = process.communicate(input, timeout=slow_after)
     except subprocess.TimeoutExpired:  # the machine may just be slow; otherwise this report shows the cause
         stuck.report(words, process.pid)
-        said, _ = process.communicate(timeout=900)
+        output, _ = process.communicate(timeout=900)
     if process.returncode != 0:
-        raise Failure(f"{' '.join(words)}\n{said}\nexit code {process.returncode}")
-    return said
+        raise Failure(f"{' '.join(words)}\n{output}\nexit code {process.returncode}")
+    return output
 
 
 def expect(true, sentence):

@@ -97,16 +97,16 @@ class Project(unittest.TestCase):
         self.write("prefix/include/curl/curl.h", "")
         self.write("prefix/include/gssapi/gssapi_ext.h", "#error this compiler cannot use it\n")
         options = [f"-DCMAKE_PREFIX_PATH={self.work}/prefix"]
-        said = self.parent(options=options)
+        output = self.parent(options=options)
         command = self.command_of("http/client.cc")
         self.assertIn(f"{self.work}/prefix/include", command)
         self.assertIn("-DKLAMM_HAS_CURL", command)
         self.assertNotIn("KLAMM_HAS_GSSAPI", self.command_of("security/kerberos_library.cc"))
-        self.assertEqual(said.count("built without Kerberos"), 1)
+        self.assertEqual(output.count("built without Kerberos"), 1)
         self.assertIn("optional\tMIT Kerberos\tlibkrb5-dev", self.missing())
 
-        said = self.parent(options=["-DKLAMM_REQUIRE_FEATURES=ON"], succeeds=False)
-        self.assertRegex(said, r"cannot find these dependencies:.* MIT Kerberos \(libkrb5-dev\)")
+        output = self.parent(options=["-DKLAMM_REQUIRE_FEATURES=ON"], succeeds=False)
+        self.assertRegex(output, r"cannot find these dependencies:.* MIT Kerberos \(libkrb5-dev\)")
 
     def test_one_message_names_all_that_is_missing_or_too_old(self):
         self.write("old/openssl/opensslv.h", "# define OPENSSL_VERSION_NUMBER 0x101010bfL\n")
@@ -115,7 +115,7 @@ class Project(unittest.TestCase):
         options = [f"-D{name}_INCLUDE_DIR={self.work}/old" for name in ("OPENSSL", "KLAMM_ASIO", "KLAMM_LZ4")]
         old = "set(CMAKE_CXX_COMPILER_ID GNU)\nset(CMAKE_CXX_COMPILER_VERSION 10.5)\nset(Python3_EXECUTABLE /no/python)"
         self.write("old.cmake", old)
-        said = self.parent(options=[*options, f"-DCMAKE_PROJECT_klamm_INCLUDE={self.work}/old.cmake"], succeeds=False)
+        output = self.parent(options=[*options, f"-DCMAKE_PROJECT_klamm_INCLUDE={self.work}/old.cmake"], succeeds=False)
         expected = {
             "GCC 11 or later, not 10.5": "g++",
             "Python 3.9 or later": "python3",
@@ -125,24 +125,24 @@ class Project(unittest.TestCase):
         }
         required = [line for line in self.missing() if line.startswith("required")]
         self.assertEqual(required, [f"required\t{name}\t{package}" for name, package in expected.items()])
-        self.assertEqual(said.count("CMake Error"), 1, said)
-        self.assertIn(" ".join(f"{name} ({package})" for name, package in expected.items()), said)
-        self.assertIn(f"apt-get install {' '.join(expected.values())}", said)
+        self.assertEqual(output.count("CMake Error"), 1, output)
+        self.assertIn(" ".join(f"{name} ({package})" for name, package in expected.items()), output)
+        self.assertIn(f"apt-get install {' '.join(expected.values())}", output)
 
     def test_an_archive_with_another_hash_is_refused(self):
         name = re.search(r"asio-\S+", (ROOT / "libclient" / "cmake" / "klamm_download.cmake").read_text())[0]
         self.write(f"archives/{name}.conda", "forged")
         options = [f"-DKLAMM_{name}_DIR={self.work}/archives" for name in ("ASIO_INCLUDE", "ARCHIVE")]
-        said = self.parent(options=[*options, "-DKLAMM_DOWNLOAD_HEADERS=ON"], succeeds=False)
-        self.assertRegex(said, rf"refuses \S+/{name}.conda: its SHA-256 is")
+        output = self.parent(options=[*options, "-DKLAMM_DOWNLOAD_HEADERS=ON"], succeeds=False)
+        self.assertRegex(output, rf"refuses \S+/{name}.conda: its SHA-256 is")
 
     def test_the_tests_of_a_missing_library_are_skipped(self):
         off = [f"-DKLAMM_BUILD_{part}=OFF" for part in ("BROKER", "TOOLS", "BINDINGS", "EXAMPLES")]
         self.cmake(ROOT, *off, "-DKLAMM_INSTALL=OFF", "-DKLAMM_WITH_PROTOBUF=OFF")
-        said = subprocess.check_output(
+        output = subprocess.check_output(
             ["ctest", "--test-dir", self.build, "-R", "^integration.clients.serdes.protobuf$"], text=True
         )
-        self.assertRegex(said, r"integration.clients.serdes.protobuf \.+\*+Skipped")
+        self.assertRegex(output, r"integration.clients.serdes.protobuf \.+\*+Skipped")
 
 
 if __name__ == "__main__":

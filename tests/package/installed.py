@@ -24,7 +24,7 @@ HERE = pathlib.Path(__file__).resolve().parent
 ROOT = HERE.parents[1]
 
 
-class Installed:
+class Installation:
     def __init__(self, options):
         self.prefix = options.prefix.resolve()
         self.tree = options.tree.resolve()
@@ -480,13 +480,13 @@ def check_absolute_folders(installed, work):
             ("libdir", "/lib64/klamm"),
             ("includedir", "/opt/klamm/headers"),
         ):
-            said = run(
+            actual = run(
                 "pkg-config",
                 f"--variable={variable}",
                 work / "build" / name,
                 env={**os.environ, "PKG_CONFIG_PATH": str(work / "build" / "packaging")},
             ).strip()
-            expect(said == folder, f"{name} has {variable}={said}, not {folder}")
+            expect(actual == folder, f"{name} has {variable}={actual}, not {folder}")
 
 
 def main():
@@ -504,7 +504,7 @@ def main():
     options = parser.parse_args()
     with tempfile.TemporaryDirectory(prefix="klamm-package-") as folder:
         try:
-            checks[options.check](Installed(options), pathlib.Path(folder))
+            checks[options.check](Installation(options), pathlib.Path(folder))
         except Failure as failure:
             sys.exit(f"{options.check}: {failure}")
 

@@ -101,7 +101,7 @@ def member(bootstrap, topic, *words):
         emit(name, partitions=[{"topic": topic, "partition": number} for topic, number in places])
 
     def listener(name):
-        return lambda _, partitions: report(name, [(one.topic, one.partition) for one in partitions])
+        return lambda _, partitions: report(name, [(assigned.topic, assigned.partition) for assigned in partitions])
 
     settings = {"bootstrap.servers": bootstrap, "auto.offset.reset": "earliest", "enable.auto.commit": False}
     settings |= dict(word.split("=", 1) for word in words)

@@ -213,7 +213,7 @@ class Workload:
 
         wait_until(is_clean, f"{topic} holds only the newest committed records", TIMEOUT, state)
 
-    def settle(self):
+    def finish_cleaning(self):
         """Ends the transactions and waits until nothing is left to clean. Returns {topic: the consumer's table}."""
         self.end_transactions()
         self.roll()
@@ -251,7 +251,7 @@ def final_tables(kind, seed, rounds):
 
         for _ in range(rounds):
             workload.run_round(kill_node)
-        return workload.settle()
+        return workload.finish_cleaning()
 
 
 def run_seed(seed, rounds):

@@ -32,7 +32,7 @@ class CompactionTest(harness.SystemTest):
     def compact(self, workload):
         workload.run_round()
         workload.write()
-        return workload.settle()
+        return workload.finish_cleaning()
 
     def compact_on_klamm(self):
         with workload_on(KlammCluster, SEED) as workload:
@@ -50,7 +50,7 @@ class CompactionTest(harness.SystemTest):
         workload.check_table()
         workload.check_offsets()
         workload.write(steps=60)
-        workload.settle()
+        workload.finish_cleaning()
         self.assertNotRegex(workload.cluster.log_text(), r"(?i)corrupt|uncleanable")
 
     def check_dumps(self, cluster):

@@ -126,9 +126,9 @@ class ConsumerGroupLog(harness.SystemTest):
         limits = dict(maxWaitMs=20_000, minBytes=1, maxRecords=100, batchSize=100)
         response = self.call("ShareFetch", 2, groupId=group, memberId="a", topics=topics, **limits)
         return {
-            offset: one["deliveryCount"]
-            for one in response["responses"][0]["partitions"][0]["acquiredRecords"]
-            for offset in range(one["firstOffset"], one["lastOffset"] + 1)
+            offset: acquired["deliveryCount"]
+            for acquired in response["responses"][0]["partitions"][0]["acquiredRecords"]
+            for offset in range(acquired["firstOffset"], acquired["lastOffset"] + 1)
         }
 
     def write_share_groups(self, prefix):

@@ -33,7 +33,7 @@ def lint(page):
     run("promtool", "check", "metrics", data=page.encode())
 
 
-class Metered:
+class WithMetricsPort:
     """Starts each node with --metrics-port."""
 
     urls = {}
@@ -53,11 +53,11 @@ class Metered:
         wait_until(lambda: wanted.items() <= self.samples(node).items(), str(wanted), 90, lambda: self.samples(node))
 
 
-class Broker(Metered, KlammBroker):
+class Broker(WithMetricsPort, KlammBroker):
     pass
 
 
-class Cluster(Metered, KlammCluster):
+class Cluster(WithMetricsPort, KlammCluster):
     pass
 
 
@@ -179,7 +179,7 @@ class Metrics(SystemTest):
                 response = read_url(f"http://{address}/api/v1/query?query={urllib.parse.quote(query)}")
             except OSError as starting:
                 return starting
-            return [float(one["value"][1]) for one in json.loads(response)["data"]["result"]]
+            return [float(sample["value"][1]) for sample in json.loads(response)["data"]["result"]]
 
         def expect(query, value):
             def state():

@@ -222,7 +222,7 @@ class QuorumTest(SystemTest):
     def check_all(self, quorum, expected, written):
         """Checks that every node reports the acknowledged topics, and that the partitions have their records."""
 
-        def settled():
+        def views_agree():
             views = self.views(quorum)
             return (
                 all(view == views[0] for view in views)
@@ -231,7 +231,7 @@ class QuorumTest(SystemTest):
             )
 
         self.wait_until(
-            settled,
+            views_agree,
             "all nodes describe the same, and each partition has a leader",
             state=lambda: str(self.views(quorum))[:3000],
         )

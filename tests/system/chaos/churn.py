@@ -228,10 +228,10 @@ class Profile:
         early, late = self.samples[fifth : 2 * fifth], self.samples[-fifth - 1 : -1]
         before, after = (min(sum(sample.values()) for sample in part) for part in (early, late))
         print(f"node {node}: the least live heap went from {before // 1000} to {after // 1000} KB")
-        growth = {stack: min(one[stack] for one in late) - max(one[stack] for one in early) for stack in late[-1]}
+        growth = {stack: min(sample[stack] for sample in late) - max(sample[stack] for sample in early) for stack in late[-1]}
         grown = [stack for stack, size in growth.items() if size > LEAK_BYTES_PER_ROUND * rounds]
         # A queue keeps the capacity of its largest burst. A list that leaks doubles at least twice in this time.
-        leaks = {stack: growth[stack] for stack in grown if len({one[stack] for one in self.samples[fifth:]}) > 2}
+        leaks = {stack: growth[stack] for stack in grown if len({sample[stack] for sample in self.samples[fifth:]}) > 2}
         for stack in sorted(leaks, key=leaks.get, reverse=True):
             print(f"  {leaks[stack]} bytes more:", " < ".join(list(self.callers(stack))[:4]))
         return bool(leaks)
@@ -245,8 +245,8 @@ def main():
         start = time.monotonic()
         for number in range(rounds):
             time.sleep(max(0, start + number * ROUND_SECONDS - time.monotonic()))
-            with Round(cluster, number) as one:
-                one.run()
+            with Round(cluster, number) as current_round:
+                current_round.run()
         cluster.kill()
         print(f"{rounds} rounds in {time.monotonic() - start:.0f} s")
         leaking = [node for node in cluster.nodes if Profile(cluster.profile(node)).report(node, rounds)]

@@ -82,7 +82,7 @@ def sleep_until(moment):
     time.sleep(max(0, moment - time.monotonic()))
 
 
-class Player:
+class ScheduleRunner:
     """Plays one schedule. Each kind of fault is a method that begins or ends it."""
 
     def __init__(self, cluster):
@@ -174,7 +174,7 @@ def run_inside(options):
     tempfile.tempdir = options.inside
     settings = SETTINGS + ("" if compacts(options.seed) else "log.cleaner.threads=0\n")
     cluster = (KafkaMachines if options.kafka else KlammMachines)(3, settings + "\n".join(options.broker))
-    player = Player(cluster)
+    player = ScheduleRunner(cluster)
     try:
         player.play(options.seed, options.seconds, options.mutants)
     except Exception:

@@ -37,7 +37,7 @@ PARTITIONS = 6  # initial count
 MOST_PARTITIONS = 9
 MAX_MEMBERS = 5  # fewer than the partitions, so that each member gets one
 SESSION_MS, HEARTBEAT_MS = 8_000, 1_000  # only a stalled machine loses a live member
-SETTLE_SECONDS = 180  # session expiry and a rebalance take 10 s; the rest allows for slow JVM starts
+REBALANCE_SECONDS = 180  # session expiry and a rebalance take 10 s; the rest allows for slow JVM starts
 STARTING = threading.Lock()  # groups start one after another, because each starts a JVM
 BROKER_SETTINGS = {
     "group.consumer.session.timeout.ms": SESSION_MS,
@@ -84,7 +84,7 @@ def stages_of(scenario, seed):
 
 
 def wait_for(condition, what):
-    wait_until(condition, what, SETTLE_SECONDS)
+    wait_until(condition, what, REBALANCE_SECONDS)
 
 
 class GroupError(AssertionError):
@@ -128,7 +128,7 @@ class MixedGroup:
         self.started += self.producers
         for join in self.rng.sample([self.join_static] + [self.join] * (len(MAKES) - 1), len(MAKES)):
             join()
-        self.settle()
+        self.await_stable()
         self.await_stage()
 
     def tool(self, name, *args):
@@ -149,8 +149,8 @@ class MixedGroup:
         settings = self.stage.settings() | {"group.id": self.group} | ({"group.instance.id": static} if static else {})
         member = start_member(make, name, self.broker, self.topic, settings)
         member.static, member.stage, member.run.eager = static, self.stage, self.stage.is_eager(make)
-        for one in (self.started, self.members, self.consumers):
-            one.append(member)
+        for roster in (self.started, self.members, self.consumers):
+            roster.append(member)
         return f"join {name}"
 
     def join_static(self):
@@ -216,7 +216,7 @@ class MixedGroup:
         self.members.remove(member)
         words = f"replace {member.name}, {self.join(member.static, any_make=True)}"
         member.run.replaced_by = self.members[-1].name
-        member.finish(SETTLE_SECONDS)
+        member.finish(REBALANCE_SECONDS)
         return words
 
     def freeze(self):
@@ -269,7 +269,7 @@ class MixedGroup:
 
     # Checks.
 
-    def settle(self, seconds=SETTLE_SECONDS):
+    def await_stable(self, seconds=REBALANCE_SECONDS):
         """Waits until each partition has one owner, each member owns a partition, and all records acknowledged so far
         are read.
         """
@@ -393,7 +393,7 @@ def run_rounds(group, rounds, report):
         group.start()
     for number in range(1, rounds + 1):
         words = group.one_round()
-        took = group.settle()
+        took = group.await_stable()
         report(f"round {number}/{rounds}: {words}; {len(group.members)} members, settled in {took:.1f} s")
         group.await_stage()
     if found := group.finish():
@@ -432,7 +432,7 @@ def run_seed(seed, rounds, on_kafka, scenarios=SCENARIOS):
         broker.restarted_ms = 0
         (broker.home / "producer.properties").write_text("metadata.max.age.ms=2000\n")
         lock = threading.Lock()
-        return all(stress.run_all(lambda one: run_scenario(broker, lock, one, seed, rounds), scenarios, len(scenarios)))
+        return all(stress.run_all(lambda scenario: run_scenario(broker, lock, scenario, seed, rounds), scenarios, len(scenarios)))
 
 
 def main():

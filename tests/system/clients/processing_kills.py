@@ -138,7 +138,7 @@ class Trial(Groups):
                 self.feeder.stdin.write(f"key{rng.randrange(KEYS)}\t{plan}{self.fed}\n".encode())
                 self.fed += 1
 
-    def settle(self):
+    def await_progress(self):
         """Waits until every process has handled a record, so that the next fault interrupts work."""
         self.await_commits(self.groups, INPUT)
         for group in self.groups:
@@ -200,12 +200,12 @@ def run_seed(seed, rounds, on_kafka=False, trial_class=Trial):
         try:
             with contextlib.ExitStack() as stack:
                 trial = trial_class(cluster.start(), stack, random.Random(seed))
-                trial.settle()
+                trial.await_progress()
                 for faults in rounds:
                     print(f"{title}: {' and '.join(faults)} after {time.monotonic() - begin:.0f} s", flush=True)
                     for fault in faults:
                         trial.inject(fault)
-                    trial.settle()
+                    trial.await_progress()
                 trial.finish()
                 summary = trial.verify()
         except Exception as error:

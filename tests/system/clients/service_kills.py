@@ -85,7 +85,7 @@ class ServiceTrial(processing_kills.Groups):
                 if status == 202:
                     self.accepted.append(order["id"])
 
-    def settle(self):
+    def await_progress(self):
         """Waits until the service accepts and handles orders, so that the next fault interrupts both."""
         goal = len(self.accepted) + ORDERS_PER_ROUND
         self.service.wait(lambda: len(self.accepted) >= goal, "it accepts orders")
@@ -105,7 +105,7 @@ class ServiceTrial(processing_kills.Groups):
         billed, letters = self.ids_in(INVOICES), self.ids_in(DEAD_LETTERS)
         lost = set(self.accepted) - {*billed, *letters}
         assert not lost, f"{len(lost)} of {len(self.accepted)} accepted orders are lost, such as {min(lost)}"
-        good = [one for one in letters if int(one.strip("<>")) % 9]
+        good = [letter for letter in letters if int(letter.strip("<>")) % 9]
         assert not good, f"{len(good)} good orders are dead letters, such as {good[0]}"
         repeats = len(billed) - len(set(billed))
         return f"{len(self.accepted)} accepted orders, none lost, {len(letters)} dead letters, {repeats} repeats"

@@ -42,15 +42,15 @@ def check_not_delivered_again(deliveries):
 
     A slow member may still return a record that it got from a dead leader, but it cannot acknowledge that record.
     """
-    for accepted in (one for one in deliveries if one.acknowledgement == "accept" and one.confirmed):
-        for later in (one for one in deliveries if one.time > accepted.confirmed):
+    for accepted in (delivery for delivery in deliveries if delivery.acknowledgement == "accept" and delivery.confirmed):
+        for later in (delivery for delivery in deliveries if delivery.time > accepted.confirmed):
             is_stale = not later.confirmed and later.member_start <= accepted.confirmed
             assert is_stale, f"an accepted record is delivered again: {accepted}, and then {later}"
 
 
 def check_outcome(record, deliveries, letter_count):
     """Checks that the group had a reason to finish the record. `letter_count` is its dead letter's delivery count."""
-    kinds = [one.acknowledgement for one in deliveries]
+    kinds = [delivery.acknowledgement for delivery in deliveries]
     if letter_count is not None:
         assert "reject" in kinds or letter_count >= DELIVERY_LIMIT, f"{record} is archived too early: {deliveries}"
     elif not {"accept", "reject"} & set(kinds):  # kills may cost its dead letter, and hide a delivery
@@ -60,8 +60,8 @@ def check_outcome(record, deliveries, letter_count):
 def check(finished, deliveries, letters):
     """`finished` lists the records below the group's start offsets. `letters` maps records to delivery counts."""
     by_record = collections.defaultdict(list)
-    for one in deliveries:
-        by_record[one.record].append(one)
+    for delivery in deliveries:
+        by_record[delivery.record].append(delivery)
     for seen in by_record.values():
         check_not_delivered_again(seen)
     for record in finished:

@@ -101,10 +101,10 @@ class ShareTrial(processing_kills.Groups):
             with self.cluster.connect(node, processing_kills.TIMEOUT) as wire:
                 [group] = wire.call("DescribeShareGroupOffsets", 0, groups=[dict(groupId=GROUP, topics=None)])["groups"]
             for topic in group["topics"]:
-                offsets |= {one["partitionIndex"]: one["startOffset"] for one in topic["partitions"]}
+                offsets |= {partition["partitionIndex"]: partition["startOffset"] for partition in topic["partitions"]}
         return offsets
 
-    def settle(self):
+    def await_progress(self):
         """Waits until every member works, and the group has passed the records that the topic has now."""
         for members in self.groups:
             members.await_work()
@@ -132,9 +132,9 @@ class ShareTrial(processing_kills.Groups):
             letters[tuple(record)] = count
         assert letters, "there are no dead letters"
         records = [(partition, offset) for partition, end in self.finished.items() for offset in range(end)]
-        deliveries = [one for make in self.groups for process in make.members for one in make.deliveries(process)]
+        deliveries = [partition for make in self.groups for process in make.members for partition in make.deliveries(process)]
         share_history.check(records, deliveries, letters)
-        failed = sum(not one.confirmed for one in deliveries)
+        failed = sum(not partition.confirmed for partition in deliveries)
         return (
             f"{len(records)} records, {len(deliveries)} deliveries ({failed} unconfirmed), {len(letters)} dead letters"
         )

@@ -74,7 +74,7 @@ def documented_names():
         groups = re.findall("`(.*?)`", first) or groups
         for name in re.findall("`(.*?)`", second):
             names = [name[:-1] + "avg", name[:-1] + "max"] if name.endswith("*") else [name]
-            pairs |= {(group, one) for group in groups for one in names}
+            pairs |= {(group, metric) for group in groups for metric in names}
     return pairs
 
 

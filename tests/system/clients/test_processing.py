@@ -39,7 +39,7 @@ class HistoryTest(unittest.TestCase):
         self.check(f"{self.CORRECT}, {self.CORRECT}", [dead_letter(), dead_letter(time=9)])
 
     def test_each_violation_is_refused(self):
-        for complaint, text, letters in (
+        for expected_error, text, letters in (
             ("missing", self.CORRECT, []),
             ("missing", self.CORRECT.removesuffix(", done 2"), [dead_letter()]),
             ("differs", self.CORRECT, [dead_letter(value="other")]),
@@ -48,7 +48,7 @@ class HistoryTest(unittest.TestCase):
             ("overtakes offset 1", self.CORRECT, [dead_letter(time=5)]),
             ("overlaps", f"{self.CORRECT}, start 0, start 1", [dead_letter()]),
         ):
-            with self.subTest(complaint), self.assertRaisesRegex(AssertionError, complaint):
+            with self.subTest(expected_error), self.assertRaisesRegex(AssertionError, expected_error):
                 self.check(text, letters)
 
     def test_an_early_retry_is_refused(self):

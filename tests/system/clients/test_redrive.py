@@ -135,7 +135,7 @@ class RedriveTest(harness.SystemTest):
             "has no key, value or headers": self.letter(None),
             "max.request.size": self.letter("x" * 2000),
         }
-        self.write(*(one for obstacle in obstacles.values() for one in (self.letter("good"), obstacle)))
+        self.write(*(letter for obstacle in obstacles.values() for letter in (self.letter("good"), obstacle)))
         self.write(self.letter("last"))
         for number, reason in enumerate(obstacles):
             output = self.redrive(settings=["max.request.size=1000"], code=1)
@@ -180,7 +180,7 @@ class RedriveTest(harness.SystemTest):
         self.redrive("--to", f"{self.topic}.{group.name}.retry-100")
         group.wait(lambda: sum(event.kind == "start" for event in group.events()) == 20, "it gets the records again")
         self.assertEqual(
-            len({(one.key, one.partition, one.offset) for one in group.events() if one.kind == "start"}), 10
+            len({(event.key, event.partition, event.offset) for event in group.events() if event.kind == "start"}), 10
         )
         self.assertEqual(len(self.values()), 10)
 

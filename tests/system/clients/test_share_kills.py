@@ -38,7 +38,7 @@ class HistoryTest(unittest.TestCase):
         self.check([], share_history.DELIVERY_LIMIT)
 
     def test_each_violation_is_refused(self):
-        for complaint, deliveries, letter_count in (
+        for expected_error, deliveries, letter_count in (
             ("delivered again", self.ACCEPTED + member("release", "start 1, got 3, ok 4"), None),
             ("delivered again", self.ACCEPTED + member("accept", "start 3, got 4"), None),
             ("lost", [], None),
@@ -46,7 +46,7 @@ class HistoryTest(unittest.TestCase):
             ("too early", self.RELEASED, share_history.DELIVERY_LIMIT - 1),
             ("too early", self.ACCEPTED, 1),
         ):
-            with self.subTest(complaint), self.assertRaisesRegex(AssertionError, complaint):
+            with self.subTest(expected_error), self.assertRaisesRegex(AssertionError, expected_error):
                 self.check(deliveries, letter_count)
 
 

@@ -52,7 +52,7 @@ class SpringTest(harness.SystemTest):
             wire.create_topics(topics, PARTITIONS)
         with contextlib.ExitStack() as stack:
             cls.exchange_records(stack)
-        cls.records = {topic: {one.key: one for one in read_records(cls.broker, topic)} for topic in topics}
+        cls.records = {topic: {record.key: record for record in read_records(cls.broker, topic)} for topic in topics}
 
     @classmethod
     def exchange_records(cls, stack):
@@ -86,7 +86,7 @@ class SpringTest(harness.SystemTest):
 
     def test_both_wait_for_the_back_off_that_either_has_set(self):
         groups = {"k": self.ours, "s": self.spring}
-        times = {(name, one.key, one.attempt): one.time for name in groups for one in of_kind(groups[name], "start")}
+        times = {(name, event.key, event.attempt): event.time for name in groups for event in of_kind(groups[name], "start")}
         for (reader, plan, attempt), time in times.items():
             if attempt > 1:
                 writer, delay, topic = plan[attempt - 2], DELAYS[attempt - 2], RETRY_TOPICS[attempt - 2]
@@ -133,11 +133,11 @@ class SpringTest(harness.SystemTest):
             command = ["redrive", "-b", self.broker.bootstrap, "--topic", f"{topic}-dlt"]
             originals = [self.records[topic][key] for key in keys]
             listed = [line.split("\t") for line in klamm(*command, "--dry-run").stdout.decode().splitlines()]
-            origins = [f"{topic}-{one.partition}@{one.offset}" for one in originals]
+            origins = [f"{topic}-{record.partition}@{record.offset}" for record in originals]
             self.assertCountEqual([fields[1] for fields in listed], origins)
             self.assertEqual([fields for fields in listed if "?" in fields], [])
             klamm(*command)
-            added = [one for one in read_records(self.broker, topic) if one != self.records[topic][one.key]]
+            added = [record for record in read_records(self.broker, topic) if record != self.records[topic][record.key]]
             self.assertCountEqual(contents(added), contents(originals))
 
 

@@ -99,10 +99,10 @@ group.share.max.session.timeout.ms=3600000
     def acls(self, role="broker", node=None):
         resources = self.user("root", role, node=node).call("DescribeAcls", 3, **EVERY_ACL)["resources"]
         return {
-            Acl(**entry, resourceType=one["resourceType"], resourceName=one["resourceName"], resourcePatternType=kind)
-            for one in resources
-            for kind in [one["patternType"]]
-            for entry in one["acls"]
+            Acl(**entry, resourceType=resource["resourceType"], resourceName=resource["resourceName"], resourcePatternType=kind)
+            for resource in resources
+            for kind in [resource["patternType"]]
+            for entry in resource["acls"]
         }
 
     def set_acls(self, *acls):
@@ -175,7 +175,7 @@ group.share.max.session.timeout.ms=3600000
             )
             self.retry(lambda root: root.call("AddPartitionsToTxn", 3, **added))
         self.ids = {
-            one["name"]: one["topicId"] for one in self.user("root").call("Metadata", 12, topics=None)["topics"]
+            topic["name"]: topic["topicId"] for topic in self.user("root").call("Metadata", 12, topics=None)["topics"]
         }
         return self
 

@@ -38,7 +38,7 @@ def described(wire):
     """Returns {key: (value, whether it is sensitive)} for broker 1."""
     resources = [dict(resourceType=BROKER, resourceName="1", configurationKeys=None)]
     (result,) = wire.call("DescribeConfigs", 1, resources=resources)["results"]
-    return {one["name"]: (one["value"], one["isSensitive"]) for one in result["configs"]}
+    return {entry["name"]: (entry["value"], entry["isSensitive"]) for entry in result["configs"]}
 
 
 class Reloading:

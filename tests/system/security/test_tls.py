@@ -34,7 +34,7 @@ LISTENERS = {
 }
 
 
-class Secure:
+class TlsFiles:
     """A folder of certificates, and the broker and client properties that use them."""
 
     def __init__(self):
@@ -104,7 +104,7 @@ class TlsBroker(KlammBroker):
 class TlsTest(SystemTest):
     @classmethod
     def setUpClass(cls):
-        cls.secure = Secure()
+        cls.secure = TlsFiles()
         cls.addClassCleanup(cls.secure.close)
         cls.text = harness.real_text(LINES)
 
@@ -283,8 +283,8 @@ class KlammBrokerOverTls(TlsTest):
         silent = [socket.create_connection(("127.0.0.1", port)) for _ in range(20)]
         silent[0].sendall(b"\x16\x03\x01")
         self.list_topics("OPEN", self.secure.client(), timeout=SOON)
-        for one in silent:
-            one.close()
+        for silent_socket in silent:
+            silent_socket.close()
 
 
 class KlammBrokerStart(TlsTest):

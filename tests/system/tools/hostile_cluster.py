@@ -15,7 +15,7 @@ def html(field):
 def hostile_cluster(nodes):
     """Yields the console. The topic "html" has two records, which the group html("group") has read."""
     settings = (f"broker.rack={html('rack')}", "offsets.topic.num.partitions=3", "replica.lag.time.max.ms=3000")
-    with Console.with_cluster(nodes, *(f"--override={one}" for one in settings)) as console:
+    with Console.with_cluster(nodes, *(f"--override={setting}" for setting in settings)) as console:
         console.create_topic("html")
         for value in (html("value") + "\x1b[2J\u202e", json.dumps({html("name"): html("string")})):
             console.post("send", topic="html", key=html("key"), value=value, headers=[[html("header"), html("text")]])

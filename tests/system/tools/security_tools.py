@@ -21,19 +21,19 @@ class SecurityTools:
         return self.same(tool, *words.split())
 
     def granted(self, name, step):
-        ann, one = "--allow-principal User:ann", f"--topic {name}"
-        roles = f"--producer --consumer {ann} {one} --group {name} --transactional-id {name}"
-        denial = f"--deny-principal User:bob --deny-host 10.0.0.1 --deny-host ::1 --operation describeconfigs {one}"
+        ann, topic_option = "--allow-principal User:ann", f"--topic {name}"
+        roles = f"--producer --consumer {ann} {topic_option} --group {name} --transactional-id {name}"
+        denial = f"--deny-principal User:bob --deny-host 10.0.0.1 --deny-host ::1 --operation describeconfigs {topic_option}"
         step("operation=CREATE", "acls", "--add", *roles.split(), "--idempotent")
         step("host=::1", "acls", "--add", *denial.split(), "--resource-pattern-type", "prefixed")
         self.shown("principal=", 10, "acls", "--list")
-        step("already exists", "acls", "--add", *f"{ann} {one} --operation Read --operation Alter".split())
-        self.shown("principal=", 5, "acls", f"--list {one}")
-        self.shown("principal=", 2, "acls", f"--list {one}.x --resource-pattern-type match")
+        step("already exists", "acls", "--add", *f"{ann} {topic_option} --operation Read --operation Alter".split())
+        self.shown("principal=", 5, "acls", f"--list {topic_option}")
+        self.shown("principal=", 2, "acls", f"--list {topic_option}.x --resource-pattern-type match")
         self.shown("principal=", 2, "acls", "--list --principal User:bob")
         step("", "acls", "--remove", "--force", *roles.split())
         self.shown("principal=", 4, "acls", "--list")
-        step("", "acls", "--remove", "--force", *one.split(), "--resource-pattern-type", "any")
+        step("", "acls", "--remove", "--force", *topic_option.split(), "--resource-pattern-type", "any")
         step("", "acls", "--remove", "--force", "--cluster")
         self.shown("principal=", 0, "acls", "--list")
 

@@ -36,13 +36,13 @@ class ConfigToolsTest(ComparedTools):
         self.assertEqual(ours.split("Dynamic configs for "), sorted(theirs.split("Dynamic configs for ")))
 
     def tuned(self, _, step):
-        one, every = ("--entity-type", "brokers", "--entity-name", 1), ("--broker-defaults",)
-        for entity, value in ((one, 111111111), (every, 222222222)):
+        first_broker, all_brokers = ("--entity-type", "brokers", "--entity-name", 1), ("--broker-defaults",)
+        for entity, value in ((first_broker, 111111111), (all_brokers, 222222222)):
             step("Completed", "configs", "--alter", *entity, "--add-config", f"log.retention.ms={value}")
             step(f"  log.retention.ms={value} ", "configs", "--describe", *entity)
         step("are:\n  log.retention.ms=111111111 ", "configs", "--describe", "--entity-type", "brokers")
         step("  node.id=1 ", "configs", "--describe", "--broker", 1, "--all")
-        for entity in (one, every):
+        for entity in (first_broker, all_brokers):
             step("Completed", "configs", "--alter", *entity, "--delete-config", "log.retention.ms")
 
     def test_the_settings_of_brokers_are_changed(self):

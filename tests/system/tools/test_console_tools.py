@@ -352,10 +352,10 @@ class ToolsTest(SystemTest):
             ("cluster start", "--override ssl.key.password=my"),
             ("storage", "--add-scram SCRAM-SHA-256=[name=alice,password=my"),
         ):
-            said = run(BIN / "klamm", *command.split(), *option.split(), "secret", check=False).stderr.decode()
-            self.assertIn("[hidden]", said)
-            self.assertNotIn("secret", said)
-            self.assertIn(f"See klamm {command} --help", said)
+            errors = run(BIN / "klamm", *command.split(), *option.split(), "secret", check=False).stderr.decode()
+            self.assertIn("[hidden]", errors)
+            self.assertNotIn("secret", errors)
+            self.assertIn(f"See klamm {command} --help", errors)
 
     def test_properties_can_be_read_from_files(self):
         with tempfile.TemporaryDirectory() as folder:

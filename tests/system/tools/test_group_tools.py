@@ -33,7 +33,7 @@ class GroupToolsTest(ComparedTools):
         started = self.enterContext(verifiable.clients())
         self.topic(group)
 
-        def is_settled():
+        def is_stable():
             committed, ends = verifiable.committed_offsets(self.broker.bootstrap, group)
             state = our_tools("consumer-groups", *self.server, "--describe", "--group", group, "--state")[1]
             return sum(committed.values()) == sum(ends.values()) == 2 and "Stable" in state
@@ -41,8 +41,8 @@ class GroupToolsTest(ComparedTools):
         for options in members:
             words = ("klamm", "consumer", group, self.broker.bootstrap, group, "--group-id", group, *options)
             started.append(verifiable.VerifiableClient(*words))
-            wait_until(lambda: all(one.held for one in started), "each has partitions", 60, started[-1].state)
-        wait_until(is_settled, "the group is stable", 60, started[-1].state)
+            wait_until(lambda: all(member.held for member in started), "each has partitions", 60, started[-1].state)
+        wait_until(is_stable, "the group is stable", 60, started[-1].state)
         return started
 
     def described(self, group):

@@ -44,7 +44,7 @@ class SchemaTools(RecordCommandTest):
     @classmethod
     def setUpClass(cls):
         settings = ("offsets.topic.num.partitions=1", "group.initial.rebalance.delay.ms=0")
-        overrides = [f"--override={one}" for one in settings]
+        overrides = [f"--override={setting}" for setting in settings]
         cls.console = cls.enterClassContext(Console.with_cluster(1, "--registry-port", 0, *overrides))
         cls.connection = ["-b", cls.console.bootstrap]
         cls.url = os.environ["SCHEMA_REGISTRY_URL"] = cls.console.ready["registry"]
@@ -88,7 +88,7 @@ class SchemaTools(RecordCommandTest):
                 expected, name = pairs(kind, "tools"), "id" if form == "prefix" else "guid"
                 schema = self.latest(f"{topic}-value")[name]
                 records = self.records(topic)
-                self.assertEqual([[one["key"], one["value"]] for one in records], expected)
+                self.assertEqual([[record["key"], record["value"]] for record in records], expected)
                 more = {"protobuf": {"message": "shop.Basket.Order"}, "avro": {"readable": True}}.get(kind, {})
                 self.assertEqual(records[0]["valueSchema"], {"type": kind.upper(), name: schema} | more)
                 for start in ([], ["--from-beginning"]):
@@ -152,7 +152,7 @@ class SchemaTools(RecordCommandTest):
         self.send("named", *strategy, "--schema", file, order)
         self.send("named", *strategy, "--schema", "latest", "--message", "shop.Order", order)
         self.send("named", *strategy, "--schema", number := self.latest("named-shop.Order")["id"], order)
-        self.assertEqual([one["valueSchema"]["id"] for one in self.records("named")], [number] * 3)
+        self.assertEqual([record["valueSchema"]["id"] for record in self.records("named")], [number] * 3)
 
     def test_a_copy_is_exact_or_refused_and_plain_data_needs_consent(self):
         self.send_with("long", "copy", "1")
@@ -198,7 +198,7 @@ class SchemaTools(RecordCommandTest):
         self.send(*words, data=line + b'{"value":{}}\n')
         self.assert_fails("is Deleted, but .* Created", "send", *words, "--message=Created", data=line)
         self.assert_fails("no message 'Other'", "send", *words, data=line.replace(b"Deleted", b"Other"))
-        found = [one["valueSchema"]["message"] for one in self.records("events")]
+        found = [record["valueSchema"]["message"] for record in self.records("events")]
         self.assertEqual(found, ["Deleted", "Deleted", "Created"])
 
     def test_readers_warn_if_an_index_can_mean_two_messages(self):
@@ -219,7 +219,7 @@ class SchemaTools(RecordCommandTest):
         words += ["-X", "json.fail.invalid.schema=true"]
         self.send(*words, "1", data=schema)
         self.assert_fails("violates minimum 1", "send", *words, "0", data=schema)
-        self.assertEqual([one["value"] for one in self.records("checked")], [0, 1])
+        self.assertEqual([record["value"] for record in self.records("checked")], [0, 1])
 
     def test_a_replaced_key_loses_its_schema_header(self):
         self.send("rekeyed", "--json", "--key=x", data=self.tail("avro-header-python", "--json", "--raw"))
@@ -231,7 +231,7 @@ class SchemaTools(RecordCommandTest):
         self.send(*words, data=self.tail("bytes", "--json") + b'{"value":"1"}\n')
         for source in ("json-prefix-python", "avro-header-python"):
             self.assert_fails("already encoded", "send", *words, data=self.tail(source, "--json", "--raw"))
-        self.assertEqual([one["value"] for one in self.records("bytes")], ['{"a":1}', {"a": 1}, "1"])
+        self.assertEqual([record["value"] for record in self.records("bytes")], ['{"a":1}', {"a": 1}, "1"])
 
     def test_a_long_key_that_looks_framed_can_stay_raw(self):
         key = "\0\0\1\2\3\4\5\6"

@@ -53,7 +53,7 @@ class ShareToolsTest(ComparedTools):
         verbose = ("share-groups", *self.server, "--describe", "--group", name, "--members", "--verbose")
         wait_until(lambda: len(set(re.findall(r"(\d+) +\S+:0", our_tools(*verbose)[1]))) == 1, "the epochs agree")
         self.assertRegex(self.described(name), r"Stable +2\n")
-        owners = "".join(rf" +console-share-consumer/{one['id']} +\S+\n" for one in self.status(name)["members"])
+        owners = "".join(rf" +console-share-consumer/{member['id']} +\S+\n" for member in self.status(name)["members"])
         self.assertRegex(self.lag(name), rf"(?s)Share group {name}: Stable, 2 members.*START.* 0 +\d +4 +0{owners}")
         self.assertRegex(self.lag("-n", 1), rf"{name} +Share +Stable +2 +0 ")
         for tool, *words in (["share-groups"], ["share-groups", "--state", "stable"], ["groups", "--share"]):
@@ -71,7 +71,7 @@ class ShareToolsTest(ComparedTools):
         for member in members:
             member.terminate()
         self.assertEqual(
-            sorted((one.communicate()[0], one.wait()) for one in members), [(b"", 143), (b"a\nb\nc\nd\n", 143)]
+            sorted((member.communicate()[0], member.wait()) for member in members), [(b"", 143), (b"a\nb\nc\nd\n", 143)]
         )
         self.assertRegex(self.described(name), r"Empty +0\n")
 

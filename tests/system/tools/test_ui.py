@@ -31,7 +31,7 @@ class AnyCluster(unittest.TestCase):
             console.post("send", topic=name, partition="1", value=value, headers=[["h", "1"], ["h", "2"]])
         records = console.post("search", topic=name)["records"]
         self.assertEqual(
-            [one["value"] and base64.b64decode(one["value"]["base64"]) for one in records], [b"", None, b"a"]
+            [record["value"] and base64.b64decode(record["value"]["base64"]) for record in records], [b"", None, b"a"]
         )
 
         def ends(content):

@@ -7,7 +7,7 @@ STEP_SECONDS = 40
 CLIENT_SETTINGS = ["retry.backoff.ms=10", "retry.backoff.max.ms=100", "enable.metrics.push=false"]
 
 
-class Stuck(Exception):
+class ProgramStuck(Exception):
     """The program cannot go on."""
 
 
@@ -25,7 +25,7 @@ def attempts(goal):
     while time.monotonic() < deadline:
         yield
         time.sleep(0.005)
-    raise Stuck(f"not within {STEP_SECONDS} s: {goal}")
+    raise ProgramStuck(f"not within {STEP_SECONDS} s: {goal}")
 
 
 def wait_for(goal, condition):
@@ -96,7 +96,7 @@ class Calls:
         settings = [f"bootstrap.servers={self.bootstrap}", f"client.id={name}", *CLIENT_SETTINGS, *settings]
         self.clients[name] = Client(dict(pairs(settings)), [*options, *settings])
         if reply := self._try(name, "new", *options, *settings):
-            raise Stuck(f"cannot create {name}: {reply}")
+            raise ProgramStuck(f"cannot create {name}: {reply}")
 
     def _positions(self, consumer, notes):
         """Asks for all positions, because asking for one starts the lookup of the others."""

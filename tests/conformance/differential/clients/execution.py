@@ -5,7 +5,7 @@ Any list of steps is a valid program, so that a failing one can be shrunk: a ste
 import collections
 import time
 
-from calls import Rejected, Skipped, Stuck, attempts, numbers, pairs, threw, wait_for
+from calls import Rejected, Skipped, ProgramStuck, attempts, numbers, pairs, threw, wait_for
 from generator import OUT_OF_RANGE, PARTITIONS, TOPICS
 from group import EXTRA_REBALANCE, GroupSteps
 
@@ -33,7 +33,7 @@ class Run(GroupSteps):
                     yield str(rejected)
                 except Skipped:
                     yield "skipped"
-        except Stuck as stuck:
+        except ProgramStuck as stuck:
             yield f"STUCK: {stuck}"
         except (KeyError, ValueError) as error:
             yield f"STUCK: a reply makes no sense: {error!r}"
@@ -45,7 +45,7 @@ class Run(GroupSteps):
     def _end_offsets(self, isolation="read_uncommitted"):
         return numbers(self._call("admin", "listOffsets", isolation, *(f"{name}=-1" for name in PARTITIONS)))
 
-    def _settled(self, word):
+    def _clamped(self, word):
         """Lowers an offset to the end of the log. Whether a later one is in range would depend on timing."""
         [(partition, offset)] = numbers([word]).items()
         return word if offset == OUT_OF_RANGE else f"{partition}={min(offset, self._end_offsets()[partition])}"
@@ -56,7 +56,7 @@ class Run(GroupSteps):
         return sorted(self._try(name, *words))
 
     def with_offset(self, *words):
-        return self.call(*words[:-1], self._settled(words[-1]))
+        return self.call(*words[:-1], self._clamped(words[-1]))
 
     def idle(self):
         """Gives a client the time to do something that it should not do."""
@@ -92,7 +92,7 @@ class Run(GroupSteps):
             start = self._positions(consumer, notes)
         else:
             start = {}
-        return notes + Reading(self, consumer, policy, start).run(only, limit)
+        return notes + ReadStep(self, consumer, policy, start).run(only, limit)
 
     def wakeup(self, consumer, *words):
         """Calls wakeup(), makes a call, and then finds out whether the wakeup is still pending."""
@@ -120,7 +120,7 @@ class Run(GroupSteps):
     def _poll(self, consumer, *words):
         reply = self._try(consumer, *words)
         if self._call(consumer, "events"):
-            raise Stuck(EXTRA_REBALANCE)
+            raise ProgramStuck(EXTRA_REBALANCE)
         return reply
 
     # Producers.
@@ -168,7 +168,7 @@ class Run(GroupSteps):
             and "group.id" in self._client(consumer).settings
             and not self.clients[consumer].assigned_after_joining
         ):
-            results = ["offsets:", *self._try(producer, "sendOffsetsToTransaction", consumer, self._settled(offset))]
+            results = ["offsets:", *self._try(producer, "sendOffsetsToTransaction", consumer, self._clamped(offset))]
         results += ["end:", *(reply := self.transact(producer, verb))]
         return results + ["abort:", *self.transact(producer, "abortTransaction")] if threw(reply) else results
 
@@ -186,7 +186,7 @@ class Run(GroupSteps):
 
     def fence(self, *ids):
         self._mark_fenced(ids)
-        return self.call("admin", "fenceProducers", *ids) + [self._await_markers(one)[0] for one in ids]
+        return self.call("admin", "fenceProducers", *ids) + [self._await_markers(producer_id)[0] for producer_id in ids]
 
     def _partitions(self, node, topic):
         with self.cluster.connect(node) as wire:
@@ -217,7 +217,7 @@ class Run(GroupSteps):
         return results
 
 
-class Reading:
+class ReadStep:
     """One `read` step. Its result has each partition's records and exceptions, last nextOffsets() and position."""
 
     def __init__(self, run, consumer, policy, start):

@@ -1,7 +1,7 @@
 """The steps that change the group. Between steps it is stable, and its members are the subscribers that have polled."""
 import itertools
 
-from calls import Calls, Skipped, Stuck, attempts, pairs, threw
+from calls import Calls, Skipped, ProgramStuck, attempts, pairs, threw
 from generator import GROUP, PARTITIONS
 
 EXTRA_REBALANCE = "the group rebalanced without need"
@@ -99,7 +99,7 @@ class GroupSteps(Calls):
             raise Skipped
         self._pause(consumer)
         self._call("admin", "removeAllMembers", GROUP)
-        events = self._settle(consumer)[consumer]
+        events = self._await_stable(consumer)[consumer]
         return events + self._resume(consumer, events)
 
     def _leave(self, consumer, remains, *words, after_wakeup=None):
@@ -167,13 +167,13 @@ class GroupSteps(Calls):
         Which partitions move first is unpredictable, so the result has only their number, and the final positions.
         """
         self._pause(former)
-        events = self._settle(consumer)
+        events = self._await_stable(consumer)
         notes = self._try(former, "close", "LEAVE_GROUP")
         events[former] += self._events(former)
         self.members.remove(former)
         self._await_departure(former)
         self._clone(former, former)
-        events[consumer] += self._settle()[consumer]
+        events[consumer] += self._await_stable()[consumer]
         for member, seen in events.items():
             calls = merged(event for event in seen if "," in event)
             notes += [f"{member}:{event.split(',')[0]}:{event.count(',')}" for event in calls]
@@ -184,7 +184,7 @@ class GroupSteps(Calls):
         for member in sorted(self.members):
             self._pause(member)
         notes = []
-        for member, seen in self._settle(newcomer, is_restart).items():
+        for member, seen in self._await_stable(newcomer, is_restart).items():
             notes += [f"{member}:{event}" for event in seen] + self._resume(member, seen)
         return notes
 
@@ -206,7 +206,7 @@ class GroupSteps(Calls):
                 self._call(member, "commitSync", *offsets)
         return notes + [f"{member}:{partition}={offset}" for partition, offset in positions.items()]
 
-    def _settle(self, newcomer=None, is_restart=False):
+    def _await_stable(self, newcomer=None, is_restart=False):
         """Polls until the group is stable, and returns each member's listener calls."""
         events = {member: [] for member in sorted(self.members)}
         if not events:
@@ -217,12 +217,12 @@ class GroupSteps(Calls):
             for member, seen in events.items():
                 seen += [word for word in self._try(member, "poll", 10) if word != "!NoOffsetForPartitionException"]
                 seen += self._events(member)
-            has_assigned = all(events[one] and events[one][-1].startswith("assigned") for one in awaited)
+            has_assigned = all(events[awaited_member] and events[awaited_member][-1].startswith("assigned") for awaited_member in awaited)
             if self._is_stable() and has_assigned:
                 break
         if is_eager(client):
             if any(event.startswith("assigned") for seen in events.values() for event in seen[:-1]):
-                raise Stuck(EXTRA_REBALANCE)
+                raise ProgramStuck(EXTRA_REBALANCE)
             return events
         for member in events:
             self._call(member, "committed", PARTITIONS[0])  # waits for its last heartbeat and automatic commit
@@ -237,7 +237,7 @@ class GroupSteps(Calls):
         for kind, *partitions in (event.split(",") for event in events):
             for partition in partitions:
                 if (owner := self.owners.pop(partition, None)) != (None if kind == "assigned" else consumer):
-                    raise Stuck(f"{consumer}: {kind} {partition}, whose owner is {owner}")
+                    raise ProgramStuck(f"{consumer}: {kind} {partition}, whose owner is {owner}")
                 if kind == "assigned":
                     self.owners[partition] = consumer
         return events
@@ -250,7 +250,7 @@ class GroupSteps(Calls):
     def _is_stable(self):
         state, *members = self._describe_group()
         if strangers := set(members) - self.members:
-            raise Stuck(f"{', '.join(sorted(strangers))} joined the group without polling")
+            raise ProgramStuck(f"{', '.join(sorted(strangers))} joined the group without polling")
         client = self.clients[min(self.members)]
         if state != "Stable" or set(self.owners) != subscribed_partitions(client):
             return False

@@ -9,7 +9,7 @@ import sys
 import threading
 import time
 
-from calls import STEP_SECONDS, Stuck
+from calls import STEP_SECONDS, ProgramStuck
 from generator import Generator
 from group import EXTRA_REBALANCE
 from klammtest import KlammCluster, kafka, stress
@@ -101,11 +101,11 @@ class Comparison:
                     connection.sendall(f"{line}\n".encode())
                     reply = replies.readline()
                 except OSError as error:
-                    raise Stuck(f"{line[:200]}: {error}") from error
+                    raise ProgramStuck(f"{line[:200]}: {error}") from error
                 if self.is_verbose:
                     print(f"{connect.__name__.removeprefix('connect_')}: {line[:200]} -> {reply.strip()}")
                 if not reply:
-                    raise Stuck(f"{line[:200]}: the interpreter crashed")
+                    raise ProgramStuck(f"{line[:200]}: the interpreter crashed")
                 return reply
 
             run = ShareRun(self.cluster, channel, f"run{next(self.run_numbers)}_", is_java=connect == self.connect_java)

@@ -6,7 +6,7 @@ Java's member may even acquire more while it holds records, if those arrived jus
 import collections
 import random
 
-from calls import Skipped, Stuck, attempts, pairs, threw, wait_for
+from calls import Skipped, ProgramStuck, attempts, pairs, threw, wait_for
 from execution import Run
 from generator import GROUP, PARTITIONS
 from klammtest.kafka import KafkaCluster
@@ -122,8 +122,8 @@ class ShareRun(Run):
                     errors |= self._acknowledge(records)
                 elif self._is_confirmed() and self._has_finished(partitions, ends):
                     return sorted(errors) + self._history()
-        except Stuck as stuck:
-            raise Stuck(f"{stuck}; lags {self._lags(GROUP)}; {' '.join(self._history())}") from None
+        except ProgramStuck as stuck:
+            raise ProgramStuck(f"{stuck}; lags {self._lags(GROUP)}; {' '.join(self._history())}") from None
 
     def share_read_batch(self, partition, *values):
         """Reads a batch with bad records alone. Java would lose the other partitions' records of the same poll."""
@@ -132,7 +132,7 @@ class ShareRun(Run):
         results, self.expects_bad_records = self.share_read(), True
         results += self._send_batch("p0", partition, values) + self.share_read()
         if self.is_java and self._member("hiddenFailures") != ["0"]:
-            raise Stuck(HIDDEN_BAD_RECORD)
+            raise ProgramStuck(HIDDEN_BAD_RECORD)
         self.expects_bad_records = False
         self.bad_texts += values
         return results + self._member("accept", *values)
@@ -143,7 +143,7 @@ class ShareRun(Run):
         if reply[:1] == ["!RecordDeserializationException"]:
             reply, verb, mark = reply[1:], "acknowledgeOffset", "!"
         elif threw(reply):
-            raise Stuck(f"poll throws {reply[0]}")
+            raise ProgramStuck(f"poll throws {reply[0]}")
         records = [word.split(",", 1) for word in reply]
         for record, text in records:
             self.deliveries[record].append(mark + text)
@@ -214,7 +214,7 @@ class ShareRun(Run):
                 results += ["poll:", *self._member("poll", 0)]
         if ending == "close":
             return results + self._close()
-        if ending == "move_leader" and "commitAsync" not in actions and not any("RENEW" in one for one in actions):
+        if ending == "move_leader" and "commitAsync" not in actions and not any("RENEW" in action for action in actions):
             results += self.move_leader(partition)
         for record in sorted(undecided):
             self._call(self.member, "acknowledge", record, "ACCEPT")

@@ -60,7 +60,7 @@ def declared(folder):
     headers = Headers(paths)  # fails on anything that it does not understand, such as a macro with a value
     facts = {f"constant KLAMM_{name}": value for name, value in headers.constants.items()}
     structs = {}
-    for statement in (one for path in paths for one in statements(path.read_text())):
+    for statement in (declaration for path in paths for declaration in statements(path.read_text())):
         statement = re.sub(r"\*(?=\w)", "* ", statement.replace("( ", "("))
         if match := re.fullmatch(r"KLAMM_API (.*) (\w+)(\(.*\))", statement):
             facts[f"function {match[2]}"] = f"{match[3]} -> {match[1]}"

@@ -105,7 +105,7 @@ def test_configs(admin, peer, topic):
 
     def overrides():
         entries = admin.describe_configs([resource])[resource].values()
-        return {one.name: one.value for one in entries if one.source is klamm.ConfigSource.DYNAMIC_TOPIC_CONFIG}
+        return {entry.name: entry.value for entry in entries if entry.source is klamm.ConfigSource.DYNAMIC_TOPIC_CONFIG}
 
     assert overrides() == {"retention.ms": "1000000000", "preallocate": "false"}
     failure("INVALID_CONFIG", admin.incremental_alter_configs, {resource: [AlterConfigOp("retention.ms", "soon")]})
@@ -116,9 +116,9 @@ def test_configs(admin, peer, topic):
 
     resources = [resource, ConfigResource(klamm.ConfigResourceType.BROKER, "1")]
     described = admin.describe_configs(resources)
-    for one in resources:
-        entries = only(peer.describe_configs([theirs.ConfigResource(one.type.name, one.name)]))
-        assert described[one] == {
+    for config_resource in resources:
+        entries = only(peer.describe_configs([theirs.ConfigResource(config_resource.type.name, config_resource.name)]))
+        assert described[config_resource] == {
             name: klamm.ConfigEntry(name, e.value, klamm.ConfigSource(e.source), e.is_read_only, e.is_sensitive)
             for name, e in entries.items()
         }
@@ -146,7 +146,7 @@ def test_offsets_of_groups(admin, peer, topic):
     admin.delete_consumer_group_offsets("stored", [(topic, 1)])
     # The remaining offset has no metadata, because confluent-kafka's admin client reads past the end of that text.
     seen = only(peer.list_consumer_group_offsets([confluent_kafka.ConsumerGroupTopicPartitions("stored")]))
-    assert [(one.partition, one.offset) for one in seen.topic_partitions] == [(0, 2**40)]
+    assert [(position.partition, position.offset) for position in seen.topic_partitions] == [(0, 2**40)]
     assert "__consumer_offsets" in set(admin.list_topics(list_internal=True)) - set(admin.list_topics())
 
 
@@ -284,7 +284,7 @@ def test_asyncio_has_the_same_calls():
 def test_asyncio_close_waits_only_for_calls_that_are_not_cancelled(config, topic):
     def handles():
         gc.collect()
-        return sum(type(one) is klamm._library.Handle for one in gc.get_objects())
+        return sum(type(instance) is klamm._library.Handle for instance in gc.get_objects())
 
     async def main():
         threads = set(threading.enumerate())

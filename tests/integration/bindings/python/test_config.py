@@ -100,7 +100,7 @@ def test_10000_keys_go_to_the_same_partitions_as_with_librdkafka(kafka):
             theirs.list_topics("t", 60)
             for key in keys + extra:
                 theirs.produce(
-                    "t", b"", key, on_delivery=lambda _, one, key=key: expected.update({key: one.partition()})
+                    "t", b"", key, on_delivery=lambda _, message, key=key: expected.update({key: message.partition()})
                 )
             assert theirs.flush(60) == 0
             assert partitions_of(config, keys + extra) == [expected[key] for key in keys + extra], name

@@ -154,7 +154,7 @@ def test_errors_name_the_partitions_and_topics_to_recover(member):
             with pytest.raises(errors.InvalidOffsetError) as raised:
                 consumer.poll()
             assert raised.value.partitions == {T0: position}
-            assert [one.offset for one in raised.value.divergent_offsets.values()] == divergent
+            assert [position.offset for position in raised.value.divergent_offsets.values()] == divergent
         with pytest.raises(errors.InvalidTopicError) as raised:
             consumer.end_offsets([("a b", 0)])
         assert raised.value.invalid_topics == {"a b"}

@@ -49,7 +49,7 @@ def test_pythons_classes_have_the_names_of_cxx(module):
     for name in filter(lambda name: name[0].isupper(), module.__all__):
         if re.search(rf"(?m)^(class|struct) (KLAMM_EXPORT )?{name} ", CXX):
             members = public_names(getattr(module, name))
-            wrong += [f"{name}.{one}" for one in members and unknown_to(name, members)]
+            wrong += [f"{name}.{member}" for member in members and unknown_to(name, members)]
         elif f"enum class {name} " not in CXX and name not in DOCUMENTED:
             wrong.append(name)
     assert not wrong, ADVICE

@@ -24,7 +24,7 @@ def shown(field):
 
 def line(key, value, headers):
     """Formats a record like Kafka's console tools."""
-    return b"\t".join([b",".join(name.encode() + b":" + shown(one) for name, one in headers), shown(key), shown(value)])
+    return b"\t".join([b",".join(name.encode() + b":" + shown(header) for name, header in headers), shown(key), shown(value)])
 
 
 def placed(partition, *fields):
@@ -57,8 +57,8 @@ async def write_with_all(servers, topic):
                 theirs.produce(topic, value, key, headers=headers)
                 await third.send(topic, value, key, headers=headers)
     assert theirs.flush(60) == 0
-    options = [f"--reader-property={one}" for one in ("parse.key=true", "parse.headers=true", "null.marker=null")]
-    harness.produce_lines(servers, topic, b"".join(line(*one) + b"\n" for one in RECORDS), *options, java=True)
+    options = [f"--reader-property={setting}" for setting in ("parse.key=true", "parse.headers=true", "null.marker=null")]
+    harness.produce_lines(servers, topic, b"".join(line(*record) + b"\n" for record in RECORDS), *options, java=True)
 
 
 async def read_with_all(servers, topic, count):
@@ -66,10 +66,10 @@ async def read_with_all(servers, topic, count):
         async with aiokafka.AIOKafkaConsumer(topic, bootstrap_servers=servers, auto_offset_reset="earliest") as third:
             for records in (aiter(ours), aiter(third)):
                 found = [await anext(records) for _ in range(count)]
-                yield [placed(one.partition, one.key, one.value, one.headers) for one in found]
+                yield [placed(record.partition, record.key, record.value, record.headers) for record in found]
     with contextlib.closing(confluent_kafka.Consumer(group(servers, topic + "-2"))) as theirs:
         theirs.subscribe([topic])
-        yield [placed(one.partition(), one.key(), one.value(), one.headers()) for one in theirs.consume(count, 60)]
+        yield [placed(record.partition(), record.key(), record.value(), record.headers()) for record in theirs.consume(count, 60)]
     options = [f"--formatter-property=print.{field}=true" for field in ("partition", "headers", "key")]
     yield harness.consume_lines(servers, topic, count, *options, java=True).splitlines()
 
@@ -78,8 +78,8 @@ async def test_records_headers_nulls_and_partitions_agree(servers, topic):
     await write_with_all(servers, topic)
     ours, *others = [sorted(lines) async for lines in read_with_all(servers, topic, 4 * len(RECORDS))]
     assert others == [ours] * 3
-    assert sorted(one.split(b"\t", 1)[1] for one in ours) == sorted(line(*one) for one in RECORDS * 4)
-    assert {ours.count(one) for one in ours if not one.endswith(b"no key")} == {4}, "a key is in several partitions"
+    assert sorted(row.split(b"\t", 1)[1] for row in ours) == sorted(line(*row) for row in RECORDS * 4)
+    assert {ours.count(row) for row in ours if not row.endswith(b"no key")} == {4}, "a key is in several partitions"
 
 
 async def test_three_clients_share_a_group(servers, topic):
@@ -95,4 +95,4 @@ async def test_three_clients_share_a_group(servers, topic):
             while not all(shares) or sorted(sum(shares, [])) != list(range(PARTITIONS)):
                 await asyncio.gather(ours.poll(0.05), third.getmany(timeout_ms=50))
                 theirs.poll(0)
-                shares = [[one.partition for one in client.assignment()] for client in (ours, theirs, third)]
+                shares = [[assigned.partition for assigned in client.assignment()] for client in (ours, theirs, third)]

@@ -115,7 +115,7 @@ async def test_waiting_and_cancelled_sends_keep_their_context_and_real_result(ka
         kafka.hold_requests("Metadata")
         kafka.hold_responses("Produce")
         parents = [f"00-{number:032x}-{PARENT:016x}-01".encode() for number in (1, 2, 3)]
-        tasks = [asyncio.create_task(otel.traced(handle)(received(("traceparent", one)))) for one in parents]
+        tasks = [asyncio.create_task(otel.traced(handle)(received(("traceparent", parent)))) for parent in parents]
         await asyncio.sleep(0)
         tasks[0].cancel()  # it waits for metadata, so it is not sent
         kafka.release("Metadata")
@@ -187,10 +187,10 @@ def test_a_malformed_context_starts_a_new_trace(producer, spans, value):
 
 
 def test_a_failing_propagator_costs_no_record(producer, spans):
-    class Broken(TextMapPropagator):
+    class BrokenPropagator(TextMapPropagator):
         extract = inject = fields = None
 
-    otel.instrument(propagator=Broken())
+    otel.instrument(propagator=BrokenPropagator())
     with otel.process(received()):
         assert producer.send_and_wait("t", b"v").offset == 0
 

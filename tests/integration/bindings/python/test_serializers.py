@@ -15,7 +15,7 @@ from klamm import aio, errors
 T0 = klamm.TopicPartition("t", 0)
 
 
-class Waiting(klamm.Serializer, klamm.Deserializer):
+class WaitingSerde(klamm.Serializer, klamm.Deserializer):
     """Needs its future for the value "3"."""
 
     def __init__(self):
@@ -45,7 +45,7 @@ def test_functions_serialize_everything_but_none(kafka, member):
     assert first.timestamp_type is klamm.TimestampType.CREATE_TIME
     old = klamm.ConsumerRecord("out", 0, 0, timestamp_type=klamm.TimestampType.NO_TIMESTAMP_TYPE)
     assert pickle.loads(pickle.dumps(old)).timestamp_type is klamm.TimestampType.NO_TIMESTAMP_TYPE
-    first.value["cycle"] = first, Waiting()
+    first.value["cycle"] = first, WaitingSerde()
     inside = weakref.ref(first.value["cycle"][1])
     del first
     assert gc.collect() and not inside()
@@ -84,7 +84,7 @@ def test_a_signal_in_a_deserializer_skips_no_record(member, committed, handler):
 
 
 async def test_a_deserializer_waits_without_blocking_the_loop(member):
-    waiting = Waiting()
+    waiting = WaitingSerde()
     async with aio.Consumer(member, ["t"], value_deserializer=waiting) as consumer:
         while (await consumer.poll())[-1].offset < 2:
             pass
@@ -102,16 +102,16 @@ async def test_a_deserializer_waits_without_blocking_the_loop(member):
 
 
 async def test_a_waiting_serializer_keeps_the_order(kafka):
-    waiting = Waiting()
+    waiting = WaitingSerde()
     async with aio.Producer(kafka.client_config(), value_serializer=waiting) as producer:
         sends = asyncio.gather(*(producer.send("t", value) for value in (b"2", b"3", b"4")))
         await producer.send_and_wait("other", b"")
         await asyncio.to_thread(waiting.future.set_result, None)
         await sends
-    assert [(one.value, one.headers) for one in kafka.records("t")] == [
+    assert [(record.value, record.headers) for record in kafka.records("t")] == [
         (b"%d" % n, [("topic", b"t")]) for n in (2, 3, 4)
     ]
-    with klamm.Producer(kafka.client_config() | {"max.block.ms": 0}, value_serializer=Waiting()) as producer:
+    with klamm.Producer(kafka.client_config() | {"max.block.ms": 0}, value_serializer=WaitingSerde()) as producer:
         with pytest.raises(TimeoutError, match="serializer"):
             producer.send("t", b"3")
 

@@ -62,7 +62,7 @@ class Cluster:
 
     def node_settings(self, node, dynamic):
         ports = self.controller_ports | {
-            other: relay.port for (one, other), relay in self.relays.items() if one == node
+            other: relay.port for (source, other), relay in self.relays.items() if source == node
         }
         voters = ",".join(f"{other}@{self.host(other)}:{port}" for other, port in ports.items())
         quorum = f"bootstrap.servers={self.controllers}" if dynamic else f"voters={voters}"

@@ -92,7 +92,7 @@ def check_producer(run):
     return found
 
 
-class Holdings:
+class OwnedPartitions:
     """Tracks one consumer's partitions while its events are replayed."""
 
     def __init__(self, run):
@@ -160,7 +160,7 @@ class Holdings:
 
 
 def check_consumer(run):
-    holdings = Holdings(run)
+    holdings = OwnedPartitions(run)
     for event in run.events:
         handle = getattr(holdings, event["name"], None)
         if handle:

@@ -358,8 +358,8 @@ def free_ports(count):
             continue
         held.append(candidate)
         ports.append(port)
-    for one in held:
-        one.close()
+    for reservation in held:
+        reservation.close()
     return ports
 
 

@@ -72,13 +72,13 @@ class Codec:
 
     def __init__(self, message, version):
         self.version, self.flexible = version, has(message.flexible, version)
-        self.structs = {one.name: self.split(one.fields) for one in message.structs()}
+        self.structs = {definition.name: self.split(definition.fields) for definition in message.structs()}
         self.structs[None] = self.split(message.fields)
         # A struct of only numbers is packed in one step, because benchmarks time requests with thousands of them.
         self.flat = {
-            name: (">" + "".join(NUMBERS[one.type] for one in fields), {one.name: self.default(one) for one in fields})
+            name: (">" + "".join(NUMBERS[field.type] for field in fields), {field.name: self.default(field) for field in fields})
             for name, (fields, _, _) in self.structs.items()
-            if not self.flexible and all(one.type in NUMBERS and not one.array for one in fields)
+            if not self.flexible and all(field.type in NUMBERS and not field.array for field in fields)
         }
 
     def split(self, fields):
@@ -103,7 +103,7 @@ class Codec:
             layout, defaults = self.flat[struct_name]
             return struct.pack(layout, *map(values.get, defaults, defaults.values()))
         data = b"".join(self.encode_field(field, values.get(field.name, self.default(field))) for field in regular)
-        given = {tag: self.encode_field(one, values[one.name]) for tag, one in tagged.items() if one.name in values}
+        given = {tag: self.encode_field(field, values[field.name]) for tag, field in tagged.items() if field.name in values}
         tags = b"".join(varint(tag) + varint(len(value)) + value for tag, value in sorted(given.items()))
         return data + (varint(len(given)) + tags if self.flexible else b"")
 

@@ -136,10 +136,10 @@ class Wire:
     def served(self):
         """Returns {name: versions} for the APIs of this listener."""
         names = {key: name for name, key in api_keys().items()}
-        listed = {names[one["apiKey"]]: one for one in self.call("ApiVersions", 0)["apiKeys"]}
+        listed = {names[entry["apiKey"]]: entry for entry in self.call("ApiVersions", 0)["apiKeys"]}
         return {
-            name: range(max(one["minVersion"], api(name).request.versions.first), one["maxVersion"] + 1)
-            for name, one in listed.items()
+            name: range(max(entry["minVersion"], api(name).request.versions.first), entry["maxVersion"] + 1)
+            for name, entry in listed.items()
         }
 
     def create(self, topic, partitions, configs=(), timeout_ms=10_000, replicas=1):
@@ -179,12 +179,12 @@ class Wire:
     def metadata(self, topic=None):
         """Returns (nodes, topics): {id: "host:port"} and {name: [(partition, leader, replicas, isr), ...]}."""
 
-        def row(one):
-            return one["partitionIndex"], one["leaderId"], tuple(one["replicaNodes"]), tuple(one["isrNodes"])
+        def row(partition):
+            return partition["partitionIndex"], partition["leaderId"], tuple(partition["replicaNodes"]), tuple(partition["isrNodes"])
 
         response = self.call("Metadata", 1, topics=[dict(name=topic)] if topic else None)
-        nodes = {one["nodeId"]: f"{one['host']}:{one['port']}" for one in response["brokers"]}
-        return nodes, {one["name"]: sorted(map(row, one["partitions"])) for one in response["topics"]}
+        nodes = {broker["nodeId"]: f"{broker['host']}:{broker['port']}" for broker in response["brokers"]}
+        return nodes, {topic["name"]: sorted(map(row, topic["partitions"])) for topic in response["topics"]}
 
     def has_leaders(self, topic):
         partitions = self.metadata(topic)[1][topic]
@@ -194,7 +194,7 @@ class Wire:
         """Returns (error, end offset) for each partition."""
         latest = [dict(partitionIndex=partition, timestamp=-1) for partition in range(partitions)]
         response = self.call("ListOffsets", 1, replicaId=-1, topics=[dict(name=topic, partitions=latest)])
-        return [(one["errorCode"], one["offset"]) for one in response["topics"][0]["partitions"]]
+        return [(partition["errorCode"], partition["offset"]) for partition in response["topics"][0]["partitions"]]
 
     def end_offsets(self, topic, partitions):
         """Returns the sum of the end offsets, which is the record count if nothing was deleted."""

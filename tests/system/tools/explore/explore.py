@@ -38,14 +38,14 @@ def problems_of(case, report, is_complete):
     """Yields what is wrong with a report. A bug counts as found only if the check saw wrong records."""
     if report["result"] == "unexplored":
         yield f"nothing was explored: {report['error']}"
-    hits = [one for one in report["findings"] if case.found_by and "WRONG RECORDS" in one["output"]]
+    hits = [finding for finding in report["findings"] if case.found_by and "WRONG RECORDS" in finding["output"]]
     missed = set(case.found_by.split()) - kinds(hits)
     if missed and (is_complete or not hits):
         yield f"the bug was not found by {', '.join(sorted(missed))}"
-    for one in report["findings"]:
-        if one not in hits:
-            repeat = f"to repeat it: ./dev stress explore {case.name} --replay {quoted(one['fault'])}"
-            yield "\n".join([one["summary"], *one["timeline"], one["output"], repeat])
+    for finding in report["findings"]:
+        if finding not in hits:
+            repeat = f"to repeat it: ./dev stress explore {case.name} --replay {quoted(finding['fault'])}"
+            yield "\n".join([finding["summary"], *finding["timeline"], finding["output"], repeat])
 
 
 def passes(case, options, is_complete):
