@@ -157,7 +157,7 @@ Error klamm_producer::send(const klamm_producer_record_t* given, std::size_t siz
   if (!queue || !home.isHere())
     return detail::sendAs(mode, *backend, bytes, callbackFor(record.user));  // it refuses a forked child
   if (!queue->enter()) {
-    if (queue->isClosed()) return {ErrorCode::Closed, "cannot call send() after close()"};
+    if (queue->isClosed()) return {ErrorCode::Closed, "cannot send after close()"};
     return {ErrorCode::BufferExhausted,
             "delivery_queue_limit is reached: too many records are in flight or have uncollected deliveries"};
   }

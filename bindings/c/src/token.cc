@@ -36,7 +36,8 @@ int32_t klamm_config_set_oauth_bearer_token_callback(klamm_config_t* config, kla
 int32_t klamm_oauth_bearer_token_set(klamm_oauth_bearer_token_t* token, const char* value, int64_t expires_at,
                                      klamm_error_t** error) {
   return c::guarded(token, error, [&]() -> Error {
-    if (value == nullptr || expires_at <= 0) return c::illegalArgument("value is NULL, or expires_at is not positive");
+    if (value == nullptr) return c::illegalArgument("value is NULL");
+    if (expires_at <= 0) return c::illegalArgument("expires_at must be positive");
     constexpr Millis kLatest = std::chrono::duration_cast<Millis>(std::chrono::system_clock::duration::max());
     token->token.value = value;
     token->token.expiresAt = std::chrono::system_clock::time_point(std::min(Millis(expires_at), kLatest));

@@ -148,7 +148,7 @@ void NetworkAdmin::createAcls(std::vector<AclBinding> acls, const AdminOptions& 
                                  .host = entry.host,
                                  .operation = toWire(entry.operation),
                                  .permissionType = toWire(entry.permissionType)});
-  auto spec = specOf<CreateAclsRequest>("createAcls", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<CreateAclsRequest>("creating ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<CreateAclsRequest> { return request; };
   spec.retriableError = [](const CreateAclsResponse& response) { return wrongController(response.results); };
   spec.done = [gather, acls = std::move(acls)](Result<CreateAclsResponse> response) {
@@ -168,7 +168,7 @@ void NetworkAdmin::describeAcls(AclBindingFilter filter, const AdminOptions& opt
     done({std::move(error), {}});
     return;
   }
-  auto spec = specOf<DescribeAclsRequest>("describeAcls", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DescribeAclsRequest>("describing ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [filter = std::move(filter)](std::int16_t) -> Result<DescribeAclsRequest> {
     return wireFilterOf<DescribeAclsRequest>(filter);
   };
@@ -198,7 +198,7 @@ void NetworkAdmin::deleteAcls(std::vector<AclBindingFilter> filters, const Admin
   DeleteAclsRequest request;
   for (const AclBindingFilter& filter : filters)
     request.filters.push_back(wireFilterOf<DeleteAclsRequest::DeleteAclsFilter>(filter));
-  auto spec = specOf<DeleteAclsRequest>("deleteAcls", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<DeleteAclsRequest>("deleting ACLs", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DeleteAclsRequest> { return request; };
   spec.retriableError = [](const DeleteAclsResponse& response) { return wrongController(response.filterResults); };
   spec.done = [gather, filters = std::move(filters)](Result<DeleteAclsResponse> response) {

@@ -175,7 +175,7 @@ void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, Outcom
     done({Error(ErrorCode::IllegalArgument, "controllers do not list fenced brokers"), {}});
     return;
   }
-  auto spec = specOf<DescribeClusterRequest>("describeCluster",
+  auto spec = specOf<DescribeClusterRequest>("describing the cluster",
                                              Route::anyNode().orAddress(options.address).orActiveController(), options);
   DescribeClusterRequest request;
   if (toControllers) request.endpointType = client::kControllerEndpoints;
@@ -185,7 +185,8 @@ void NetworkAdmin::describeCluster(const DescribeClusterOptions& options, Outcom
   spec.done = [this, hasFallback, route = spec.route, deadline = spec.deadline,
                done = std::move(done)](Result<DescribeClusterResponse> response) {
     if (!response && response.error().code() == ErrorCode::UnsupportedVersion && hasFallback) {
-      describeClusterByMetadata(router_, {.name = "describeCluster", .route = route, .deadline = deadline}, done);
+      describeClusterByMetadata(router_, {.name = "describing the cluster", .route = route, .deadline = deadline},
+                                done);
       return;
     }
     if (!response) {
@@ -205,7 +206,7 @@ void NetworkAdmin::listConfigResources(std::set<ConfigResource::Type> types, con
                                        OutcomeCallback<std::vector<ConfigResource>> done) {
   using Request = protocol::ListConfigResourcesRequest;
   constexpr auto kVersionsWithTypes = protocol::versions::list_config_resources_request::kResourceTypes;
-  auto spec = specOf<Request>("listConfigResources", Route::anyNode(), options);
+  auto spec = specOf<Request>("listing config resources", Route::anyNode(), options);
   // Earlier versions always list the client metrics.
   if (types != std::set{ConfigResource::Type::ClientMetrics}) spec.minVersion = kVersionsWithTypes.first;
   spec.build = [=](std::int16_t version) -> Result<Request> {
@@ -243,7 +244,7 @@ void NetworkAdmin::describeConfigs(std::vector<ConfigResource> resources, const 
       gather->fail(resource, badBrokerId(resource));
   }
   for (auto& [node, requested] : byNode) {
-    auto spec = specOf<DescribeConfigsRequest>("describeConfigs", routeTo(node).orAddress(options.address), options);
+    auto spec = specOf<DescribeConfigsRequest>("describing configs", routeTo(node).orAddress(options.address), options);
     spec.build = [requested = requested, options](std::int16_t version) -> Result<DescribeConfigsRequest> {
       return describeConfigsRequest(requested, options, version);
     };
@@ -272,7 +273,7 @@ void NetworkAdmin::incrementalAlterConfigs(std::map<ConfigResource, std::vector<
   }
   for (auto& [node, request] : requests) {
     request.validateOnly = options.validateOnly;
-    auto spec = specOf<Request>("incrementalAlterConfigs", routeTo(node), options);
+    auto spec = specOf<Request>("altering configs", routeTo(node), options);
     spec.build = [built = request](std::int16_t) -> Result<Request> { return built; };
     spec.retriableError = [](const auto& response) { return wrongController(response.responses); };
     spec.done = [gather, requested = std::move(request.resources)](Result<Request::Response> response) {

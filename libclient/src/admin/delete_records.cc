@@ -10,7 +10,7 @@ void NetworkAdmin::deleteRecords(std::map<TopicPartition, RecordsToDelete> parti
                                  OutcomesCallback<TopicPartition, DeletedRecords> done) {
   using Request = protocol::DeleteRecordsRequest;
   using Call = LeaderCall<Request, DeletedRecords>;
-  Call::Spec spec{.name = "deleteRecords", .deadline = deadlineOf(options)};
+  Call::Spec spec{.name = "deleting records", .deadline = deadlineOf(options)};
   for (const auto& entry : partitions) spec.partitions.insert(entry.first);
   spec.build = [wanted = std::move(partitions)](const TopicPartitions& hosted, client::CallOptions&) {
     Request request;

@@ -149,7 +149,7 @@ class PagedDescription : public std::enable_shared_from_this<PagedDescription> {
       const bool forward = !before || std::tie(next.topicName, next.partitionIndex) >
                                           std::tie(before->topicName, before->partitionIndex);
       if (!forward) {
-        self->failed(Error(ErrorCode::MalformedResponse, "describeTopics: the broker's cursor does not advance"));
+        self->failed(Error(ErrorCode::MalformedResponse, "describing topics: the broker's cursor does not advance"));
         return;
       }
       self->page(std::move(next));
@@ -210,7 +210,7 @@ void NetworkAdmin::describeTopics(std::vector<std::string> names, const Describe
   gather->expectDistinct(names);
   if (names.empty()) return;
   auto spec =
-      specOf<DescribeTopicPartitionsRequest>("describeTopics", Route::anyNode().orAddress(options.address), options);
+      specOf<DescribeTopicPartitionsRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
   std::make_shared<PagedDescription>(router_, std::move(spec), std::move(names), std::move(gather))->start();
 }
 
@@ -225,7 +225,7 @@ void NetworkAdmin::describeTopicsById(std::vector<std::string> ids, const Descri
     topic.name.reset();
   }
   if (topics.empty()) return;
-  auto spec = specOf<MetadataRequest>("describeTopics", Route::anyNode().orAddress(options.address), options);
+  auto spec = specOf<MetadataRequest>("describing topics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = kMetadataById;
   describeByMetadata(router_, std::move(spec), std::move(request), std::move(gather),
                      [](const auto& topic) { return topic.topicId.toString(); });

@@ -44,7 +44,7 @@ void NetworkAdmin::describeFeatures(const DescribeNodeOptions& options, OutcomeC
     return;
   }
   Route route = options.nodeId ? Route::to(*options.nodeId) : Route::anyNode();
-  auto spec = specOf<ApiVersionsRequest>("describeFeatures",
+  auto spec = specOf<ApiVersionsRequest>("describing features",
                                          std::move(route).orAddress(options.address).orActiveController(), options);
   spec.build = [](std::int16_t) -> Result<ApiVersionsRequest> { return client::apiVersionsRequest(); };
   spec.done = [done = std::move(done)](Result<ApiVersionsResponse> response) {
@@ -80,7 +80,7 @@ void NetworkAdmin::updateFeatures(std::map<std::string, FeatureUpdate> updates, 
     one.maxVersionLevel = update.maxVersionLevel;
     one.upgradeType = static_cast<std::int8_t>(update.upgradeType);
   }
-  auto spec = specOf<UpdateFeaturesRequest>("updateFeatures", Route::controller().orActiveController(), options);
+  auto spec = specOf<UpdateFeaturesRequest>("updating features", Route::controller().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<UpdateFeaturesRequest> { return request; };
   spec.retriableError = [](const UpdateFeaturesResponse& response) {
     return response.errorCode == ErrorCode::NotController ? Error(response.errorCode) : Error();

@@ -94,7 +94,7 @@ void NetworkAdmin::listConsumerGroupOffsets(std::map<std::string, std::optional<
   auto gather = std::make_shared<Gather<std::string, OffsetMap>>(std::move(done));
   for (const auto& [group, partitions] : groups) gather->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec = specOf<OffsetFetchRequest>("listConsumerGroupOffsets",
+    auto spec = specOf<OffsetFetchRequest>("listing consumer group offsets",
                                            Route::coordinatorOf(group).orAddress(options.address), options);
     if (!partitions) spec.minVersion = protocol::versions::offset_fetch_request::kTopicsNullable.first;
     spec.maxVersion = protocol::versions::offset_fetch_request::groups::topics::kName.last;
@@ -124,7 +124,7 @@ void NetworkAdmin::deleteConsumerGroupOffsets(std::string group, TopicPartitions
                                               OutcomesCallback<TopicPartition, Nothing> done) {
   auto gather = std::make_shared<Gather<TopicPartition, Nothing>>(std::move(done));
   for (const TopicPartition& one : partitions) gather->expect(one);
-  auto spec = specOf<OffsetDeleteRequest>("deleteConsumerGroupOffsets", Route::coordinatorOf(group), options);
+  auto spec = specOf<OffsetDeleteRequest>("deleting consumer group offsets", Route::coordinatorOf(group), options);
   spec.build = [group, topics = byTopic(partitions)](std::int16_t) -> Result<OffsetDeleteRequest> {
     OffsetDeleteRequest request;
     request.groupId = group;
@@ -178,7 +178,8 @@ void NetworkAdmin::alterConsumerGroupOffsets(std::string group, OffsetMap offset
     one.committedMetadata = committed.metadata;
   }
   for (auto& [name, topic] : topics) request.topics.push_back(std::move(topic));
-  auto spec = specOf<OffsetCommitRequest>("alterConsumerGroupOffsets", Route::coordinatorOf(std::move(group)), options);
+  auto spec =
+      specOf<OffsetCommitRequest>("altering consumer group offsets", Route::coordinatorOf(std::move(group)), options);
   spec.maxVersion = protocol::versions::offset_commit_request::topics::kName.last;
   spec.build = [request](std::int16_t) -> Result<OffsetCommitRequest> { return request; };
   spec.retriableError = [](const auto& response) {

@@ -327,35 +327,36 @@ class GroupList {
 void NetworkAdmin::listGroups(const ListGroupsOptions& options, OutcomeCallback<std::vector<GroupListing>> done) {
   auto list = std::make_shared<GroupList>(std::move(done));
   const TimePoint deadline = deadlineOf(options);
-  routeToAll(router_, "listGroups", options.address, deadline, [this, options, deadline, list](const auto& brokers) {
-    if (!brokers) return list->fail(brokers.error());
-    for (const auto& [id, route] : *brokers) {
-      CallSpec<ListGroupsRequest> spec{.name = "listGroups", .route = route, .deadline = deadline};
-      spec.build = [options](std::int16_t version) -> Result<ListGroupsRequest> {
-        ListGroupsRequest request;
-        if (protocol::versions::list_groups_request::kTypesFilter.contains(version)) {
-          request.statesFilter = options.groupStates;
-          request.typesFilter = options.groupTypes;
-        } else if (!chosen(options.groupTypes, kOnlyOldType)) {
-          return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by type");
-        } else if (!options.groupStates.empty() &&
-                   !protocol::versions::list_groups_request::kStatesFilter.contains(version)) {
-          return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by state");
-        }
-        return request;
-      };
-      spec.retriableError = [](const auto& response) {
-        return errorIfRetriable(ApiKey::ListGroups, response.errorCode);
-      };
-      spec.done = [list, options](Result<ListGroupsResponse> response) {
-        if (response)
-          list->take(*response, options);
-        else
-          list->fail(response.error());
-      };
-      RoutedCall<ListGroupsRequest>::start(router_, std::move(spec));
-    }
-  });
+  routeToAll(router_, "listing groups", options.address, deadline,
+             [this, options, deadline, list](const auto& brokers) {
+               if (!brokers) return list->fail(brokers.error());
+               for (const auto& [id, route] : *brokers) {
+                 CallSpec<ListGroupsRequest> spec{.name = "listing groups", .route = route, .deadline = deadline};
+                 spec.build = [options](std::int16_t version) -> Result<ListGroupsRequest> {
+                   ListGroupsRequest request;
+                   if (protocol::versions::list_groups_request::kTypesFilter.contains(version)) {
+                     request.statesFilter = options.groupStates;
+                     request.typesFilter = options.groupTypes;
+                   } else if (!chosen(options.groupTypes, kOnlyOldType)) {
+                     return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by type");
+                   } else if (!options.groupStates.empty() &&
+                              !protocol::versions::list_groups_request::kStatesFilter.contains(version)) {
+                     return klamm::fail(ErrorCode::UnsupportedVersion, "the broker cannot list groups by state");
+                   }
+                   return request;
+                 };
+                 spec.retriableError = [](const auto& response) {
+                   return errorIfRetriable(ApiKey::ListGroups, response.errorCode);
+                 };
+                 spec.done = [list, options](Result<ListGroupsResponse> response) {
+                   if (response)
+                     list->take(*response, options);
+                   else
+                     list->fail(response.error());
+                 };
+                 RoutedCall<ListGroupsRequest>::start(router_, std::move(spec));
+               }
+             });
 }
 
 void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const DescribeOptions& options,
@@ -363,10 +364,12 @@ void NetworkAdmin::describeConsumerGroups(std::vector<std::string> groups, const
   auto gather = std::make_shared<Gather<std::string, ConsumerGroupDescription>>(std::move(done));
   gather->expectDistinct(groups);
   for (const std::string& id : groups)
-    describeEitherType(
-        router_,
-        {.name = "describeConsumerGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
-        into(gather, id));
+    describeEitherType(router_,
+                       {.name = "describing consumer groups",
+                        .group = id,
+                        .deadline = deadlineOf(options),
+                        .address = options.address},
+                       into(gather, id));
 }
 
 void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const DescribeOptions& options,
@@ -376,7 +379,7 @@ void NetworkAdmin::describeClassicGroups(std::vector<std::string> groups, const 
   for (const std::string& id : groups)
     describeClassic(
         router_,
-        {.name = "describeClassicGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
+        {.name = "describing classic groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
         into(gather, id));
 }
 
@@ -389,7 +392,7 @@ void NetworkAdmin::describeShareGroups(std::vector<std::string> groups, const De
     request.groupIds = {id};
     describeWith(
         router_,
-        {.name = "describeShareGroups", .group = id, .deadline = deadlineOf(options), .address = options.address},
+        {.name = "describing share groups", .group = id, .deadline = deadlineOf(options), .address = options.address},
         std::move(request), into(gather, id));
   }
 }
@@ -398,13 +401,13 @@ void NetworkAdmin::removeMembersFromConsumerGroup(std::string group, std::vector
                                                   const RemoveMembersOptions& options, TextOutcomes done) {
   std::vector<MemberDescription> members;
   for (std::string& id : instanceIds) members.push_back({.groupInstanceId = std::move(id)});
-  removeMembers(router_, {"removeMembersFromConsumerGroup", std::move(group), deadlineOf(options)}, members,
+  removeMembers(router_, {"removing members from a consumer group", std::move(group), deadlineOf(options)}, members,
                 options.reason, std::move(done));
 }
 
 void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const RemoveMembersOptions& options,
                                                      OutcomeCallback<Nothing> done) {
-  const GroupCall call{"removeAllMembersFromConsumerGroup", std::move(group), deadlineOf(options)};
+  const GroupCall call{"removing all members from a consumer group", std::move(group), deadlineOf(options)};
   describeEitherType(
       router_, call, [this, call, reason = options.reason, done](Result<ConsumerGroupDescription> found) {
         if (!found) {
@@ -424,11 +427,11 @@ void NetworkAdmin::removeAllMembersFromConsumerGroup(std::string group, const Re
 
 void NetworkAdmin::deleteConsumerGroups(std::vector<std::string> groups, const AdminOptions& options,
                                         TextOutcomes done) {
-  deleteGroups(router_, "deleteConsumerGroups", std::move(groups), deadlineOf(options), std::move(done));
+  deleteGroups(router_, "deleting consumer groups", std::move(groups), deadlineOf(options), std::move(done));
 }
 
 void NetworkAdmin::deleteShareGroups(std::vector<std::string> groups, const AdminOptions& options, TextOutcomes done) {
-  deleteGroups(router_, "deleteShareGroups", std::move(groups), deadlineOf(options), std::move(done));
+  deleteGroups(router_, "deleting share groups", std::move(groups), deadlineOf(options), std::move(done));
 }
 
 }  // namespace klamm::admin

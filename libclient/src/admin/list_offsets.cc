@@ -43,7 +43,7 @@ Outcomes<TopicPartition, ListedOffset> listedOffsetsIn(const ListOffsetsResponse
 void NetworkAdmin::listOffsets(std::map<TopicPartition, OffsetSpec> partitions, const ListOffsetsOptions& options,
                                OutcomesCallback<TopicPartition, ListedOffset> done) {
   using Call = LeaderCall<ListOffsetsRequest, ListedOffset>;
-  Call::Spec spec{.name = "listOffsets",
+  Call::Spec spec{.name = "listing offsets",
                   .deadline = deadlineOf(options),
                   .replica = options.nodeId,
                   .address = options.address,

@@ -97,7 +97,7 @@ void NetworkAdmin::describeLogDirs(std::vector<std::int32_t> brokers, const Admi
   for (const NodeId broker : brokers)
     if (expectFrom(broker, broker, *gather)) valid.insert(broker);
   for (const NodeId broker : valid) {
-    auto spec = specOf<DescribeRequest>("describeLogDirs", Route::to(broker), options);
+    auto spec = specOf<DescribeRequest>("describing log directories", Route::to(broker), options);
     spec.build = [](std::int16_t) -> Result<DescribeRequest> {
       DescribeRequest request;
       request.topics.reset();
@@ -117,7 +117,7 @@ void NetworkAdmin::describeReplicaLogDirs(std::vector<TopicPartitionReplica> rep
   for (const auto& replica : replicas)
     if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
-    auto spec = specOf<DescribeRequest>("describeReplicaLogDirs", Route::to(broker), options);
+    auto spec = specOf<DescribeRequest>("describing replica log directories", Route::to(broker), options);
     spec.build = [request = describeRequest(hosted)](std::int16_t) -> Result<DescribeRequest> { return request; };
     spec.done = [gather, requested = std::move(hosted)](Result<DescribeRequest::Response> response) {
       const auto logDirs = logDirsOf(response);
@@ -135,7 +135,7 @@ void NetworkAdmin::alterReplicaLogDirs(std::map<TopicPartitionReplica, std::stri
   for (const auto& [replica, path] : logDirs)
     if (expectFrom(replica.brokerId, replica, *gather)) byBroker[replica.brokerId].insert(replica);
   for (auto& [broker, hosted] : byBroker) {
-    auto spec = specOf<AlterRequest>("alterReplicaLogDirs", Route::to(broker), options);
+    auto spec = specOf<AlterRequest>("altering replica log directories", Route::to(broker), options);
     spec.build = [request = alterRequest(hosted, logDirs)](std::int16_t) -> Result<AlterRequest> { return request; };
     spec.done = [gather, node = broker, requested = std::move(hosted)](Result<AlterRequest::Response> response) {
       if (!response) {

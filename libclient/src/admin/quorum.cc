@@ -82,7 +82,7 @@ Error missedLeader(ErrorCode code, const client::ClientSettings& settings) {
 
 void NetworkAdmin::unregisterBroker(std::int32_t brokerId, const AdminOptions& options, OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterBrokerRequest;
-  auto spec = specOf<Request>("unregisterBroker", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>("unregistering a broker", Route::anyNode().orActiveController(), options);
   spec.build = [brokerId](std::int16_t) -> Result<Request> { return Request{brokerId}; };
   spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
@@ -92,7 +92,7 @@ void NetworkAdmin::unregisterBroker(std::int32_t brokerId, const AdminOptions& o
 void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOptions& options,
                                         OutcomeCallback<Nothing> done) {
   using Request = protocol::UnregisterControllerRequest;
-  auto spec = specOf<Request>("unregisterController", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>("unregistering a controller", Route::anyNode().orActiveController(), options);
   spec.build = [controllerId](std::int16_t) -> Result<Request> { return Request{controllerId}; };
   spec.retriableError = onlyTimeout<Request::Response>;
   spec.done = takeError<Request::Response>(std::move(done));
@@ -100,7 +100,7 @@ void NetworkAdmin::unregisterController(std::int32_t controllerId, const AdminOp
 }
 
 void NetworkAdmin::describeMetadataQuorum(const DescribeOptions& options, OutcomeCallback<QuorumInfo> done) {
-  auto spec = specOf<DescribeQuorumRequest>("describeMetadataQuorum",
+  auto spec = specOf<DescribeQuorumRequest>("describing the metadata quorum",
                                             Route::anyNode().orAddress(options.address).orActiveController(), options);
   // A broker holds this request while it has no controller, which must not delay the other calls to it.
   if (!options.address.empty()) spec.channel = client::Channel::Coordinator;
@@ -144,7 +144,7 @@ void NetworkAdmin::addRaftVoter(std::int32_t voterId, std::string voterDirectory
   request.voterDirectoryId = *directory;
   for (auto& endpoint : endpoints)
     request.listeners.push_back({std::move(endpoint.listener), std::move(endpoint.host), endpoint.port});
-  auto spec = specOf<Request>("addRaftVoter", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>("adding a voter", Route::anyNode().orActiveController(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<Request> { return request; };
   spec.retriableError = [this](const auto& response) { return missedLeader(response.errorCode, client_->settings()); };
   spec.done = takeError<Request::Response>(std::move(done));
@@ -159,7 +159,7 @@ void NetworkAdmin::removeRaftVoter(std::int32_t voterId, std::string voterDirect
     done({Error(ErrorCode::IllegalArgument, directory.error().context()), {}});
     return;
   }
-  auto spec = specOf<Request>("removeRaftVoter", Route::anyNode().orActiveController(), options);
+  auto spec = specOf<Request>("removing a voter", Route::anyNode().orActiveController(), options);
   spec.build = [request = Request{options.clusterId, voterId, *directory}](std::int16_t) -> Result<Request> {
     return request;
   };

@@ -27,7 +27,7 @@ void NetworkAdmin::describeClientQuotas(ClientQuotaFilter filter, const AdminOpt
   request.strict = filter.strict;
   for (const ClientQuotaFilterComponent& component : filter.components)
     request.components.push_back({component.entityType, static_cast<std::int8_t>(component.match), component.name});
-  auto spec = specOf<DescribeClientQuotasRequest>("describeClientQuotas", Route::anyNode(), options);
+  auto spec = specOf<DescribeClientQuotasRequest>("describing client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeClientQuotasRequest> { return request; };
   spec.done = [done = std::move(done)](Result<DescribeClientQuotasResponse> response) {
     if (!response) {
@@ -64,7 +64,7 @@ void NetworkAdmin::alterClientQuotas(std::vector<ClientQuotaAlteration> alterati
     for (const auto& [type, name] : alteration.entity.entries) entry.entity.push_back({type, name});
     for (const auto& [key, value] : alteration.ops) entry.ops.push_back({key, value.value_or(0), !value});
   }
-  auto spec = specOf<AlterClientQuotasRequest>("alterClientQuotas", Route::anyNode(), options);
+  auto spec = specOf<AlterClientQuotasRequest>("altering client quotas", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterClientQuotasRequest> { return request; };
   spec.done = [gather](Result<AlterClientQuotasResponse> response) {
     if (!response) {

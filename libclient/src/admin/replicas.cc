@@ -57,7 +57,7 @@ void NetworkAdmin::electLeaders(ElectionType type, std::optional<TopicPartitions
     for (const auto& [topic, index] : distinct(*partitions))
       entryFor(topics, &ElectRequest::TopicPartitions::topic, topic).partitions.push_back(index);
   }
-  auto spec = specOf<ElectRequest>("electLeaders", Route::controller(), options);
+  auto spec = specOf<ElectRequest>("electing leaders", Route::controller(), options);
   if (type != ElectionType::Preferred) spec.minVersion = protocol::versions::elect_leaders_request::kElectionType.first;
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ElectRequest::Response> response) {
@@ -99,7 +99,8 @@ void NetworkAdmin::alterPartitionReassignments(
     if (target) entry.replicas = std::move(target->targetReplicas);
   }
   if (requested.empty()) return;
-  auto spec = specOf<ReassignRequest>("alterPartitionReassignments", Route::controller().orActiveController(), options);
+  auto spec =
+      specOf<ReassignRequest>("altering partition reassignments", Route::controller().orActiveController(), options);
   if (!options.allowReplicationFactorChange)
     spec.minVersion = protocol::versions::alter_partition_reassignments_request::kAllowReplicationFactorChange.first;
   setRequest(spec, std::move(request));
@@ -122,7 +123,7 @@ void NetworkAdmin::listPartitionReassignments(std::optional<TopicPartitions> par
           .partitionIndexes.push_back(partition.partition);
     }
   }
-  auto spec = specOf<ListRequest>("listPartitionReassignments", Route::controller().orActiveController(), options);
+  auto spec = specOf<ListRequest>("listing partition reassignments", Route::controller().orActiveController(), options);
   setRequest(spec, std::move(request));
   spec.done = [done = std::move(done)](Result<ListRequest::Response> response) {
     if (!response) {

@@ -94,7 +94,7 @@ void NetworkAdmin::describeUserScramCredentials(std::vector<std::string> users, 
   DescribeUserScramCredentialsRequest request;
   request.users.emplace();
   for (const std::string& user : std::set(users.begin(), users.end())) request.users->push_back({user});
-  auto spec = specOf<DescribeUserScramCredentialsRequest>("describeUserScramCredentials", Route::anyNode(), options);
+  auto spec = specOf<DescribeUserScramCredentialsRequest>("describing SCRAM credentials", Route::anyNode(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<DescribeUserScramCredentialsRequest> {
     return request;
   };
@@ -113,7 +113,7 @@ void NetworkAdmin::alterUserScramCredentials(std::vector<UserScramCredentialAlte
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   AlterUserScramCredentialsRequest request = alterationRequest(alterations, *gather);
   if (request.deletions.empty() && request.upsertions.empty()) return;
-  auto spec = specOf<AlterUserScramCredentialsRequest>("alterUserScramCredentials", Route::controller(), options);
+  auto spec = specOf<AlterUserScramCredentialsRequest>("altering SCRAM credentials", Route::controller(), options);
   spec.build = [request = std::move(request)](std::int16_t) -> Result<AlterUserScramCredentialsRequest> {
     return request;
   };

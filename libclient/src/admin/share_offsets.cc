@@ -59,8 +59,8 @@ void NetworkAdmin::listShareGroupOffsets(std::map<std::string, std::optional<Top
   auto gather = std::make_shared<Gather<std::string, ShareGroupOffsets>>(std::move(done));
   for (const auto& [group, partitions] : groups) gather->expect(group);
   for (const auto& [group, partitions] : groups) {
-    auto spec =
-        specOf<ShareQuery>("listShareGroupOffsets", Route::coordinatorOf(group).orAddress(options.address), options);
+    auto spec = specOf<ShareQuery>("listing share group offsets",
+                                   Route::coordinatorOf(group).orAddress(options.address), options);
     spec.build = [request = listRequest(group, partitions)](std::int16_t) -> Result<ShareQuery> { return request; };
     spec.retriableError = [](const auto& response) {
       return response.groups.empty() ? Error() : coordinatorError(response.groups.front().errorCode);
@@ -96,7 +96,7 @@ void NetworkAdmin::alterShareGroupOffsets(std::string group, std::map<TopicParti
     one.partitionIndex = partition.partition;
     one.startOffset = offset;
   }
-  auto spec = specOf<AlterRequest>("alterShareGroupOffsets", Route::coordinatorOf(std::move(group)), options);
+  auto spec = specOf<AlterRequest>("altering share group offsets", Route::coordinatorOf(std::move(group)), options);
   spec.build = [request](std::int16_t) -> Result<AlterRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
   spec.done = [gather](Result<AlterRequest::Response> response) {
@@ -126,7 +126,7 @@ void NetworkAdmin::deleteShareGroupOffsets(std::string group, std::vector<std::s
   DeleteRequest request;
   request.groupId = group;
   for (const std::string& topic : topics) request.topics.emplace_back().topicName = topic;
-  auto spec = specOf<DeleteRequest>("deleteShareGroupOffsets", Route::coordinatorOf(std::move(group)), options);
+  auto spec = specOf<DeleteRequest>("deleting share group offsets", Route::coordinatorOf(std::move(group)), options);
   spec.build = [request](std::int16_t) -> Result<DeleteRequest> { return request; };
   spec.retriableError = [](const auto& response) { return coordinatorError(response.errorCode); };
   spec.done = [gather](Result<DeleteRequest::Response> response) {

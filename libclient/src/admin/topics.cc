@@ -86,7 +86,7 @@ void NetworkAdmin::createTopics(std::vector<NewTopic> topics, const CreateOption
   refuseEmptyNames(topics, nameOf, *gather);
   gather->expectDistinct(topics, nameOf);
   if (topics.empty()) return;
-  auto spec = specOf<CreateTopicsRequest>("createTopics", Route::controller(), options);
+  auto spec = specOf<CreateTopicsRequest>("creating topics", Route::controller(), options);
   auto request = std::make_shared<CreateTopicsRequest>();
   request->validateOnly = options.validateOnly;
   for (const NewTopic& topic : topics) request->topics.push_back(creatable(topic));
@@ -124,7 +124,7 @@ void NetworkAdmin::deleteTopics(std::vector<std::string> names, const DeleteTopi
   refuseEmptyNames(names, std::identity(), *gather);
   gather->expectDistinct(names);
   if (names.empty()) return;
-  auto spec = specOf<DeleteTopicsRequest>("deleteTopics", Route::controller(), options);
+  auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
   auto left = std::make_shared<std::vector<std::string>>(std::move(names));
   spec.build = [left](std::int16_t version) -> Result<DeleteTopicsRequest> {
     DeleteTopicsRequest request;
@@ -156,7 +156,7 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTo
   auto request = std::make_shared<DeleteTopicsRequest>();
   for (const Uuid& id : expectTopicIds(std::move(ids), *gather)) request->topics.emplace_back().topicId = id;
   if (request->topics.empty()) return;
-  auto spec = specOf<DeleteTopicsRequest>("deleteTopics", Route::controller(), options);
+  auto spec = specOf<DeleteTopicsRequest>("deleting topics", Route::controller(), options);
   spec.minVersion = protocol::versions::delete_topics_request::kTopics.first;
   spec.build = [request](std::int16_t) -> Result<DeleteTopicsRequest> { return *request; };
   spec.retriableError = [request, gather,
@@ -175,7 +175,7 @@ void NetworkAdmin::deleteTopicsById(std::vector<std::string> ids, const DeleteTo
 
 void NetworkAdmin::listTopics(const ListTopicsOptions& options,
                               OutcomeCallback<std::map<std::string, TopicListing>> done) {
-  auto spec = specOf<protocol::MetadataRequest>("listTopics", Route::anyNode().orAddress(options.address), options);
+  auto spec = specOf<protocol::MetadataRequest>("listing topics", Route::anyNode().orAddress(options.address), options);
   spec.minVersion = protocol::versions::metadata_request::kTopicsNullable.first;  // null asks for all topics
   spec.build = [](std::int16_t version) -> Result<protocol::MetadataRequest> {
     protocol::MetadataRequest request;
@@ -203,7 +203,7 @@ void NetworkAdmin::createPartitions(std::map<std::string, NewPartitions> topics,
                                     TextOutcomes done) {
   auto gather = std::make_shared<Gather<std::string, Nothing>>(std::move(done));
   if (topics.empty()) return;
-  auto spec = specOf<CreatePartitionsRequest>("createPartitions", Route::controller(), options);
+  auto spec = specOf<CreatePartitionsRequest>("creating partitions", Route::controller(), options);
   auto request = std::make_shared<CreatePartitionsRequest>();
   request->validateOnly = options.validateOnly;
   for (const auto& [name, wanted] : topics) {

@@ -40,7 +40,7 @@ Outcome<Listings> merge(const Outcomes<NodeId, Listings>& byBroker) {
 
 void listOnBroker(Router& router, NodeId broker, const Route& route, TimePoint deadline,
                   const TransactionFilter& filter, const std::shared_ptr<Gather<NodeId, Listings>>& gather) {
-  CallSpec<ListTransactionsRequest> spec{.name = "listTransactions", .route = route, .deadline = deadline};
+  CallSpec<ListTransactionsRequest> spec{.name = "listing transactions", .route = route, .deadline = deadline};
   // Encoding fails with UnsupportedVersion if the broker is too old for a filter.
   spec.build = [filter](std::int16_t) -> Result<ListTransactionsRequest> {
     ListTransactionsRequest request;
@@ -126,7 +126,7 @@ void NetworkAdmin::listTransactions(TransactionFilter filter, const DescribeOpti
     done(byBroker.empty() ? Outcome<Listings>{Error(ErrorCode::BrokerNotAvailable)} : merge(byBroker));
   });
   const TimePoint deadline = deadlineOf(options);
-  routeToAll(router_, "listTransactions", options.address, deadline,
+  routeToAll(router_, "listing transactions", options.address, deadline,
              [this, deadline, filter, gather](Result<std::map<NodeId, Route>> brokers) {
                if (!brokers) {
                  gather->fail(client::kAnyNode, brokers.error());
@@ -143,7 +143,7 @@ void NetworkAdmin::describeTransactions(std::vector<std::string> ids, const Desc
   gather->expectDistinct(ids);
   for (const std::string& id : ids) {
     auto spec = specOf<DescribeTransactionsRequest>(
-        "describeTransactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
+        "describing transactions", Route::transactionCoordinatorOf(id).orAddress(options.address), options);
     spec.build = [id](std::int16_t) -> Result<DescribeTransactionsRequest> {
       DescribeTransactionsRequest request;
       request.transactionalIds = {id};
@@ -179,7 +179,7 @@ void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeN
     return;
   }
   using Call = LeaderCall<DescribeProducersRequest, std::vector<ProducerState>>;
-  Call::Spec spec{.name = "describeProducers",
+  Call::Spec spec{.name = "describing producers",
                   .deadline = deadlineOf(options),
                   .replica = options.nodeId,
                   .address = options.address};
@@ -197,7 +197,8 @@ void NetworkAdmin::describeProducers(TopicPartitions partitions, const DescribeN
 void NetworkAdmin::abortTransaction(AbortTransactionSpec transaction, const AdminOptions& options,
                                     OutcomeCallback<Nothing> done) {
   using Call = LeaderCall<WriteTxnMarkersRequest, Nothing>;
-  Call::Spec spec{.name = "abortTransaction", .deadline = deadlineOf(options), .partitions = {transaction.partition}};
+  Call::Spec spec{
+      .name = "aborting a transaction", .deadline = deadlineOf(options), .partitions = {transaction.partition}};
   spec.build = [transaction](const TopicPartitions&, client::CallOptions&) {
     WriteTxnMarkersRequest request;
     auto& marker = request.markers.emplace_back();
@@ -233,7 +234,7 @@ void NetworkAdmin::fenceProducers(std::vector<std::string> ids, const AdminOptio
   const auto timeoutMs = static_cast<std::int32_t>(
       std::max(std::min(options.timeout.value_or(requestTimeout), requestTimeout), Millis(1)).count());
   for (const std::string& id : ids) {
-    auto spec = specOf<InitProducerIdRequest>("fenceProducers", Route::transactionCoordinatorOf(id), options);
+    auto spec = specOf<InitProducerIdRequest>("fencing producers", Route::transactionCoordinatorOf(id), options);
     spec.build = [id, timeoutMs](std::int16_t) -> Result<InitProducerIdRequest> {
       InitProducerIdRequest request;
       request.transactionalId = id;

@@ -330,8 +330,8 @@ TEST_F(ClientLogs, NameAStalledAdminCall) {
     const auto created = admin.createTopics({{.name = "new", .partitions = 1, .replicationFactor = 1}});
     world_.sleep(Seconds(10));
   });
-  expectWarning("cannot complete createTopics for ...");
-  EXPECT_EQ(count(warnings_, "cannot complete listOffsets for "), 1);
+  expectWarning("cannot finish creating topics for ...");
+  EXPECT_EQ(count(warnings_, "cannot finish listing offsets for "), 1);
 }
 
 TEST_F(ClientLogs, NameAHandlerThatHoldsUpItsPartition) {

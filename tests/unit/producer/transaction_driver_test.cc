@@ -302,7 +302,7 @@ TEST_F(Transactions, EndTxnIsRepeatedUnchangedAfterTheCoordinatorMoves) {
   produce();
   EXPECT_EQ(call(Call::Commit), kPending);
   respondToEnd(ErrorCode::NetworkException);
-  EXPECT_THAT(transactions->call(Call::Abort).message(), HasSubstr("commitTransaction() timed out"));
+  EXPECT_THAT(transactions->call(Call::Abort).message(), HasSubstr("commit the transaction timed out"));
   advance(1s);
   EXPECT_EQ(respondToEnd(ErrorCode::ConcurrentTransactions), "v5 to 11: commit epoch 5");
   advance(2ms);

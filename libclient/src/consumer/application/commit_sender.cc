@@ -113,7 +113,7 @@ void CommitSender::runCallbacks() {
     if (done.callback)
       done.callback(done.offsets, done.error);
     else if (shouldWarn(done.error) || done.error.code() == ErrorCode::Closed)
-      link_.log().warn("commitAsync() failed: {}", done.error.message());
+      link_.log().warn("an asynchronous commit failed: {}", done.error.message());
   }
 }
 

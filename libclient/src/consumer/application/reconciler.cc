@@ -233,7 +233,7 @@ void Reconciler::notifyRevoked(const TopicPartitions& partitions, bool lost, boo
 
 Error Reconciler::extendRevocation(RevocationToken& out) {
   if (revocation_ == Revocation::None)
-    return Error(ErrorCode::IllegalState, "only onPartitionsRevoked() can extend a revocation");
+    return Error(ErrorCode::IllegalState, "only the listener for revoked partitions can extend a revocation");
   const bool mayExtend = revocation_ == Revocation::Extensible;
   std::shared_ptr<const void> hold = mayExtend ? extension_.lock() : nullptr;
   if (mayExtend && !hold) {

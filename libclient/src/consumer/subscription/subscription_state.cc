@@ -62,7 +62,7 @@ Status SubscriptionState::subscribe(std::set<std::string> topics) {
 }
 
 Status SubscriptionState::subscribePattern(const std::string& regex) {
-  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Pattern) return exclusive("subscribePattern");
+  if (type_ != SubscriptionType::None && type_ != SubscriptionType::Pattern) return exclusive("subscribe");
   KLAMM_TRY_ASSIGN(TopicMatcher matches, compileTopicPattern(regex));
   pattern_ = regex;
   matches_ = std::move(matches);

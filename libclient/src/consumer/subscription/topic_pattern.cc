@@ -20,8 +20,8 @@ Result<TopicMatcher> compileTopicPattern(const std::string& regex) {
 #else
   return klamm::fail(ErrorCode::IllegalState,
                      "cannot match the pattern '" + regex +
-                         "', because Klamm was built without RE2; let the broker match it with "
-                         "group.protocol=consumer and a SubscriptionPattern, or build Klamm with RE2");
+                         "', because Klamm was built without RE2; list the topics, build Klamm with RE2, "
+                         "or in C and C++ let the broker match it (group.protocol=consumer)");
 #endif
 }
 

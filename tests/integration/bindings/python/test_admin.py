@@ -229,7 +229,7 @@ def test_empty_requests_succeed(admin):
         (ValueError, "partitions", lambda admin: admin.create_topics([NewTopic("a", 2**32 + 1)])),
         (ValueError, "offsets", lambda admin: admin.delete_records({("a", 0): 2**64 - 1})),
         (ValueError, "empty", lambda admin: admin.remove_members_from_consumer_group("a", [])),
-        (TimeoutError, "list_topics", lambda admin: admin.list_topics(timeout=0)),
+        (TimeoutError, "listing topics", lambda admin: admin.list_topics(timeout=0)),
     ],
 )
 def test_errors_name_their_cause(error, name, call):
